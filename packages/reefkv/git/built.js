@@ -4,7 +4,7 @@
  * npm builds it during the installation, through `prepare.js`. Bun runs no script of a dependency unless it is added with
  * `--trust`; without that, the first import builds it. These files are JavaScript, since they run before anything is built.
  */
-import { builtin, moduleUrl } from "./runtime.js"
+import { builtin, moduleUrl, refuseNode } from "./runtime.js"
 
 // A framework bundles this module until the package is built.
 const { spawnSync } = builtin("node:child_process")
@@ -91,4 +91,11 @@ export const pathOf = (source) => {
   return join(dist, source.replace(/^.*\/|ts$/g, "").concat("js"))
 }
 
-export const load = (source) => createRequire(moduleUrl())(pathOf(source))
+export const load = (source) => {
+  try {
+    return createRequire(moduleUrl())(pathOf(source))
+  } catch (error) {
+    if (error.code === "ERR_REQUIRE_ESM") refuseNode()
+    throw error
+  }
+}

@@ -8,7 +8,19 @@
  * when their functions come from here.
  */
 
-export const builtin = (name) => process.getBuiltinModule(name)
+/** For a Node that cannot even load the package. */
+export const refuseNode = () => {
+  throw new Error(`reefkv needs Node 22.14, 23.6 or later, or Bun; this is Node ${process.versions.node}`)
+}
+
+export const builtin = (name) => (process.getBuiltinModule ?? refuseNode)(name)
+
+/** Stands for `Promise.withResolvers`, which Node 20 lacks. A database in memory works there. */
+export const withResolvers = () => {
+  const resolvers = {}
+  resolvers.promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }))
+  return resolvers
+}
 
 /**
  * The place from which the package finds its files and its native libraries. webpack writes the path of the build's machine for

@@ -25,9 +25,10 @@ export const withRuntime = (code: string): string => {
     )
     .replace(requireOfBun, "__builtin")
     .replaceAll("process.getBuiltinModule(", "__builtin(")
+    .replaceAll("Promise.withResolvers(", "__withResolvers(")
     .replaceAll("import.meta.url", "__moduleUrl()")
   // An import takes effect before all statements, also from the last line.
   return changed === code
     ? code
-    : `${changed}\nimport { builtin as __builtin, moduleUrl as __moduleUrl } from "./runtime.js";`
+    : `${changed}\nimport { builtin as __builtin, moduleUrl as __moduleUrl, withResolvers as __withResolvers } from "./runtime.js";`
 }

@@ -21,6 +21,7 @@ import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 import { makeRealClock } from "./common/Clock.ts"
 import { errorIn } from "./common/errors.ts"
 import { makeWarn, type OnEvent } from "./common/events.ts"
+import { refuseOldNode } from "./common/oldNode.ts"
 import { type Database, makeDatabase } from "./Database.ts"
 import { embeddedOf } from "./embeddedOf.ts"
 import { checkSlowMs } from "./ObservedCalls.ts"
@@ -159,6 +160,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   }
   const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
+    refuseOldNode("open")
     const { openNode } = await import("./cluster/openNode.ts")
     const plan = await runCall(planOfOption(options.memory, true))
     const { client, store } = await openNode({ ...options, plan, backup, cluster, onEvent })
@@ -234,6 +236,7 @@ export const connect = async (
   options: ConnectOptions = {},
   ...surplus: []
 ): Promise<Database> => {
+  refuseOldNode("connect")
   checkSurplus("connect", 2, surplus)
   checkOptions("connect", options, [
     "apiVersion",

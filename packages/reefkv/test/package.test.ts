@@ -157,6 +157,12 @@ for (const { path, version } of nodes) {
       const { exitCode, stderr } = Bun.spawnSync(command, { cwd: user })
       expect(`${exitCode} ${stderr}`).toStartWith(`1 error: a store with a directory needs Node ${oldestNode}`)
     })
+    test(`Node ${version} runs a database in memory, and every other entry names the version that it needs`, async () => {
+      const needs = `needs Node ${oldestNode}`
+      expect(await outputOf([path], "oldNode.mjs")).toBe(
+        `memory works\ncluster ${needs}\nconnect ${needs}\nsimulate ${needs}\n`
+      )
+    })
   } else test(`Node ${version}`, () => works([path]), installTimeoutMs)
 }
 if (nodes.length === 0) test.skip("there is no Node: none on PATH, TEST_NODES and CI are not set", () => {})

@@ -11,9 +11,17 @@ import {
 } from "@reefkv/process"
 import { layerQueueControl } from "@reefkv/process/internal"
 import { Command } from "effect/cli"
+import { whyNodeIsTooOld } from "../common/oldNode.ts"
 import { dashboardFiles } from "./dashboardFiles.ts"
 import { kvConnect } from "./kvConnect.ts"
 import { start } from "./start.ts"
+
+const tooOld = whyNodeIsTooOld()
+// An installation from git is built by `--version`, also where only Bun will run it.
+if (tooOld !== undefined && process.argv[2] !== "--version") {
+  console.error(`error: ${tooOld}`)
+  process.exit(1)
+}
 
 // It is no command for users, so the help does not list it.
 if (process.argv[2] === furtherStoreCommand.name)

@@ -1,6 +1,7 @@
 /** The entry of the simulation. It imports the simulator only when it is called. */
 import { areTimersFaked } from "../common/Clock.ts"
 import { errorIn } from "../common/errors.ts"
+import { refuseOldNode } from "../common/oldNode.ts"
 import { removeLeftovers } from "./Patches.ts"
 import type { SimulateOptions, SimulationReport } from "./SimulateOptions.ts"
 
@@ -16,6 +17,7 @@ let isRunning = false
  *    })
  */
 export const simulate = async <State = undefined>(options: SimulateOptions<State>): Promise<SimulationReport> => {
+  refuseOldNode("simulate")
   if (isRunning) {
     const problem =
       "another simulation is running, and only one can replace the timers at a time. Await each call, and do not run " +
