@@ -46,6 +46,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
     "packages/reefkv/test/{judge,kubernetes}/long.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
+    "packages/reefkv/test/platforms/platforms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",
     "packages/sim/test/random.test.ts"
   ]

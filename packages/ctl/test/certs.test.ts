@@ -46,6 +46,7 @@ test("certs adds a host and renews, and keeps the authority, the keys and the ot
   expect(await changedBy("--hosts", "10.0.0.1,fd00:0::1")).toEqual([])
   expect(await changedBy("--hosts", "10.0.0.4,db4", "--days", "2")).toEqual(["server"])
   expect(daysOf("server")).toBe(365)
+  expect(String(await certs("--hosts", "db4,db5"))).toMatch(/server-key\.pem +changed .*new hosts: db5$/m)
   expect(await changedBy("--renew", "--days", "700")).toEqual(["server", "client"])
   expect(["server", "client"].map(daysOf)).toEqual([700, 700])
   expect(kept.map(textOf)).toEqual(before)
