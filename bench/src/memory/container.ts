@@ -13,7 +13,12 @@ export const containerParts = ["container", "node"] as const
 
 const memory = "256MiB"
 /** As in docs/guide/limits.md. */
-const nodeFlags = ["--max-semi-space-size=4", "--max-old-space-size=96"]
+const nodeFlags = [
+  "--max-semi-space-size=8",
+  "--max-old-space-size=96",
+  "--no-concurrent-recompilation",
+  "--no-allocation-site-pretenuring"
+]
 
 interface Run {
   readonly what: string
@@ -32,6 +37,9 @@ export const measureContainer = async (
     const child = spawnChild(what, ["node", ...flags, program, JSON.stringify(task)])
     await child.finished()
     const phases: ReadonlyArray<Phase> = JSON.parse((await child.line(/^\[\{.*/))[0])
+    console.log(
+      `  ${what}: ${phases.map(({ ms, name, peakBytes }) => `${name} ${Math.round(ms / 1000)} s, ${Math.round(peakBytes / 1e6)} MB`).join("; ")}`
+    )
     return { what, phases }
   }
   const files = (name: string, archive = name) => ({
@@ -57,8 +65,8 @@ export const measureContainer = async (
 
   const runs: Array<Run> = []
   if (parts.includes("container")) {
-    runs.push(await run("embedded, usual", [], files("usual")))
     runs.push(await run(`embedded, ${memory}`, nodeFlags, { ...files("small"), memory }))
+    runs.push(await run("embedded, usual", [], files("usual")))
     runs.push(await run(`restored, ${memory}`, nodeFlags, { ...files("restored", "small"), memory }))
   }
   if (parts.includes("node")) runs.push(await runNode())
@@ -77,7 +85,7 @@ const printRuns = (runs: ReadonlyArray<Run>): void => {
     ])
   )
   console.log(table(["what", "phase", "rows or calls/s", "application's CPU µs each", "peak MB so far"], lines))
-  const [usual, small] = runs
+  const [small, usual] = runs
   if (usual === undefined || small === undefined) return
   for (const [i, { cpuMs, ms, name }] of usual.phases.entries()) {
     const own = small.phases[i]!

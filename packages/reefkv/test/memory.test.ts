@@ -21,9 +21,9 @@ const firstBatchOf = async (options: OpenOptions): Promise<number | undefined> =
 
 test("the batches of a load follow the option, and without it the container", async () => {
   using limit = spyOn(process, "constrainedMemory").mockReturnValue(2 ** 64)
-  expect([await firstBatchOf({}), await firstBatchOf({ memory: "256MiB" })]).toEqual([2_048, 256])
+  expect([await firstBatchOf({}), await firstBatchOf({ memory: "256MiB" })]).toEqual([2_048, 128])
   limit.mockReturnValue(256 * 2 ** 20)
-  expect([await firstBatchOf({}), await firstBatchOf({ memory: 2 ** 30 })]).toEqual([256, 2_048])
+  expect([await firstBatchOf({}), await firstBatchOf({ memory: 2 ** 30 })]).toEqual([128, 2_048])
 })
 
 test.each([

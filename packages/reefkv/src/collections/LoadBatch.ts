@@ -21,6 +21,9 @@ const batchBytesMax = onePhaseBytesMax / 2
 /** The share of the limits that a transaction aims at, so that slightly larger rows fit too. */
 const aimedShare = 0.9
 
+/** The objects of a batch should die young, and a small process has a very small young generation. */
+const loadShareOf = (batchShare: number): number => (batchShare < 1 ? batchShare / 2 : 1)
+
 /** All rows before the bad one are written. */
 export class BadRow {
   readonly cause: unknown
@@ -60,7 +63,7 @@ export class LoadBatch {
     const { index, unique } = writer.definition
     this.writer = writer
     this.settings = settings
-    this.batchShare = writer.access.batchShare ?? 1
+    this.batchShare = loadShareOf(writer.access.batchShare ?? 1)
     this.fittingRows = this.rowsFitting(1, (2 + index.length + unique.length) / onePhaseKeysMax)
   }
 
