@@ -9,8 +9,9 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["indexes", [1, 2, 3], ["indexed", "searchesWhileFilling", "entriesChecked"]],
   ["live", [1, 2, 3], ["results", "changes", "currentLoops"]],
   ["migrations", [1, 2, 3], ["upgrade", "downgrade", "lockedOut", "rowsChecked"]],
-  ["queues", [2, 3, 4], ["furtherRuns", "cancelled", "keptIds", "jobTransactions", "messagesChecked"]],
-  ["schedules", [2], ["occurrences", "occurrencesInSequence", "schedulesStopped"]],
+  ["queues", [2, 3, 4], ["furtherRuns", "cancelled", "keptIds", "postponed", "jobTransactions", "messagesChecked"]],
+  ["tenants", [1, 2], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
+  ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
   ["locks", [3, 4], ["leases", "leasesLost", "leasesRenewed"]],
   ["counters", [1], ["additions", "totalsChecked", "createdWithTtl"]]
 ]

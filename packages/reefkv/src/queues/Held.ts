@@ -133,11 +133,14 @@ export class Held {
     const putBack = async (rows: QueueRows): Promise<void> => {
       const own = await this.findOwn(rows)
       if (own === undefined) throw errorIn(messages.name, "the job no longer has its message", "conflict")
-      const key = queueKeys.waiting(dueMsAt(await rows.nowMs()), this.serial)
+      const nowMs = await rows.nowMs()
+      // A message that is due would go into its lane, under another key.
+      const key = queueKeys.waiting(Math.max(nowMs + 1, dueMsAt(nowMs)), this.serial)
       const message: Message = { ...without(this.taken.message, "isSuspect", "lease"), hasPlace: true }
       await rows.unlink([[own, this.message]])
       // Both begin at once, so a transaction that has not awaited this call cannot commit the delete alone.
-      await Promise.all([rows.messages.delete(...own), rows.put([[key, message]])])
+      await Promise.all([rows.messages.delete(...own), rows.messages.put(key, message)])
+      await rows.put([[key, message]])
     }
     if (tx !== undefined) return putBack(this.rowsIn(tx))
     return this.inOrder(() => transaction((own) => putBack(new QueueRows(own, messages))))
@@ -147,8 +150,8 @@ export class Held {
     const { clock, leaseMs, messages } = this.holder
     const { endMs, message } = this.taken
     // The program need not pass a transaction with `timestamp`, so the time is that of the take plus what has passed since.
-    const timestamp = async () => later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
-    return new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
+    const timestamp = later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
+    return new QueueRows({ in: (definition) => tx.in(definition), timestamp: async () => timestamp }, messages)
   }
 
   /** `deleteWithOthers`: see `Acknowledger.delete`. */

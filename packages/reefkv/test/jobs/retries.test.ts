@@ -163,15 +163,15 @@ test("postpone is rolled back with its transaction, and works after the lease wa
   expect([await jobs.cancel(id), await rows()]).toEqual([true, []])
 })
 
-test("a transaction that does not await postpone loses no message", async () => {
+test.each([{}, { group: "a" }])("a transaction that does not await postpone loses no message: %j", async (options) => {
   const { db, jobs } = start()
-  for (let i = 0; i < 40; i++) await jobs.send(`${i}`)
+  for (let i = 0; i < 40; i++) await jobs.send(`${i}`, options)
   const handle = (job) =>
     db.transaction(async (tx) => {
       void job.postpone("1h", tx)
-      for (let i = 0; i < Number(job.value); i++) await undefined
+      for (let i = 0; i < 3 * Number(job.value); i++) await undefined
     })
-  jobs.consume(handle, { retry: "1h" })
+  jobs.consume(handle, { retry: "1h", groupConcurrency: 1 })
   await pause(500)
   expect(await jobs.counts()).toEqual({ ...none, delayed: 40 })
 })

@@ -8,6 +8,7 @@ import { live } from "./live.ts"
 import { locks } from "./locks.ts"
 import { queues } from "./queues/index.ts"
 import { schedules } from "./schedules.ts"
+import { tenants } from "./tenants.ts"
 
 export const applications: ReadonlyArray<Application> = [
   rows,
@@ -15,6 +16,7 @@ export const applications: ReadonlyArray<Application> = [
   migrations,
   live,
   queues,
+  tenants,
   schedules,
   locks,
   counters

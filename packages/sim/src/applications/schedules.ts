@@ -4,6 +4,7 @@
  *    steady      every second; the workers store it
  *    replaced    alternates between every second and every other second, so it has all even seconds
  *    stopped     is stopped and stored again, each time with the next number as its value
+ *    skipping    every second with `overlap: "skip"`, and its jobs take longer than that
  */
 import { type Database, type Job, queue, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -21,6 +22,8 @@ class Occurrences {
   private readonly run: ApplicationRun
   /** By the name of the schedule, and then by the time of the occurrence. */
   private readonly seen = new Map<string, Map<number, { readonly id: string; readonly ranMs: number }>>()
+  /** For each occurrence of `skipping` that has begun, whether a job of it has returned. */
+  private readonly hasReturned = new Map<number, boolean>()
   /** When the schedule `stopped` with each value was gone. */
   readonly stoppedMs = new Map<number, number>()
 
@@ -43,6 +46,17 @@ class Occurrences {
     run.assert(first.id === id, `${what} was sent twice, as ${first.id} and as ${id}`)
     if (!byTime.has(atMs)) run.count("occurrences")
     this.seen.set(name, byTime.set(atMs, first))
+    if (name === "skipping") await this.workAlone(what, atMs)
+  }
+
+  private async workAlone(what: string, atMs: number): Promise<void> {
+    const { hasReturned } = this
+    const isBesideEarlier = [...hasReturned].some(([ms, isOver]) => ms < atMs && !isOver)
+    this.run.assert(!isBesideEarlier, `${what} was sent before the previous one had ended`)
+    if (!hasReturned.has(atMs)) hasReturned.set(atMs, false)
+    await sleep(between(500, 2_500))
+    hasReturned.set(atMs, true)
+    this.run.count("occurrencesAlone")
   }
 
   /** Each multiple of `periodMs` between the two times must have run, unless a downtime excuses it. */
@@ -74,6 +88,7 @@ export const schedules: Application = {
       const consumer = consume(db)
       while (round < adminRounds) {
         await untilDone(() => db.in(ticks).repeat("steady", 0, everySecond))
+        await untilDone(() => db.in(ticks).repeat("skipping", 0, { ...everySecond, overlap: "skip", priority: 1 }))
         await sleep(between(500, 2_500))
       }
       await consumer.stop()
@@ -96,6 +111,7 @@ export const schedules: Application = {
       setup: async (db) => {
         await db.in(ticks).repeat("steady", 0, everySecond)
         await db.in(ticks).repeat("replaced", 0, everyOtherSecond)
+        await db.in(ticks).repeat("skipping", 0, { ...everySecond, overlap: "skip" })
         storedMs = await nowOf(db)
       },
       processes: { admin, ada: worker, bob: worker, eve: worker },
@@ -113,7 +129,7 @@ export const schedules: Application = {
           (await jobs.repeating()).every(({ next }) => next.getTime() > endMs)
         )
         const names = (await jobs.repeating()).map(({ name }) => name)
-        run.assert(names.join() === "replaced,steady", `the stored schedules are ${names.join()}`)
+        run.assert(names.join() === "replaced,skipping,steady", `the stored schedules are ${names.join()}`)
         for (const name of names) await jobs.stopRepeating(name)
         await waitUntil("the queue is not empty", async () => Object.values(await jobs.counts()).every((n) => n === 0))
         await consumer.stop()

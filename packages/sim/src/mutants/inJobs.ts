@@ -43,6 +43,44 @@ export const inJobs: MutantsByName = {
     from: "message.attempts >= attemptsMax",
     to: "message.attempts + 1 >= attemptsMax"
   },
+  "postponed-job-lost": {
+    what: "the return of a handler deletes the message that it has postponed",
+    workload: "queues",
+    in: "Held.postpone",
+    from: "this.isDone = true"
+  },
+  "own-id-dropped": {
+    what: "the message that a job sends with its own id is dropped as a duplicate",
+    workload: "tenants",
+    in: "makeWriter",
+    from: "earlier === undefined &&"
+  },
+  "group-over-limit": {
+    what: "a consumer counts only its own jobs of a group",
+    workload: "tenants",
+    in: "Taker.freeSlots",
+    from: "endMs > nowMs ||"
+  },
+  "priority-reversed": {
+    what: "the lowest priority runs first",
+    workload: "tenants",
+    in: "laneOf",
+    from: "priorityMax - priority",
+    to: "priorityMax + priority"
+  },
+  "pause-ignored": {
+    what: "a consumer takes messages of a paused queue",
+    workload: "tenants",
+    in: "Taker.finishAndTake",
+    from: "isPaused || free === 0",
+    to: "free === 0"
+  },
+  "overlap-after-repeat": {
+    what: "repeat forgets the last job of a schedule that must not overlap",
+    workload: "schedules",
+    in: "makeSchedules",
+    from: "...(before?.last && { last: before.last })"
+  },
   "occurrence-skipped-by-repeat": {
     what: "repeat moves an unchanged schedule past the occurrences that were not sent yet",
     workload: "schedules",

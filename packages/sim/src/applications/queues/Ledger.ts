@@ -13,7 +13,15 @@ export const commits = collection("commits", { key: [Number], value: unchecked<n
 export const attemptsMax = 3
 export const groupConcurrency = 1
 
-export type Behaviour = "returns" | "commits" | "fails once" | "hangs once" | "works long" | "always fails"
+export type Behaviour =
+  | "returns"
+  | "commits"
+  | "fails once"
+  | "hangs once"
+  | "works long"
+  | "always fails"
+  | "gives up"
+  | "postpones"
 
 export interface Entry {
   readonly number: number
@@ -31,6 +39,7 @@ export interface Entry {
   cancelled: Happened
   discarded: Happened
   runs: number
+  postponements: number
   /** The next run must have at least this attempt number. */
   nextAttempt: number
   hasFailed: boolean
@@ -68,6 +77,7 @@ export class Ledger {
       cancelled: "no",
       discarded: "no",
       runs: 0,
+      postponements: 0,
       nextAttempt: 1,
       hasFailed: false,
       hasReturned: false,
@@ -141,11 +151,19 @@ export class Ledger {
     return this.entries.filter(({ isParked, sent }) => isParked && sent === "yes").length
   }
 
-  private checkLetter({ attempts, error, id, value }: DeadLetter<number>, commits: number): void {
+  private checkLetter(letter: DeadLetter<number>, commits: number): void {
+    const { attempts, causes, error, failedAt, id, stack, value } = letter
     const entry = this.get(value)
     const name = `the dead letter of ${nameOf(entry)}`
     this.run.assert(id === (entry.id ?? id), `${name} has the id ${id}`)
-    this.run.assert(attempts >= Math.max(attemptsMax, entry.nextAttempt - 1), `${name} has only ${attempts} attempts`)
+    const hasGivenUp = error.startsWith("UnrecoverableError")
+    this.run.assert(failedAt !== undefined, `${name} has no time`)
+    this.run.assert(!hasGivenUp || (stack !== undefined && causes.length === 1), `${name} has no stack or no cause`)
+    if (hasGivenUp) this.run.count("givenUp")
+    this.run.assert(
+      attempts >= Math.max(hasGivenUp ? 1 : attemptsMax, entry.nextAttempt - 1),
+      `${name} has only ${attempts} attempts`
+    )
     this.run.assert(
       entry.hasFailed || error.includes("lease has ended"),
       `${name} has never failed, but says: ${error}`

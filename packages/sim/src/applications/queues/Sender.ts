@@ -5,7 +5,21 @@ import { between, chance, nowOf, oneOf, outcomeOf, rollBack, sleep, timeOf } fro
 import { type Behaviour, type Entry, groupConcurrency, type Ledger, nameOf, outbox, work } from "./Ledger.ts"
 
 const anyBehaviour = (): Behaviour =>
-  oneOf(["returns", "returns", "commits", "commits", "fails once", "hangs once", "works long", "always fails"])
+  oneOf([
+    "returns",
+    "returns",
+    "commits",
+    "commits",
+    "fails once",
+    "hangs once",
+    "works long",
+    "always fails",
+    "gives up",
+    "postpones"
+  ])
+
+/** Such a message waits under another key while it is due, so each call must find it there too. */
+const anyLane = (): SendOptions => oneOf([{}, {}, {}, { priority: oneOf([-3, 5]) }, { group: oneOf(["a", "b"]) }])
 
 const anyLane = (): SendOptions =>
   oneOf<SendOptions>([
@@ -87,7 +101,7 @@ export class Sender {
     if (entry.isParked) entry.dueMs = Number.POSITIVE_INFINITY
     const outcome = await outcomeOf(() =>
       this.db.transaction(async (tx) => {
-        await tx.in(work).send(entry.number, entry.isParked ? { delay: "1d" } : {})
+        await tx.in(work).send(entry.number, { ...anyLane(), ...(entry.isParked && { delay: "1d" }) })
         await tx.in(outbox).put([entry.number], true)
         if (chance(0.2)) throw rollBack
       })

@@ -1,5 +1,5 @@
 /** A consumer whose jobs behave as the ledger says, and check that they may run. */
-import type { Consumer, Database, Job } from "reefkv"
+import { type Consumer, type Database, type Job, UnrecoverableError } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { between, chance, nowOf, sleep } from "../calls.ts"
 import { attemptsMax, commits, type Entry, groupConcurrency, type Ledger, nameOf, work } from "./Ledger.ts"
@@ -23,7 +23,8 @@ export class Worker {
       concurrency: between(1, 4),
       groupConcurrency,
       lease: `${leaseMs}ms`,
-      retry: "50ms",
+      groupConcurrency: 2,
+      ...(chance(0.5) ? { retry: "50ms" } : { backoff: (attempt) => `${attempt * 40}ms`, jitter: 0.5 }),
       stopTimeout: "100ms",
       // Only a job without a time limit can still commit after a long pause.
       ...(chance(0.5) ? { timeout: `${timeoutMs}ms` as const } : {})
@@ -47,6 +48,11 @@ export class Worker {
       entry.hasFailed = true
     })
     try {
+      if (entry.dueMs > 0) {
+        const { dueMs } = entry
+        this.run.assert((await nowOf(this.db)) >= dueMs, `${nameOf(entry)} runs before its time`)
+      }
+      if (entry.behaviour === "postpones" && entry.postponements < 2) return await this.postpone(job, entry)
       await this.behave(job, entry)
       entry.hasReturned = true
     } catch (error) {
@@ -72,10 +78,21 @@ export class Worker {
     this.run.count(entry.runs === 1 ? "firstRuns" : "furtherRuns")
   }
 
+  private async postpone(job: Job<number>, entry: Entry): Promise<void> {
+    const delayMs = between(0, 300)
+    const dueMs = (await nowOf(this.db)) + delayMs
+    entry.nextAttempt = Math.min(entry.nextAttempt, job.attempt)
+    if (chance(0.5)) await job.postpone(`${delayMs}ms`)
+    else await this.db.transaction((tx) => job.postpone(new Date(dueMs), tx))
+    entry.dueMs = Math.max(entry.dueMs, dueMs)
+    entry.postponements += 1
+    this.run.count("postponed")
+  }
+
   private async behave(job: Job<number>, entry: Entry): Promise<void> {
     const { db } = this
-    const { behaviour, dueMs, runs } = entry
-    if (dueMs > 0) this.run.assert((await nowOf(db)) >= dueMs, `${nameOf(entry)} runs before its time`)
+    const { behaviour, runs } = entry
+    if (behaviour === "gives up") throw new UnrecoverableError("the job gives up", { cause: "a reason" })
     if (behaviour === "returns") return
     if (behaviour === "always fails" || (behaviour === "fails once" && runs === 1)) throw new Error("the job fails")
     // Both outlast the lease. A job that hangs also outlasts its time limit, and then tries to commit.

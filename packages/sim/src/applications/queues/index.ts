@@ -52,11 +52,17 @@ export const queues: Application = {
         await last.stop()
         const kinds = (await db.in(work.messages).list().toArray()).map(([[kind]]) => kind)
         run.assert(!kinds.some((kind) => kind.startsWith("slot:")), "a group has a slot in use, although no job runs")
+        const letters = await Array.fromAsync(jobs.dead())
         ledger.check({
           counts: await jobs.counts(),
-          letters: await Array.fromAsync(jobs.dead()),
+          letters,
           commits: new Map((await db.in(commits).list().toArray()).map(([[number], count]) => [number, count]))
         })
+        const discarded = await jobs.discardAll()
+        run.assert(
+          discarded === letters.length,
+          `discardAll has deleted ${discarded} of ${letters.length} dead letters`
+        )
       }
     }
   }
