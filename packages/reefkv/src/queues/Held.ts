@@ -220,7 +220,8 @@ export class Held {
     const { messages, transaction } = this.holder
     return transaction(async (tx) => {
       const rows = new QueueRows(tx, messages)
-      if (!(await this.deleteOwn(rows))) return false
+      // A consumer that took the message after this lease hands it back under the key of this lease, with a newer count of attempts.
+      if (!(await this.deleteAt(rows, await this.findOwn(rows)))) return false
       await write(rows)
       return true
     }, options)
@@ -228,12 +229,13 @@ export class Held {
 
   private async deleteOwn(rows: QueueRows): Promise<boolean> {
     // A postponed message can be due at the very time at which its lease would have ended.
-    const deleteAt = async (key: QueueKey | undefined): Promise<boolean> => {
-      if (key === undefined || !(await rows.messages.delete(...key))) return false
-      await rows.unlink([[key, this.message]])
-      return true
-    }
-    return (!this.isPostponed && (await deleteAt(this.key))) || deleteAt(await this.findOwn(rows))
+    return (!this.isPostponed && (await this.deleteAt(rows, this.key))) || this.deleteAt(rows, await this.findOwn(rows))
+  }
+
+  private async deleteAt(rows: QueueRows, key: QueueKey | undefined): Promise<boolean> {
+    if (key === undefined || !(await rows.messages.delete(...key))) return false
+    await rows.unlink([[key, this.message]])
+    return true
   }
 
   private async findOwn({ messages }: QueueRows): Promise<QueueKey | undefined> {

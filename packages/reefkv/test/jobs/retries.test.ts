@@ -190,3 +190,25 @@ test.each<[(db) => Array<unknown>, string]>([
   expect(events.map(({ error }) => error.message)).toEqual([expect.stringContaining(message)])
   expect(await jobs.counts()).toEqual({ ...none, delayed: 1 })
 })
+
+test("a consumer that has lost its lease leaves alone what the next one has handed back", async () => {
+  let isCutOff = false
+  const transaction = (body, options) => (isCutOff ? fail() : world().store.transaction(body, options))
+  const first = world()
+    .process({ onEvent: () => {} }, { transaction })
+    .in(work)
+  await first.send("a")
+  const stale = first.consume(never, { lease: "1s", stopTimeout: "0ms" })
+  await pause(10)
+  isCutOff = true
+  const { jobs } = start()
+  const got = []
+  const next = jobs.consume(({ attempt }) => got.push(attempt) && never(), { stopTimeout: "0ms" })
+  await pause(1_200)
+  await next.stop()
+  isCutOff = false
+  await stale.stop()
+  jobs.consume(({ attempt }) => got.push(attempt))
+  await pause(100)
+  expect(got).toEqual([2, 2])
+})
