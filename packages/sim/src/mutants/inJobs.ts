@@ -55,7 +55,7 @@ export const inJobs: MutantsByName = {
     in: "makeWriter",
     from: "earlier === undefined &&"
   },
-  "group-over-limit": {
+  "group-limit-per-process": {
     what: "a consumer counts only its own jobs of a group",
     workload: "tenants",
     in: "Taker.freeSlots",

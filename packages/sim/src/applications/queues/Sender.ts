@@ -19,8 +19,6 @@ const anyBehaviour = (): Behaviour =>
   ])
 
 /** Such a message waits under another key while it is due, so each call must find it there too. */
-const anyLane = (): SendOptions => oneOf([{}, {}, {}, { priority: oneOf([-3, 5]) }, { group: oneOf(["a", "b"]) }])
-
 const anyLane = (): SendOptions =>
   oneOf<SendOptions>([
     {},

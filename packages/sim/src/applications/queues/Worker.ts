@@ -23,7 +23,6 @@ export class Worker {
       concurrency: between(1, 4),
       groupConcurrency,
       lease: `${leaseMs}ms`,
-      groupConcurrency: 2,
       ...(chance(0.5) ? { retry: "50ms" } : { backoff: (attempt) => `${attempt * 40}ms`, jitter: 0.5 }),
       stopTimeout: "100ms",
       // Only a job without a time limit can still commit after a long pause.
