@@ -3,7 +3,6 @@
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
-import type { Isolation } from "@reefkv/client/facade"
 import {
   checkOptions,
   checkSurplus,
@@ -16,33 +15,17 @@ import {
 import { runCall } from "@reefkv/client/parts"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
+import type { CommonOptions } from "./CommonOptions.ts"
 import { checkHalfRestored } from "./checkHalfRestored.ts"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 import { makeRealClock } from "./common/Clock.ts"
 import { errorIn } from "./common/errors.ts"
-import { makeWarn, type OnEvent } from "./common/events.ts"
+import { makeWarn } from "./common/events.ts"
 import { refuseOldNode } from "./common/oldNode.ts"
 import { type Database, makeDatabase } from "./Database.ts"
 import { embeddedOf } from "./embeddedOf.ts"
 import { checkSlowMs } from "./ObservedCalls.ts"
 import { simulatedOpenOf } from "./simulatedOpen.ts"
-
-export interface CommonOptions {
-  /** The timeout of a call in milliseconds, including all of its retries. Default 15,000. */
-  readonly timeoutMs?: number
-  /**
-   * The default isolation of `db.transaction` and `db.raw.transaction`. With `"serializable"`, transactions behave as if
-   * they ran one at a time. Default `"snapshot"`.
-   */
-  readonly isolation?: Isolation | undefined
-  /** Receives the events of background work. By default, failures are reported as process warnings. */
-  readonly onEvent?: OnEvent
-  /**
-   * A call of a collection or queue, or a transaction, that takes so many milliseconds gives the event `slow-call`. By
-   * default no call is timed.
-   */
-  readonly slowMs?: number | undefined
-}
 
 export interface OpenOptions extends CommonOptions {
   /**

@@ -1,7 +1,7 @@
 /** How `open` and `connect` find the simulation, without loading it. */
 import type { LocalProcess } from "@reefkv/client/internal"
+import type { CommonOptions } from "./CommonOptions.ts"
 import type { Database } from "./Database.ts"
-import type { CommonOptions } from "./open.ts"
 
 /** `place` tells databases apart. It is undefined if the call names no directory or address. */
 export type SimulatedOpen = (call: string, place: string | undefined, options: CommonOptions) => Database

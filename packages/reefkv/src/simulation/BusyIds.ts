@@ -5,7 +5,7 @@
  *    are paused for a moment.
  * 2. The job is slow to end, until the processes have returned. So their next changes are too late for it, and send nothing.
  */
-import type { Faults } from "./Faults.ts"
+import type { FaultActions } from "./FaultActions.ts"
 import type { Incarnation, OpenBody, OpenCall, OpenJob } from "./Incarnation.ts"
 
 /** A sender waits so long for the job, which may have a `delay`. */
@@ -15,7 +15,7 @@ const jobWaitsMsMax = 30_000
 const lookMs = 50
 
 export class BusyIds {
-  private readonly faults: Faults
+  private readonly faults: FaultActions
   private readonly sent = new Set<string>()
   private readonly queuesWithSlowSender = new Set<string>()
   private readonly queuesWithSlowJob = new Set<string>()
@@ -25,7 +25,7 @@ export class BusyIds {
     | { readonly incarnation: Incarnation; readonly key: string; readonly endMs: number; isSlow: boolean }
     | undefined
 
-  constructor(faults: Faults) {
+  constructor(faults: FaultActions) {
     this.faults = faults
   }
 

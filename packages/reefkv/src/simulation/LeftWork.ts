@@ -8,7 +8,7 @@
 import type { BatchedRequest } from "@reefkv/client/parts"
 import { shapeKey } from "@reefkv/format"
 import { collectionKeyOf } from "./clusterFaults.ts"
-import type { Faults } from "./Faults.ts"
+import type { FaultActions } from "./FaultActions.ts"
 import type { Incarnation, OpenBody } from "./Incarnation.ts"
 
 /** The work goes on after this time if there was no commit, as in a transaction that only reads. */
@@ -24,12 +24,12 @@ interface SlowWork {
 }
 
 export class LeftWork {
-  private readonly faults: Faults
+  private readonly faults: FaultActions
   private readonly slow = new WeakMap<Incarnation, SlowWork>()
   /** Each place in the program gets the fault once. */
   private readonly hitSites = new Set<string>()
 
-  constructor(faults: Faults) {
+  constructor(faults: FaultActions) {
     this.faults = faults
   }
 

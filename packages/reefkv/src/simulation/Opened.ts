@@ -3,9 +3,10 @@
  * the result is a handle, and each of its calls goes to a database of the process that is running. `open` itself does nothing in the
  * world, because only the first run may call it.
  */
+
+import type { CommonOptions } from "../CommonOptions.ts"
 import { KvError } from "../common/errors.ts"
 import type { Database } from "../Database.ts"
-import type { CommonOptions } from "../open.ts"
 import { Driver } from "./Driver.ts"
 import { Incarnation } from "./Incarnation.ts"
 import { narrated } from "./narrated.ts"

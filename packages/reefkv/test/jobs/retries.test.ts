@@ -137,7 +137,7 @@ test.each(["alone", "in a transaction", "without await", "until a date"])(
   }
 )
 
-test("a job that goes on after postpone leaves the message alone, whoever has it by then", async () => {
+test("a job that goes on after postpone leaves the message alone, also if another job has it by then", async () => {
   const { jobs } = start()
   await jobs.send("a")
   const first = jobs.consume((job) => job.postpone("1s").then(() => pause(5_000)), { lease: "3s" })
