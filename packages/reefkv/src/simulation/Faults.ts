@@ -12,7 +12,7 @@ import { shapeKey } from "@reefkv/format"
 import type { Cluster, Host, Rng, WireTap } from "@reefkv/sim-world/internal"
 import type { AppProcess } from "./AppProcess.ts"
 import { BusyIds } from "./BusyIds.ts"
-import { drawClockOffsets } from "./clockOffsets.ts"
+import { drawClockLags } from "./clockLags.ts"
 import { codec, collectionKeyOf, drawClusterFault, splitAt } from "./clusterFaults.ts"
 import type { Driver } from "./Driver.ts"
 import { describeTime } from "./describeValue.ts"
@@ -68,11 +68,16 @@ export class Faults implements Moments {
   private readonly ends = new Set<() => void>()
   private readonly isOfUser: boolean
   private readonly hasWrongClocks: boolean
+  private readonly doWrongClocksAgree: boolean
   private readonly busyIds: BusyIds | undefined
   private readonly leftWork: LeftWork | undefined
   private isClusterHit = false
 
-  constructor(driver: Driver, cluster: Cluster, plan: Pick<Plan<unknown>, "faults" | "isOfUser">) {
+  constructor(
+    driver: Driver,
+    cluster: Cluster,
+    plan: Pick<Plan<unknown>, "doWrongClocksAgree" | "faults" | "isOfUser">
+  ) {
     const { world } = driver
     // Wrong clocks last for the whole run, so they are not aimed at a moment.
     const allowed: ReadonlyArray<FaultKind> = plan.faults.filter((kind) => kind !== "clocks")
@@ -93,6 +98,7 @@ export class Faults implements Moments {
     )
     const adds = (kind: FaultKind): boolean => plan.isOfUser && share > 0 && plan.faults.includes(kind)
     this.hasWrongClocks = adds("clocks")
+    this.doWrongClocksAgree = plan.doWrongClocksAgree === true
     this.leftWork = adds("kills") && world.seed % 2 === 0 ? new LeftWork(this) : undefined
     this.busyIds = adds("pauses") && world.seed % 2 === 1 ? new BusyIds(this) : undefined
     this.intensity = this.rng.pick([0.4, 0.6, 0.8])
@@ -101,7 +107,7 @@ export class Faults implements Moments {
 
   begin(targets: ReadonlyArray<AppProcess>): void {
     this.targets = targets
-    if (this.hasWrongClocks) this.setClocks()
+    if (this.hasWrongClocks && targets.length > 1) this.setClocks()
     const hasMore = (): boolean => this.kinds.size > 0 && this.targets.length > 0 && this.total < faultsMax
     this.driver.world.repeat(
       () => (hasMore() ? this.rng.between(1, 2 * idleMs) : undefined),
@@ -322,16 +328,13 @@ export class Faults implements Moments {
   /** It does not count in `total`, because it explains no error of a call, and leaves the chances of other faults as they are. */
   private setClocks(): void {
     const { driver, targets } = this
-    const offsets = drawClockOffsets(driver.world, targets.length)
+    const lags = drawClockLags(driver.world, targets.length, this.doWrongClocksAgree)
     this.counts.clocks++
     for (const [at, { host, name }] of targets.entries()) {
-      const ms = offsets[at] ?? 0
-      host.wallSkewMs = ms
-      driver.tell({
-        who: name,
-        text: `its clock is ${describeTime(Math.abs(ms))} ${ms < 0 ? "behind" : "ahead"}`,
-        isFault: true
-      })
+      const ms = lags[at] ?? 0
+      if (ms === 0) continue
+      host.wallSkewMs = -ms
+      driver.tell({ who: name, text: `its clock is ${describeTime(ms)} behind`, kind: "clocks", isFault: true })
     }
   }
 

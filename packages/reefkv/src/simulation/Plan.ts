@@ -38,6 +38,8 @@ export interface Plan<State> {
    * may split inside a collection.
    */
   readonly isOfUser: boolean
+  /** Wrong clocks are all behind by the same time. See `runAndBlameClocks`. */
+  readonly doWrongClocksAgree?: boolean
   /** Our own workloads use it to observe the cluster and to split its regions. It is called before `setup`. */
   readonly onCluster?: (cluster: Cluster) => void
 }

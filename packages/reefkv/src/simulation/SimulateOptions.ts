@@ -35,7 +35,7 @@ export interface FaultOptions {
   readonly conflicts?: boolean
   /** A store or the scheduler is killed, paused or cut off, or a region splits. */
   readonly cluster?: boolean
-  /** The wall clocks of the processes differ, by up to six minutes. `setup`, `check` and the database have the right time. */
+  /** The wall clocks of the processes differ, by up to six minutes. None is ahead of `setup`, `check` and the database. */
   readonly clocks?: boolean
 }
 

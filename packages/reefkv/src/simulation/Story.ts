@@ -76,6 +76,15 @@ export class Story {
     return undefined
   }
 
+  /** True if `check` has thrown, and until then the other run has the same calls, with the same values in `check`. */
+  checksSameAs(other: Story): boolean {
+    const stepsOf = ({ lines }: Story): ReadonlyArray<string> =>
+      lines.flatMap(({ kind, text, who }) => (kind === "clocks" ? [] : [`${who} ${who === "check" ? text : kind}`]))
+    const thrownAt = stepsOf(this).findIndex((step) => step.startsWith("check throws"))
+    const theirs = stepsOf(other)
+    return thrownAt >= 0 && stepsOf(this).every((step, at) => at >= thrownAt || step === theirs[at])
+  }
+
   private print(isShown: (at: number) => boolean): string {
     const width = this.lines.reduce((most, { who }) => Math.max(most, Math.min(who.length, nameLengthMax)), 0)
     const printed: Array<string> = []

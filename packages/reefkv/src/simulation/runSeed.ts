@@ -3,7 +3,7 @@
  *
  *   start the cluster ─▶ setup ─▶ processes and workers, under faults, until the work is done ─▶ stop the workers ─▶ check
  */
-import { types } from "node:util"
+import { inspect, types } from "node:util"
 import { Livelock } from "@reefkv/sim-world/internal"
 import { loadIndexCheck } from "../collections/loadIndexCheck.ts"
 import { loadCronLibrary } from "../queues/cron.ts"
@@ -33,6 +33,8 @@ export interface SeedResult {
   readonly faults: FaultCounts
   readonly story: Story
   readonly failure: Failure | undefined
+  /** The state before `check`. Only runs in one process can be compared by this text. */
+  readonly stateWithoutTimes: string | undefined
 }
 
 /** The time that workers get after the last fault, to connect again and to see the last changes. */
@@ -42,12 +44,13 @@ export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<S
   await Promise.all([loadCronLibrary(), loadIndexCheck()])
   const driver = new Driver(seed)
   let faults = noFaults()
+  let run: Run<State> | undefined
   const jobs = new JobOutcomes()
   await withSimulatedGlobals(driver, async (patches) => {
     try {
       const cluster = await startCluster(driver)
       plan.onCluster?.(cluster)
-      const run = new Run({ driver, cluster, jobs, globals: new ProcessGlobals(driver, patches) }, plan)
+      run = new Run({ driver, cluster, jobs, globals: new ProcessGlobals(driver, patches) }, plan)
       faults = run.faults.counts
       await run.all()
     } catch (error) {
@@ -69,12 +72,18 @@ export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<S
     virtualMs: world.nowMs,
     faults,
     story,
-    failure
+    failure,
+    stateWithoutTimes: run?.stateWithoutTimes
   }
 }
 
+/** A time near the start of a run: in seconds, in milliseconds or as a date. */
+const timePattern = /\b176\d{7}(?:\d{3})?(?:\.\d+)?|\b202[56]-\d\d-\d\dT[\d:.]+Z/g
+const stateLimits = { depth: 8, maxArrayLength: 1_000, breakLength: Number.POSITIVE_INFINITY, customInspect: false }
+
 class Run<State> {
   readonly faults: Faults
+  stateWithoutTimes: string | undefined
   private readonly driver: Driver
   private readonly plan: Plan<State>
   private created: { readonly state: State } | undefined
@@ -111,6 +120,7 @@ class Run<State> {
       await this.finishWork(all, horizonMs)
     }
     await this.stop(all)
+    this.stateWithoutTimes = inspect(this.created?.state, stateLimits).replace(timePattern, "time")
     await this.runAlone("check", plan.check)
   }
 

@@ -2,11 +2,12 @@
 import { stripVTControlCharacters } from "node:util"
 import { terminalText } from "@reefkv/wire"
 import { print } from "../common/events.ts"
+import { runAndBlameClocks, type Verdict } from "./blameClocks.ts"
 import type { Failure } from "./Driver.ts"
 import { shortened } from "./describeValue.ts"
 import { noFaults } from "./Faults.ts"
 import { JobOutcomes } from "./JobOutcomes.ts"
-import { faultKinds, type Plan, planOf, seedsOf } from "./Plan.ts"
+import { faultKinds, planOf, seedsOf } from "./Plan.ts"
 import { runSeed, type SeedResult } from "./runSeed.ts"
 import type { SimulateOptions, SimulationReport } from "./SimulateOptions.ts"
 import { SimulationError } from "./SimulationError.ts"
@@ -19,26 +20,30 @@ export const runSeeds = async <State>(options: SimulateOptions<State>): Promise<
   const seeds: Array<{ seed: number; hash: string }> = []
   const faults = noFaults()
   const jobs = new JobOutcomes()
-  let firstResult: SeedResult | undefined
+  let firstVerdict: Verdict<State> | undefined
+  let clockWarning: string | undefined
   for (let seed = first; seed < first + count; seed++) {
-    const result = await runSeed(plan, seed)
+    const verdict = await runAndBlameClocks(plan, seed)
+    const { advice, result, warning } = verdict
     const { courseHash, failure } = result
-    firstResult ??= result
+    firstVerdict ??= verdict
+    clockWarning ??= warning
     if (failure?.reason === "not-simulated" || failure?.reason === "stuck") throw errorOf(result, failure)
-    const again = failure !== undefined || seed === first ? await checkRepeatable(plan, result) : result
+    const again = failure !== undefined || seed === first ? await checkRepeatable(verdict) : result
     // State that grows from run to run can fail a later seed twice in the same way. Then the first seed has changed too.
-    if (failure !== undefined && seed !== first) await checkRepeatable(plan, firstResult)
-    if (failure !== undefined) throw errorOf(result, failure, again.hash !== result.hash)
+    if (failure !== undefined && seed !== first) await checkRepeatable(firstVerdict)
+    if (failure !== undefined) throw errorOf(result, failure, again.hash !== result.hash, advice)
     seeds.push({ seed, hash: courseHash })
     jobs.add(result.jobs)
     for (const kind of faultKinds) faults[kind] += result.faults[kind]
   }
   for (const warning of jobs.warnings()) print(warning)
+  if (clockWarning !== undefined) print(clockWarning)
   return { seeds, faults }
 }
 
 /** Returns the second run. */
-const checkRepeatable = async <State>(plan: Plan<State>, before: SeedResult): Promise<SeedResult> => {
+const checkRepeatable = async <State>({ plan, result: before }: Verdict<State>): Promise<SeedResult> => {
   const again = await runSeed(plan, before.seed)
   if (again.failure?.reason === "not-simulated") throw errorOf(again, again.failure)
   if (again.courseHash === before.courseHash && again.failure?.reason === before.failure?.reason) return again
@@ -61,12 +66,13 @@ const checkRepeatable = async <State>(plan: Plan<State>, before: SeedResult): Pr
 const errorOf = (
   { seed, story }: SeedResult,
   { cause, message, reason }: Failure,
-  hasOtherValues = false
+  hasOtherValues = false,
+  advice = ""
 ): SimulationError => {
   // Assertion libraries colour their messages.
   const problem = terminalText(shortened(stripVTControlCharacters(message).trimEnd(), problemLengthMax))
   const repeat = `Repeat this run with the option { seed: ${seed} }, or with REEFKV_SEED=${seed}.`
   const values = hasOtherValues ? "Some values differ between the runs of this seed, such as the ids of a library." : ""
-  const parts = [`seed ${seed}: ${problem}`, story.short(), values, repeat].filter((part) => part !== "")
+  const parts = [`seed ${seed}: ${problem}`, story.short(), values, advice, repeat].filter((part) => part !== "")
   return new SimulationError(parts.join("\n\n"), { reason, seed, story: story.whole(), cause })
 }
