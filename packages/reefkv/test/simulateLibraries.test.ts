@@ -187,3 +187,30 @@ test("a consumer whose jobs never succeed gets a warning, and one that recovers 
     warnings.mockRestore()
   }
 })
+
+test("a consumer that has succeeded in an earlier seed gets no warning", async () => {
+  const warnings = spyOn(process, "emitWarning").mockImplementation(() => {})
+  try {
+    await simulate({
+      seeds: 2,
+      faults: false,
+      processes: { shop: (db) => db.in(mails).send({}) },
+      workers: { mailer: (db, { seed }) => db.in(mails).consume(() => expect(seed).toBe(1), { attempts: 1 }) }
+    })
+    expect(warnings.mock.calls).toEqual([])
+  } finally {
+    warnings.mockRestore()
+  }
+})
+
+test("a job that is slow to end stays within its timeout", async () => {
+  const shop = async (db) => {
+    await db.in(mails).send({}, { id: "ada" })
+    await sleep(3_000)
+  }
+  const faults = { lostAnswers: false, kills: false, partitions: false, cluster: false, clocks: false }
+  const mailer = (db) => db.in(mails).consume(() => {}, { timeout: "1s" })
+  const story = (await run({ processes: { shop }, workers: { mailer }, faults }, 9)).story.whole()
+  expect(story).toContain("is slow to end")
+  expect(story).not.toContain("job-failed")
+})

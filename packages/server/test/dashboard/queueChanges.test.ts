@@ -51,3 +51,16 @@ test("a long change goes on after its request, and only once for each queue", ()
     }
   )
 })
+
+test("long changes of different queues run side by side, up to a limit", () =>
+  withRoute(
+    () => Effect.never,
+    function* (post) {
+      const requests = []
+      for (let at = 0; at < 17; at++) {
+        requests.push(yield* Effect.forkChild(post({ action: "resendAll", queue: `mail ${at}` })))
+      }
+      yield* TestClock.adjust("20 seconds")
+      expect(yield* Effect.forEach(requests, Fiber.join)).toEqual([...Array(16).fill(202), 503])
+    }
+  ))
