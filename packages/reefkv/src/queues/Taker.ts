@@ -26,6 +26,7 @@ import { PageSize, pageBytesMax } from "../common/PageSize.ts"
 import { Bookmarks } from "./Bookmarks.ts"
 import { Choice, type Chosen } from "./Choice.ts"
 import { DueRows, keyAfter, keyAt } from "./DueRows.ts"
+import { EndedLeases } from "./EndedLeases.ts"
 import type { Holder, Taken } from "./Held.ts"
 import { crashesOfSuspect } from "./Isolation.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
@@ -90,6 +91,7 @@ interface Run {
 export class Taker {
   private readonly options: TakerOptions
   private readonly size = new PageSize(jumpMax)
+  private readonly endedLeases: EndedLeases
   private marks = new Bookmarks()
   private promotionsAtMs = 0
   private conflicts = 0
@@ -97,12 +99,16 @@ export class Taker {
 
   constructor(options: TakerOptions) {
     this.options = options
+    this.endedLeases = new EndedLeases(options, (key) => options.processed.has(generatedId(serialOf(key))))
   }
 
   /** Deletes the `finished` messages, and takes up to `free` that are due. */
   async take(free: number, finished: ReadonlyArray<Stored>): Promise<Batch> {
     const { messages, shapes, store } = this.options
     await shapes.check(messages)
+    const cursor = free > 0 ? this.marks.cursors.get(lanesEnd) : undefined
+    const frontMs = cursor && (await this.endedLeases.moveToFront(cursor))
+    if (frontMs !== undefined) this.marks.rewind(frontMs)
     let runs = 0
     const { batch, marks, promotionsAtMs } = await store.transaction(async (txn) => {
       const run = await this.begin(txn)

@@ -99,6 +99,24 @@ test("a message keeps its priority through a retry, a lost lease and a resend, a
   expect(got.at(-1)).toBe("scheduled/1")
 })
 
+test.each([
+  ["at once", 0, {}, "0/1 1/1 2/1 killed/2 3/1"],
+  ["after the lease", 600_000, {}, "0/1 killed/2 1/1 2/1 3/1"],
+  ["with a delayed message", 0, { delay: "1ms" }, "0/1 1/1 2/1 killed/2 3/1"]
+])("a killed job does not wait behind a backlog, if the next process starts %s", async (_, downMs, options, order) => {
+  const dying = start()
+  await dying.jobs.send("killed", options)
+  dying.jobs.consume(never, { lease: "2500ms" })
+  await pause(10)
+  await sendAll(numbered(50))
+  dying.kill()
+  await pause(downMs)
+  const got = []
+  start().jobs.consume(({ attempt, value }) => got.push(`${value}/${attempt}`) && pause(got.length > 5 ? 0 : 1_001))
+  await pause(6_000)
+  expect([got.slice(0, 5).join(" "), got.length, await rows()]).toEqual([order, 51, []])
+})
+
 test("groups take turns with each other and with the messages that have none", async () => {
   for (const group of ["a", "b", undefined]) await sendAll(numbered(3, group ?? "-"), { group })
   const got = record(10)
