@@ -45,6 +45,8 @@ export interface Message {
   readonly interrupted?: number
   /** Several attempts have lost their lease, so the next one runs alone in its process. */
   readonly isSuspect?: true
+  /** It has a lane, and its job has postponed it. Such messages take turns with the rest of their lane. */
+  readonly isPostponed?: true
   readonly lease?: MessageLease
   /** The id that the program gave it. */
   readonly id?: string

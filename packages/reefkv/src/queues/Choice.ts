@@ -154,7 +154,7 @@ export class Choice {
 
   /** Chooses among the messages of a range until it has enough. Returns the key of the last one that it has looked at. */
   private async visit(from: QueueKey, to: QueueKey, isFromHead = true): Promise<QueueKey | undefined> {
-    const { floors } = this.marks
+    const { floors, rounds } = this.marks
     let last: QueueKey | undefined
     let lane: number | undefined
     /** How many messages of a newer program the lane has had. Undefined after any other that stays there. */
@@ -176,6 +176,14 @@ export class Choice {
           continue
         }
         last = key
+        const round = found.stored[1].isPostponed && rounds.get(lane)
+        if (round && isBefore(key, round) && isBefore(round, to)) {
+          const laneEnd = keyAt(lane + laneStep)
+          at = isBefore(to, laneEnd) ? to : laneEnd
+          await this.visit(round, at, false)
+          await this.visit(key, round, false)
+          continue
+        }
         const verdict = this.consider(found)
         if (verdict === "blocked") at = keyAt(lane + laneStep)
         if (verdict === "stays") newer = undefined
@@ -225,6 +233,7 @@ export class Choice {
 
   private add({ bytes, stored }: Found, slot?: number): void {
     this.chosen.push({ stored, slot })
+    this.marks.noteTaken(stored)
     this.bytes += bytes
   }
 

@@ -136,7 +136,8 @@ export class Held {
       const nowMs = await rows.nowMs()
       // A message that is due would go into its lane, under another key.
       const key = queueKeys.waiting(Math.max(nowMs + 1, dueMsAt(nowMs)), this.serial)
-      const message: Message = { ...without(this.taken.message, "isSuspect", "lease"), hasPlace: true }
+      const rest = without(this.taken.message, "isSuspect", "lease")
+      const message: Message = { ...rest, hasPlace: true, ...(hasLane(rest) && { isPostponed: true }) }
       await rows.unlink([[own, this.message]])
       // Both begin at once, so a transaction that has not awaited this call cannot commit the delete alone.
       await Promise.all([rows.messages.delete(...own), rows.messages.put(key, message)])

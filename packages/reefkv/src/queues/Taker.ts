@@ -255,7 +255,7 @@ export class Taker {
       }
       if (after.isSuspect) events.push({ type: "job-suspected", ...job, attempt: attemptsOf(after) + 1 })
       const lease = { endMs: nowMs + leaseMs, taken: timestamp, ...(slot !== undefined && { slot }) }
-      const message = { ...(after.dueMs === undefined ? after : without(after, "dueMs")), lease }
+      const message = { ...(hasLane(after) ? without(after, "dueMs", "isPostponed") : after), lease }
       taken.push({ key: queueKeys.waiting(lease.endMs, serialOf(key)), message, endMs, dueMs: dueMsOf(key, before) })
     }
     await rows.put(taken.map(({ key, message }) => [key, message]))

@@ -117,6 +117,35 @@ test.each([
   expect([got.slice(0, 5).join(" "), got.length, await rows()]).toEqual([order, 51, []])
 })
 
+test.each([{}, { priority: 1 }, { group: "a" }])(
+  "jobs that postpone themselves until a later one is done do not hold it back: %j",
+  async (options) => {
+    await sendAll([...numbered(3, "parent"), ...numbered(2, "child")], options)
+    await sendAll(["low"], { priority: -1 })
+    const done = []
+    const handle = async (job) => {
+      await pause(100)
+      if (job.value.startsWith("parent") && done.length < 2) await job.postpone("50ms")
+      else done.push(job.value)
+    }
+    start().jobs.consume(handle, { concurrency: "group" in options ? 2 : 1, groupConcurrency: 1 })
+    await pause(2_000)
+    expect([done.filter((value) => value !== "low").toSorted(), await rows()]).toEqual([
+      [...numbered(2, "child"), ...numbered(3, "parent")],
+      []
+    ])
+  }
+)
+
+test("a message that is postponed again and again keeps its priority", async () => {
+  await sendAll(["low"])
+  await sendAll(["high"], { priority: 1 })
+  const got = []
+  start().jobs.consume((job) => got.push(job.value) < 4 && job.postpone("0s"))
+  await pause(100)
+  expect(got.join(" ")).toBe("high high high high low")
+})
+
 test("groups take turns with each other and with the messages that have none", async () => {
   for (const group of ["a", "b", undefined]) await sendAll(numbered(3, group ?? "-"), { group })
   const got = record(10)
