@@ -67,6 +67,8 @@ export class Choice {
   private bytes = 0
   private passedRows = 0
   private floorRows = 0
+  /** The last page has ended in the backlog of a group at its limit. So will the next one probably, and its rows are read in vain. */
+  private isAmongBlocked = false
   private firstDueMs: number | undefined
 
   constructor(rows: DueRows, marks: Bookmarks, size: PageSize, wish: Wish) {
@@ -186,6 +188,7 @@ export class Choice {
         }
         const verdict = this.consider(found)
         if (verdict === "blocked") at = keyAt(lane + laneStep)
+        this.isAmongBlocked = verdict === "blocked" && rows.at(-1)?.stored[0][1] === lane && found !== rows.at(-1)
         if (verdict === "stays") newer = undefined
         if (verdict !== "newer") continue
         if (newer !== undefined && (++newer >= floorRowsMin || floor !== undefined)) floors.set(lane, keyAfter(key))
@@ -278,7 +281,8 @@ export class Choice {
     const { chosen, passedRows, size, wish } = this
     // One more shows whether there is a backlog. The more rows were passed, the more will probably follow.
     const ahead = from[1] >= lanesEnd && wish.count < aheadRows && this.isBacklog ? aheadRows : 0
-    const limit = Math.min(size.rows, wish.count - chosen.length + this.jumpLeft + passedRows + ahead) + 1
+    const wanted = wish.count - chosen.length + this.jumpLeft + passedRows + ahead
+    const limit = (this.isAmongBlocked && from[1] < lanesEnd ? 1 : Math.min(size.rows, wanted)) + 1
     const page = await this.rows.page(from, to, limit)
     if (page.rows.length > 0) size.cut(page.rows, ({ bytes }) => bytes)
     return page

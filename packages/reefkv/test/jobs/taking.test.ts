@@ -1,6 +1,6 @@
 /** Which message a consumer takes next, and what that costs. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { laneOf } from "@reefkv/format/internal"
+import { laneOf, queueKeys } from "@reefkv/format/internal"
 import { queue, unchecked } from "../../src/index.ts"
 import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
 
@@ -141,7 +141,7 @@ test("a message that is postponed again and again keeps its priority", async () 
   await sendAll(["low"])
   await sendAll(["high"], { priority: 1 })
   const got = []
-  start().jobs.consume((job) => got.push(job.value) < 4 && job.postpone("0s"))
+  start().jobs.consume((job) => got.push(job.value) < 4 && job.postpone("1ms").then(() => pause(5)))
   await pause(100)
   expect(got.join(" ")).toBe("high high high high low")
 })
@@ -186,6 +186,61 @@ test("the backlog of a group at its limit is neither read nor moved", async () =
   await pause(10)
   expect(got.toSorted()).toEqual(["big0", "low", "none", "other"])
   expect(cost.scanned + cost.writes).toBeLessThan(100)
+})
+
+test("a consumer with many free places reads few rows of each group at its limit", async () => {
+  for (const group of numbered(8)) await sendAll(numbered(30), { group })
+  const { cost, jobs } = start()
+  jobs.consume(({ value }) => value === "other" || never(), { concurrency: 40, groupConcurrency: 1 })
+  await pause(10)
+  cost.scanned = 0
+  await jobs.send("other")
+  await pause(10)
+  expect(await jobs.counts()).toEqual({ ...none, waiting: 232, running: 8 })
+  expect(cost.scanned).toBeLessThan(300)
+})
+
+/** A process whose transactions fail while it is cut off. Its jobs go on. */
+const cutOff = () => {
+  const link = { isCut: false }
+  const transaction = (body, options) =>
+    link.isCut ? Promise.reject(new Error("away")) : world().store.transaction(body, options)
+  return { link, jobs: world().process({}, { transaction }).in(work) }
+}
+
+test("a job that has outlasted its lease still counts for its group in its own process", async () => {
+  await sendAll(numbered(2), { group: "a" })
+  const { jobs, link } = cutOff()
+  const got = []
+  const options = { groupConcurrency: 1, lease: "3s" }
+  jobs.consume(({ value }) => got.push(value) && never(), options)
+  await pause(10)
+  link.isCut = true
+  await pause(3_500)
+  link.isCut = false
+  jobs.consume(({ value }) => got.push(value), options)
+  await pause(100)
+  expect(got).toEqual(["0"])
+})
+
+test.each([
+  ["ends", 3_800],
+  ["renews it and ends", 5_500]
+])("a job that %s after its lease leaves the slot to the job that has it now", async (_, ms) => {
+  await sendAll(["late"], { group: "a" })
+  const { jobs, link } = cutOff()
+  const late = jobs.consume(() => pause(ms), { groupConcurrency: 1, lease: "3s" })
+  await pause(10)
+  link.isCut = true
+  void late.stop()
+  await pause(3_500)
+  const slot = queueKeys.slot("a", 0)
+  const other = { serial: [1n, 1], endMs: Number.MAX_SAFE_INTEGER }
+  const table = start().db.in(work.messages)
+  await table.put(slot, other)
+  link.isCut = false
+  await pause(3_000)
+  expect([await table.get(...slot), await rows()]).toEqual([other, ["slot:a"]])
 })
 
 test("a dead process keeps its slot for its lease, and its message stays the first of the group", async () => {
