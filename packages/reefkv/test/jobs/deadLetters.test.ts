@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { valueLimits } from "@reefkv/format/internal"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
-const { nowMs, pause, rows, start } = jobWorld()
+const { nowMs, pause, rows, start, world } = jobWorld()
 
 const letterOf = async (thrown: () => unknown, value = "a") => {
   const { jobs } = start()
@@ -121,4 +121,15 @@ test("resendAll ends although its messages fail again, and discardAll leaves no 
   await pause(100)
   expect([await jobs.discardAll(), await jobs.discardAll(), await jobs.resendAll()]).toEqual([50, 0, 0])
   expect(await rows()).toEqual([])
+})
+
+test("discardAll leaves the letter of a message that was sent after it began", async () => {
+  const { jobs } = await fillWithDead(20)
+  let count = 0
+  const transaction = async (body, options) => {
+    if (++count === 3) await jobs.send("later").then(() => pause(10))
+    return world().store.transaction(body, options)
+  }
+  expect(await world().process({}, { transaction }).in(work).discardAll()).toBe(20)
+  expect(await jobs.counts()).toEqual({ ...none, dead: 1 })
 })

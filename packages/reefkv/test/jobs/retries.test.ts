@@ -212,3 +212,17 @@ test("a consumer that has lost its lease leaves alone what the next one has hand
   await pause(100)
   expect(got).toEqual([2, 2])
 })
+
+test("postpone rejects as soon as the attempt has timed out, so the attempt counts", async () => {
+  const { jobs } = start()
+  await jobs.send("a")
+  const { promise, resolve } = Promise.withResolvers()
+  const handle = (job) => {
+    job.signal.addEventListener("abort", () => resolve(job.postpone("1h").catch(String)))
+    return never()
+  }
+  jobs.consume(handle, { attempts: 1, timeout: "1s" })
+  await pause(1_100)
+  expect(await promise).toContain("has not ended within its timeout")
+  expect(await jobs.counts()).toEqual({ ...none, dead: 1 })
+})
