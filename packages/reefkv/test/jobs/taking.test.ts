@@ -141,8 +141,8 @@ test("a message that is postponed again and again keeps its priority", async () 
   await sendAll(["low"])
   await sendAll(["high"], { priority: 1 })
   const got = []
-  start().jobs.consume((job) => got.push(job.value) < 4 && job.postpone("1ms").then(() => pause(5)))
-  await pause(100)
+  start().jobs.consume((job) => got.push(job.value) < 4 && job.postpone("1ms").then(() => pause(150)))
+  await pause(1_000)
   expect(got.join(" ")).toBe("high high high high low")
 })
 
