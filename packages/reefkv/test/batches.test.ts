@@ -18,11 +18,10 @@ let most: number
 beforeEach(async () => {
   world = await virtualStore()
   most = 0
-  const measured = <Reader extends KvSnapshot>(reader: Reader, isSummed: boolean): Reader => {
-    let sum = 0
+  const measured = <Reader extends KvSnapshot>(reader: Reader, isSummed: boolean, read = { sum: 0 }): Reader => {
     const note = <A>(found: A, values: ReadonlyArray<Uint8Array | undefined>): A => {
-      sum = (isSummed ? sum : 0) + values.filter((value) => (value?.length ?? 0) > data.length).length
-      most = Math.max(most, sum)
+      read.sum = (isSummed ? read.sum : 0) + values.filter((value) => (value?.length ?? 0) > data.length).length
+      most = Math.max(most, read.sum)
       return found
     }
     const own: Partial<KvSnapshot> = {
@@ -33,8 +32,16 @@ beforeEach(async () => {
         const iterate = async function* () {
           for await (const entry of scan) yield note(entry, [entry[1]])
         }
-        return { ...scan, [Symbol.asyncIterator]: iterate, toArray: () => Array.fromAsync(iterate()) }
-      }
+        const pages = async function* () {
+          for await (const page of scan.pages()) yield page.map((entry) => note(entry, [entry[1]]))
+        }
+        return { ...scan, [Symbol.asyncIterator]: iterate, toArray: () => Array.fromAsync(iterate()), pages }
+      },
+      // A consumer reads through a view of its transaction. Without direct reads, all of them pass the methods above.
+      frozen: () =>
+        new Proxy(measured(reader.frozen(), true, read), {
+          get: (view, name) => (name === "direct" ? undefined : view[name])
+        })
     }
     return new Proxy(reader, { get: (_, name) => Reflect.get(own, name) ?? Reflect.get(reader, name) })
   }

@@ -33,7 +33,7 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     name: "close does not wait for accepted writes",
     rows: 12,
     in: "WriteQueue.until",
-    from: "if (isDone()) return",
+    from: "if (isDone() || this.isCutOff) return",
     to: "return"
   },
   {
