@@ -90,6 +90,15 @@ test("a node waits for a running store that does not reach it, but not for a dea
   expect(await whyBehind()).toBeUndefined()
 })
 
+test("a node waits until the leader hears its scheduler and its store", async () => {
+  const { cluster, whyBehind } = makeCluster()
+  cluster.schedulers[0]!.is_silent = true
+  cluster.stores[0]!.state_name = "Disconnected"
+  expect(await whyBehind()).toBe("the leader does not hear its scheduler")
+  cluster.schedulers[0]!.is_silent = false
+  expect(await whyBehind()).toBe("the leader does not hear its store")
+})
+
 test("a node of a new cluster waits for its voter, also before the third store has joined", async () => {
   const { cluster, whyBehind } = makeCluster()
   cluster.stores.pop()

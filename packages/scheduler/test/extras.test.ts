@@ -84,6 +84,39 @@ test("killed extra nodes are replaced at once, are forgotten, and can come back"
     })
   ))
 
+test("a silent extra store is not forgotten while it has a replica", () =>
+  run(
+    Effect.gen(function* () {
+      const { cluster, onExtras, service } = yield* scaledOut(Sharing)
+      cluster.deaf = true
+      for (const region of cluster.regions.values()) {
+        region.leaderStoreId = region.meta.peers.find(({ storeId }) => peers.includes(storeId)).storeId
+        region.term++
+      }
+      for (const id of extras) cluster.live.delete(id)
+      yield* cluster.settle(2 * forgetAfterMs, 2_000)
+      expect(onExtras()).toEqual(Array(12).fill(1))
+      expect(yield* idsOf(service)).toEqual([...peers, ...extras])
+    })
+  ))
+
+test("after a restart of the scheduler, an extra store is not forgotten before all regions have reported", () =>
+  run(
+    Effect.gen(function* () {
+      const disk = new MemoryDisk()
+      const before = yield* scaledOut(Spare, disk)
+      yield* before.stop
+      const { service } = yield* startScheduler(disk, { storeDisconnectedMs: 3_000, mergeScheduleLimit: 0 })
+      const cluster = new FakeCluster(service)
+      for (const id of peers) yield* cluster.listen(id)
+      yield* cluster.settle(2 * forgetAfterMs, 2_000)
+      expect(yield* idsOf(service)).toEqual([...peers, ...extras])
+      for (const [id, region] of before.cluster.regions) cluster.regions.set(id, region)
+      yield* cluster.settle(forgetAfterMs, 2_000)
+      expect(yield* idsOf(service)).toEqual(peers)
+    })
+  ))
+
 test("a permanent store stays so, also with a new volume, and an extra one can become permanent", () =>
   run(
     Effect.gen(function* () {
