@@ -49,6 +49,8 @@ spec:
     spec:
       # On SIGTERM the application calls `db.close()`, which hands over what its node holds.
       terminationGracePeriodSeconds: 90
+      # As process 1, the application would not get a SIGTERM that comes while `open` still waits.
+      shareProcessNamespace: true
       securityContext: { runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch }
       affinity:
         podAntiAffinity:

@@ -34,6 +34,10 @@ test("a misspelt field and a wrong type are found", () => {
   expect(problemOf(wrong)).toContain("must be integer")
 })
 
+test("the application is not process 1, which ignores a SIGTERM that comes before it has a handler", () => {
+  expect(readManifest("application").pod.shareProcessNamespace).toBe(true)
+})
+
 describe.each([...manifestNames])("%s.yaml", (name) => {
   const { headless, objects, services, set } = readManifest(name)
 
