@@ -12,4 +12,4 @@ export const gapText = (aheadMs: number): string =>
 export const stepText = (skippedMs: number): string =>
   `the clock has stepped forward by ${duration(skippedMs)}, as after a pause of the machine. That time counts for TTLs, delays and leases.`
 
-export const gapAdvice = `Check the clock. TTLs, delays and leases keep their length within ${catchUpRate * 100} %, while the time approaches the clock.`
+export const gapAdvice = `Check the clock. TTLs, delays and leases keep their length within ${catchUpRate * 100} %, while the time approaches the clock. Until then the dates of jobs, schedules and restores are off by the gap.`
