@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { nodeMark } from "@reefkv/client/embedded/toNode"
 import { expandHome } from "@reefkv/disk/internal"
 import { Effect, Schema } from "effect"
+import { addressOf } from "../settings/address.ts"
 import { makeAskPort, whyNotReady } from "./askPort.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
 import { whyNotOwnName } from "./ownName.ts"
@@ -52,7 +53,10 @@ const statusOf = (answer: typeof Answer.Type, peers: number, isFirstStart: boole
 /** Returns the effect that asks. Call it before the node starts: only its first start waits for replicas. */
 export const makeNodeStatus = Effect.fnUntraced(function* (values: NodeValues) {
   const parts = yield* nodeParts(values, [])
-  const { address, member } = parts
+  const { address, listen, member } = parts
+  const listening = addressOf(listen.host, listen.port)
+  // The node cannot check that its address leads to it, because another machine may forward the ports.
+  const whileClosed = `the node is starting${listening === address ? "" : `, or ${address} does not lead to ${listening}, on which it listens`}`
   const isFirstStart = !existsSync(join(expandHome(values.node.dataDir), nodeMark))
   const ask = yield* makeAskPort(values.security)
   const waiting = (waitsFor: string): NodeStatus => ({ serves: false, waitsFor })
@@ -63,7 +67,7 @@ export const makeNodeStatus = Effect.fnUntraced(function* (values: NodeValues) {
     return statusOf(yield* ask(address, "/status", Answer), member.server.initialCluster.length, isFirstStart)
   }).pipe(
     Effect.catch(({ isClosed, message }) =>
-      Effect.map(whyNotOwnName(parts), (why) => waiting(why ?? (isClosed ? "the node is starting" : message)))
+      Effect.map(whyNotOwnName(parts), (why) => waiting(why ?? (isClosed ? whileClosed : message)))
     )
   )
 })

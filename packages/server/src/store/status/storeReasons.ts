@@ -7,6 +7,9 @@ import type { StatusSource } from "./StatusSource.ts"
 
 /** How many ids a reason names. */
 const idsMax = 10
+const fullDisk = "the disk is full"
+
+export const isOfFullDisk = (reason: string): boolean => reason.startsWith(fullDisk)
 
 export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
   if (!source.serving()) return ["the store has stopped"]
@@ -24,7 +27,7 @@ export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
   const reserveBytes = reserveOf(stats, source.config.diskReserveBytes)
   const availableBytes = roomOnDisk(stats, reserveBytes)
   if (availableBytes !== undefined && availableBytes < reserveBytes) {
-    reasons.push(`the disk is full: ${availableBytes} bytes are free, and writes need ${reserveBytes}`)
+    reasons.push(`${fullDisk}: ${availableBytes} bytes are free, and writes need ${reserveBytes}`)
   }
   return reasons
 }
