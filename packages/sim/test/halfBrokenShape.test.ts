@@ -9,9 +9,15 @@ import { Machines } from "../src/workloads/health/Machines.ts"
 import { Rules } from "../src/workloads/health/Rules.ts"
 import { Status } from "../src/workloads/health/Status.ts"
 
-/** Returns what `plot` has found in a cluster of so many nodes with three seats, which is well at its start. */
-const withNodes = (count, plot) => {
-  let seed = 1
+const seedMax = 1_000
+const unsuitable = Symbol("unsuitable")
+
+/**
+ * Returns what `plot` has found in a cluster of so many nodes with three seats, which is well at its start. If the cluster does not
+ * suit it, `plot` returns `unsuitable` and gets the next one.
+ */
+const withNodes = (count, plot, firstSeed = 1) => {
+  let seed = firstSeed
   const fits = ({ kind, seats, stores, zones }) => kind === "nodes" && stores === count && seats === 3 && !zones
   while (!fits(drawLayout(seed))) seed++
   let found: unknown
@@ -23,7 +29,7 @@ const withNodes = (count, plot) => {
     found = plot(run, machines)
   }
   expect(runSeed({ name: "shape", what: "", options: drawHealthOptions, play }, seed).failure).toBeUndefined()
-  return found
+  return found === unsuitable && seed < seedMax ? withNodes(count, plot, seed + 1) : found
 }
 
 test("a healthy node is not removed while the disk of another one hangs", () => {
@@ -47,6 +53,9 @@ test.each([0, 1])("the seat of a dead node goes to the standby that is not slow 
   const hasSeats = withNodes(5, (run, machines) => {
     const standbys = machines.all.filter((one) => machines.seatOf(one) === undefined)
     const [slow, sound] = [standbys[which], standbys[1 - which]]
+    // A store measures its disk only while it shares a region.
+    const peers = run.cluster.knownRegions().flatMap((region) => region.peers)
+    if (!peers.some(({ storeId }) => run.cluster.storeOf(storeId) === slow.store)) return unsuitable
     for (const { disk } of [slow.store, slow.member]) disk.stallLogMs = 600
     run.forMs(8_000)
     machines.kill(
