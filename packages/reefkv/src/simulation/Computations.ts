@@ -23,6 +23,8 @@ export class Computations {
   private readonly streams = new Set<Transform>()
   private readonly unseen: UnseenWork
   private ownImmediate: unknown
+  /** On Deno even a saved timer function gives a virtual timer to the code of a run (namedImports.ts). */
+  private readonly outsideOfRun = AsyncLocalStorage.snapshot()
 
   constructor(unseen: UnseenWork) {
     this.unseen = unseen
@@ -73,10 +75,12 @@ export class Computations {
   async finish(): Promise<boolean> {
     for (let turns = 0, kind = this.running(); kind !== undefined; kind = this.running()) {
       if (++turns > turnsMax) return false
-      await new Promise((resolve) => {
-        if (kind === "immediate" || turns === 1) this.ownImmediate = realTimers.setImmediate(resolve)
-        else realTimers.setTimeout(resolve, 1)
-      })
+      await new Promise((resolve) =>
+        this.outsideOfRun(() => {
+          if (kind === "immediate" || turns === 1) this.ownImmediate = realTimers.setImmediate(resolve)
+          else realTimers.setTimeout(resolve, 1)
+        })
+      )
     }
     return true
   }

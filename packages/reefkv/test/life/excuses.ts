@@ -4,6 +4,8 @@ import { plannedFailure } from "./app/jobCalls.ts"
 
 export const isPlanned = ({ error, field, message, queue, type }) => {
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
+  // Only this queue has messages that end their process.
+  if (type === "job-suspected") return queue === "imports"
   // A new version can search before its first write has added the index.
   if (type === "index-unused" && message.includes("until a write")) return true
   // Version 3 has no index on `town` until the upgrade, and the older ones have none on `city` after `dropIndex`.

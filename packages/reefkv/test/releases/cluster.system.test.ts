@@ -4,10 +4,17 @@ import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { type LocalClusterOptions, startLocalCluster } from "@reefkv/process"
 import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
-import { Effect, Logger } from "effect"
+import { Clock, Effect, Logger } from "effect"
 import { runAt } from "../../../ctl/test/support/runCtl.ts"
 import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
 import { centurySeconds, rawPairs, txnPairs } from "./sample.ts"
+
+/** A test moves `Date.now` for `ctl`. The cluster stands for another machine, and would count that step as elapsed time. */
+const realNow = Date.now
+const clusterClock: Clock.Clock = Object.assign(Object.create(Clock.Clock.defaultValue()), {
+  currentTimeMillisUnsafe: realNow,
+  currentTimeMillis: Effect.sync(realNow)
+})
 
 const withCluster = (
   options: Pick<LocalClusterOptions, "directory" | "engine" | "stores"> & { readonly apiVersion: string },
@@ -23,7 +30,12 @@ const withCluster = (
     const { schedulerAddress, startRest } = yield* startLocalCluster({ ...options, ...silent, port: 0, storeFlags })
     yield* startRest
     yield* Effect.promise(() => use(schedulerAddress))
-  }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise)
+  }).pipe(
+    Effect.scoped,
+    Effect.provideService(Clock.Clock, clusterClock),
+    Effect.provide(Logger.layer([])),
+    Effect.runPromise
+  )
 
 const expectSample = async (kv, withTransactions: boolean) => {
   expect(await pairsIn(kv)).toEqual(rawPairs)
@@ -86,7 +98,6 @@ test.each(archivesOf("backups").flatMap((archive) => Object.keys(ways).map((way)
     await withCluster(
       { directory: files.directory, engine: "memory", stores: 1, apiVersion: way === "exports" ? "v2" : "auto" },
       async (pd) => {
-        const realNow = Date.now
         using _ = spyOn(Date, "now").mockImplementation(() => realNow() + 2_000 * centurySeconds)
         for (const [command, name, ...flags] of ways[way]) await ctl(pd, command, join(files.directory, name), ...flags)
         await using kv = await connect(pd)
