@@ -23,7 +23,9 @@ const patient: ReadonlyArray<string> = [
 const offline: ReadonlyArray<string> = [
   "apps/{playground,scheduler,store}/test/**",
   "chaos/test/**",
-  "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**"
+  "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**",
+  "packages/reefkv/test/{kubernetes,life}/**",
+  "packages/reefkv/test/{appNode,sharedNode}.system.test.ts"
 ]
 
 const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {

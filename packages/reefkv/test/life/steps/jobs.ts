@@ -36,13 +36,13 @@ export const work = async (life: Life, step) => {
   count("job of ticks")
 }
 
-/** The message kills one process together with other messages, and a second one alone. Then it is a dead letter. */
+/** The message kills two processes together with other messages, and a third one alone. Then it is a dead letter. */
 export const poison = async (life: Life, { slot, stamps }) => {
   const { fleet } = life
   for (const [i, stamp] of stamps.entries()) {
     await perform(life, fleet.servers[slot], { type: "sendImport", stamp, isPoison: i === 1 })
   }
-  for (let deaths = 0; deaths < 2; deaths++) {
+  for (let deaths = 0; deaths < 3; deaths++) {
     await fleet.servers[slot].dieOf({ type: "consumeImports" })
     await fleet.fill()
   }
