@@ -14,8 +14,8 @@ export const containerParts = ["container", "node"] as const
 const memory = "256MiB"
 /** As in docs/guide/limits.md. */
 const nodeFlags = [
-  "--max-semi-space-size=8",
-  "--max-old-space-size=96",
+  "--max-semi-space-size=4",
+  "--max-old-space-size=64",
   "--no-concurrent-recompilation",
   "--no-allocation-site-pretenuring"
 ]
