@@ -1,28 +1,24 @@
 /** The client sends TiKV's stores no request that would end their process, and none of our extensions. */
 import { expect, test } from "bun:test"
-import { type ApiVersion, composeTimestamp, EMPTY } from "@reefkv/wire"
-import { Effect, Exit, Scope } from "effect"
+import { composeTimestamp, EMPTY } from "@reefkv/wire"
+import { Effect } from "effect"
 import { type ConnectOptions, connect, toText } from "../src/index.ts"
 import { directReadsOf } from "../src/internal/index.ts"
-import { likeTikv } from "./likeTikv.ts"
-import { makeRealCluster } from "./RealCluster.ts"
+import type { TikvVersion } from "./tikv/Behaviour.ts"
+import { firstRelease } from "./tikv/firstRelease.ts"
+import { startTikv } from "./tikv/startTikv.ts"
 
-const start = async (apiVersion: ApiVersion, options: ConnectOptions = {}, namesVersion = false) => {
-  const scope = Scope.makeUnsafe()
-  const { address } = await Effect.runPromise(Scope.provide(makeRealCluster(1, { apiVersion }), scope))
-  const direct = await connect(address)
-  await using asking = await connect(address)
-  const [store] = await Effect.runPromise(asking.client.stores())
-  const front = await likeTikv(address, store.address, { namesVersion })
-  const kv = await connect(front.address, options)
+const start = async (apiVersion: TikvVersion, options: ConnectOptions = {}, isFirstRelease = false) => {
+  const tikv = await startTikv({ apiVersion, behaviours: isFirstRelease ? [firstRelease] : undefined })
+  const direct = await connect(tikv.cluster.address)
+  const kv = await connect(tikv.address, options)
   return {
     kv,
     direct,
-    sent: (pattern: RegExp) => front.requests.filter(({ name }) => pattern.test(name)).map(({ message }) => message),
+    sent: tikv.sent,
     [Symbol.asyncDispose]: async () => {
       await Promise.all([kv.close(), direct.close()])
-      front.close()
-      await Effect.runPromise(Scope.close(scope, Exit.void))
+      await tikv.close()
     }
   }
 }
@@ -38,12 +34,12 @@ for (const apiVersion of [undefined, "V1", "V2"] as const) {
         expect(toText(key)).toBe("k")
         break
       }
-      expect(t.sent(/notifyTxnStatus/).length > 0).toBe(isOurs)
-      expect(t.sent(/EventFeed/)[0].wantsRangeDeletions).toBe(isOurs)
+      expect(t.sent(/EventFeed/).some(({ request }) => request?.case === "notifyTxnStatus")).toBe(isOurs)
+      expect(t.sent(/EventFeed/).some(({ wantsRangeDeletions }) => wantsRangeDeletions)).toBe(isOurs)
       await t.kv.transaction((tx) => {
         for (const key of ["a", "b"]) tx.put(key, key.repeat(40_000))
       })
-      expect(t.sent(/prewrite/).map(({ useAsyncCommit }) => useAsyncCommit)).toEqual([isOurs, isOurs])
+      expect(t.sent(/KvPrewrite/).map(({ useAsyncCommit }) => useAsyncCommit)).toEqual([isOurs, isOurs])
       expect(await t.direct.snapshot().getString("b")).toHaveLength(40_000)
     })
   }
@@ -58,7 +54,7 @@ test("TiKV gets a scan of keys instead of a count", async () => {
     const direct = directReadsOf(t.kv.snapshot())
     expect((await direct.count({ start: EMPTY, end: EMPTY }, 10, false)).count).toBe(3)
     expect((await direct.peekKeys({ start: EMPTY, end: EMPTY }, 10)).mayBeFiltered).toBe(false)
-    expect(t.sent(/^scan$/)).toMatchObject([
+    expect(t.sent(/^KvScan$/)).toMatchObject([
       { keyOnly: true, countLimit: isOurs ? 10 : 0 },
       { keyOnly: true, showsReadable: isOurs }
     ])
@@ -103,5 +99,5 @@ test("TiKV gets no read of a snapshot in the future", async () => {
     expect((await failureOf(read())).reason).toBe("invalid-argument")
   }
   expect(await t.kv.snapshot({ timestamp: now }).getString("k")).toBe("v")
-  expect(t.sent(/^(get|scan)$/)).toMatchObject([{ version: now }])
+  expect(t.sent(/^Kv(Get|Scan)$/).filter(({ version }) => version > 0n)).toMatchObject([{ version: now }])
 })

@@ -98,6 +98,7 @@ test.each([
       defer: queueMicrotask,
       batchMax: 1,
       rounds: new WriteRounds(queueMicrotask, () => () => {}),
+      drains: true,
       openChannel
     })
     const detours = new Detours({

@@ -148,7 +148,10 @@ const connect = Effect.fnUntraced(function* (
     ...(yield* keyForm(pd, servers, options, connectTimeoutMs, keepsProcess)),
     makeStores: (parts) =>
       inOwnScope(
-        makeStores({ ...pd, allStores: servers.allStores }, { ...parts, connectionsPerStore, batchMax, keepsProcess })
+        makeStores(
+          { ...pd, servers, allStores: servers.allStores },
+          { ...parts, connectionsPerStore, batchMax, keepsProcess }
+        )
       ),
     options,
     renewToken: (yield* Security).token?.renew,

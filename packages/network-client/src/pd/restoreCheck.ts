@@ -2,6 +2,7 @@
 import { KEYSPACE_ID_DEFAULT, KEYSPACE_ID_NONE, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
+import { serversOf } from "../contract/Servers.ts"
 import { isUnimplemented, type PdClient } from "./PdClient.ts"
 
 /** The check of each transactional client. The key is its `watch`, which copies of the client share. */
@@ -15,12 +16,14 @@ export const hasRestoreMark = Effect.fnUntraced(
     const isMark = ({ name }: pdpb.BackupRecord) => name === mark
     const request = pdpb.UpdateBackupStateRequest.create({ listPrefixes: [mark], namesOnly: true })
     if (pd.updateBackupState !== undefined) return (yield* pd.updateBackupState(request, deadlineMs)).some(isMark)
+    // TiKV's PD keeps no such record.
+    if ((yield* serversOf({ pd }).learn(deadlineMs)).name !== "ReefKV") return false
     const { header, records } = yield* pd.call(services.PD.methods.UpdateBackupState, request, deadlineMs)
     const refusal = header?.error?.message ?? ""
     if (refusal !== "") return yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
     return records.some(isMark)
   },
-  // TiKV's PD keeps no such record, and a scheduler of an earlier release shows it only to administrators.
+  // A scheduler of an earlier release lacks the record, or shows it only to administrators.
   Effect.catchIf(
     (error) => isUnimplemented(error) || error.reason === "denied",
     () => Effect.succeed(false)

@@ -65,6 +65,7 @@ export class BatchLane implements Lane, RoundLane {
   private readonly channel: Pick<GrpcChannel, "bidi">
   private readonly defer: Defer
   private readonly batchMax: number
+  private readonly drains: boolean
   private readonly rounds: WriteRounds
   private queue: Array<Ticket> = []
   private readonly inFlight = new Map<number, Ticket>()
@@ -83,7 +84,9 @@ export class BatchLane implements Lane, RoundLane {
   /** While the transport is full, withdrawn requests are removed from the queue when it reaches this length. */
   private sweepAt = sweepMin
 
-  constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number, rounds: WriteRounds) {
+  /** `drains`: the store is ReefKV's, so it is asked to say what it has run before it ends the stream. */
+  constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number, rounds: WriteRounds, drains = true) {
+    this.drains = drains
     this.channel = channel
     this.defer = defer
     this.batchMax = batchMax
@@ -202,7 +205,7 @@ export class BatchLane implements Lane, RoundLane {
           if (this.stream === stream) this.onEnded(error)
         }
       },
-      drainOptions
+      this.drains ? drainOptions : {}
     )
     return stream
   }

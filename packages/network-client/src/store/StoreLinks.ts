@@ -51,6 +51,7 @@ export class StoreLinks {
     readonly defer: Defer
     readonly batchMax: number
     readonly rounds: WriteRounds
+    readonly drains: boolean
     /** Opens one more channel to the store. */
     readonly openChannel: Effect.Effect<Channel, never, Scope.Scope>
   }
@@ -113,8 +114,8 @@ export class StoreLinks {
   }
 
   private addRoute({ address, storeId }: Target, channels: ReadonlyArray<Channel>): StoreConnection {
-    const { batchMax, defer, rounds } = this.options
-    const lanes = channels.map((channel) => new BatchLane(channel, defer, batchMax, rounds))
+    const { batchMax, defer, drains, rounds } = this.options
+    const lanes = channels.map((channel) => new BatchLane(channel, defer, batchMax, rounds, drains))
     const first = lanes[0] as BatchLane
     const lane = (): Lane => {
       let least = first

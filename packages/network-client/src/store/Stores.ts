@@ -15,6 +15,7 @@ import { Clock, Effect, Exit, type Fiber, Result, Scope, Semaphore } from "effec
 import type { ClientStats } from "../contract/ClientStats.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { FoundNow } from "../contract/options.ts"
+import { isReefKv } from "../contract/Servers.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import { afterInput } from "../time/afterInput.ts"
 import type { Defer } from "../time/Defer.ts"
@@ -115,7 +116,8 @@ export const makeStores = Effect.fnUntraced(function* (
     })
     const channels: Array<GrpcChannel> = []
     for (let i = 0; i < options.connectionsPerStore; i++) channels.push(yield* Scope.provide(openChannel, own))
-    const links = new StoreLinks({ storeId, address }, channels, { ...options, defer, openChannel, rounds })
+    const drains = isReefKv({ pd })
+    const links = new StoreLinks({ storeId, address }, channels, { ...options, defer, drains, openChannel, rounds })
     // Finalizers run in reverse order: fail all requests of the lanes before the channels cancel their streams.
     yield* Scope.addFinalizer(
       own,

@@ -1,0 +1,20 @@
+/** What makes ReefKV look like TiKV and PD. A request passes the layers from the top, and its reply from the bottom. */
+import { apiVersions } from "./apiVersions.ts"
+import { feed } from "./feed.ts"
+import { futureTimestamps } from "./futureTimestamps.ts"
+import { onlyKvproto } from "./onlyKvproto.ts"
+import { pdHttp } from "./pdHttp.ts"
+
+export const behaviours = [
+  onlyKvproto,
+  apiVersions,
+  futureTimestamps,
+  // Each has methods of its own, so their order does not matter.
+  feed,
+  pdHttp
+] as const
+
+type HooksOf<All> = All extends readonly [(tikv: never) => { hooks?: infer First }, ...infer Rest]
+  ? First & HooksOf<Rest>
+  : unknown
+export type Hooks = HooksOf<typeof behaviours>

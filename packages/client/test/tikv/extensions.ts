@@ -1,0 +1,33 @@
+/** What ReefKV has added to the protocol of TiKV and PD. extensions.test.ts compares these tables with kvproto. */
+
+/** By message. Messages that only these fields and `ownMethods` have are not listed. */
+export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "cdcpb.ChangeDataRequest": ["wants_range_deletions"],
+  "cdcpb.Error": ["range_deleted"],
+  "kvrpcpb.ScanRequest": ["count_limit", "shows_readable"],
+  "kvrpcpb.ScanResponse": ["counted", "shows_readable"],
+  "metapb.Store": ["run", "node_address", "tenure", "can_hand_over", "api_version"],
+  "pdpb.IsBootstrappedResponse": ["serves_dual"],
+  "pdpb.RegionHeartbeatRequest": ["load_split_key"],
+  "pdpb.ReportMinResolvedTsRequest": ["gc"],
+  "pdpb.ReportMinResolvedTsResponse": ["gc"],
+  "pdpb.StoreHeartbeatResponse": ["token_time_ms"],
+  "pdpb.StoreStats": ["run", "health", "cpu"]
+}
+
+/** By enum. */
+export const ownEnumValues: Readonly<Record<string, ReadonlyArray<string>>> = {}
+
+export const ownMethods: ReadonlyArray<string> = [
+  "/backuppb.Backup/ReadBlock",
+  "/grouppb.Group/Hello",
+  "/grouppb.Group/Join",
+  "/pdpb.PD/RaiseTimestamps",
+  "/pdpb.PD/UpdateBackupState",
+  "/recoverypb.Recovery/CreateRegion",
+  "/recoverypb.Recovery/KeepReplica"
+]
+
+/** All other metadata is forbidden. Those of TiKV and PD: tikv `src/server/proxy.rs`, pd `pkg/utils/grpcutil/grpcutil.go`. */
+export const knownMetadata =
+  /^(:.*|te|content-type|user-agent|accept-encoding|grpc-.*|traceparent|tikv-forwarded-host|pd-forwarded-host|pd-allow-follower-handle|features)$/
