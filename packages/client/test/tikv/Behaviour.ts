@@ -77,6 +77,8 @@ export interface Backend {
 
 export interface Tikv extends Pick<Backend, "timestamp" | "setTimer"> {
   readonly apiVersion: TikvVersion
+  /** Only safePoints.ts sets it. */
+  gcSafePoint: bigint
   /** Makes the test fail. Throw the result to end the call too. */
   forbid(why: string): GrpcError
   /** Asks ReefKV, past all layers. */

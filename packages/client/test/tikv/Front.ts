@@ -31,6 +31,7 @@ export const makeFront = (backend: Backend, options: FrontOptions, innermost: Re
   const forbidden = new Set<string>()
   const tikv: Tikv = {
     apiVersion: options.apiVersion ?? "V1",
+    gcSafePoint: 0n,
     timestamp: backend.timestamp,
     setTimer: backend.setTimer,
     forbid: (why) => {

@@ -1,65 +1,17 @@
 /** Serves one gRPC call of a client. It does not use ReefKV's server, which adds trailers of its own and hides unknown methods. */
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
-import { decode, encode, services, tikvpb } from "@reefkv/wire"
+import { decode, encode, services } from "@reefkv/wire"
 import { probePath } from "../../../grpc/src/Keepalive.ts"
-import { type AnyMethod, type Listener, methods, type Place, type Requests } from "./Behaviour.ts"
-import { batchedMethods } from "./batched.ts"
+import type { AnyMethod, Place } from "./Behaviour.ts"
 import { knownMetadata } from "./extensions.ts"
 import type { Front } from "./Front.ts"
+import { openCall } from "./openCall.ts"
 
 const byPath: ReadonlyMap<string, AnyMethod> = new Map(
   Object.values(services).flatMap((one) => Object.values(one.methods ?? {}).map((method) => [method.path, method]))
 )
 const isOfStore = (path: string): boolean => /^\/(tikv|cdc|debug|backup|recovery)pb|^\/deadlock/.test(path)
-
-/** TiKV answers each command when it is done, in any order. Source: tikv `src/server/service/kv.rs`, `batch_commands`. */
-const openBatches = (front: Front, client: Listener<object>, storeId: Place): Requests<tikvpb.BatchCommandsRequest> => {
-  let frame: tikvpb.BatchCommandsResponse | undefined
-  let open = 0
-  let isEnding = false
-  const flush = (): void => {
-    if (frame) client.message(frame)
-    frame = undefined
-    if (isEnding && open === 0) client.ended(undefined)
-  }
-  const answer = (id: number, cmd: object): void => {
-    open--
-    if (frame === undefined) setImmediate(flush)
-    frame ??= tikvpb.BatchCommandsResponse.create()
-    frame.requestIds.push(id)
-    frame.responses.push({ cmd: cmd as never })
-  }
-  return {
-    write: ({ requestIds, requests }) => {
-      for (const [i, { cmd }] of requests.entries()) {
-        open++
-        const method = cmd && batchedMethods.get(cmd.case)
-        if (cmd === undefined || method === undefined) answer(requestIds[i], { case: "empty", value: { testId: 0 } })
-        else {
-          const onReply = (value: object) => answer(requestIds[i], { case: cmd.case, value })
-          front.call(cmd.value, { method, storeId }).then(onReply, client.ended)
-        }
-      }
-    },
-    end: () => {
-      isEnding = true
-      flush()
-    },
-    cancel: () => {}
-  }
-}
-
-const openCall = (front: Front, client: Listener<object>, method: AnyMethod, storeId: Place): Requests<never> => {
-  if (method === methods.BatchCommands) return openBatches(front, client, storeId)
-  if (method.requestStream || method.responseStream) return front.open(client, { method, storeId })
-  const onReply = (reply: object): void => {
-    client.message(reply)
-    client.ended(undefined)
-  }
-  const write = (request: object) => void front.call(request, { method, storeId }).then(onReply, client.ended)
-  return { write, end: () => {}, cancel: () => {} }
-}
 
 /** `storeAt` finds the target of a forwarded call. */
 export const serveGrpc = (
