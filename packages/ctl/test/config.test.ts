@@ -79,6 +79,11 @@ test("ctl config shows each setting as a file has it; --json and the names of th
   expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 10m"])
   await runAt(address, "config", "gc-life-time", "3600000")
   expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 1h"])
+  // Two weeks in seconds are 20 minutes in milliseconds: above the default, but less than the cluster keeps.
+  expect(await runAt(address, "config", "gc-life-time", "1209600")).toContain("1209600 has no unit")
+  expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 1h"])
+  await runAt(address, "config", "gc-life-time", "1209600ms")
+  expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 1209600ms"])
   await runAt(address, "config", "max-store-down", "2d")
   expect(await config("max-store-down")).toEqual(["schedule.max-store-down 2d"])
   expect(await config("max-store-down-time")).toEqual(["schedule.max-store-down-time 48h0m0s"])

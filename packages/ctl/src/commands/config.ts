@@ -3,6 +3,7 @@ import { findSetting, settingFromJson, settingText, settingToJson } from "@reefk
 import { Console, Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
+import type { PdApi } from "../PdApi.ts"
 import { pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 
@@ -50,17 +51,19 @@ export const changeOf = (name: string, text: string): readonly [name: string, js
 
 /**
  * The HTTP API reads a plain number as milliseconds, and scripts rely on that. It is refused where seconds may be meant and GC would
- * then delete history, which cannot be undone.
+ * then delete history, which cannot be undone: below the default, or below the time that the cluster keeps now.
  */
-const checkUnit = (name: string, text: string): Effect.Effect<void, CtlError> => {
+const checkUnit = Effect.fnUntraced(function* (api: PdApi, name: string, text: string) {
   const [setting, ms] = [findSetting(name), valueOf(text)]
-  if (!setting?.field.endsWith("Ms") || name.endsWith("-ms") || typeof ms !== "number" || ms <= 0) return Effect.void
+  if (!setting?.field.endsWith("Ms") || name.endsWith("-ms") || typeof ms !== "number" || ms <= 0) return
   const message = `${name}: ${ms} has no unit. Write ${ms}s for seconds, or ${ms}ms for milliseconds`
-  const keepsHistory = setting.field === "gcLifeTimeMs" || setting.field === "gcHoldMaxMs"
-  return keepsHistory && ms < Number(settingFromJson(setting, setting.key.defaultText))
-    ? Effect.fail(new CtlError({ message, exitCode: 2 }))
-    : Console.error(`warning: ${message}. It is read as milliseconds`)
-}
+  if (setting.field === "gcLifeTimeMs" || setting.field === "gcHoldMaxMs") {
+    const current = flat(yield* api.settings).find(([known]) => isNamed(known, name))?.[1]
+    const isShorter = [setting.key.defaultText, current].some((kept) => ms < Number(settingFromJson(setting, kept)))
+    if (isShorter) return yield* new CtlError({ message, exitCode: 2 })
+  }
+  yield* Console.error(`warning: ${message}. It is read as milliseconds`)
+})
 
 export const config = Command.make(
   "config",
@@ -77,7 +80,7 @@ export const config = Command.make(
   Effect.fnUntraced(function* ({ name, value }) {
     const api = yield* pdApi
     if (Option.isSome(name) && Option.isSome(value)) {
-      yield* checkUnit(name.value, value.value)
+      yield* checkUnit(api, name.value, value.value)
       const said = yield* api.changeSetting(...changeOf(name.value, value.value))
       yield* print({ name: name.value, value: valueOf(value.value), message: said }, () => said)
       return
