@@ -12,35 +12,33 @@ const root = join(import.meta.dir, "../..")
 const timeoutMs = 300_000
 
 interface Project {
-  /** As the guide writes it in the fences of its examples. */
-  readonly fence: string
   /** The first words of its command in the guide. */
   readonly command: string
-  /** Where the example belongs. */
-  readonly example: string
+  /** Where the example belongs, if the guide shows it. The others are among the `files`, and the guide links to them. */
+  readonly example?: string
   /** Files of this folder's parent that the project needs, by their place in the project. */
   readonly files: Readonly<Record<string, string>>
 }
 
 const projects: Readonly<Record<Language, Project>> = {
   go: {
-    fence: "go",
     command: "reefkv start -- go ",
     example: "order_test.go",
     files: { "go.mod": "go/v2.0.7.mod", "go.sum": "go/v2.0.7.sum" }
   },
   java: {
-    fence: "java",
     command: "reefkv start -- mvn ",
-    example: "src/test/java/OrderTest.java",
-    files: { "pom.xml": "guide/pom.xml" }
+    files: { "pom.xml": "guide/pom.xml", "src/test/java/OrderTest.java": "guide/OrderTest.java" }
   },
-  python: { fence: "python", command: "reefkv start -- python ", example: "test_order.py", files: {} },
+  python: { command: "reefkv start -- python ", files: { "test_order.py": "guide/test_order.py" } },
   rust: {
-    fence: "rust",
     command: "reefkv start -- cargo ",
-    example: "tests/order.rs",
-    files: { "Cargo.toml": "rust/Cargo.toml", "Cargo.lock": "rust/Cargo.lock", "src/lib.rs": "guide/lib.rs" }
+    files: {
+      "Cargo.toml": "rust/Cargo.toml",
+      "Cargo.lock": "rust/Cargo.lock",
+      "src/lib.rs": "guide/lib.rs",
+      "tests/order.rs": "guide/order.rs"
+    }
   }
 }
 
@@ -65,10 +63,12 @@ export const commandsOf = async (start: string): Promise<string> => {
 
 /** A project with the example of the guide, and the command `reefkv`. */
 export const writeProject = async (language: Language, directory: string): Promise<void> => {
-  const { example, fence, files } = projects[language]
-  const program = (await blocks()).find(({ name }) => name === fence)?.text
-  if (program === undefined) throw new Error(`docs/guide/test.md has no example for ${language}`)
-  await Bun.write(join(directory, example), program)
+  const { example, files } = projects[language]
+  if (example !== undefined) {
+    const program = (await blocks()).find(({ name }) => name === language)?.text
+    if (program === undefined) throw new Error(`docs/guide/test.md has no example for ${language}`)
+    await Bun.write(join(directory, example), program)
+  }
   for (const [to, from] of Object.entries(files)) {
     await mkdir(dirname(join(directory, to)), { recursive: true })
     await copyFile(join(import.meta.dir, "..", from), join(directory, to))

@@ -13,11 +13,11 @@ const exampleCounts = {
   "../README.md": 2,
   [guide("adapters")]: 4,
   [guide("collections")]: 6,
-  [guide("deploys")]: 3,
+  [guide("deploys")]: 2,
   [guide("expiry")]: 1,
   [guide("from-sql")]: 5,
   [guide("jobs")]: 5,
-  [guide("live")]: 2,
+  [guide("live")]: 1,
   [guide("simulate")]: 1,
   [guide("transactions")]: 3,
   [guide("watches")]: 1
