@@ -11,6 +11,7 @@ export {
   type OpenCommitFeed,
   onePhaseBytesMax,
   onePhaseKeysMax,
+  onUnordered,
   openCommitFeedOf,
   outsideTransaction,
   ownTransaction,

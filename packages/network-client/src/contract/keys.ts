@@ -22,7 +22,7 @@ export interface Range {
 }
 
 /** The part of the range that is inside the region. */
-const clip = (region: Range, { start, end }: Range): Range => ({
+export const clip = (region: Range, { start, end }: Range): Range => ({
   start: compareBytes(region.start, start) > 0 ? region.start : start,
   end: region.end.length > 0 && (end.length === 0 || compareBytes(region.end, end) < 0) ? region.end : end
 })

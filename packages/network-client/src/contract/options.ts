@@ -108,7 +108,10 @@ export interface GarbageOptions {
   readonly timeoutMs?: number
 }
 
-/** Which changes of transactional data to watch: a range of keys, or all. */
+/**
+ * Which changes of transactional data to watch: a range of keys, or all. On TiKV a change arrives up to `cdc.min-ts-interval` after
+ * its commit, one second by default.
+ */
 export interface WatchOptions extends KeyRangeOptions {
   /**
    * Changes after this revision: the `revision` of a change, or the timestamp of a snapshot. Default: changes from now on. The

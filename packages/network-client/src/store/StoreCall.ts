@@ -22,10 +22,12 @@ export const grpcCall =
 
 export type FeedListener = StreamListener<cdcpb.ChangeDataEvent>
 export type FeedRequests = Pick<RequestStream<cdcpb.ChangeDataRequest>, "write" | "cancel">
-/** Opens a stream of the store's changes. `ended` is called exactly once, also after `cancel`. */
-export type OpenFeed = (listener: FeedListener) => FeedRequests
+/** Opens a stream of the store's changes. `ended` is called exactly once, also after `cancel`. `features` are TiKV's. */
+export type OpenFeed = (listener: FeedListener, features?: string) => FeedRequests
 
 export const grpcFeed =
   (channel: Pick<GrpcChannel, "bidi">): OpenFeed =>
-  (listener) =>
-    channel.bidi(services.ChangeData.methods.EventFeed, listener)
+  (listener, features) =>
+    features === undefined
+      ? channel.bidi(services.ChangeData.methods.EventFeed, listener)
+      : channel.bidi(services.ChangeData.methods.EventFeedV2, listener, { headers: { features } })

@@ -2,6 +2,7 @@
  * All commits of a client's keys, for a continuous backup. It differs from a watch in three ways:
  *
  * - The stores resolve timestamps only when the reader asks, and not after each commit. That makes it cheap under load.
+ *   TiKV cannot be asked: there a demand waits for up to `cdc.min-ts-interval`.
  * - The reader learns up to which timestamp it has all commits, also when there were none.
  * - It does not hold old versions while it waits. The backup has a durable hold of its own.
  */
@@ -12,10 +13,13 @@ import { Effect, type Scope } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { lacksValue, type OrderedRow } from "./ChangeOrder.ts"
 import type { FeedMonitor } from "./FeedMonitor.ts"
-import { Watcher, type WatcherParts } from "./Watcher.ts"
+import type { WatcherParts } from "./Registration.ts"
+import { Watcher } from "./Watcher.ts"
 
 /** The memory for changes that the reader has not taken. Beyond it the stores send the changes again later, from their data. */
 const usualBytesMax = 32 * 1_048_576
+/** Reads of the values that a feed has left out. */
+export const valuesAtOnce = 16
 
 export interface Commits {
   /** In the order of their commits. A change without a value is a delete. The bytes can be a store's own: do not change them. */
@@ -68,7 +72,10 @@ export const commitFeedsOf = (
         if (rows instanceof KvError) return Effect.fail(rows)
         const untilTs = watcher.orderedTs
         return rows.some(lacksValue)
-          ? Effect.map(Effect.forEach(rows, withValue), (changes) => ({ changes, untilTs }))
+          ? Effect.map(Effect.forEach(rows, withValue, { concurrency: valuesAtOnce }), (changes) => ({
+              changes,
+              untilTs
+            }))
           : Effect.succeed({ changes: rows, untilTs })
       })
     }

@@ -20,7 +20,7 @@ const behindMsMax = 1_000
 export interface SharingParts {
   readonly backlogBytesMax: number
   readonly holds: Pick<Holds, "add" | "delete">
-  readonly start: (range: Range, sinceTs: bigint) => Watcher
+  readonly start: (range: Range, sinceTs: bigint, onUnordered: () => void) => Watcher
   readonly stop: (watcher: Watcher) => void
 }
 
@@ -43,8 +43,8 @@ export class SharedWatchers {
     this.parts = parts
   }
 
-  add(range: Range, sinceTs: bigint): WatchReader {
-    const reader = new WatchReader(range, sinceTs)
+  add(range: Range, sinceTs: bigint, onUnordered?: () => void): WatchReader {
+    const reader = new WatchReader(range, sinceTs, onUnordered)
     this.parts.holds.add(reader)
     this.attach(reader)
     return reader
@@ -85,10 +85,13 @@ export class SharedWatchers {
     const { range, sinceTs } = reader
     const rangeId = idOf(range)
     const known = this.joinable.get(rangeId)
-    const group =
+    const onUnordered = (): void => {
+      for (const one of group.readers) notify(one, group)
+    }
+    const group: Group =
       known !== undefined && mayJoin(known.watcher, sinceTs)
         ? known
-        : { rangeId, watcher: this.parts.start(range, sinceTs), readers: new Set<WatchReader>() }
+        : { rangeId, watcher: this.parts.start(range, sinceTs, onUnordered), readers: new Set<WatchReader>() }
     if (known?.watcher.isServed !== true) this.joinable.set(rangeId, group)
     this.join(reader, group)
     return group
@@ -98,6 +101,7 @@ export class SharedWatchers {
     reader.isParked = false
     group.readers.add(reader)
     this.groups.set(reader, group)
+    notify(reader, group)
   }
 
   /** The reader keeps its position, so that it can continue with another Watcher. */
@@ -168,6 +172,10 @@ export class SharedWatchers {
     // Those that wait must ask their new Watcher.
     for (const reader of moved) reader.wake?.()
   }
+}
+
+const notify = ({ onUnordered, sinceTs }: WatchReader, { watcher }: Group): void => {
+  if (onUnordered !== undefined && (watcher.unorderedTs ?? 0n) > sinceTs) onUnordered()
 }
 
 const mayJoin = ({ hasEnded, isServed, takenTs }: Watcher, sinceTs: bigint): boolean =>

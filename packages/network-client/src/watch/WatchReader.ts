@@ -8,6 +8,8 @@ import { keyIn } from "./Watcher.ts"
 
 export class WatchReader implements Holder {
   readonly range: Range
+  /** See `onUnordered` in makeWatch.ts. */
+  readonly onUnordered: (() => void) | undefined
   /** The reader wants no further changes up to this timestamp. Its Watcher can be behind or ahead of it. */
   sinceTs: bigint
   /** The reader has left its Watcher because its backlog is full, and continues at `sinceTs` when it has read that. */
@@ -19,7 +21,8 @@ export class WatchReader implements Holder {
   /** Pages of whole commits. Other readers can have the same rows. */
   private backlog: Array<{ readonly rows: ReadonlyArray<OrderedRow>; readonly isShared: boolean }> = []
 
-  constructor(range: Range, sinceTs: bigint) {
+  constructor(range: Range, sinceTs: bigint, onUnordered?: () => void) {
+    this.onUnordered = onUnordered
     this.range = range
     this.sinceTs = sinceTs
   }

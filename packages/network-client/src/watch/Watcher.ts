@@ -5,45 +5,35 @@
  * States of a span: locating (its region, then the store) ─▶ registered ─▶ checked (no change since its timestamp can have been
  * deleted) ─▶ … ─▶ at the ceiling, while the reader has enough to do ─▶ locating …
  *
- * A watch has a stream of its own to each store. When one region has sent a commit, the others are asked to resolve its timestamp:
- * idle regions would do so only after seconds. FeedMonitor.ts finds the registrations whose store cannot report an error.
+ * StoreAsker.ts gets resolved timestamps from ReefKV's stores, and the folder `tikv` has what differs on TiKV. FeedMonitor.ts finds
+ * the registrations whose store cannot report an error.
  */
 import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
-import { cdcpb, compareEnds, errorpb, type kvrpcpb, type metapb, type StoreId } from "@reefkv/wire"
-import { Effect, type Fiber, Result } from "effect"
+import { cdcpb, compareEnds, errorpb, type StoreId } from "@reefkv/wire"
+import { Effect, type Fiber } from "effect"
 import { own } from "../contract/Bytes.ts"
 import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import { isReefKv } from "../contract/Servers.ts"
 import { followRegionError } from "../routing/followRegionError.ts"
-import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
-import type { FeedRequests } from "../store/StoreCall.ts"
+import type { FeedListener } from "../store/StoreCall.ts"
 import type { StoreConnection } from "../store/Stores.ts"
 import { backoffs } from "../time/backoff.ts"
 import { type Held, someKey } from "../txn/Holds.ts"
-import { gcSafePointOf } from "../txn/safePoints.ts"
 import { ChangeOrder, type OrderedRow, type Span } from "./ChangeOrder.ts"
-import type { FeedMonitor, QuietFeed } from "./FeedMonitor.ts"
-import { rangeDeletionError } from "./rangeDeletion.ts"
+import type { QuietFeed } from "./FeedMonitor.ts"
+import { collectedError, finalError } from "./feedErrors.ts"
+import type { Registration, StoreStream, WatcherParts } from "./Registration.ts"
+import { SafePointCheck } from "./SafePointCheck.ts"
 import { SpanFinder } from "./SpanFinder.ts"
-import { type Blocked, unblock } from "./unblock.ts"
+import { StoreAsker } from "./StoreAsker.ts"
+import { TikvSpans } from "./tikv/TikvSpans.ts"
+import { openTikvFeed } from "./tikv/TikvStream.ts"
 
-/** The longest wait for the scheduler's safe point before it is asked again. */
-const safePointMs = 5_000
-
-const { ChangeDataRequest, ChangeDataRequest_NotifyTxnStatus, Event_LogType, Event_Row_OpType, TxnStatus } = cdcpb
-
-export interface WatcherParts {
-  readonly routing: Routing
-  readonly random: () => number
-  readonly monitor: Pick<FeedMonitor, "isSilent">
-  /** Ends locks of transactions that do not run any more, up to a timestamp. Returns a lock that stays. */
-  readonly clearLocks: (range: Range, ts: bigint) => Effect.Effect<kvrpcpb.LockInfo | undefined, KvError>
-  readonly onLongWait?: Blocked["onLongWait"]
-}
+const { ChangeDataRequest, Event_LogType, Event_Row_OpType } = cdcpb
 
 /**
  * For a reader that takes changes in large batches. The stores then resolve timestamps only after `Watcher.demand`. Keys and values
@@ -55,30 +45,6 @@ export interface OnDemand {
   readonly onProgress: () => void
 }
 
-interface StoreStream {
-  readonly storeId: StoreId
-  readonly connection: StoreConnection
-  readonly requests: FeedRequests
-  readonly registrations: Map<number, Registration>
-  /** The highest timestamp that the store was asked to resolve. */
-  askedTs: bigint
-}
-
-interface Registration {
-  readonly span: Span
-  readonly requestId: number
-  readonly stream: StoreStream
-  readonly region: CachedRegion
-  readonly peer: metapb.Peer
-  isChecked: boolean
-  /** The last resolved timestamp, which counts once the registration is checked. */
-  resolvedTs: bigint
-  /** The store resolves the timestamps of its own commits without being asked. */
-  sentTs: bigint
-  /** `resolvedTs` at the last tick of the monitor. */
-  monitoredTs: bigint
-}
-
 export class Watcher {
   private readonly parts: WatcherParts
   private readonly order: ChangeOrder
@@ -86,9 +52,9 @@ export class Watcher {
   private readonly streams = new Map<StoreId, StoreStream>()
   private readonly registered = new Map<Span, Registration>()
   private readonly fibers = new Set<Fiber.Fiber<void>>()
-  private unchecked: Array<Registration> = []
-  private isChecking = false
-  private isUnblocking = false
+  private readonly asker: StoreAsker
+  private readonly tikv: TikvSpans
+  private readonly safePoint: SafePointCheck
   /** Since a store has accepted the last registration. */
   private tokenRetries = new TokenRetries()
   private requestId = 0
@@ -96,17 +62,27 @@ export class Watcher {
   private isClosed = false
   private reader: (() => void) | undefined
   private readonly onDemand: OnDemand | undefined
-  private demandedTs = 0n
 
   constructor(parts: WatcherParts, range: Range, sinceTs: bigint, onDemand?: OnDemand) {
     this.parts = parts
     this.onDemand = onDemand
     this.order = new ChangeOrder(range, sinceTs, onDemand?.bytesMax ?? parts.routing.settings.watchBytesMax)
+    const fork = (effect: Effect.Effect<void>) => this.fork(effect)
+    const onFailure = (error: KvError) => this.fail(error)
+    const { order, registered, streams } = this
+    this.asker = new StoreAsker({ ...parts, fork, order, registered, streams, isOnDemand: onDemand !== undefined })
+    this.tikv = new TikvSpans(parts)
+    this.safePoint = new SafePointCheck({
+      routing: parts.routing,
+      fork,
+      onRead: (registrations, safePoint) => this.onChecked(registrations, safePoint),
+      onFailure
+    })
     this.finder = new SpanFinder({
       ...parts,
-      fork: (effect) => this.fork(effect),
+      fork,
       onFound: (span, found, connection) => this.register(span, found, connection),
-      onFailure: (error) => this.fail(error)
+      onFailure
     })
     this.start(this.order.spans[0] as Span)
   }
@@ -143,8 +119,11 @@ export class Watcher {
   }
   /** Asks the stores to resolve a timestamp of the scheduler. Only for a Watcher with `OnDemand`. */
   demand(ts: bigint): void {
-    if (ts > this.demandedTs) this.demandedTs = ts
-    this.askOthers()
+    if (!this.isClosed) this.asker.demand(ts)
+  }
+  /** On TiKV: the newest commit that has arrived and is not in order yet. ReefKV's stores resolve a commit at once. */
+  get unorderedTs(): bigint | undefined {
+    return isReefKv(this.parts.routing) ? undefined : this.order.awaitedTs
   }
 
   get hasEnded(): boolean {
@@ -225,14 +204,14 @@ export class Watcher {
   }
 
   private register(whole: Span, region: CachedRegion, connection: StoreConnection): void {
-    const { codec } = this.parts.routing
+    const bounds = this.tikv.boundsOf(whole, region)
     let span = whole
-    if (compareEnds(region.end, whole.range.end) < 0) {
-      const [left, right] = this.order.split(whole, region.end)
+    if (compareEnds(bounds.end, whole.range.end) < 0) {
+      const [left, right] = this.order.split(whole, bounds.end)
       span = left
       this.start(right)
     }
-    const { joined, replaced } = this.order.join(span, region)
+    const { joined, replaced } = this.order.join(span, bounds)
     span = joined
     for (const one of replaced) {
       const registration = this.registered.get(one)
@@ -249,6 +228,7 @@ export class Watcher {
       stream,
       region,
       peer,
+      isPolled: this.tikv.isPolled(span),
       isChecked: false,
       resolvedTs,
       sentTs: resolvedTs,
@@ -258,12 +238,36 @@ export class Watcher {
     // It does not know what the store was asked before.
     stream.askedTs = 0n
     this.registered.set(span, registration)
-    const { end, start } = codec.encodeRegionRange(span.range)
+    if (registration.isPolled) this.poll(registration)
+    else this.send(registration)
+  }
+
+  private poll(registration: Registration): void {
+    const { span } = registration
+    const isCurrent = () => this.registered.get(span) === registration
+    const polling = Effect.match(this.tikv.fence(span), {
+      onSuccess: (ts) => {
+        registration.resolvedTs = ts
+        if (isCurrent()) this.send(registration)
+      },
+      onFailure: (error) => {
+        if (error.reason !== "unavailable" && error.reason !== "deadline") this.fail(error)
+        else if (isCurrent()) {
+          this.release(registration)
+          this.finder.findLater(span, backoffs.notReady)
+        }
+      }
+    })
+    this.fork(polling)
+  }
+
+  private send({ region, requestId, span, stream }: Registration): void {
+    const { end, start } = this.parts.routing.codec.encodeRegionRange(span.range)
     stream.requests.write(
       ChangeDataRequest.create({
         regionId: region.id,
         regionEpoch: region.region.regionEpoch,
-        checkpointTs: resolvedTs,
+        checkpointTs: span.resolvedTs,
         startKey: start,
         endKey: end,
         wantsRangeDeletions: isReefKv(this.parts.routing),
@@ -277,24 +281,28 @@ export class Watcher {
     const known = this.streams.get(storeId)
     if (known?.connection === connection) return known
     if (known !== undefined) this.cancel(known)
-    const requests = connection.feed({
+    const listener: FeedListener = {
       message: (message) => {
         if (this.streams.get(storeId) === stream) this.onMessage(stream, message)
       },
       ended: (error) => {
         if (this.streams.get(storeId) === stream) this.onLost(stream, error)
       }
-    })
+    }
+    const { routing } = this.parts
+    const requests = isReefKv(routing)
+      ? connection.feed(listener)
+      : openTikvFeed(connection, routing.pd.clusterId, listener)
     const stream: StoreStream = { storeId, connection, requests, registrations: new Map(), askedTs: 0n }
     this.streams.set(storeId, stream)
-    // Before the first registration, so that the store sends commits only.
-    this.ask(stream, undefined)
+    this.asker.greet(stream)
     return stream
   }
 
   // ---- what stores send
 
-  private onMessage(stream: StoreStream, { events, resolvedTs: batch }: cdcpb.ChangeDataEvent): void {
+  private onMessage(stream: StoreStream, { events }: cdcpb.ChangeDataEvent): void {
+    const sizeBefore = this.order.size
     for (const { event, requestId } of events) {
       const registration = stream.registrations.get(requestId)
       if (registration === undefined || event === undefined) continue
@@ -302,18 +310,14 @@ export class Watcher {
       else if (event.case === "resolvedTs") this.onResolved(registration, event.value)
       else if (event.case === "error") this.onError(registration, event.value)
     }
-    // TiKV's form for many regions.
-    for (const regionId of batch?.regions ?? []) {
-      for (const registration of stream.registrations.values()) {
-        if (registration.region.id === regionId) this.onResolved(registration, batch?.ts ?? 0n)
-      }
-    }
-    if (!this.isClosed) this.advance()
+    if (this.isClosed) return
+    if (this.order.size > sizeBefore && this.unorderedTs !== undefined) this.parts.onUnordered?.()
+    this.advance()
   }
 
   private advance(): void {
     if (this.order.advance()) this.wakeReader()
-    this.askOthers()
+    if (!this.isClosed) this.asker.askOthers()
     this.onDemand?.onProgress()
   }
 
@@ -322,12 +326,15 @@ export class Watcher {
     if (type === Event_LogType.INITIALIZED) {
       this.finder.succeeded(registration.span)
       this.tokenRetries = new TokenRetries()
-      this.check(registration)
+      this.safePoint.check(registration)
       return
     }
-    // TiKV sends the long value of a COMMIT with the prewrite. It can be read later, so prewrites need no memory here.
+    if (type === Event_LogType.PREWRITE && registration.isPolled && startTs < registration.resolvedTs) {
+      registration.resolvedTs = startTs
+    }
     if (type !== Event_LogType.COMMIT && type !== Event_LogType.COMMITTED) return
     const isPut = opType === Event_Row_OpType.PUT
+    // TiKV's COMMIT can lack a long value, which is then read.
     const hasValue = isPut && (type === Event_LogType.COMMITTED || value.length > 0)
     if (this.onDemand === undefined && commitTs > registration.sentTs) registration.sentTs = commitTs
     this.order.add(registration.span, {
@@ -345,7 +352,14 @@ export class Watcher {
   }
 
   private onResolved(registration: Registration, ts: bigint): void {
+    if (registration.isPolled) {
+      if (!registration.isChecked) return
+      this.order.restart(registration.span)
+      this.start(registration.span)
+      return
+    }
     if (ts > registration.resolvedTs) registration.resolvedTs = ts
+    else if (!isReefKv(this.parts.routing)) this.fork(this.tikv.unlock(registration))
     if (registration.isChecked) this.resolve(registration)
   }
 
@@ -370,18 +384,13 @@ export class Watcher {
     this.registered.delete(span)
     this.order.restart(span)
     const { congested, epochNotMatch, notLeader, regionNotFound, serverIsBusy } = error
-    if (error.rangeDeleted !== undefined) {
-      this.fail(rangeDeletionError(span.resolvedTs))
+    const failure = finalError(registration, error) ?? this.tikv.starvation(registration, regionNotFound !== undefined)
+    if (failure !== undefined) {
+      this.fail(failure)
       return
     }
     if (congested !== undefined) {
       this.finder.findLater(span, backoffs.notReady)
-      return
-    }
-    if ([epochNotMatch, notLeader, regionNotFound, serverIsBusy].every((known) => known === undefined)) {
-      const required = error.compatibility?.requiredVersion
-      const why = required === undefined ? JSON.stringify(error, showBigints) : `it needs ${required}`
-      this.fail(new KvError({ reason: "refused", message: `watch: store ${stream.storeId} refuses it: ${why}` }))
       return
     }
     const regional = errorpb.Error.create({ epochNotMatch, notLeader, regionNotFound, serverIsBusy })
@@ -432,97 +441,19 @@ export class Watcher {
     if (this.order.resume()) for (const span of [...this.order.spans]) this.start(span)
   }
 
-  // ---- no change since the span's timestamp can have been deleted
-
-  private check(registration: Registration): void {
-    this.unchecked.push(registration)
-    if (this.isChecking) return
-    this.isChecking = true
-    this.fork(this.checks)
-  }
-
-  /** The safe point is read after the scan. So what was scanned has every change after it. */
-  private readonly checks: Effect.Effect<void> = Effect.suspend(() => {
-    const registrations = this.unchecked
-    this.unchecked = []
-    if (registrations.length === 0) {
-      this.isChecking = false
-      return Effect.void
-    }
-    const { routing } = this.parts
-    return Effect.flatMap(Effect.result(gcSafePointOf(routing, routing.runner.nowMs() + safePointMs)), (answer) => {
-      if (Result.isSuccess(answer)) this.onChecked(registrations, answer.success)
-      else if (answer.failure.reason === "unavailable") this.unchecked.push(...registrations)
-      else this.fail(answer.failure)
-      return this.checks
-    })
-  })
-
+  /** No change since the timestamp of a span must have been deleted. */
   private onChecked(registrations: ReadonlyArray<Registration>, safePoint: bigint): void {
     for (const registration of registrations) {
       const { span } = registration
       if (this.registered.get(span) !== registration) continue
       if (span.resolvedTs < safePoint) {
-        const message = `watch: the stores have deleted changes after revision ${span.resolvedTs}; they have those after ${safePoint}. Read the data again, and watch from the timestamp of that snapshot`
-        this.fail(new KvError({ reason: "too-old", code: "history-collected", message }))
+        this.fail(collectedError(span.resolvedTs, safePoint))
         return
       }
       registration.isChecked = true
       this.resolve(registration)
     }
     this.advance()
-  }
-
-  // ---- changes that wait for other regions
-
-  private askOthers(): void {
-    const { order } = this
-    const awaitedTs = this.onDemand === undefined ? order.awaitedTs : order.reachable(this.demandedTs)
-    if (awaitedTs === undefined || awaitedTs <= order.orderedTs || this.isClosed) return
-    for (const stream of this.streams.values()) {
-      let lowestTs = awaitedTs
-      let isWanted = false
-      for (const { resolvedTs, sentTs } of stream.registrations.values()) {
-        if (resolvedTs < lowestTs) lowestTs = resolvedTs
-        if (resolvedTs < awaitedTs && sentTs < awaitedTs) isWanted = true
-      }
-      // One question at a time.
-      if (isWanted && lowestTs >= stream.askedTs) this.ask(stream, awaitedTs)
-    }
-    if (this.isUnblocking) return
-    this.isUnblocking = true
-    const unblocked = unblock({
-      routing: this.parts.routing,
-      ranges: () => this.spansBelow(awaitedTs).map(({ range }) => range),
-      onLongWait: this.parts.onLongWait,
-      clearLocks: (range) => this.parts.clearLocks(range, awaitedTs),
-      offer: (schedulerTs) => {
-        const streams = this.spansBelow(awaitedTs).flatMap((span) => this.registered.get(span)?.stream ?? [])
-        for (const stream of new Set(streams)) this.ask(stream, awaitedTs, schedulerTs)
-      }
-    })
-    this.fork(
-      Effect.map(unblocked, () => {
-        this.isUnblocking = false
-        this.askOthers()
-      })
-    )
-  }
-
-  private spansBelow(ts: bigint): ReadonlyArray<Span> {
-    const { order } = this
-    return order.orderedTs >= order.reachable(ts) ? [] : order.spans.filter(({ resolvedTs }) => resolvedTs < ts)
-  }
-
-  /** Without `ts` it is the first request of a stream. For that and for `schedulerTs`, see `notify_txn_status` in the store's ChangeFeed.ts. */
-  private ask(stream: StoreStream, ts: bigint | undefined, schedulerTs = 0n): void {
-    // This request ends the process of a TiKV store, which resolves timestamps by itself. Source: tikv `cdc/src/service.rs`.
-    if (!isReefKv(this.parts.routing)) return
-    if (ts !== undefined && ts > stream.askedTs) stream.askedTs = ts
-    const first = this.onDemand === undefined ? [] : [TxnStatus.create({ isRolledBack: true })]
-    const txnStatus = ts === undefined ? first : [TxnStatus.create({ commitTs: ts, startTs: schedulerTs })]
-    const value = ChangeDataRequest_NotifyTxnStatus.create({ txnStatus })
-    stream.requests.write(ChangeDataRequest.create({ request: { case: "notifyTxnStatus", value } }))
   }
 
   private wakeReader(): void {
@@ -539,5 +470,3 @@ export class Watcher {
 }
 
 export const keyIn = ({ range: { start } }: Pick<Span, "range">): Uint8Array => (start.length === 0 ? someKey : start)
-
-const showBigints = (_: string, value: unknown): unknown => (typeof value === "bigint" ? String(value) : value)

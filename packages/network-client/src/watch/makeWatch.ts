@@ -13,15 +13,15 @@ import { SnapshotReads } from "../txn/SnapshotReads.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
 import type { TxnParts } from "../txn/TxnParts.ts"
 import { lacksValue, type OrderedRow } from "./ChangeOrder.ts"
-import { commitFeedsOf, type OpenCommitFeed } from "./CommitFeed.ts"
+import { commitFeedsOf, type OpenCommitFeed, valuesAtOnce } from "./CommitFeed.ts"
 import { FeedMonitor } from "./FeedMonitor.ts"
+import type { WatcherParts } from "./Registration.ts"
 import { SharedWatchers } from "./SharedWatchers.ts"
-import { Watcher, type WatcherParts } from "./Watcher.ts"
+import { Watcher } from "./Watcher.ts"
 import type { WatchReader } from "./WatchReader.ts"
 
 /** Locks in one answer of a store. */
 const locksAtOnce = 1_024
-const valuesAtOnce = 16
 const againLater = Schedule.spaced(200)
 /** For all watches of a client together. */
 const warnEveryMs = 60_000
@@ -43,6 +43,15 @@ export const openCommitFeedOf = ({ watch }: TxnClientService): OpenCommitFeed | 
 /** Options whose `since` the client has taken from this database. Such a watch sees a later restore as ordinary changes. */
 export const withOwnSince = new WeakSet<WatchOptions>()
 
+/**
+ * The key of an option for a watch that wakes a loop, and so needs no order. On TiKV its function is called as soon as a commit
+ * arrives. The change itself follows with the next resolved timestamp.
+ */
+export const onUnordered = Symbol("onUnordered")
+interface Unordered {
+  readonly [onUnordered]?: () => void
+}
+
 const changeOf = ({ key, revision, type, value }: OrderedRow): Change => ({ type, key, value, revision })
 
 /** Closing the scope fails all watches with `closed`. */
@@ -59,7 +68,12 @@ export const makeWatch = Effect.fnUntraced(function* (
   /** One answer for each region. What is left is found the next time. */
   const clearRange = Effect.fnUntraced(function* (range: Range, ts: bigint) {
     const { reply } = yield* runner.runUntil(scanLockCommand(codec, range, ts, locksAtOnce), deadlineMs())
-    const { locks } = reply.value
+    const { error, locks } = reply.value
+    if (error !== undefined) {
+      // TiKV answers with a lock while a commit in one phase is being written.
+      const reason = error.locked === undefined ? "refused" : "unavailable"
+      return yield* new KvError({ reason, message: `watch: a store does not list its locks: ${error.abort}` })
+    }
     // Pessimistic locks hold a range back only by their number.
     const inTheWay =
       locks.length < locksAtOnce ? locks.filter(({ lockType }) => lockType !== kvrpcpb.Op.PessimisticLock) : locks
@@ -88,8 +102,8 @@ export const makeWatch = Effect.fnUntraced(function* (
   const shared = new SharedWatchers({
     backlogBytesMax: settings.watchBytesMax,
     holds: parts.holds,
-    start: (range, sinceTs) => {
-      const watcher = new Watcher({ ...watcherParts, onLongWait }, range, sinceTs)
+    start: (range, sinceTs, notify) => {
+      const watcher = new Watcher({ ...watcherParts, onLongWait, onUnordered: notify }, range, sinceTs)
       parts.holds.add(watcher)
       monitor.add(watcher)
       return watcher
@@ -146,7 +160,7 @@ export const makeWatch = Effect.fnUntraced(function* (
     if (isOverLimit(problem)) return yield* invalidArgument(`watch: the prefix is longer than a key can be: ${problem}`)
   })
 
-  const start = (options: WatchOptions): Effect.Effect<WatchReader, KvError, Scope.Scope> =>
+  const start = (options: WatchOptions & Unordered): Effect.Effect<WatchReader, KvError, Scope.Scope> =>
     Effect.gen(function* () {
       const { range, since } = yield* runner.started(() =>
         Effect.succeed({ range: rangeOf(options), since: sinceOf(options) })
@@ -160,7 +174,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       if (since !== undefined && !withOwnSince.has(options)) yield* history.check("watch", since, deadlineMs())
       if (options.prefix !== undefined) yield* checkPrefix(range.start, now)
       return yield* Effect.acquireRelease(
-        Effect.sync(() => shared.add(range, since ?? now)),
+        Effect.sync(() => shared.add(range, since ?? now, options[onUnordered])),
         (added) => Effect.sync(() => shared.remove(added))
       )
     })

@@ -13,7 +13,7 @@ const blockedMs = 200
 const clearAgainMs = 1_000
 const timestampMsMax = 1_000
 /** Longer than the locks of most stopped clients last. */
-const longWaitMs = 5_000
+export const longWaitMs = 5_000
 
 export interface Blocked {
   readonly routing: Routing
@@ -37,7 +37,7 @@ export const unblock = Effect.fnUntraced(function* ({ clearLocks, offer, onLongW
     for (;;) {
       for (const range of ranges()) {
         const waitedMs = routing.runner.nowMs() - sinceMs
-        // In TiKV, and in ReefKV before 0.5, every lock of the region holds the range back.
+        // Before 0.5, every lock of the region holds the range back.
         const region = waitedMs < clearAgainMs ? undefined : routing.cache.locate(range.start)
         const held = (yield* heldIn(range)) ?? (region && (yield* heldIn(region)))
         if (held !== undefined && waitedMs >= longWaitMs) onLongWait?.(held, waitedMs)

@@ -1,5 +1,6 @@
 /** Waits for changes of keys, with the watch of the store, and at long intervals without it: it may have been interrupted. */
 import type { ByteStore } from "@reefkv/client/facade"
+import { onUnordered } from "@reefkv/client/internal"
 import type { Range } from "@reefkv/format"
 import { Alarm } from "./Alarm.ts"
 import type { Lifetime } from "./Background.ts"
@@ -32,7 +33,7 @@ export const watch = async (
   while (!signal.aborted) {
     try {
       const since = await store.snapshot().timestamp()
-      const changes = store.watch({ ...keys, since, signal })
+      const changes = store.watch({ ...keys, ...{ [onUnordered]: notify }, since, signal })
       // The caller has to look once more: older changes are not reported.
       notify()
       for await (const _ of changes) notify()

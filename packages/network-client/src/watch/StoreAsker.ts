@@ -1,0 +1,88 @@
+/**
+ * When one region has sent a commit, asks the others to resolve its timestamp: idle regions would do so only after seconds. See
+ * `notify_txn_status` in the store's ChangeFeed.ts. That request ends the process of a TiKV store (tikv `cdc/src/service.rs`).
+ */
+import { cdcpb, type StoreId } from "@reefkv/wire"
+import { Effect } from "effect"
+import { isReefKv } from "../contract/Servers.ts"
+import type { ChangeOrder, Span } from "./ChangeOrder.ts"
+import type { Registration, StoreStream, WatcherParts } from "./Registration.ts"
+import { unblock } from "./unblock.ts"
+
+const { ChangeDataRequest, TxnStatus } = cdcpb
+
+interface AskerParts extends WatcherParts {
+  readonly order: ChangeOrder
+  readonly streams: ReadonlyMap<StoreId, StoreStream>
+  readonly registered: ReadonlyMap<Span, Registration>
+  readonly isOnDemand: boolean
+  readonly fork: (effect: Effect.Effect<void>) => void
+}
+
+export class StoreAsker {
+  private readonly parts: AskerParts
+  private isUnblocking = false
+  private demandedTs = 0n
+
+  constructor(parts: AskerParts) {
+    this.parts = parts
+  }
+
+  /** Before the first registration of a stream, so that the store sends commits only. */
+  greet(stream: StoreStream): void {
+    const { isOnDemand, routing } = this.parts
+    if (isReefKv(routing)) notify(stream, isOnDemand ? [TxnStatus.create({ isRolledBack: true })] : [])
+  }
+
+  demand(ts: bigint): void {
+    if (ts > this.demandedTs) this.demandedTs = ts
+    this.askOthers()
+  }
+
+  askOthers(): void {
+    const { clearLocks, fork, isOnDemand, onLongWait, order, registered, routing, streams } = this.parts
+    const awaitedTs = isOnDemand ? order.reachable(this.demandedTs) : order.awaitedTs
+    if (awaitedTs === undefined || awaitedTs <= order.orderedTs || !isReefKv(routing)) return
+    for (const stream of streams.values()) {
+      let lowestTs = awaitedTs
+      let isWanted = false
+      for (const { resolvedTs, sentTs } of stream.registrations.values()) {
+        if (resolvedTs < lowestTs) lowestTs = resolvedTs
+        if (resolvedTs < awaitedTs && sentTs < awaitedTs) isWanted = true
+      }
+      // One question at a time.
+      if (isWanted && lowestTs >= stream.askedTs) ask(stream, awaitedTs)
+    }
+    if (this.isUnblocking) return
+    this.isUnblocking = true
+    const unblocked = unblock({
+      routing,
+      ranges: () => this.spansBelow(awaitedTs).map(({ range }) => range),
+      onLongWait,
+      clearLocks: (range) => clearLocks(range, awaitedTs),
+      offer: (schedulerTs) => {
+        const behind = this.spansBelow(awaitedTs).flatMap((span) => registered.get(span)?.stream ?? [])
+        for (const stream of new Set(behind)) ask(stream, awaitedTs, schedulerTs)
+      }
+    })
+    fork(
+      Effect.map(unblocked, () => {
+        this.isUnblocking = false
+        this.askOthers()
+      })
+    )
+  }
+
+  private spansBelow(ts: bigint): ReadonlyArray<Span> {
+    const { order } = this.parts
+    return order.orderedTs >= order.reachable(ts) ? [] : order.spans.filter(({ resolvedTs }) => resolvedTs < ts)
+  }
+}
+
+const ask = (stream: StoreStream, ts: bigint, schedulerTs = 0n): void => {
+  if (ts > stream.askedTs) stream.askedTs = ts
+  notify(stream, [TxnStatus.create({ commitTs: ts, startTs: schedulerTs })])
+}
+
+const notify = ({ requests }: StoreStream, txnStatus: Array<cdcpb.TxnStatus>): void =>
+  void requests.write(ChangeDataRequest.create({ request: { case: "notifyTxnStatus", value: { txnStatus } } }))

@@ -1,0 +1,33 @@
+/** The errors with which a store's answer ends a watch. */
+import type { cdcpb } from "@reefkv/wire"
+import { KvError } from "../contract/KvError.ts"
+import type { Registration } from "./Registration.ts"
+
+/** Undefined if the span can register again. */
+export const finalError = ({ span, stream }: Registration, error: cdcpb.Error): KvError | undefined => {
+  if (error.rangeDeleted !== undefined) return rangeDeletionError(span.resolvedTs)
+  const { clusterIdMismatch: ids, compatibility, congested, epochNotMatch, notLeader, regionNotFound } = error
+  if ((congested ?? epochNotMatch ?? notLeader ?? regionNotFound ?? error.serverIsBusy) !== undefined) return undefined
+  const why =
+    (compatibility && `it needs ${compatibility.requiredVersion}`) ??
+    (ids && `it belongs to cluster ${ids.current}, this client to ${ids.request}`) ??
+    JSON.stringify(error)
+  return new KvError({ reason: "refused", message: `watch: store ${stream.storeId} refuses it: ${why}` })
+}
+
+export const collectedError = (sinceTs: bigint, safePoint: bigint): KvError =>
+  new KvError({
+    reason: "too-old",
+    code: "history-collected",
+    message: `watch: the stores have deleted changes after revision ${sinceTs}; they have those after ${safePoint}. Read the data again, and watch from the timestamp of that snapshot`
+  })
+
+/** Its reason is `too-old`, because the remedy is the same. TiKV's feed skips range deletions, so a watch there misses them. */
+const rangeDeletionError = (sinceTs: bigint): KvError =>
+  new KvError({
+    reason: "too-old",
+    code: "range-deleted",
+    // Programs written for 0.4 have no code to compare.
+    cause: "range deletion",
+    message: `watch: a range deletion (KvDeleteRange or UnsafeDestroyRange) has removed watched keys after revision ${sinceTs}, and has left no changes to report. Read the data again, and watch from the timestamp of that snapshot`
+  })

@@ -1,0 +1,172 @@
+/**
+ * The one stream to a TiKV store, which all Watchers of a client share: a connection has at most `server.grpc-concurrent-stream`
+ * calls. Each Watcher sees a stream of its own, in the form of ReefKV's. Source: tikv `components/cdc/src/{service,delegate}.rs`.
+ */
+import type { GrpcError } from "@reefkv/grpc"
+import { cdcpb, EMPTY, encodeMemcomparable, mapKey, type RegionId } from "@reefkv/wire"
+import { own } from "../../contract/Bytes.ts"
+import type { FeedListener, FeedRequests } from "../../store/StoreCall.ts"
+import type { StoreConnection } from "../../store/Stores.ts"
+
+const { ChangeDataRequest, Event, Event_LogType } = cdcpb
+
+/** It switches on resolved timestamps in batches, and the check of the cluster id. */
+const ticdcVersion = "7.5.0"
+/** TiKV's `storage.max-key-size` is 8 KiB. */
+const aboveAllKeys = new Uint8Array(8_193).fill(0xff)
+/** A COMMIT has a value up to this length. A longer one is only in the PREWRITE. */
+const shortValueBytesMax = 255
+/** For values that wait for their COMMIT. Beyond it the oldest are dropped, and the watch reads them from the store. */
+export const prewrittenBytesMax = 8 * 1_048_576
+
+/** One registration. */
+interface Route {
+  readonly user: User
+  /** The Watcher's request id. */
+  readonly ownId: number
+  readonly requestId: number
+  readonly regionId: RegionId
+  isInitialized: boolean
+}
+
+interface User {
+  readonly listener: FeedListener
+  /** By `ownId`. */
+  readonly routes: Map<number, Route>
+}
+
+const streams = new WeakMap<StoreConnection, TikvStream>()
+
+export const openTikvFeed = (connection: StoreConnection, clusterId: bigint, listener: FeedListener): FeedRequests =>
+  (streams.get(connection) ?? new TikvStream(connection, clusterId)).add(listener)
+
+class TikvStream {
+  private readonly connection: StoreConnection
+  private readonly header: cdcpb.Header
+  private readonly requests: FeedRequests
+  private readonly users = new Set<User>()
+  private readonly routes = new Map<string, Route>()
+  private readonly prewritten = new Map<string, Uint8Array>()
+  private prewrittenBytes = 0
+  private lastId = 0
+
+  constructor(connection: StoreConnection, clusterId: bigint) {
+    this.connection = connection
+    this.header = { clusterId, ticdcVersion }
+    streams.set(connection, this)
+    // Without this feature a batch does not say which registration of a region it resolves.
+    this.requests = connection.feed(
+      { message: (message) => this.onMessage(message), ended: (error) => this.onEnded(error) },
+      "stream-multiplexing"
+    )
+  }
+
+  add(listener: FeedListener): FeedRequests {
+    const user: User = { listener, routes: new Map() }
+    this.users.add(user)
+    // TiKV batches the regions of one request id. A region never gets an id twice, so late events of an old registration are dropped.
+    let requestId = ++this.lastId
+    const regions = new Set<RegionId>()
+    return {
+      write: (request) => {
+        const { endKey, regionId, requestId: ownId, startKey } = request
+        if (request.request?.case === "deregister") return this.deregister(user.routes.get(ownId))
+        if (regions.has(regionId)) {
+          requestId = ++this.lastId
+          regions.clear()
+        }
+        regions.add(regionId)
+        const route = { user, ownId, requestId, regionId, isInitialized: false }
+        user.routes.set(ownId, route)
+        this.routes.set(idOf(route), route)
+        return this.requests.write({
+          ...request,
+          header: this.header,
+          requestId,
+          // TiKV cannot decode an empty bound, and then drops both.
+          startKey: startKey.length > 0 ? startKey : encodeMemcomparable(EMPTY),
+          endKey: endKey.length > 0 ? endKey : encodeMemcomparable(aboveAllKeys)
+        })
+      },
+      cancel: () => {
+        if (!this.users.delete(user)) return
+        if (this.users.size > 0) for (const route of user.routes.values()) this.deregister(route)
+        else {
+          streams.delete(this.connection)
+          this.requests.cancel()
+        }
+        listener.ended(undefined)
+      }
+    }
+  }
+
+  private deregister(route: Route | undefined): boolean {
+    if (route === undefined) return true
+    this.forget(route)
+    const { regionId, requestId } = route
+    const request = { case: "deregister", value: {} } as const
+    return this.requests.write(ChangeDataRequest.create({ header: this.header, regionId, requestId, request }))
+  }
+
+  private forget(route: Route): void {
+    route.user.routes.delete(route.ownId)
+    this.routes.delete(idOf(route))
+  }
+
+  private onEnded(error: GrpcError | undefined): void {
+    if (streams.get(this.connection) === this) streams.delete(this.connection)
+    for (const user of this.users) {
+      this.users.delete(user)
+      user.listener.ended(error)
+    }
+  }
+
+  private onMessage({ events, resolvedTs: batch }: cdcpb.ChangeDataEvent): void {
+    const resolved = batch?.regions.map((regionId) =>
+      Event.create({ regionId, requestId: batch.requestId, event: { case: "resolvedTs", value: batch.ts } })
+    )
+    const byUser = new Map<User, Array<cdcpb.Event>>()
+    for (const one of resolved ?? events) {
+      const route = this.routes.get(idOf(one))
+      if (route === undefined) continue
+      let { event } = one
+      if (event?.case === "error") this.forget(route)
+      else if (event?.case === "entries") {
+        event = { case: "entries", value: { entries: event.value.entries.map((row) => this.withValue(route, row)) } }
+      }
+      const own = byUser.get(route.user) ?? []
+      byUser.set(route.user, own)
+      own.push({ ...one, requestId: route.ownId, event })
+    }
+    for (const [user, events] of byUser) {
+      if (this.users.has(user)) user.listener.message({ events, resolvedTs: undefined })
+    }
+  }
+
+  /** Before INITIALIZED, rows of the scan can follow newer ones. After it, the last PREWRITE of a key has the committed value. */
+  private withValue(route: Route, row: cdcpb.Event_Row): cdcpb.Event_Row {
+    const { key, startTs, type, value } = row
+    if (type === Event_LogType.INITIALIZED) route.isInitialized = true
+    if (!route.isInitialized || type === Event_LogType.COMMITTED) return row
+    const id = `${idOf(route)} ${startTs} ${mapKey(key)}`
+    const earlier = this.takePrewritten(id)
+    if (type === Event_LogType.COMMIT && earlier !== undefined) return { ...row, value: earlier }
+    if (type !== Event_LogType.PREWRITE || value.length <= shortValueBytesMax) return row
+    this.prewritten.set(id, own(value))
+    this.prewrittenBytes += id.length + value.length
+    for (const oldest of this.prewritten.keys()) {
+      if (this.prewrittenBytes <= prewrittenBytesMax) break
+      this.takePrewritten(oldest)
+    }
+    return row
+  }
+
+  private takePrewritten(id: string): Uint8Array | undefined {
+    const value = this.prewritten.get(id)
+    if (value !== undefined) this.prewrittenBytes -= id.length + value.length
+    this.prewritten.delete(id)
+    return value
+  }
+}
+
+const idOf = ({ regionId, requestId }: Pick<Route, "regionId" | "requestId">): string => `${requestId} ${regionId}`
