@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
-import { CollectionError, collection, type Database, KvError, open, unchecked } from "../src/index.ts"
+import { CollectionError, collection, type Database, KvError, unchecked } from "../src/index.ts"
+import { openTarget } from "./tikv/openTarget.ts"
 
 const users = collection("users", {
   key: [Number],
@@ -14,7 +15,7 @@ const bob = { name: "Bob", email: "bob@x.org", age: 36 }
 
 let db: Database
 beforeEach(async () => {
-  db = await open()
+  db = await openTarget()
 })
 afterEach(() => db.close())
 

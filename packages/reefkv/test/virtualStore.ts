@@ -7,6 +7,7 @@ import { makeKv, realTimers } from "@reefkv/client/parts"
 import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
 import { makeClock } from "../src/common/Clock.ts"
 import { type DatabaseOptions, makeDatabase } from "../src/Database.ts"
+import { isOnTikv } from "./tikv/target.ts"
 
 export const startMs = Date.UTC(2027, 0, 1)
 
@@ -78,6 +79,7 @@ const startTime = (firstWallMs: number) => {
   return {
     forEffect,
     rings: () => rings,
+    setTimer,
     clock: makeClock(() => nowMs, setTimer),
     block: (ms: number) => {
       nowMs += ms
@@ -94,11 +96,13 @@ const startTime = (firstWallMs: number) => {
   }
 }
 
+const loadFront = () => import("../../client/test/tikv/inProcessTikv.ts")
+
 export type VirtualStore = Awaited<ReturnType<typeof virtualStore>>
 
-/** Only one can be open at a time. `wallMs` is added to the wall clock. */
+/** Only one can be open at a time. `wallMs` is added to the wall clock. In `testOnTikv` the store is behind the strict front. */
 export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient>[0] = {}, wallMs = 0) => {
-  const { block, clock, forEffect, rings, setWallClock, stop } = startTime(wallMs)
+  const { block, clock, forEffect, rings, setTimer, setWallClock, stop } = startTime(wallMs)
   const scope = Scope.makeUnsafe()
   const run = <A, E>(effect: Effect.Effect<A, E, Scope.Scope>) =>
     effect.pipe(
@@ -107,21 +111,24 @@ export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient
       Random.withSeed(1),
       Effect.runPromise
     )
-  const clients = await run(makeEmbeddedClient(options))
+  const tikv = isOnTikv() ? await run((await loadFront()).inProcessTikv(options, setTimer)) : undefined
+  const clients = tikv?.clients ?? (await run(makeEmbeddedClient(options)))
+  const { embedded } = tikv ?? clients
   const store = makeKv(clients, () => Effect.runPromise(Scope.close(scope, Exit.void)))
   const databases: Array<{ close(): Promise<void> }> = []
   const close = async () => {
     await Promise.all(databases.map((db) => db.close()))
     await store.close()
     stop()
+    tikv?.front.assertNothingForbidden()
   }
   return {
     store,
     /** The clients below `store`, as the tools have them. */
     raw: clients.raw,
     txn: clients.txn,
-    parts: clients.embedded.parts,
-    peekTime: clients.embedded.peekTime,
+    parts: embedded.parts,
+    peekTime: embedded.peekTime,
     /** How many timers have rung. */
     rings,
     /** Runs an effect on the virtual time, in the scope of the store. */

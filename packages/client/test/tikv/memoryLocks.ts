@@ -8,7 +8,7 @@ import type { Behaviour } from "./Behaviour.ts"
 
 type Read = Pick<kvrpcpb.GetRequest, "context" | "version">
 const { Op } = kvrpcpb
-const highest = (...all: ReadonlyArray<bigint>): bigint => all.reduce((a, b) => (a > b ? a : b))
+const highest = (...all: ReadonlyArray<bigint>): bigint => all.toSorted((a, b) => Number(b - a))[0]
 
 export const memoryLocks: Behaviour<{
   /** The next read of a key of the last such commit gets its lock, as if the read had arrived during the commit. */

@@ -1,0 +1,117 @@
+/**
+ * The front without sockets, before an embedded store, for tests on virtual time. An embedded store has API version V2. The client is
+ * told that it has TiKV, and gets regions and timestamps directly. All its other requests pass the codecs and the front.
+ */
+import { type GrpcChannel, GrpcCode, GrpcError } from "@reefkv/grpc"
+import { decode, encode, pdpb } from "@reefkv/wire"
+import { Effect, Result } from "effect"
+import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
+import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
+import type { ServerKind } from "../../../network-client/src/contract/Servers.ts"
+import { type PdClient, pdClientOver } from "../../../network-client/src/pd/PdClient.ts"
+import { StoreLinks } from "../../../network-client/src/store/StoreLinks.ts"
+import type { Stores } from "../../../network-client/src/store/Stores.ts"
+import { WriteRounds } from "../../../network-client/src/store/WriteRounds.ts"
+import { makeEmbeddedClient } from "../../src/embedded/index.ts"
+import type { AnyMethod, Backend, Place } from "./Behaviour.ts"
+import { type Front, makeFront } from "./Front.ts"
+import { inProcessBackend } from "./inProcessBackend.ts"
+import { openCall } from "./openCall.ts"
+import { splitting } from "./splitting.ts"
+
+type Channel = Pick<GrpcChannel, "unary" | "bidi">
+const kind: ServerKind = { name: "TiKV", isV1Ttl: false }
+
+const channelTo = (front: Front, storeId: Place): Channel => {
+  const bidi = (method: AnyMethod, listener) => {
+    let isOpen = true
+    const ended = (error: GrpcError | undefined): void => {
+      if (isOpen) setImmediate(() => listener.ended(error))
+      isOpen = false
+    }
+    const message = (reply: object): void => {
+      const bytes = encode(method.response, reply)
+      if (isOpen) setImmediate(() => listener.message(decode(method.response, bytes)))
+    }
+    const requests = openCall(front, { message, ended }, method, storeId)
+    return {
+      write: (request: object) => {
+        if (isOpen) requests.write(decode(method.request, encode(method.request, request)) as never)
+        return true
+      },
+      end: requests.end,
+      cancel: () => {
+        ended(new GrpcError({ code: GrpcCode.cancelled, message: "cancelled" }))
+        requests.cancel()
+      },
+      pause: () => {},
+      resume: () => {}
+    }
+  }
+  const unary = (method: AnyMethod, request: object) =>
+    Effect.callback((resume) => {
+      const message = (reply: object) => resume(Effect.succeed(reply))
+      bidi(method, { message, ended: (error) => error && resume(Effect.fail(error)) }).write(request)
+    })
+  return { bidi, unary } as Channel
+}
+
+/** `options` are those of an embedded store. `setTimer` must follow the `Clock` of Effect. */
+export const inProcessTikv = Effect.fnUntraced(function* (
+  options: Parameters<typeof makeEmbeddedClient>[0],
+  setTimer: Backend["setTimer"]
+) {
+  const { embedded } = yield* makeEmbeddedClient({ ...options, historyMs: Number.POSITIVE_INFINITY })
+  const [part] = embedded.parts
+  const { backend, storeId } = yield* inProcessBackend(part, setTimer)
+  const front = makeFront(backend, { apiVersion: "V2" })
+  front.intercept(splitting(front))
+
+  const { batchScanRegions, clusterId, previousRegion, region, regionById, scanRegions } = part.pd
+  const { allStores, store, timestamp, timestampAtOnce } = part.pd
+  const leader = { channel: channelTo(front, undefined), clusterId, header: pdpb.RequestHeader.create({ clusterId }) }
+  const connection = {
+    times: { attemptMs: 3_000 },
+    clusterId: () => clusterId,
+    current: () => leader,
+    leader: () => Effect.succeed(leader),
+    lose: () => {},
+    hasSeveral: () => false,
+    addresses: () => ["in process"]
+  }
+  const pd: PdClient = {
+    ...(yield* pdClientOver(connection as never, { timeoutMs: 0, refusedMs: 0 })),
+    ...{
+      region,
+      previousRegion,
+      regionById,
+      scanRegions,
+      batchScanRegions,
+      store,
+      allStores,
+      timestamp,
+      timestampAtOnce
+    },
+    servers: { known: () => kind, learn: () => Effect.succeed(kind) }
+  }
+
+  const makeStores = Effect.fnUntraced(function* () {
+    const channel = channelTo(front, storeId)
+    const defer = (task: () => void) => void setImmediate(task)
+    const links = new StoreLinks({ storeId, address: "in process" }, [channel], {
+      defer,
+      batchMax: 128,
+      drains: false,
+      rounds: new WriteRounds(defer, setTimer),
+      openChannel: Effect.succeed(channel)
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(() => links.close()))
+    return {
+      connected: () => links.direct,
+      resolve: (_, done) => done(Result.succeed(links.direct)),
+      suspect: () => {},
+      stats: () => ({ openRequests: links.openRequests, lookUps: 0 })
+    } satisfies Stores
+  })
+  return { clients: yield* makeClients({ pd, makeStores, ...formOf(part), options }), front, embedded }
+})
