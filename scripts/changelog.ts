@@ -1,12 +1,12 @@
 /**
- * CHANGELOG.md has the newest version first, and above it the changes that are unreleased. The beginning of a line says what the
- * change means for the next version:
+ * CHANGELOG.md has the newest version first, and above it the changes that are unreleased. Their heading can name the planned
+ * version. The beginning of a line says what the change means for the next version:
  *
  *    - Breaking: …   programs may have to be changed
  *    - Fixed: …      nothing new, but something works as it should have
  *    - …             something new
  */
-const heading = "## Unreleased\n"
+const heading = /^## Unreleased.*\n/m
 
 export interface Release {
   readonly version: string
@@ -16,9 +16,9 @@ export interface Release {
 
 /** `planned` is the version of package.json, which counts unless the changes need a higher one. Throws if there are no changes. */
 export const nextRelease = (changelog: string, planned: string): Release => {
-  const start = changelog.indexOf(heading)
-  if (start < 0) throw new Error(`CHANGELOG.md has no heading ${JSON.stringify(heading.trim())}`)
-  const [unreleased = "", ...released] = changelog.slice(start + heading.length).split(/^## /m)
+  const [, below] = changelog.split(heading)
+  if (below === undefined) throw new Error('CHANGELOG.md has no heading "## Unreleased"')
+  const [unreleased = "", ...released] = below.split(/^## /m)
   const notes = unreleased.trim()
   if (notes === "") throw new Error("CHANGELOG.md has no unreleased changes, so there is nothing to release")
   const [, ...last] = /^(\d+)\.(\d+)\.(\d+) /.exec(released[0] ?? "") ?? []
@@ -37,4 +37,4 @@ const versionAfter = ([major = 0, minor = 0, patch = 0]: ReadonlyArray<number>, 
 
 /** The changelog after the release. `date` is like `2026-12-22`. */
 export const withRelease = (changelog: string, version: string, date: string): string =>
-  changelog.replace(heading, () => `${heading}\n## ${version} (${date})\n`)
+  changelog.replace(heading, `## Unreleased\n\n## ${version} (${date})\n`)

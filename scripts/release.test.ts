@@ -3,6 +3,8 @@ import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { nextRelease, withRelease } from "./changelog.ts"
 
+const root = join(import.meta.dir, "..")
+
 const changelog = (notes: string, released = ""): string => `# Changelog\n\n## Unreleased\n\n${notes}\n${released}`
 
 test.each([
@@ -29,7 +31,6 @@ test("a higher version in package.json is the next one", () => {
 })
 
 test("a dry run makes the tarball with the next version, and changes no file", () => {
-  const root = join(import.meta.dir, "..")
   const files = () => ["package.json", "CHANGELOG.md"].map((name) => readFileSync(join(root, name), "utf8"))
   const [manifest = "", notes = ""] = files()
   const { version } = nextRelease(notes, JSON.parse(manifest).version)
@@ -43,3 +44,17 @@ test("a dry run makes the tarball with the next version, and changes no file", (
   expect(started.stdout.toString()).toContain(version)
   expect(files()).toEqual([manifest, notes])
 }, 60_000)
+
+test("the heading of the unreleased changes can name the planned version", () => {
+  const before = "# Changelog\n\n## Unreleased (0.5.0)\n\n- all\n"
+  expect(nextRelease(before, "0.5.0")).toEqual({ version: "0.5.0", notes: "- all" })
+  expect(withRelease(before, "0.5.0", "2026-12-24")).toBe(
+    "# Changelog\n\n## Unreleased\n\n## 0.5.0 (2026-12-24)\n\n- all\n"
+  )
+})
+
+test("all workspaces have the version of the root", () => {
+  const read = (name: string) => readFileSync(join(root, name), "utf8")
+  const versions = Array.from(read("bun.lock").matchAll(/^ {6}"version": "(.*)",$/gm), ([, version]) => version)
+  expect(new Set(versions)).toEqual(new Set([JSON.parse(read("package.json")).version]))
+})

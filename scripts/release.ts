@@ -45,7 +45,12 @@ console.log(`\n${tarball}: ${(statSync(tarball).size / 1e6).toFixed(1)} MB`)
 
 if (isDryRun) console.log("A dry run: package.json and CHANGELOG.md are unchanged.")
 else {
-  writeFileSync(manifestPath, manifest.replace(`"version": "${current}"`, `"version": "${version}"`))
+  const field = `"version": "${current}"`
+  // The workspaces have the version of the root, and the lockfile repeats it.
+  for (const file of run(["git", "grep", "-lF", field, "--", "*package.json", "bun.lock"]).trim().split("\n")) {
+    const path = join(root, file)
+    writeFileSync(path, readFileSync(path, "utf8").replaceAll(field, `"version": "${version}"`))
+  }
   writeFileSync(changelogPath, withRelease(changelog, version, new Date().toISOString().slice(0, 10)))
   console.log(`package.json and CHANGELOG.md have the version now. To publish it:
 

@@ -112,7 +112,7 @@ export class World {
     this.#countStores()
     return {
       clusterId: "7446104519228470217",
-      version: "0.1.0",
+      version: "0.5.0",
       nowMs: this.nowMs,
       replicas: this.replicas,
       problems: this.problems,
