@@ -5,7 +5,7 @@
  * survive, and calls of engines opened before fail with reason "closed", since a killed process cannot write either. A normal
  * close keeps everything.
  *
- * A crash leaves the same states as with SQLite files (docs/decisions/0008):
+ * A crash leaves the same states as with SQLite files (`sim/src/disk/replay.ts` compares them):
  *
  * - data: the synced batches and the first few unsynced ones, each as a whole;
  * - log: every append that returned; later compactions may be undone;

@@ -71,7 +71,7 @@ const inRecords = ({ engine, handle }: RunningStore): string | undefined => {
   return undefined
 }
 
-/** A log that contains only votes may remain after its peer: see "Known and left" in README.md. */
+/** A log that contains only votes may remain after its peer: see "A known leak" in README.md. */
 const inLogs = ({ raftLog, handle }: RunningStore): string | undefined => {
   for (const regionId of raftLog.groups()) {
     const log = raftLog.group(regionId)

@@ -3,7 +3,8 @@
  * The router is made before the Store and the Transport, because both call it.
  *
  * Every request is answered exactly once, by a call of its `answer`. The store's loop makes this call; a rejection, and a read
- * under a valid lease, can be answered before the router's method returns. `answer` must not throw and must not wait.
+ * under a valid lease, can be answered before the router's method returns. `answer` must not throw and must not wait. It is a
+ * callback because a fiber with a `Deferred` costs several hundred times as much as a plain call.
  */
 
 import type { EngineError, ReadView, WriteBatch } from "@reefkv/engine"

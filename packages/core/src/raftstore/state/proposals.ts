@@ -10,7 +10,7 @@
  *     └─ a snapshot covers the index, the peer is destroyed, or the store stops ──▶ UndeterminedResult
  *
  * StaleCommand must not be answered when the leadership is lost: a later leader can still commit the entry, and a client that
- * had sent the write again would have written twice (docs/decisions/0005-waiting-for-an-outcome.md).
+ * had sent the write again would have written twice.
  *
  * Once index i is applied, no proposal with an index ≤ i is left. Terms never decrease, and indexes ascend within a term.
  */
