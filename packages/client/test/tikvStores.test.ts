@@ -10,6 +10,7 @@ import { startTikv } from "./tikv/startTikv.ts"
 
 const start = async (apiVersion: TikvVersion, options: ConnectOptions = {}, isFirstRelease = false) => {
   const tikv = await startTikv({ apiVersion, behaviours: isFirstRelease ? [firstRelease] : undefined })
+  tikv.hooks.resolveEvery?.(20)
   const direct = await connect(tikv.cluster.address)
   const kv = await connect(tikv.address, options)
   return {

@@ -7,7 +7,7 @@ import { makeKv, realTimers } from "@reefkv/client/parts"
 import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
 import { makeClock } from "../src/common/Clock.ts"
 import { type DatabaseOptions, makeDatabase } from "../src/Database.ts"
-import { isOnTikv } from "./tikv/target.ts"
+import { isOnTikv, resolveEveryMs } from "./tikv/target.ts"
 
 export const startMs = Date.UTC(2027, 0, 1)
 
@@ -112,6 +112,7 @@ export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient
       Effect.runPromise
     )
   const tikv = isOnTikv() ? await run((await loadFront()).inProcessTikv(options, setTimer)) : undefined
+  tikv?.front.hooks.resolveEvery(resolveEveryMs())
   const clients = tikv?.clients ?? (await run(makeEmbeddedClient(options)))
   const { embedded } = tikv ?? clients
   const store = makeKv(clients, () => Effect.runPromise(Scope.close(scope, Exit.void)))
@@ -128,6 +129,8 @@ export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient
     raw: clients.raw,
     txn: clients.txn,
     parts: embedded.parts,
+    /** Only on TiKV. */
+    front: tikv?.front,
     peekTime: embedded.peekTime,
     /** How many timers have rung. */
     rings,

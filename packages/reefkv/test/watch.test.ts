@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { CollectionError, collection, type Database, KvError, open, type RowChange, unchecked } from "../src/index.ts"
+import { CollectionError, collection, type Database, KvError, type RowChange, unchecked } from "../src/index.ts"
+import { openTarget } from "./tikv/openTarget.ts"
 
 const messages = collection("messages", {
   key: [String, Number],
@@ -9,7 +10,7 @@ const messages = collection("messages", {
 
 let db: Database
 beforeEach(async () => {
-  db = await open()
+  db = await openTarget()
 })
 afterEach(() => db.close())
 

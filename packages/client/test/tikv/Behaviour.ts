@@ -21,6 +21,8 @@ export type ReplyOf<Name extends MethodName> = ReturnType<(typeof methods)[Name]
 export interface Call {
   readonly method: AnyMethod
   readonly storeId: Place
+  /** The metadata of this name, of a stream. */
+  readonly features?: string | undefined
 }
 
 export interface Listener<Reply> {

@@ -2,7 +2,7 @@
  * The front without sockets, before an embedded store, for tests on virtual time. An embedded store has API version V2. The client is
  * told that it has TiKV, and gets regions and timestamps directly. All its other requests pass the codecs and the front.
  */
-import { type GrpcChannel, GrpcCode, GrpcError } from "@reefkv/grpc"
+import { type CallOptions, type GrpcChannel, GrpcCode, GrpcError } from "@reefkv/grpc"
 import { decode, encode, pdpb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
@@ -23,7 +23,7 @@ type Channel = Pick<GrpcChannel, "unary" | "bidi">
 const kind: ServerKind = { name: "TiKV", isV1Ttl: false }
 
 const channelTo = (front: Front, storeId: Place): Channel => {
-  const bidi = (method: AnyMethod, listener) => {
+  const bidi = (method: AnyMethod, listener, options?: CallOptions) => {
     let isOpen = true
     const ended = (error: GrpcError | undefined): void => {
       if (isOpen) setImmediate(() => listener.ended(error))
@@ -33,7 +33,7 @@ const channelTo = (front: Front, storeId: Place): Channel => {
       const bytes = encode(method.response, reply)
       if (isOpen) setImmediate(() => listener.message(decode(method.response, bytes)))
     }
-    const requests = openCall(front, { message, ended }, method, storeId)
+    const requests = openCall(front, { message, ended }, method, storeId, options?.headers?.features)
     return {
       write: (request: object) => {
         if (isOpen) requests.write(decode(method.request, encode(method.request, request)) as never)

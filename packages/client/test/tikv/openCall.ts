@@ -45,10 +45,11 @@ export const openCall = (
   front: Front,
   client: Listener<object>,
   method: AnyMethod,
-  storeId: Place
+  storeId: Place,
+  features?: string
 ): Requests<never> => {
   if (method === methods.BatchCommands) return openBatches(front, client, storeId)
-  if (method.requestStream || method.responseStream) return front.open(client, { method, storeId })
+  if (method.requestStream || method.responseStream) return front.open(client, { method, storeId, features })
   const onReply = (reply: object): void => {
     client.message(reply)
     client.ended(undefined)

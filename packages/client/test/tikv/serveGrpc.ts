@@ -55,7 +55,7 @@ export const serveGrpc = (
     stream.write(framed)
   }
   const target = storeAt(String(headers["tikv-forwarded-host"])) ?? storeId
-  const requests = openCall(front, { message, ended }, method, target)
+  const requests = openCall(front, { message, ended }, method, target, headers.features as string | undefined)
   let chunks: Array<Buffer> = []
   let bytes = 0
   let needed = 5

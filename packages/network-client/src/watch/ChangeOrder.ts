@@ -35,6 +35,8 @@ export class Span {
   readonly range: Range
   /** All changes of the span up to this timestamp have arrived. */
   resolvedTs: bigint
+  /** What a store has resolved, also above the ceiling. A later scan has all changes up to it. */
+  offeredTs = 0n
   /** Newer ones, in the order of their arrival. */
   rows: Array<ChangeRow> = []
 
@@ -105,6 +107,7 @@ export class ChangeOrder {
 
   /** The span has sent all changes up to `ts`. */
   resolve(span: Span, ts: bigint): void {
+    if (ts > span.offeredTs) span.offeredTs = ts
     const upTo = this.reachable(ts)
     if (upTo <= span.resolvedTs) return
     span.resolvedTs = upTo

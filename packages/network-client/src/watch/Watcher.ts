@@ -221,7 +221,9 @@ export class Watcher {
     const stream = this.streamTo(connection)
     const { peer } = region
     const requestId = ++this.requestId
-    const { resolvedTs } = span
+    // Otherwise a reader that catches up on TiKV would wait an interval after each ceiling.
+    const resolvedTs =
+      isReefKv(this.parts.routing) || span.offeredTs < span.resolvedTs ? span.resolvedTs : span.offeredTs
     const registration: Registration = {
       span,
       requestId,

@@ -1,13 +1,14 @@
 /** `open` in memory, or on TiKV a connection over gRPC to a new cluster behind the front. */
 import { splitting } from "../../../client/test/tikv/splitting.ts"
 import { connect, type Database, open } from "../../src/index.ts"
-import { isOnTikv } from "./target.ts"
+import { isOnTikv, resolveEveryMs } from "./target.ts"
 
 export const openTarget = async (): Promise<Database> => {
   if (!isOnTikv()) return open()
   const { startTikv } = await import("../../../client/test/tikv/startTikv.ts")
   const tikv = await startTikv()
   tikv.intercept(splitting(tikv))
+  tikv.hooks.resolveEvery(resolveEveryMs())
   const db = await connect(tikv.address)
   const close = () => db.close().finally(tikv.close)
   return { ...db, close, [Symbol.asyncDispose]: close }

@@ -3,19 +3,24 @@ import { afterAll, beforeAll, describe, test } from "bun:test"
 
 let isLoadingForTikv = false
 let isRunningOnTikv = false
+let intervalMs = 1_000
 
 /** For `virtualStore`, and for a test that expects something else of TiKV. */
 export const isOnTikv = (): boolean => isRunningOnTikv
+
+/** TiKV's `cdc.min-ts-interval` for the running file. */
+export const resolveEveryMs = (): number => intervalMs
 
 /** `test`, for one that cannot apply to TiKV. The reason is for the reader. */
 export const notOnTikv = (_reason: string): typeof test => (isLoadingForTikv ? ((() => {}) as never) : test)
 
 /** Registers the tests of these files again. Their names are relative to the folder of the tests. */
-export const testOnTikv = (files: ReadonlyArray<string>): void => {
+export const testOnTikv = (files: ReadonlyArray<string>, { resolveEveryMs = 1_000 } = {}): void => {
   for (const file of files) {
     describe(`${file} on TiKV`, async () => {
       beforeAll(() => {
         isRunningOnTikv = true
+        intervalMs = resolveEveryMs
       })
       afterAll(() => {
         isRunningOnTikv = false
