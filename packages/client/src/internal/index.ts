@@ -4,6 +4,7 @@ export {
   type Commits,
   callingTransaction,
   contextSlowsPromises,
+  hasRestoreMark,
   isInsideTransaction,
   isolationOf,
   isUnimplemented,
@@ -23,10 +24,21 @@ export {
   recording,
   requestBytesMax,
   restoreChecks,
+  schedulers,
+  serversOf,
   smallBytesMax,
   smallKeysMax
 } from "@reefkv/network-client/internal"
-export { endpointsOf, keyspaceForm, makePdClient, withSecurity } from "@reefkv/network-client/internal/connect"
+export {
+  callEtcdUntil,
+  endpointsOf,
+  forServers,
+  keyspaceForm,
+  makePdClient,
+  pdRecordsPrefix,
+  updatePdRecords,
+  withSecurity
+} from "@reefkv/network-client/internal/connect"
 export { answersOf } from "../facade/answersOf.ts"
 export { checkOptions } from "../facade/checkOptions.ts"
 export { connectStore } from "../facade/connect.ts"

@@ -10,7 +10,7 @@ import { Context, Effect, type Scope } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { KeyForm } from "../keyForm/KeyForm.ts"
 import { bothKinds, noTransactions } from "../keyForm/refusals.ts"
-import { hasRestoreMark, restoreChecks } from "../pd/restoreCheck.ts"
+import { hasRestoreMark, restoreChecks, schedulers } from "../pd/restoreCheck.ts"
 import { rawClientOver } from "../raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "../raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "../routing/makeRouting.ts"
@@ -64,11 +64,12 @@ export const makeClients = Effect.fnUntraced(function* (
     )
   )
   const run = Effect.runPromiseWith(yield* Effect.context<never>())
+  const { keyspace } = parts.context
+  const keyspaceId = keyspace?.case === "keyspaceId" ? keyspace.value : undefined
+  schedulers.set(txn.watch, { pd: parts.pd, keyspaceId })
   restoreChecks.set(txn.watch, () => {
-    const { keyspace } = parts.context
-    const id = keyspace?.case === "keyspaceId" ? keyspace.value : undefined
     const deadlineMs = routing.runner.nowMs() + routing.settings.timeoutMs
-    return run(hasRestoreMark(parts.pd, id, deadlineMs), routing.runOptions)
+    return run(hasRestoreMark(parts.pd, keyspaceId, deadlineMs), routing.runOptions)
   })
   // Only a success counts: a store that does not serve transactions has refused them.
   const onCommitted = (): void => {

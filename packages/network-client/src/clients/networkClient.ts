@@ -9,6 +9,7 @@ import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
 import { searchedForm } from "../keyForm/searchedForm.ts"
 import { makePdClient } from "../pd/makePdClient.ts"
 import type { PdClient } from "../pd/PdClient.ts"
+import { forServers } from "../pd/pdRecords.ts"
 import { RawClient } from "../raw/RawClient.ts"
 import { type ClientOptions, settingsOf } from "../routing/makeRouting.ts"
 import { makeStores } from "../store/Stores.ts"
@@ -144,7 +145,7 @@ const connect = Effect.fnUntraced(function* (
   }).pipe(inOwnScope)
   const servers = yield* askServers(pd, keepsProcess)
   const clients = yield* makeClients({
-    pd: { ...pd, servers },
+    pd: forServers(pd, servers),
     ...(yield* keyForm(pd, servers, options, connectTimeoutMs, keepsProcess)),
     makeStores: (parts) =>
       inOwnScope(

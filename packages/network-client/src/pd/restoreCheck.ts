@@ -2,28 +2,28 @@
 import { KEYSPACE_ID_DEFAULT, KEYSPACE_ID_NONE, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
-import { serversOf } from "../contract/Servers.ts"
 import { isUnimplemented, type PdClient } from "./PdClient.ts"
 
 /** The check of each transactional client. The key is its `watch`, which copies of the client share. */
 export const restoreChecks = new WeakMap<object, () => Promise<boolean>>()
 
-/** The names are those of `restoreMark.ts` in the package `backup`. */
+/** The scheduler and the keyspace of each transactional client, by the same key. */
+export const schedulers = new WeakMap<object, { readonly pd: PdClient; readonly keyspaceId: number | undefined }>()
+
+/** The names are those of `RestoreJournal.ts` in the package `backup`. With `suffix`, another record of the restore is meant. */
 export const hasRestoreMark = Effect.fnUntraced(
-  function* (pd: PdClient, keyspaceId: number | undefined, deadlineMs: number) {
+  function* (pd: PdClient, keyspaceId: number | undefined, deadlineMs: number, suffix: "" | "-follows" = "") {
     const isWhole = keyspaceId === undefined || keyspaceId === KEYSPACE_ID_NONE || keyspaceId === KEYSPACE_ID_DEFAULT
     const mark = isWhole ? "restore" : `keyspace/${keyspaceId}/restore`
-    const isMark = ({ name }: pdpb.BackupRecord) => name === mark
+    const isMark = ({ name }: pdpb.BackupRecord) => name === mark + suffix
     const request = pdpb.UpdateBackupStateRequest.create({ listPrefixes: [mark], namesOnly: true })
     if (pd.updateBackupState !== undefined) return (yield* pd.updateBackupState(request, deadlineMs)).some(isMark)
-    // TiKV's PD keeps no such record.
-    if ((yield* serversOf({ pd }).learn(deadlineMs)).name !== "ReefKV") return false
     const { header, records } = yield* pd.call(services.PD.methods.UpdateBackupState, request, deadlineMs)
     const refusal = header?.error?.message ?? ""
     if (refusal !== "") return yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
     return records.some(isMark)
   },
-  // A scheduler of an earlier release lacks the record, or shows it only to administrators.
+  // A scheduler of an earlier release keeps no such record, or shows it only to administrators.
   Effect.catchIf(
     (error) => isUnimplemented(error) || error.reason === "denied",
     () => Effect.succeed(false)

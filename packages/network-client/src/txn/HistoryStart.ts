@@ -7,7 +7,6 @@ import { EMPTY, pdpb, services, splitKeyspace } from "@reefkv/wire"
 import { historyStartName } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
-import { serversOf } from "../contract/Servers.ts"
 import { isUnimplemented } from "../pd/PdClient.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
@@ -48,27 +47,19 @@ export class HistoryStart {
     }
     const isKnown = this.startTs !== undefined
     const untilMs = isKnown ? Math.min(deadlineMs, runner.nowMs() + refreshMsMax) : deadlineMs
-    return serversOf({ pd })
-      .learn(untilMs)
-      .pipe(
-        // TiKV's PD keeps no such record.
-        Effect.flatMap(({ name }) =>
-          name === "ReefKV"
-            ? pd.call(services.PD.methods.UpdateBackupState, request, untilMs)
-            : Effect.succeed(pdpb.UpdateBackupStateResponse.create())
-        ),
-        Effect.flatMap(({ header, records }) => {
-          const message = header?.error?.message ?? ""
-          return message === ""
-            ? learn(records, freshMs)
-            : new KvError({ reason: "unavailable", message: `the scheduler: ${message}` })
-        }),
-        Effect.catch((error) => {
-          // A scheduler of an earlier release lacks the record, or shows it only to administrators.
-          if (isUnimplemented(error) || error.reason === "denied") return learn([], unsupportedMs)
-          const isAway = error.reason === "unavailable" || error.reason === "deadline"
-          return isKnown && isAway ? learn([], freshMs) : Effect.fail(error)
-        })
-      )
+    return pd.call(services.PD.methods.UpdateBackupState, request, untilMs).pipe(
+      Effect.flatMap(({ header, records }) => {
+        const message = header?.error?.message ?? ""
+        return message === ""
+          ? learn(records, freshMs)
+          : new KvError({ reason: "unavailable", message: `the scheduler: ${message}` })
+      }),
+      Effect.catch((error) => {
+        // A scheduler of an earlier release lacks the record, or shows it only to administrators.
+        if (isUnimplemented(error) || error.reason === "denied") return learn([], unsupportedMs)
+        const isAway = error.reason === "unavailable" || error.reason === "deadline"
+        return isKnown && isAway ? learn([], freshMs) : Effect.fail(error)
+      })
+    )
   }
 }
