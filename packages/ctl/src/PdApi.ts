@@ -27,6 +27,13 @@ export type OperatorRequest =
   | { readonly name: "merge-region"; readonly source_region_id: number; readonly target_region_id: number }
   | { readonly name: "scatter-region"; readonly region_id: number }
 
+/** The answer of Go's HTTP server, and so of TiKV's PD, for a path that it does not have. */
+const isPdsUnknownPath = (status: number, text: string): boolean =>
+  status === 404 && text.trim() === "404 page not found"
+const underPd = new CtlError({
+  message: "this command needs ReefKV's servers, and the scheduler is TiKV's PD: use pd-ctl or tikv-ctl"
+})
+
 const schedulerHint = "is a scheduler running there? (--pd host:port, or REEFKV_PD)"
 
 type Send = (endpoint: string) => HttpClientRequest.HttpClientRequest
@@ -85,6 +92,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
 
   const answer = Effect.fnUntraced(function* (send: Send) {
     const { status, text } = yield* execute(send)
+    if (isPdsUnknownPath(status, text)) return yield* underPd
     // Other servers may send an error as plain text.
     const parsed = yield* Effect.orElseSucceed(
       Effect.try((): unknown => JSON.parse(text)),
@@ -149,9 +157,20 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
   })
 
   const stores = Effect.map(get(`${v1}/stores`, formats.Stores), ({ stores }) => stores ?? [])
+  /** For a request that TiKV or PD would take in another sense. Any other failure is left to that request. */
+  const needsReefKv = Effect.flatMap(
+    Effect.option(execute((base) => HttpClientRequest.get(`${base}/ready`))),
+    (found) => (Option.exists(found, ({ status, text }) => isPdsUnknownPath(status, text)) ? underPd : Effect.void)
+  )
   return {
-    /** What is wrong, what to do next, and the cluster in numbers. */
-    health: get("/status", formats.ClusterHealth),
+    get,
+    needsReefKv,
+    /** What is wrong, what to do next, and the cluster in numbers. Undefined if the scheduler has no such page: see `clusterHealth`. */
+    ownHealth: Effect.catchIf(
+      get("/status", formats.ClusterHealth),
+      (error) => error === underPd,
+      () => Effect.undefined
+    ),
     /** The readiness of the process at this address, which can also be the status address of a store. */
     readiness: Effect.flatMap(
       answer((base) => HttpClientRequest.get(`${base}/ready`)),
@@ -213,7 +232,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
         ({ body }) => (Schema.is(formats.Operator)(body) ? body : undefined)
       ),
     cancelOperator: (regionId: number) => change("DELETE", `/operators/${regionId}`),
-    schedulers: get(`${v1}/schedulers?object`, formats.Schedulers),
+    schedulers: Effect.andThen(needsReefKv, get(`${v1}/schedulers?object`, formats.Schedulers)),
     enableScheduler: (name: string) => change("POST", "/schedulers", { name }),
     disableScheduler: (name: string) => change("DELETE", `/schedulers/${encodeURIComponent(name)}`),
     members: Effect.map(

@@ -7,6 +7,7 @@ import { backup } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
 import { checkIndexes } from "./commands/checkIndexes.ts"
 import { collections, row, rows } from "./commands/collections.ts"
+import { compare } from "./commands/compare.ts"
 import { config } from "./commands/config.ts"
 import { consistencyCheck } from "./commands/consistencyCheck.ts"
 import { exportLines } from "./commands/export.ts"
@@ -74,6 +75,7 @@ const groups = [
       checkIndexes,
       backup,
       restore,
+      compare,
       exportLines,
       importLines,
       get,

@@ -37,7 +37,7 @@ interface Options {
   readonly mayCreate?: boolean
 }
 
-const directoryEndpoint = Effect.fnUntraced(function* (path: string, options: Options) {
+export const directoryEndpoint = Effect.fnUntraced(function* (path: string, options: Options = {}) {
   const clients = yield* openDirectory(path, options)
   return yield* (yield* backups).embeddedEndpoint(clients, clients.embedded)
 })

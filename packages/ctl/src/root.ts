@@ -7,7 +7,8 @@ import { Command, Flag } from "effect/cli"
 import { CtlError } from "./CtlError.ts"
 import { tlsFlags, tokenFlag } from "./connections.ts"
 import { switchFlag } from "./flags.ts"
-import { makePdApi } from "./PdApi.ts"
+import { addressesIn, makePdApi } from "./PdApi.ts"
+import { pdHealth } from "./pdHealth.ts"
 import { usualAddress } from "./unusedFlags.ts"
 
 export const root = Command.make("ctl").pipe(
@@ -46,10 +47,18 @@ export const pdApi = Effect.gen(function* () {
   if (Option.isNone(data)) return yield* makePdApi(pd)
   return yield* new CtlError({
     message:
-      "this command is for a cluster; --data works with status, collections, rows, row, queues, queue, backup, restore, export, import, get, put, delete and scan",
+      "this command is for a cluster; --data works with status, collections, rows, row, queues, queue, backup, restore, compare, export, import, get, put, delete and scan",
     exitCode: 2
   })
 })
+
+/** What is wrong, what to do next, and the cluster in numbers. */
+export const clusterHealth = Effect.gen(function* () {
+  const api = yield* pdApi
+  return (yield* api.ownHealth) ?? (yield* pdHealth(api, addressesIn((yield* root).pd)))
+})
+
+export const needsReefKv = Effect.flatMap(pdApi, (api) => api.needsReefKv)
 
 /** By id; fails with the scheduler's message if it knows no such store. */
 export const storeOf = (id: number) => Effect.flatMap(pdApi, (api) => api.store(id))

@@ -9,7 +9,9 @@ import {
   connectStore,
   localProcess,
   openStore,
+  type PdClient,
   planOfOption,
+  schedulers,
   warnOfArgument
 } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
@@ -98,9 +100,9 @@ export const embeddedLeaseMs = 200
 /** As in SQLite and Deno KV. */
 export const inMemory = ":memory:"
 
-const backupsOfCluster = (client: NetworkClientOptions) => ({
+const backupsOfCluster = (client: NetworkClientOptions, pd?: PdClient) => ({
   backups: async (closing: AbortSignal) => (await import("./backups.ts")).clusterBackups(client, closing),
-  backupStatus: clusterReader(client)
+  backupStatus: clusterReader(client, pd)
 })
 
 type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
@@ -243,11 +245,12 @@ export const connect = async (
   const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
   const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
   const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning, onWatchWarning })
+  await (await import("./refuseWhileFollowing.ts")).refuseWhileFollowing(store, onEvent)
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,
     timeoutMs: options.timeoutMs,
     slowMs,
     onEvent,
-    ...backupsOfCluster({ ...storeOptions, endpoints })
+    ...backupsOfCluster({ ...storeOptions, endpoints }, schedulers.get(store.txnClient.watch)?.pd)
   })
 }

@@ -83,22 +83,29 @@ export const checkTarget = Effect.fnUntraced(function* (
   const kinds = new Set([...kindsOf(base), ...ofLog])
   const hasRaw = [...kinds].some(isRaw)
   const { apiVersion } = data.form
-  if (apiVersion === "V1" && hasRaw && kinds.has("txn")) {
-    return yield* new BackupError({
-      message: "the backup has raw and transactional keys, which only a cluster with API version dual or V2 keeps apart"
+  const refuse = (problem: string, ownAdvice: string) =>
+    new BackupError({
+      message:
+        problem +
+        (data.isTikv ? ": start a new TiKV with storage.api-version = 2 and storage.enable-ttl = true" : ownAdvice)
     })
+  if (apiVersion === "V1" && hasRaw && kinds.has("txn")) {
+    return yield* refuse(
+      "the backup has raw and transactional keys",
+      ", which only a cluster with API version dual or V2 keeps apart"
+    )
   }
   if (apiVersion === "V1TTL" && kinds.has("txn")) {
-    return yield* new BackupError({
-      message:
-        'the backup has transactional keys, and the cluster has only raw ones: start its stores with storage.api-version = "dual", "v1" or "v2"'
-    })
+    return yield* refuse(
+      "the backup has transactional keys, and the cluster has only raw ones",
+      ': start its stores with storage.api-version = "dual", "v1" or "v2"'
+    )
   }
   if (apiVersion === "V1" && hasRaw && base.some(({ manifest }) => manifest.apiVersion !== "V1")) {
-    return yield* new BackupError({
-      message:
-        'the backup has raw keys that can expire: start the stores of the cluster with storage.api-version = "dual", "v1ttl" or "v2"'
-    })
+    return yield* refuse(
+      "the backup has raw keys that can expire",
+      ': start the stores of the cluster with storage.api-version = "dual", "v1ttl" or "v2"'
+    )
   }
 })
 

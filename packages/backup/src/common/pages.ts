@@ -74,7 +74,7 @@ export const merged = <E>(newestFirst: ReadonlyArray<Pages<E>>): Pages<E> =>
 /** Stores tell how many seconds are left, so the time of the expiry is not exact. */
 const expiryToleranceSeconds = 2
 
-const isSame = (a: Item, b: Item): boolean =>
+export const isSame = (a: Item, b: Item): boolean =>
   a.value !== undefined &&
   b.value !== undefined &&
   compareBytes(a.value, b.value) === 0 &&

@@ -6,6 +6,7 @@ import type { Effect, Scope } from "effect"
 import type { BackupError } from "../common/BackupError.ts"
 import type { BackupRecords } from "./BackupRecords.ts"
 import type { ClusterData, KindData } from "./clusterData.ts"
+import type { PdReports } from "./pdReports.ts"
 
 export interface Hold {
   /** The stores still have all versions since `since`. */
@@ -29,6 +30,8 @@ export interface BackupEndpoint {
   readonly loader?: Loader
   readonly clusterId: bigint
   readonly records: BackupRecords
+  /** Only a cluster of TiKV has it. ReefKV's scheduler takes the reports over HTTP. */
+  readonly reports?: PdReports
   /** The keys of etcd's API. Absent for an embedded store, and for any keyspace but the default one. */
   readonly etcd?: KindData<"etcd">
   /** What a backup of this endpoint does not have. Each is a text that continues "Left out: ". */

@@ -67,6 +67,8 @@ export interface KindData<K extends DataKind = Kind> {
 
 export interface ClusterData {
   readonly form: KeyForm
+  /** The stores are TiKV's, whose settings have other names. */
+  readonly isTikv?: boolean
   /** With API version V1 only the kind that the cluster has. */
   readonly kinds: ReadonlyArray<KindData>
   /** For an empty cluster, which can take either kind. */

@@ -1,11 +1,13 @@
 /** Connects to a cluster on the network, with the certificates and the token of `Security`. */
 import { makeNetworkClient, type RawClientService, readApiVersion } from "@reefkv/client"
-import { keyspaceForm, makePdClient, type PdClient } from "@reefkv/client/internal"
+import { forServers, keyspaceForm, makePdClient, type PdClient, schedulers, serversOf } from "@reefkv/client/internal"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { withRetries } from "../common/withRetries.ts"
-import { dataOf, type KeyForm } from "./clusterData.ts"
+import type { BackupEndpoint } from "./BackupEndpoint.ts"
+import { type ClusterData, dataOf, type KeyForm } from "./clusterData.ts"
 import { clusterEndpoint } from "./clusterEndpoint.ts"
+import { pdReports } from "./pdReports.ts"
 import { answerDeadline, answerMs } from "./schedulerCalls.ts"
 
 const refusedMs = 500
@@ -34,7 +36,7 @@ const askForm = Effect.fnUntraced(function* (endpoints: ReadonlyArray<string>) {
   return form
 })
 
-export const connectData = Effect.fnUntraced(function* ({ endpoints, form }: ClusterAddress) {
+const connectCluster = Effect.fnUntraced(function* ({ endpoints, form }: ClusterAddress) {
   const told = form ?? (yield* askForm(endpoints))
   const { keyspace } = told
   // One client refuses to use both kinds with V1.
@@ -44,8 +46,14 @@ export const connectData = Effect.fnUntraced(function* ({ endpoints, form }: Clu
   const { raw } = yield* connect
   const { txn } = yield* connect
   const isV1Ttl = told.apiVersion === "V1" && (yield* answersTtl(raw))
-  return yield* dataOf({ apiVersion: isV1Ttl ? "V1TTL" : told.apiVersion, keyspace }, { raw, txn })
+  const data = yield* dataOf({ apiVersion: isV1Ttl ? "V1TTL" : told.apiVersion, keyspace }, { raw, txn })
+  const servers = serversOf(schedulers.get(txn.watch)!)
+  const { name } = yield* servers.learn(yield* answerDeadline)
+  return { servers, data: { ...data, isTikv: name === "TiKV" } }
 })
+
+export const connectData = (address: ClusterAddress) =>
+  Effect.map(connectCluster(address), ({ data }): ClusterData => data)
 
 const formOfKeyspace = Effect.fnUntraced(function* (pd: PdClient, name: string) {
   const { keyspace } = (yield* keyspaceForm(pd, yield* answerDeadline, name)).context
@@ -64,5 +72,10 @@ export const connectEndpoint = Effect.fnUntraced(function* ({
 }: ClusterAddress & { readonly keyspace?: string | undefined }) {
   const pd = yield* makePdClient({ endpoints: address.endpoints, timeoutMs: answerMs, refusedMs, keepsProcess: true })
   const form = keyspace === undefined ? {} : { form: yield* formOfKeyspace(pd, keyspace) }
-  return clusterEndpoint(pd, yield* connectData({ ...address, ...form }))
+  const { data, servers } = yield* connectCluster({ ...address, ...form })
+  const endpoint: BackupEndpoint = {
+    ...clusterEndpoint(forServers(pd, servers), data),
+    ...(data.isTikv && { reports: pdReports(pd) })
+  }
+  return endpoint
 })

@@ -7,7 +7,7 @@
  * - Revisions belong to one cluster, and are not restored.
  */
 import type { KvError } from "@reefkv/client"
-import { isUnimplemented, type PdClient } from "@reefkv/client/internal"
+import { isUnimplemented, type PdClient, pdRecordsPrefix } from "@reefkv/client/internal"
 import { etcdserverpb, type Item, type mvccpb, nextKey, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Pages } from "../common/pages.ts"
@@ -31,7 +31,7 @@ const isOwnKey = (key: Uint8Array, clusterId: bigint): boolean => {
   const name = Buffer.from(key).toString("latin1")
   return (
     name === "/pd/cluster_id" ||
-    [`/pd/${clusterId}/`, `/ms/${clusterId}/`].some((prefix) => name.startsWith(prefix)) ||
+    [pdRecordsPrefix, `/pd/${clusterId}/`, `/ms/${clusterId}/`].some((prefix) => name.startsWith(prefix)) ||
     /^(\/keyspaces\/tidb\/\d+)?\/tidb\/store\/gcworker\/saved_safe_point$/.test(name)
   )
 }

@@ -1,6 +1,6 @@
 /** What all calls of a backup to the scheduler share. */
 import type { KvError } from "@reefkv/client"
-import type { PdClient } from "@reefkv/client/internal"
+import { callEtcdUntil, type PdClient } from "@reefkv/client/internal"
 import type { Method } from "@reefkv/wire"
 import { Effect } from "effect"
 
@@ -12,12 +12,10 @@ export const answerDeadline: Effect.Effect<number> = Effect.clockWith((clock) =>
   Effect.sync(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + answerMs)
 )
 
-/** Calls a method of etcd's API on the scheduler's leader. Its request has no header, so the encoder ignores that field. */
+/** Calls a method of etcd's API on the scheduler's leader. */
 export const callEtcd = <Request extends object, Response>(
   pd: PdClient,
   method: Method<Request, Response>,
   request: Request
 ): Effect.Effect<Response, KvError> =>
-  Effect.flatMap(answerDeadline, (deadlineMs) =>
-    pd.call(method as unknown as Method<{ header: undefined }, Response>, { ...request, header: undefined }, deadlineMs)
-  )
+  Effect.flatMap(answerDeadline, (deadlineMs) => callEtcdUntil(pd, method, request, deadlineMs))

@@ -1,10 +1,10 @@
 /** Compares the keys of a database with a state of its archive. The gate must be closed. */
 import type { Item } from "@reefkv/wire"
 import { Effect } from "effect"
+import type { BaseError } from "../base/BaseError.ts"
 import { changes, everything, join } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { writeAll } from "../endpoint/clusterData.ts"
-import type { WriterError } from "../writer/WriterError.ts"
 import type { ArchivedState } from "./ArchivedState.ts"
 import { checkEveryMs } from "./timing.ts"
 
@@ -21,7 +21,7 @@ export const countOwnKeys = Effect.fnUntraced(function* (
   for (const { kind, pages } of [...data.kinds, ...data.families]) {
     const archived = yield* Effect.forEach(states, (state) => state(kind))
     const own = join(
-      archived.map((one) => changes<WriterError>(one, pages(everything, ts))),
+      archived.map((one) => changes<BaseError>(one, pages(everything, ts))),
       (found) => (found.includes(undefined) ? undefined : found[0])
     )
     for (let page = yield* own; page !== undefined; page = yield* own) count += page.length
@@ -31,7 +31,7 @@ export const countOwnKeys = Effect.fnUntraced(function* (
 
 export const adoptTransactionalKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, state: ArchivedState) {
   const txn = data.kindsFor(["txn"])[0]!
-  const needed = changes<WriterError>(txn.pages(everything, yield* data.heldTimestamp(everything)), yield* state("txn"))
+  const needed = changes<BaseError>(txn.pages(everything, yield* data.heldTimestamp(everything)), yield* state("txn"))
   const items: Array<Item> = []
   let bytes = 0
   for (let page = yield* needed; page !== undefined; page = yield* needed) {
@@ -48,7 +48,7 @@ export const adoptTransactionalKeys = Effect.fnUntraced(function* ({ data }: Bac
 
 export const adoptRawKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, state: ArchivedState) {
   for (const raw of [...data.kindsFor(["raw"]), ...data.families]) {
-    yield* writeAll(raw, changes<WriterError>(raw.pages(everything, 0n), yield* state(raw.kind)), () => {})
+    yield* writeAll(raw, changes<BaseError>(raw.pages(everything, 0n), yield* state(raw.kind)), () => {})
   }
 }, Effect.scoped)
 

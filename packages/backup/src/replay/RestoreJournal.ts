@@ -20,7 +20,7 @@ import { restoreMarkName } from "../endpoint/restoreMark.ts"
 /** The name of the fence begins with that of the journal, so that one request reads both. */
 const namesOf = (endpoint: BackupEndpoint) => {
   const journalName = restoreMarkName(endpoint)
-  return { journalName, fenceName: `${journalName}r` }
+  return { journalName, fenceName: `${journalName}r`, followsName: `${journalName}-follows` }
 }
 
 /** Earlier releases recognise a manual backup by this field, and count its first restored files in it. */
@@ -42,6 +42,8 @@ const Journal = Schema.Struct({
   asked: Schema.optionalKey(Schema.String),
   /** The restore was started by `restoreIfEmpty`. */
   isAutomatic: Schema.Boolean,
+  /** handover/followRestore.ts runs the restore. `connect` may read only the names of records, so a record of its own says this too. */
+  follows: Schema.optionalKey(Schema.Boolean),
   /** The commit timestamp of all keys, if a loader has written all of them. */
   loadedAt: Schema.optional(Schema.BigIntFromString),
   /** The damage that the restore has gone around. */
@@ -50,9 +52,14 @@ const Journal = Schema.Struct({
   files: Schema.Array(Schema.Tuple([Schema.Int, Schema.Int])),
   /** The keys of those files that no log changes: all of a manual backup, and otherwise those that are not transactional. */
   otherKeys: Schema.Int,
-  /** It is present when the base is complete. All objects of the log before `next` are applied. */
+  /** It is present when the base is complete. All objects of the log before `next` are applied, and all changes up to `after`. */
   replay: Schema.optionalKey(
-    Schema.Struct({ next: Schema.Int, changes: Schema.Int, leftOut: Schema.Array(Schema.String) })
+    Schema.Struct({
+      next: Schema.Int,
+      after: Schema.optionalKey(Schema.BigIntFromString),
+      changes: Schema.Int,
+      leftOut: Schema.Array(Schema.String)
+    })
   )
 })
 export type Journal = typeof Journal.Type
@@ -81,7 +88,7 @@ export interface FoundJournal {
   readonly fence: string
 }
 
-/** Returns undefined if the target keeps no records: TiKV's PD, and earlier releases. */
+/** Returns undefined if the target keeps no records, as earlier releases. */
 export const findJournalIfKept = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const { fenceName, journalName } = namesOf(endpoint)
   const all = yield* Effect.catchIf(endpoint.records.list(journalName), isUnimplemented, () => Effect.undefined)
@@ -99,7 +106,7 @@ export const findJournalIfKept = Effect.fnUntraced(function* (endpoint: BackupEn
 })
 
 export const findJournal = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
-  const message = `this ${endpoint.noun} cannot record the progress of a restore from a continuous backup, because TiKV or an earlier release of ReefKV runs it. Upgrade it, or restore into a directory, back that up, and restore that backup`
+  const message = `this ${endpoint.noun} cannot record the progress of a restore from a continuous backup, because an earlier release of ReefKV runs it. Upgrade it, or restore into a directory, back that up, and restore that backup`
   return (yield* findJournalIfKept(endpoint)) ?? (yield* new BackupError({ message }))
 })
 
@@ -119,6 +126,8 @@ export interface OpenJournal {
   readonly change: (changed: (journal: Journal) => Journal) => Effect.Effect<void, KvError>
   /** Fails if another attempt has taken the restore over. */
   readonly checkFence: Effect.Effect<void, KvError>
+  /** True once `checkFence` has failed for that reason. */
+  readonly isTakenOver: () => boolean
   readonly remove: Effect.Effect<void, KvError>
 }
 
@@ -130,19 +139,22 @@ export const openJournal = Effect.fnUntraced(function* (
 ): Effect.fn.Return<OpenJournal, KvError> {
   const { loader, noun, records } = endpoint
   const first: Journal = { ...given, loadedAt: loader?.commitTs }
-  const { fenceName, journalName } = namesOf(endpoint)
+  const { fenceName, followsName, journalName } = namesOf(endpoint)
   const fence = { name: fenceName, text: `${yield* Random.nextInt}/${yield* Random.nextInt}` }
   const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
-  const checkFence = Effect.flatMap(records.get(fenceName), (text) =>
-    text === fence.text
-      ? Effect.void
-      : new KvError({
-          reason: "refused",
-          message: `another restore into this ${noun} has taken over, so this one stops`
-        })
-  )
+  let isTakenOver = false
+  const checkFence = Effect.flatMap(records.get(fenceName), (text) => {
+    if (text === fence.text) return Effect.void
+    isTakenOver = true
+    return new KvError({
+      reason: "refused",
+      message: `another restore into this ${noun} has taken over, so this one stops`
+    })
+  })
   const update = (changes: RecordChanges) => Effect.andThen(records.update({ onlyIf: fence, ...changes }), checkFence)
-  yield* update({ put: [fence, recordOf(first)], onlyIf: { name: fenceName, text: found.fence } })
+  const follows = first.follows ? [{ name: followsName, text: "true" }] : []
+  const remove = found.journal?.follows && !first.follows ? [followsName] : []
+  yield* update({ put: [fence, recordOf(first), ...follows], remove, onlyIf: { name: fenceName, text: found.fence } })
   let current = first
   const turn = Semaphore.makeUnsafe(1)
   return {
@@ -155,9 +167,14 @@ export const openJournal = Effect.fnUntraced(function* (
         })
       ),
     checkFence,
+    isTakenOver: () => isTakenOver,
     // The fence changes too, so that a delayed request of this attempt cannot bring the journal back.
     remove: Effect.andThen(
-      records.update({ onlyIf: fence, remove: [journalName], put: [{ ...fence, text: `${fence.text} done` }] }),
+      records.update({
+        onlyIf: fence,
+        remove: [journalName, ...follows.map(({ name }) => name)],
+        put: [{ ...fence, text: `${fence.text} done` }]
+      }),
       Effect.flatMap(records.get(fenceName), (text) => (text === `${fence.text} done` ? Effect.void : checkFence))
     )
   }
@@ -170,5 +187,5 @@ export const journalInMemory = (first: Journal): OpenJournal => {
     Effect.sync(() => {
       current = changed(current)
     })
-  return { current: () => current, change, checkFence: Effect.void, remove: Effect.void }
+  return { current: () => current, change, checkFence: Effect.void, isTakenOver: () => false, remove: Effect.void }
 }

@@ -79,5 +79,13 @@ export const restoredOf = (
 }
 
 /** One line, and then a line for each note. */
-export const describeRestored = ({ from, keys, notes, timestamp }: Restored): string =>
-  [`${plural(keys, "key")} restored from ${from}, as of ${timeText(physicalMsOf(timestamp))}`, ...notes].join("\n")
+export const describeRestored = ({
+  from,
+  keys,
+  notes,
+  timestamp
+}: Omit<Restored, "keys"> & { readonly keys: number | undefined }): string =>
+  [
+    `${keys === undefined ? "all keys" : plural(keys, "key")} restored from ${from}, as of ${timeText(physicalMsOf(timestamp))}`,
+    ...notes
+  ].join("\n")

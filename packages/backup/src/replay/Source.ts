@@ -134,16 +134,19 @@ export const checkBaseOf = (source: Source, base: Base, onProgress: OnProgress) 
 export interface Visited {
   /** The changes of one object that the restore applies, in the order of their commits. */
   readonly changes: ReadonlyArray<LogChange>
+  /** The number of that object. */
+  readonly number: number
   /** The number of the next object. It is undefined if this object reaches the target. */
   readonly next: number | undefined
 }
 
-/** Calls `visit` for each object from `first` on, until one of them reaches the target. */
+/** Calls `visit` for each object from `first` on, until one of them reaches the target. It leaves out the changes up to `after`. */
 export const walkLog = Effect.fnUntraced(function* <E>(
   source: Source,
   first: number,
   step: { readonly name: "check-log" | "log"; readonly onProgress: OnProgress },
-  visit: (visited: Visited) => Effect.Effect<void, E>
+  visit: (visited: Visited) => Effect.Effect<void, E>,
+  after = source.base.timestamp
 ) {
   const { archive, base, target, timeline } = source
   const nextObject = yield* openLogReader(archive, first, timeline.last, {
@@ -162,9 +165,9 @@ export const walkLog = Effect.fnUntraced(function* <E>(
     )
     number = object.number
     before = object
-    const changes = object.changes.filter(({ commitTs }) => commitTs > base.timestamp && commitTs <= target)
+    const changes = object.changes.filter(({ commitTs }) => commitTs > after && commitTs <= target)
     if (object.to > reached) reached = object.to
-    yield* visit({ changes, next: reached < target ? number + 1 : undefined })
+    yield* visit({ changes, number, next: reached < target ? number + 1 : undefined })
     count += changes.length
     const done = reached < target ? physicalMsOf(reached) - physicalMsOf(base.timestamp) : total
     step.onProgress?.({ step: step.name, done, total, note: plural(count, "change") })

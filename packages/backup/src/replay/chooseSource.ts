@@ -94,6 +94,7 @@ export const resumedSource = Effect.fnUntraced(function* (
   const orNew = `restore into a new ${noun}`
   if (journal?.log !== timeline.last.log)
     return yield* refuse(`${has}, which is another backup`, `Finish it, or ${orNew}`)
+  if (journal.follows) return yield* refuse(`${has}, which follows that archive`, "Finish it with `reefkv ctl restore`")
   const base = timeline.bases.find(({ timestamp }) => timestamp === journal.base)
   if (damage !== undefined && (base === undefined || journal.target > timeline.last.to)) return yield* refuse(damage)
   if (base === undefined) return yield* refuse(deletedText(timeline), `The ${noun} has a part of the data, so ${orNew}`)

@@ -11,7 +11,7 @@ import type { KindData } from "../endpoint/clusterData.ts"
 import { encodedBytesOf, type LogChange } from "../log/LogObject.ts"
 import type { OpenJournal } from "./RestoreJournal.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
-import { type Source, walkLog } from "./Source.ts"
+import { type Source, type Visited, walkLog } from "./Source.ts"
 
 /** The collected changes are views that keep their objects in memory, so these bounds count overwritten changes too. */
 const collectedBytesMax = 8 * 1024 * 1024
@@ -58,7 +58,10 @@ export const replayLog = Effect.fnUntraced(function* (
     objects = 0
     return Effect.forEach(batches, (items) => data.write(items), { concurrency: jobs, discard: true })
   })
-  yield* walkLog(source, start.next, { name: "log", onProgress }, ({ changes, next }) => {
+  // Retention may have deleted the objects before the base's first one.
+  let last = Math.max(start.next, source.base.firstLog)
+  const visit = ({ changes, next, number }: Visited) => {
+    last = number
     for (const change of changes) {
       lastChanges.set(textOf(change.key), change)
       bytes += encodedBytesOf(change)
@@ -70,7 +73,13 @@ export const replayLog = Effect.fnUntraced(function* (
       flush,
       journal.change((so) => ({ ...so, avoided: [...damaged], replay: { ...start, next, changes: count } }))
     )
-  })
+  }
+  yield* walkLog(source, last, { name: "log", onProgress }, visit, start.after)
   yield* flush
+  if (journal.current().follows) {
+    // The last object can end with the first part of a later transaction, so the next round begins with it.
+    const { target } = source
+    yield* journal.change((so) => ({ ...so, target, replay: { ...start, next: last, after: target, changes: count } }))
+  }
   return count
 })

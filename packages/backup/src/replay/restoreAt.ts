@@ -30,7 +30,7 @@ import { progressOfStep } from "./RestoreProgress.ts"
 import { replayLog } from "./replayLog.ts"
 import { baseOf, checkBaseOf, explainInBase, rawAtOf, type Source, toBackupError, walkLog } from "./Source.ts"
 
-const jobsDefault = 4
+export const jobsDefault = 4
 /** A result names at most so many damaged objects. */
 const problemsMax = 100
 
@@ -88,6 +88,18 @@ const check = Effect.fnUntraced(function* (
   return { source, base }
 })
 
+/** Call it after the last write. `hasTime`: the user has chosen the time. */
+export const endRestore = Effect.fnUntraced(function* (
+  { target, timeline }: Source,
+  endpoint: BackupEndpoint,
+  journal: OpenJournal,
+  hasTime: boolean
+) {
+  yield* Effect.andThen(journal.checkFence, markHistoryStart(endpoint))
+  yield* markRestored(endpoint, timeline, { target, hasTime, isAutomatic: journal.current().isAutomatic })
+  yield* journal.remove
+})
+
 const write = Effect.fnUntraced(function* (
   { base, source }: { readonly base: Base; readonly source: Source },
   target: BackupEndpoint,
@@ -140,18 +152,12 @@ const write = Effect.fnUntraced(function* (
   const onAvoided = (problem: string) => void (damaged.size < problemsMax && damaged.add(problem))
   const applied = yield* replayLog({ ...source, onAvoided }, txn, journal, { damaged, jobs, onProgress })
   const txnKeys = applied === 0 ? txnFiles.reduce((sum, { items }) => sum + items, 0) : yield* countKeys(endpoint, txn)
-  const { asked: time, isAutomatic: isOnItsOwn } = journal.current()
-  yield* Effect.andThen(journal.checkFence, markHistoryStart(endpoint))
   if (damaged.size > 0) {
+    yield* journal.checkFence
     // If the database continues the archive, its writer then begins with a new base (writer/BaseSchedule.ts).
     yield* endpoint.records.set(`log/${timeline.last.log}/damaged-base`, String(timeline.bases.at(-1)?.timestamp))
   }
-  yield* markRestored(endpoint, timeline, {
-    target: source.target,
-    hasTime: time !== undefined,
-    isAutomatic: isOnItsOwn
-  })
-  yield* journal.remove
+  yield* endRestore(source, endpoint, journal, journal.current().asked !== undefined)
   const { otherKeys, replay } = journal.current()
   return restoredOf({ ...source, avoided: [...damaged] }, base, {
     keys: txnKeys + otherKeys,

@@ -51,6 +51,16 @@ export const likeTikv = async (scheduler: string, options: FrontOptions = {}) =>
     return { ...store, address, statusAddress, peerAddress: address }
   }
   const addresses: Layer = {
+    http: async (request, next) => {
+      if (!/\/v1\/(stores|store\/\d+)$/.test(request.url) || request.method !== "GET") return next()
+      const reply = await next()
+      const body = await reply.json()
+      for (const { store } of reply.ok ? (body.stores ?? [body]) : []) {
+        const { address, statusAddress } = await moved({ ...store, statusAddress: store.status_address })
+        Object.assign(store, { address, status_address: statusAddress })
+      }
+      return Response.json(body, { status: reply.status })
+    },
     calls: {
       GetMembers: async (request, next) => {
         const reply = await next(request)

@@ -1,10 +1,44 @@
-/** The HTTP API of PD, and the status port of TiKV. */
-import type { Behaviour } from "./Behaviour.ts"
+/** The HTTP API of PD, and the status port of TiKV. Source: pd `server/api/router.go`, `server/apiv2/router.go`. */
+import { pdpb } from "@reefkv/wire"
+import type { Behaviour, Tikv } from "./Behaviour.ts"
+
+/** The routes of PD that ReefKV's scheduler serves in the same form. */
+const shared = [
+  /^GET v1\/(stores|regions|members|health|leader|operators|config|cluster|version)$/,
+  /^GET v1\/(store\/\d+|region\/(id|key)\/\w*|regions\/store\/\d+|config\/replicate|gc\/safepoint)$/,
+  /^GET v1\/operators\/\d+$/,
+  /^POST v1\/(operators|config|leader\/resign|leader\/transfer\/[^/]+|store\/\d+\/(label|state))$/,
+  /^DELETE v1\/(store\/\d+|operators\/\d+|members\/name\/[^/]+)$/,
+  /^GET v2\/keyspaces\/[^/]+$/
+]
+/** `ctl` must ask for these before it can know that PD lacks them. PD does nothing for an unknown path. */
+const questions = /^\/(status|ready|pd\/api\/v1\/members\/(node\/.*|keep-alone))$/
+const ownFields = new Set(["node_address", "fault", "term", "mode"])
+
+const headerOf = async (tikv: Tikv) => {
+  const { header } = await tikv.direct("GetMembers", pdpb.GetMembersRequest.create())
+  return pdpb.RequestHeader.create({ clusterId: header?.clusterId })
+}
 
 export const pdHttp: Behaviour = (tikv) => ({
-  http: (request, next, storeId) => {
+  http: async (request, next, storeId) => {
     const { pathname } = new URL(request.url)
-    if (storeId === undefined && /^\/pd\/api\/v[12]\//.test(pathname)) return next()
+    const route = `${request.method} ${pathname.replace("/pd/api/", "")}`
+    if (storeId === undefined && route === "GET v1/schedulers") return Response.json(["balance-leader-scheduler"])
+    if (storeId === undefined && route === "GET v1/stats/region") {
+      const { regions } = await tikv.direct(
+        "ScanRegions",
+        pdpb.ScanRegionsRequest.create({ header: await headerOf(tikv) })
+      )
+      return Response.json({ count: regions.length, storage_size: regions.length, storage_keys: 0 })
+    }
+    if (storeId === undefined && shared.some((known) => known.test(route))) {
+      const reply = await next()
+      // PD ignores `?object` here, and answers with a text.
+      if (/^GET v1\/operators\//.test(route)) return Response.json("operator", { status: reply.status })
+      const body = JSON.stringify(await reply.json(), (name, value) => (ownFields.has(name) ? undefined : value))
+      return new Response(body, { status: reply.status, headers: { "content-type": "application/json" } })
+    }
     if (storeId !== undefined && pathname === "/config") {
       // Source: tikv `src/server/status_server/mod.rs`, `get_config`.
       const { apiVersion } = tikv
@@ -12,7 +46,9 @@ export const pdHttp: Behaviour = (tikv) => ({
         storage: { "api-version": apiVersion === "V2" ? 2 : 1, "enable-ttl": apiVersion !== "V1" }
       })
     }
-    tikv.forbid(`${storeId === undefined ? "PD" : "TiKV"} has no route ${request.method} ${pathname}`)
+    if (storeId !== undefined || !questions.test(pathname)) {
+      tikv.forbid(`${storeId === undefined ? "PD" : "TiKV"} has no route ${request.method} ${pathname}`)
+    }
     return new Response("404 page not found\n", { status: 404 })
   }
 })

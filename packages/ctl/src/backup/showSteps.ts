@@ -10,21 +10,23 @@ const labels: Readonly<Record<Exclude<RestoreProgress["step"], "wait">, string>>
   log: "apply log   "
 }
 
-export const showSteps = <A, E, R>(work: (onProgress: (progress: RestoreProgress) => void) => Effect.Effect<A, E, R>) =>
+export const showSteps = <A, E, R>(
+  work: (onProgress: (progress: RestoreProgress) => void, endBar: () => void) => Effect.Effect<A, E, R>
+) =>
   Effect.suspend(() => {
     let shown: RestoreProgress["step"] | undefined
+    let waitedFor = ""
     let bar: Progress | undefined
     const onProgress = ({ done, note, step, total }: RestoreProgress): void => {
-      if (step !== shown) {
+      if (step !== shown || (step === "wait" && note !== waitedFor)) {
         shown = step
+        waitedFor = note
         bar?.end()
         bar = step === "wait" ? undefined : new Progress(labels[step])
         if (step === "wait") process.stderr.write(`waiting: ${note}\n`)
       }
       bar?.show(done, total, note)
     }
-    return Effect.ensuring(
-      work(onProgress),
-      Effect.sync(() => bar?.end())
-    )
+    const endBar = () => bar?.end()
+    return Effect.ensuring(work(onProgress, endBar), Effect.sync(endBar))
   })

@@ -144,6 +144,7 @@ export const consistencyCheck = Command.make(
   },
   Effect.fnUntraced(function* ({ id }) {
     const api = yield* pdApi
+    yield* api.needsReefKv
     const regions = Option.isSome(id) ? [yield* api.region(id.value)] : yield* api.regions
     const progress = new Progress("regions")
     const silent: Silent = new Map()

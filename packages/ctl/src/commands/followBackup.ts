@@ -1,7 +1,7 @@
 /** `backup --follow` and `backup --forget`: a continuous backup whose writer is this command. */
 import { hostname } from "node:os"
 import { resolve } from "node:path"
-import type { Archive } from "@reefkv/backup/internal"
+import type { Archive, BackupEndpoint } from "@reefkv/backup/internal"
 import { Shell } from "@reefkv/process"
 import { askLeader, askReports, sendReport } from "@reefkv/process/internal/backup"
 import { terminalLine } from "@reefkv/wire"
@@ -50,7 +50,8 @@ export const followFlags = {
 const failedWith = (message: string) => (error: unknown) =>
   new CtlError({ message: `${message}: ${error instanceof Error ? error.message : String(error)}` })
 
-const knownReports = Effect.gen(function* () {
+const knownReports = Effect.fnUntraced(function* ({ reports }: BackupEndpoint) {
+  if (reports !== undefined) return yield* reports.all
   const { data, pd } = yield* root
   if (Option.isNone(data)) return yield* askReports(addressesIn(pd))
   const { readReports } = yield* backups
@@ -61,11 +62,14 @@ const knownReports = Effect.gen(function* () {
 })
 
 /** The database keeps the reports, so its status shows the backup also when this command has died. */
-const makeSaver = Effect.gen(function* () {
+const makeSaver = Effect.fnUntraced(function* ({ reports }: BackupEndpoint) {
   const { data, pd } = yield* root
   if (Option.isNone(data))
     return (report: BackupReport) =>
-      Effect.mapError(sendReport(addressesIn(pd), report), failedWith("the cluster's status cannot show this backup"))
+      Effect.mapError(
+        reports?.save(report) ?? sendReport(addressesIn(pd), report),
+        failedWith("the cluster's status cannot show this backup")
+      )
   const saver = new (yield* backups).ReportSaver(resolve(data.value))
   return (report: BackupReport) =>
     Effect.try({ try: () => saver.save(report), catch: failedWith("the directory's status cannot show this backup") })
@@ -90,7 +94,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
   // A client adds each connection to its scope on first use. In the command's scope they would close before the last flush.
   const endpoint = yield* Scope.provide(openEndpoint(), yield* Scope.fork(yield* Effect.scope))
   // Two writers would fence each other in turn. A leader of an earlier release has no reports, and the fence still holds.
-  const reports = yield* Effect.orElseSucceed(knownReports, () => [])
+  const reports = yield* Effect.orElseSucceed(knownReports(endpoint), () => [])
   const other = reports.find(
     ({ source, state, to }) => to === archive.name && source === "option" && state !== "stopped"
   )
@@ -99,7 +103,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
       message: `${other.writer} already writes the backup to ${other.to}: name another archive`
     })
   }
-  const save = yield* makeSaver
+  const save = yield* makeSaver(endpoint)
   const kept = yield* (yield* backups).keepBackup({
     archive,
     connect: Effect.succeed(endpoint),
@@ -149,14 +153,14 @@ const forget = Effect.fnUntraced(function* (archive: Archive) {
   const { data, pd } = yield* root
   const { forgetArchive, forgetReport } = yield* backups
   const to = archive.name
-  const reports = yield* knownReports
+  const endpoint = yield* openEndpoint()
+  const reports = yield* knownReports(endpoint)
   const found = reports.find((report) => report.to === to)
   if (found !== undefined && found.state !== "stopped") {
     return yield* new CtlError({
       message: `${found.writer} still writes the backup to ${to}: stop it, or remove its option, first`
     })
   }
-  const endpoint = yield* openEndpoint()
   yield* forgetArchive(endpoint, archive)
   if (found === undefined) {
     const known = reports.length === 0 ? "" : `, but to ${reports.map((report) => report.to).join(" and ")}`
@@ -164,7 +168,8 @@ const forget = Effect.fnUntraced(function* (archive: Archive) {
   }
   yield* Option.isSome(data)
     ? Effect.try({ try: () => forgetReport(data.value, to), catch: failedWith(data.value) })
-    : askLeader(addressesIn(pd), { method: "DELETE", path: `/backups?to=${encodeURIComponent(to)}` })
+    : (endpoint.reports?.forget(to) ??
+      askLeader(addressesIn(pd), { method: "DELETE", path: `/backups?to=${encodeURIComponent(to)}` }))
   yield* print({ forgotten: to }, () => `The backup to ${to} is forgotten. The archive is unchanged.`)
 })
 

@@ -32,7 +32,8 @@ const remove = Command.make(
     const api = yield* pdApi
     const before = yield* api.members
     yield* api.removeMember(name)
-    const isThird = before.length === 3 && before.some((one) => one.name === name)
+    const isThird =
+      before.length === 3 && (yield* Effect.isSuccess(api.needsReefKv)) && before.some((one) => one.name === name)
     const note = isThird ? "\nOf the other two one votes, and the cluster needs that one until a third joins." : ""
     yield* print({ name, removed: true }, () => `${name} is removed${note}`)
   })

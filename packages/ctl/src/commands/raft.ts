@@ -9,7 +9,7 @@ import { countFlag } from "../flags.ts"
 import { showEnd, showStart } from "../keys.ts"
 import { type LedReplica, LedReplica as LedReplicaFormat, LogEntries, replicaOf } from "../raft/Replica.ts"
 import { dataDir, readStopped } from "../raft/stopped.ts"
-import { pdApi, print, storeOf } from "../root.ts"
+import { needsReefKv, pdApi, print, storeOf } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
 import { table } from "../table.ts"
 import { warnOfUnused } from "../unusedFlags.ts"
@@ -111,6 +111,7 @@ const region = Command.make(
     if (Option.isSome(dataDir)) yield* warnOfUnused("with --data-dir", { store })
     if (Option.isNone(dataDir)) {
       if (Option.isNone(id)) return yield* new CtlError({ message: "name a region, or a stopped store by --data-dir" })
+      yield* needsReefKv
       const found = yield* liveReplicas(id.value, store)
       return yield* print(found, () => show(found))
     }
@@ -147,6 +148,7 @@ const log = Command.make(
   },
   Effect.fnUntraced(function* ({ dataDir, from, id, last, store }) {
     if (Option.isSome(dataDir)) yield* warnOfUnused("with --data-dir", { store })
+    else yield* needsReefKv
     const first = Option.getOrUndefined(from)
     const entries: LogEntries = Option.isSome(dataDir)
       ? yield* readStopped(dataDir.value, ({ raftLog }) => readLogText(raftLog, id, { from: first, limit: last }))

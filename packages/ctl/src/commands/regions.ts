@@ -10,7 +10,7 @@ import { client } from "../client.ts"
 import { countFlag, keyArgument, switchFlag } from "../flags.ts"
 import { bytesArgument, showBytes, showEnd, showStart } from "../keys.ts"
 import type { PdRegion } from "../pdFormats.ts"
-import { pdApi, print } from "../root.ts"
+import { clusterHealth, pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 import { codecOf, keyForm } from "../txnKeys.ts"
 import { usualKind } from "../usualKind.ts"
@@ -118,7 +118,7 @@ export const regions = Command.make(
   },
   Effect.fnUntraced(function* ({ limit, store, top, unwell }) {
     const api = yield* pdApi
-    const wanted = unwell ? new Set((yield* api.health).problems.flatMap(({ region_ids }) => region_ids)) : undefined
+    const wanted = unwell ? new Set((yield* clusterHealth).problems.flatMap(({ region_ids }) => region_ids)) : undefined
     const found = (yield* api.regions)
       .filter(({ id }) => wanted?.has(id) ?? true)
       .filter(({ peers }) => Option.isNone(store) || peers.some(({ store_id }) => store_id === store.value))

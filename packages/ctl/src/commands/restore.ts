@@ -6,10 +6,12 @@ import { Clock, Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { accessOf, archiveFlags } from "../archiveFlags.ts"
 import { jobs, leftOutLines, progressOf } from "../backup/copying.ts"
+import { followArchive } from "../backup/followArchive.ts"
 import { showSteps } from "../backup/showSteps.ts"
 import { warningOfSilence } from "../backup/warningOfSilence.ts"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"
 import { CtlError } from "../CtlError.ts"
+import { switchFlag } from "../flags.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
@@ -35,17 +37,23 @@ export const restore = Command.make(
     ),
     progressDir: Flag.String("progress-dir").pipe(
       Flag.withDescription(
-        "A directory in which the restore of a manual backup also records its progress. Only a target that cannot record it needs one, such as TiKV, and then the default is the folder of the backup"
+        "A directory in which the restore of a manual backup also records its progress. Only a target that cannot record it needs one, such as ReefKV 0.3, and then the default is the folder of the backup"
       ),
       Flag.optional
+    ),
+    follow: switchFlag(
+      "follow",
+      "Keep applying the log of a continuous backup, and leave the cluster half restored. The same command without this flag catches up and finishes"
     ),
     jobs,
     ...archiveFlags
   },
   Effect.fnUntraced(
-    function* ({ folder, jobs, progressDir, time, ...flags }) {
+    function* ({ folder, follow, jobs, progressDir, time, ...flags }) {
       const {
         describeRestored,
+        finishFollowing,
+        isFollowing,
         openContinuous,
         restore: restoreManual,
         restoreAt,
@@ -56,8 +64,13 @@ export const restore = Command.make(
       const at = asked === undefined ? undefined : yield* momentOf(asked)
       const access = yield* accessOf(flags)
       const archive = yield* openContinuous(folder, access, at)
-      yield* warnOfUnused("for a continuous backup", { "progress-dir": progressDir })
+      if (archive !== undefined) yield* warnOfUnused("for a continuous backup", { "progress-dir": progressDir })
       const { data } = yield* root
+      if (follow) {
+        if (archive !== undefined && at === undefined && Option.isNone(data)) return yield* followArchive(archive, jobs)
+        const message = "--follow needs a continuous backup and a cluster as its target, and takes no --at"
+        return yield* new CtlError({ message, exitCode: 2 })
+      }
       if (archive === undefined) {
         const options = { progressOf, folder, access, jobs, progressDir: Option.getOrUndefined(progressDir) }
         const note = "another process is restoring this directory"
@@ -74,7 +87,9 @@ export const restore = Command.make(
         Effect.fnUntraced(function* (onProgress) {
           const options = { at, asked, jobs, onProgress }
           if (Option.isSome(data)) return yield* restoreDirectory(archive, data.value, options)
-          return yield* restoreAt(archive, yield* openEndpoint(), options)
+          const target = yield* openEndpoint()
+          if (yield* isFollowing(target)) return yield* finishFollowing(archive, target, options)
+          return yield* restoreAt(archive, target, options)
         })
       )
       yield* noteWrite

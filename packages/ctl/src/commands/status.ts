@@ -8,7 +8,7 @@ import { Command } from "effect/cli"
 import { backupLine } from "../backupLine.ts"
 import { CtlError } from "../CtlError.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
-import { pdApi, print, root } from "../root.ts"
+import { clusterHealth, print, root } from "../root.ts"
 import { directoryHealth } from "./directoryStatus.ts"
 
 /** Ids in one line; the rest is counted. `--json` has up to 100. */
@@ -85,7 +85,7 @@ export const status = Command.make(
   {},
   Effect.fnUntraced(function* () {
     const { data } = yield* root
-    const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* (yield* pdApi).health
+    const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* clusterHealth
     yield* print(health, () => ("stores" in health ? show(health) : showDirectory(health)))
     if (!health.is_well) return yield* new CtlError({ message: "" })
   })

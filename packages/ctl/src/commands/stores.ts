@@ -8,7 +8,7 @@ import { switchFlag } from "../flags.ts"
 import { Progress } from "../Progress.ts"
 import type { PdStore } from "../pdFormats.ts"
 import { checkFailed } from "../recovery/situation.ts"
-import { pdApi, print } from "../root.ts"
+import { clusterHealth, pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 import { apiWithout, awaitNodeRemoved, removedNodeText, throughFailover } from "./removeNode.ts"
 
@@ -48,7 +48,7 @@ const show = (stores: ReadonlyArray<PdStore>): string => {
 
 /** A lost quorum is the only critical problem that names regions. */
 const lostQuorums = Effect.gen(function* () {
-  const { problems } = yield* (yield* pdApi).health
+  const { problems } = yield* clusterHealth
   return problems.filter(({ region_ids, severity }) => severity === "critical" && region_ids.length > 0)
 })
 
@@ -58,7 +58,7 @@ export const stores = Command.make(
   Effect.fnUntraced(function* () {
     const api = yield* pdApi
     const all = yield* api.stores
-    // TiKV's PD does not report problems. The table is then printed without notes.
+    // The table is of use also without its notes.
     const problems = yield* Effect.orElseSucceed(lostQuorums, () => [])
     const notes = problems.map(({ text }) => `\n${text}. LEADERS counts their last leaders; see \`ctl status\`.`)
     yield* print(all, () => show(all) + notes.join(""))
@@ -168,7 +168,7 @@ export const removeStore = Command.make(
     const isRemoved = lost || store.state_name === "Tombstone"
     if (!isRemoved && store.state_name !== "Offline") {
       const others = (yield* api.stores).filter((one) => one.store.id !== id && one.store.state_name === "Up")
-      const needed = (yield* api.health).regions.replicas_wanted
+      const needed = (yield* clusterHealth).regions.replicas_wanted
       if (others.length === 0) {
         return yield* new CtlError({ message: `store ${id} is the only one that is up: its data has no other place` })
       }

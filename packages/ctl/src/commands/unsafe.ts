@@ -13,7 +13,7 @@ import { makeRecovery, type Outcome } from "../recovery/carryOut.ts"
 import { describePlan, lostText } from "../recovery/describePlan.ts"
 import { type Kept, type Lost, planRecovery } from "../recovery/plan.ts"
 import { checkFailed, readSituation } from "../recovery/situation.ts"
-import { pdApi, print } from "../root.ts"
+import { clusterHealth, pdApi, print } from "../root.ts"
 
 const lookMs = 300
 /** Without any progress for so long, the command fails. It can be repeated. */
@@ -37,8 +37,7 @@ const untilDone = <E, R>(step: (onProgress: () => void) => Effect.Effect<string 
   })
 
 const recoverAll = Effect.fnUntraced(function* (failed: ReadonlySet<number>, isCreating: boolean) {
-  const api = yield* pdApi
-  const recovery = yield* makeRecovery(BigInt((yield* api.health).cluster_id))
+  const recovery = yield* makeRecovery(BigInt((yield* clusterHealth).cluster_id))
   const progress = new Progress("recovery")
   const kept = new Map<number, Kept>()
   const created: Array<Lost> = []

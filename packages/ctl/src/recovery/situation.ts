@@ -3,7 +3,7 @@ import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
 import type { PdStore } from "../pdFormats.ts"
 import { Replica } from "../raft/Replica.ts"
-import { pdApi, storeOf } from "../root.ts"
+import { needsReefKv, pdApi, storeOf } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
 import type { OnStore } from "./plan.ts"
 
@@ -12,6 +12,7 @@ const Status = Schema.Struct({ store_id: Schema.Number })
 
 /** Fails if a store that is said to be lost is alive. */
 export const checkFailed = Effect.fnUntraced(function* (ids: ReadonlyArray<number>) {
+  yield* needsReefKv
   for (const id of ids) {
     const found = yield* storeOf(id)
     const answers = yield* Effect.option(askStore(found, "/status", Status))

@@ -34,3 +34,16 @@ export const jsonAt = async <A>(endpoint: string, ...args: ReadonlyArray<string>
   if (typeof lines === "string") throw new Error(lines)
   return JSON.parse(lines.join("\n"))
 }
+
+/** For a command that runs until it is stopped, as by Ctrl-C. */
+export const startAt = (endpoint: string, ...args: ReadonlyArray<string>) => {
+  const stopping = new AbortController()
+  const command = Command.runWith(ctl, { version: "0" })(["--pd", endpoint, ...args])
+  const services = Layer.merge(NodeServices.layer, TestConsole.layer)
+  const ended = Effect.runPromiseExit(Effect.provide(command, services), { signal: stopping.signal })
+  const stop = () => {
+    stopping.abort()
+    return ended
+  }
+  return { ended, stop }
+}

@@ -1,14 +1,18 @@
 /** `db.backupStatus()` of a cluster. It is imported by the first call. */
 import type { NetworkClientOptions } from "@reefkv/client"
+import type { PdClient } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { makeReportReader } from "@reefkv/process/internal/backup"
 import { mainReport, statusOf } from "./BackupAlarm.ts"
 import type { BackupStatus } from "./BackupOptions.ts"
 
+/** `pd` is absent if the cluster runs in this program. */
 export const clusterStatusReader = async (
-  options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">
+  options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">,
+  pd: PdClient | undefined
 ): Promise<() => Promise<BackupStatus | undefined>> => {
-  const read = await runCall(makeReportReader(options))
+  const reports = pd && (await runCall((await import("@reefkv/backup/internal/reports")).reportsIfPd(pd)))
+  const read = reports?.all ?? (await runCall(makeReportReader(options)))
   return async () => {
     const report = mainReport(await runCall(read))
     return report && statusOf(report, "cluster")

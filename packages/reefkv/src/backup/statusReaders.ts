@@ -3,6 +3,7 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
+import type { PdClient } from "@reefkv/client/internal"
 import type { OnEvent } from "../common/events.ts"
 import type { BackupStatus } from "./BackupOptions.ts"
 
@@ -16,10 +17,13 @@ const ownsWithoutWriter = (embedded: EmbeddedStore): boolean => {
   return slot !== undefined && slot.answer === undefined
 }
 
-export const clusterReader = (options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">): ReadBackupStatus => {
+export const clusterReader = (
+  options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">,
+  pd?: PdClient
+): ReadBackupStatus => {
   let read: ReadBackupStatus | undefined
   return async () => {
-    read ??= await (await import("./clusterStatusReader.ts")).clusterStatusReader(options)
+    read ??= await (await import("./clusterStatusReader.ts")).clusterStatusReader(options, pd)
     return read()
   }
 }

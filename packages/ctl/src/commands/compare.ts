@@ -1,0 +1,59 @@
+/** `compare <other>`: whether two databases have the same data. */
+import { existsSync } from "node:fs"
+import { plural } from "@reefkv/backup/internal/data"
+import { expandHome } from "@reefkv/process"
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { withCtlErrors } from "../backup/withCtlErrors.ts"
+import { CtlError } from "../CtlError.ts"
+import { bytesJson, showBytes } from "../keys.ts"
+import { backups, directoryEndpoint, openData } from "../openEndpoint.ts"
+import { addressesIn } from "../PdApi.ts"
+import { Progress } from "../Progress.ts"
+import { print, root } from "../root.ts"
+
+export const compare = Command.make(
+  "compare",
+  {
+    other: Argument.String("other").pipe(
+      Argument.withDescription("The directory of the other database, or the address of its scheduler as host:port")
+    ),
+    otherKeyspace: Flag.String("other-keyspace").pipe(
+      Flag.withDescription("The keyspace of the other cluster, if it has API version v2. The default is DEFAULT"),
+      Flag.optional
+    )
+  },
+  Effect.fnUntraced(
+    function* ({ other, otherKeyspace: keyspace }) {
+      const flags = yield* root
+      const path = expandHome(other)
+      const isCluster = !existsSync(path) && addressesIn(other).some((one) => /:\d+$/.test(one))
+      if (!isCluster && Option.isSome(keyspace)) {
+        return yield* new CtlError({ message: `--other-keyspace: ${other} is no cluster`, exitCode: 2 })
+      }
+      const { compareData, connectEndpoint } = yield* backups
+      const { data: there } = isCluster
+        ? yield* connectEndpoint({ endpoints: addressesIn(other), keyspace: Option.getOrUndefined(keyspace) })
+        : yield* directoryEndpoint(path)
+      const progress = new Progress("compare")
+      const { differences, first, keys } = yield* compareData([yield* openData(), there], (count) =>
+        progress.count(plural(count, "key"))
+      )
+      progress.end()
+      const own = Option.getOrElse(flags.data, () => flags.pd)
+      const texts = { "only-here": `only in ${own}`, "only-there": `only in ${other}`, differs: "differs" }
+      const lines = first.map(({ key, kind, problem }) => `${kind} key ${showBytes(key)}: ${texts[problem]}`)
+      const named = first.map(({ key, ...rest }) => ({ ...rest, ...bytesJson("key", key) }))
+      const sum = `${plural(keys, "key")} compared, ${differences === 0 ? "all equal" : plural(differences, "difference")}`
+      yield* print({ keys, differences, first: named }, () => [...lines, sum].join("\n"))
+      if (differences > 0) return yield* new CtlError({ message: "" })
+    },
+    Effect.scoped,
+    withCtlErrors
+  )
+).pipe(
+  Command.withDescription(
+    "Compare all keys and values with those of another database, and name the first differences. The exit code is 1 if there are any"
+  ),
+  Command.withExamples([{ command: "ctl compare shop.db", description: "Compare the cluster with a directory" }])
+)

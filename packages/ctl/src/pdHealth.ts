@@ -1,0 +1,83 @@
+/** TiKV's PD has no page `/status`. This file gathers the same from PD's own API (pd `server/api/router.go`) and from its records. */
+import { plural } from "@reefkv/backup/internal/data"
+import { makePdClient } from "@reefkv/client/internal"
+import { findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { parseSize } from "@reefkv/wire/internal/parseSize"
+import { Effect, Schema } from "effect"
+import { CtlError } from "./CtlError.ts"
+import type { PdApi } from "./PdApi.ts"
+import { type ClusterHealth, Regions } from "./pdFormats.ts"
+
+const Stats = Schema.Struct({ count: Schema.Number, storage_size: Schema.Number, storage_keys: Schema.Number })
+const Replication = Schema.Struct({ "max-replicas": Schema.Number })
+const regionIdsMax = 100
+
+const readRecords = Effect.fnUntraced(
+  function* (endpoints: ReadonlyArray<string>) {
+    const pd = yield* makePdClient({ endpoints, timeoutMs: 10_000, refusedMs: 500, keepsProcess: true })
+    const { all, records } = (yield* Effect.promise(() => import("@reefkv/backup/internal"))).pdReports(pd)
+    return { clusterId: pd.clusterId, backups: yield* all, mark: yield* records.get("restore") }
+  },
+  Effect.scoped,
+  Effect.mapError(({ message }) => new CtlError({ message, reason: "unavailable" }))
+)
+
+export const pdHealth = Effect.fnUntraced(function* (
+  api: Pick<PdApi, "get" | "members" | "operators" | "stores">,
+  endpoints: ReadonlyArray<string>
+): Effect.fn.Return<ClusterHealth, CtlError> {
+  const stores = yield* api.stores
+  const members = yield* api.members
+  const stats = yield* api.get("/pd/api/v1/stats/region", Stats)
+  const wanted = (yield* api.get("/pd/api/v1/config/replicate", Replication))["max-replicas"]
+  const { backups, clusterId, mark } = yield* readRecords(endpoints)
+  const problems: Array<ClusterHealth["problems"][number]> = []
+  const add = (kind: string, text: string, advice: string, more: Partial<(typeof problems)[number]> = {}) =>
+    problems.push({ kind, severity: "warning", text, advice, store_ids: [], region_ids: [], ...more })
+
+  const silent = stores.flatMap(({ store }) => (/^(Disconnected|Down)$/.test(store.state_name) ? store.id : []))
+  const lost = new Set<number>()
+  for (const id of silent) {
+    for (const region of (yield* api.get(`/pd/api/v1/regions/store/${id}`, Regions)).regions ?? []) {
+      const voters = region.peers.filter(({ is_learner }) => is_learner !== true)
+      if (2 * voters.filter(({ store_id }) => silent.includes(store_id)).length >= voters.length) lost.add(region.id)
+    }
+  }
+  const severity = "critical"
+  if (lost.size > 0) {
+    const ids = { store_ids: silent, region_ids: [...lost].slice(0, regionIdsMax) }
+    add("no-quorum", `no quorum in ${plural(lost.size, "region")}`, "Start the silent stores.", { severity, ...ids })
+  }
+  if (mark !== undefined) {
+    const advice = "Keep applications away until it ends. If it was interrupted, run it again."
+    add("half-restored", "a restore is not finished: a part of the data is missing", advice, { severity })
+  }
+  for (const { health, name } of members) if (!health) add("silent-scheduler", `PD ${name} is silent`, "Start it.")
+  for (const id of silent) add("silent-store", `store ${id} sends no heartbeats`, "Start it.", { store_ids: [id] })
+  for (const found of backups.flatMap((one) => findBackupProblem(one, "cluster") ?? [])) {
+    add(found.kind, found.text, found.advice)
+  }
+  const bytesOf = (field: "available" | "capacity") =>
+    stores.reduce((sum, { status }) => sum + (parseSize(status[field] ?? "0", "B") ?? 0), 0)
+  return {
+    cluster_id: String(clusterId),
+    is_well: problems.every(({ kind }) => kind === "backup-begins"),
+    problems,
+    backups,
+    schedulers: members.map(({ health, name, role, url }) => ({ name, address: url, role, is_silent: !health })),
+    stores: {
+      count: stores.length,
+      alive: stores.length - silent.length,
+      leaving: stores.filter(({ store }) => store.state_name === "Offline").length,
+      capacity_bytes: bytesOf("capacity"),
+      available_bytes: bytesOf("available")
+    },
+    regions: {
+      count: stats.count,
+      replicas_wanted: wanted,
+      bytes: stats.storage_size * 1_048_576,
+      keys: stats.storage_keys,
+      operators: (yield* api.operators).length
+    }
+  }
+})
