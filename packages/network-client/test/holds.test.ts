@@ -14,7 +14,7 @@ const withHolds = (safePoint, plot) => {
     const error = version < safePoint ? { abort: `the data at timestamp ${version} was garbage collected` } : undefined
     return Effect.succeed({ reply: { value: { error } } })
   }
-  const holds = new Holds({ codec: makeKeyCodec("V1", "txn"), runner: { run, nowMs: () => 0 } })
+  const holds = new Holds({ pd: {}, codec: makeKeyCodec("V1", "txn"), runner: { run, nowMs: () => 0 } })
   const interval = TestClock.adjust(holdEveryMs).pipe(
     Effect.andThen(Effect.promise(() => new Promise(setImmediate))),
     Effect.map(() => read.splice(0))

@@ -65,6 +65,13 @@ export interface ConnectOptions extends CommonOptions {
   /** The keyspace to use with API version `V2`. Default `DEFAULT`. */
   readonly keyspace?: string
   /**
+   * TiKV deletes old versions only if a client asks for it. With this option the client does so in the background, and
+   * keeps the versions of this many milliseconds: 60,000 or more. Give it to all processes: they take turns, and the
+   * longest time counts. Backups, TiCDC and a TiDB keep what they need. A failure is the event `failed`. A ReefKV
+   * cluster collects by itself, after its `gc-life-time`.
+   */
+  readonly tikvHistoryMs?: number | undefined
+  /**
    * Sends traces of a sample of the requests to an OpenTelemetry collector:
    * `{ url: "http://127.0.0.1:4318/v1/traces" }`. `ratio` is the share of requests, 0.01 by default.
    */
@@ -230,6 +237,7 @@ export const connect = async (
     "keyspace",
     "onEvent",
     "slowMs",
+    "tikvHistoryMs",
     "timeoutMs",
     "tls",
     "token",
@@ -244,7 +252,11 @@ export const connect = async (
   }
   const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
   const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
-  const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning, onWatchWarning })
+  const store = await connectStore(
+    endpoints,
+    { ...storeOptions, onCertificateWarning, onWatchWarning },
+    (work, error) => onEvent({ type: "failed", work, error })
+  )
   await (await import("./refuseWhileFollowing.ts")).refuseWhileFollowing(store, onEvent)
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,

@@ -3,7 +3,9 @@
  * embedded store starts faster.
  */
 
+import { type KvError, OnFailure } from "@reefkv/network-client/internal"
 import type { NetworkClientOptions } from "@reefkv/network-client/internal/connect"
+import { Effect } from "effect"
 import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
@@ -21,13 +23,20 @@ export const connect = async (endpoints: string | ReadonlyArray<string>, options
   withOrderedWrites(await connectStore(endpoints, options), options.timeoutMs)
 
 /** For a database, which orders the writes itself. */
-export const connectStore = async (endpoints: string | ReadonlyArray<string>, options: ConnectOptions): Promise<Kv> => {
+export const connectStore = async (
+  endpoints: string | ReadonlyArray<string>,
+  options: ConnectOptions,
+  onFailure?: (work: string, error: KvError) => void
+): Promise<Kv> => {
   checkOptions("connect", options, optionNames.connect)
   warnOfUnknown("connect: tracing", options.tracing || undefined, ["ratio", "url"])
   if (![undefined, "V1", "V2"].includes(options.apiVersion)) {
     warnOfArgument("connect", 'apiVersion is not used, because it is neither "V1" nor "V2"')
   }
   const { makeNetworkClient } = await import("@reefkv/network-client/internal/connect")
-  const { clients, close } = await openClients(makeNetworkClient({ ...options, endpoints }, false))
+  const opening = makeNetworkClient({ ...options, endpoints }, false)
+  const { clients, close } = await openClients(
+    onFailure ? Effect.provideService(opening, OnFailure, onFailure) : opening
+  )
   return makeKv(clients, close)
 }

@@ -59,6 +59,7 @@ export const optionNames = {
     connectTimeoutMs: true,
     apiVersion: true,
     keyspace: true,
+    tikvHistoryMs: true,
     tls: true,
     token: true,
     onCertificateWarning: true,

@@ -8,8 +8,9 @@
 
 import { Context, Effect, type Scope } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import { serversOf } from "../contract/Servers.ts"
 import type { KeyForm } from "../keyForm/KeyForm.ts"
-import { bothKinds, noTransactions } from "../keyForm/refusals.ts"
+import { bothKinds, noTransactions, onlyV2 } from "../keyForm/refusals.ts"
 import { hasRestoreMark, restoreChecks, schedulers } from "../pd/restoreCheck.ts"
 import { rawClientOver } from "../raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "../raw/RawClient.ts"
@@ -27,7 +28,12 @@ export type ClientsAndRaw = Clients & RawClientService
 
 export const withRawMembers = (clients: Clients): ClientsAndRaw => ({ ...clients.raw, ...clients })
 
-export interface ClientsParts extends KeyForm, Omit<RoutingParts, "codec" | "refusal" | "search"> {}
+export interface ClientsParts extends KeyForm, Omit<RoutingParts, "codec" | "refusal" | "refusalOfLookUps" | "search"> {
+  readonly tikvHistoryMs?: number | undefined
+}
+
+/** With V2, TiKV still serves transactions of V1 on the keys of TiDB, which begin with `m` or `t`. */
+const isOfTidb = ({ key }: { readonly key: Uint8Array }): boolean => key[0] === 0x6d || key[0] === 0x74
 
 /** Closing the scope fails all open calls and then closes the connections to the stores. */
 export const makeClients = Effect.fnUntraced(function* (
@@ -40,18 +46,26 @@ export const makeClients = Effect.fnUntraced(function* (
   const { search } = parts
   const sharesRegions = (): boolean =>
     search === undefined ? parts.sharesRegions : search.found() === "V1" || search.found() === "V1TTL"
+  const { known } = serversOf(parts)
+  const tikvHas = (version: "isV1Ttl" | "isV2"): boolean => {
+    const kind = known()
+    return kind?.name === "TiKV" && kind[version] === true
+  }
+  const lacksV2 = (): boolean => parts.rawCodec.api !== "V2" && tikvHas("isV2")
   const routing = yield* makeRouting({
     ...parts,
     codec: parts.rawCodec,
     refusal: () => {
-      if (usedTxn) return bothKinds("transactions", "raw calls")
+      if (usedTxn) return bothKinds("transactions", "raw calls", known())
       usedRaw = true
       return undefined
-    }
+    },
+    refusalOfLookUps: () => (lacksV2() ? onlyV2() : undefined)
   })
   const txnRefusal = (isMixed: boolean): KvError | undefined => {
-    if (search?.found() === "V1TTL") return noTransactions()
-    return isMixed && sharesRegions() ? bothKinds("raw calls", "transactions") : undefined
+    if (search?.found() === "V1TTL" || tikvHas("isV1Ttl")) return noTransactions(known())
+    if (lacksV2()) return undefined
+    return isMixed && sharesRegions() ? bothKinds("raw calls", "transactions", known()) : undefined
   }
   const txn = yield* makeTxnClient(
     routing.forKeys(
@@ -60,8 +74,9 @@ export const makeClients = Effect.fnUntraced(function* (
         mixedEarly ||= usedRaw && search?.found() === undefined
         return txnRefusal(usedRaw)
       },
-      search && (() => txnRefusal(mixedEarly))
-    )
+      search && ((asked) => (lacksV2() && !asked.every(isOfTidb) ? onlyV2() : txnRefusal(mixedEarly)))
+    ),
+    parts.tikvHistoryMs
   )
   const run = Effect.runPromiseWith(yield* Effect.context<never>())
   const { keyspace } = parts.context

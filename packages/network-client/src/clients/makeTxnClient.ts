@@ -17,12 +17,12 @@ import type { Call } from "../txn/Call.ts"
 import { Contention } from "../txn/Contention.ts"
 import { makeCheckGiven } from "../txn/checkGiven.ts"
 import { makeClearLocks } from "../txn/clearLocks.ts"
-import { collectGarbage } from "../txn/collectGarbage.ts"
 import { makeCommit } from "../txn/commit.ts"
 import { type Begun, commitAtOnce } from "../txn/commitAtOnce.ts"
 import { staleView } from "../txn/commitConditions.ts"
 import { DirectReads, directReads } from "../txn/DirectReads.ts"
 import { HistoryStart } from "../txn/HistoryStart.ts"
+import { makeCollector } from "../txn/makeCollector.ts"
 import { Nesting } from "../txn/Nesting.ts"
 import { OpenTransaction } from "../txn/OpenTransaction.ts"
 import { GivenTimestamp, ReadTimestamp } from "../txn/ReadTimestamp.ts"
@@ -37,7 +37,6 @@ import {
   Thrown
 } from "../txn/runBody.ts"
 import { SnapshotReads } from "../txn/SnapshotReads.ts"
-import { ownSafePoints } from "../txn/safePoints.ts"
 import { makeSecondPhases } from "../txn/secondPhases.ts"
 import { TimeLimit } from "../txn/TimeLimit.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
@@ -60,12 +59,13 @@ const isOwnFailure = (exit: Exit.Exit<unknown, unknown>): boolean => {
 
 /** The routing must be for transactional keys. */
 export const makeTxnClient = Effect.fnUntraced(function* (
-  routing: Routing
+  routing: Routing,
+  tikvHistoryMs?: number
 ): Effect.fn.Return<TxnClientService, never, Scope.Scope> {
   const { runner, settings } = routing
   const finish = yield* makeSecondPhases()
   const random = yield* Random.Random
-  const parts = new TxnParts(routing, random, finish)
+  const parts = new TxnParts(routing, random, finish, tikvHistoryMs)
   // This finalizer runs before the one above, which then waits for the removal of the locks.
   yield* Effect.addFinalizer(() => Effect.sync(() => parts.bodies.close()))
   yield* Effect.forkScoped(parts.holds.run())
@@ -76,8 +76,12 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const watch = yield* makeWatch(parts, clearLocks, history)
   let collecting: TxnParts | undefined
   /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
-  const partsForGarbage = (): TxnParts =>
-    routing.codec.api === "V2" ? new TxnParts(routing.forKeys(makeAllKeyspacesCodec("txn")), random, finish) : parts
+  const partsForGarbage = (hasOwnSafePoints: boolean): TxnParts => {
+    if (hasOwnSafePoints || routing.codec.api !== "V2") return parts
+    collecting ??= new TxnParts(routing.forKeys(makeAllKeyspacesCodec("txn")), random, finish)
+    return collecting
+  }
+  const collect = yield* makeCollector(parts, partsForGarbage, tikvHistoryMs)
 
   /** As Commit, and without a fiber if nothing is in the way. */
   const end = (open: OpenTransaction): Effect.Effect<KvError | undefined, KvError> =>
@@ -252,14 +256,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     collectGarbage: (options) =>
       runner.started(() => {
         const historyMs = countOf("historyMs", options.historyMs)
-        const deadlineMs = runner.nowMs() + timeoutOf(options, settings.timeoutMs)
-        return Effect.gen(function* () {
-          yield* routing.formKnown(deadlineMs)
-          const own = yield* ownSafePoints(routing, deadlineMs)
-          if (own !== undefined) return yield* collectGarbage(parts, own, historyMs, deadlineMs)
-          collecting ??= partsForGarbage()
-          return yield* collectGarbage(collecting, routing.pd, historyMs, deadlineMs)
-        })
+        return collect(historyMs, runner.nowMs() + timeoutOf(options, settings.timeoutMs))
       })
   }
 })

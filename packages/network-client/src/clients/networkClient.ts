@@ -1,6 +1,7 @@
 /** The clients for a cluster on the network: finds the scheduler, loads the keyspace, and connects to the stores. */
 import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
+import { shown } from "@reefkv/wire/internal"
 import { Clock, Effect, Layer, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { askApiVersion } from "../keyForm/askApiVersion.ts"
@@ -46,6 +47,11 @@ export interface NetworkClientOptions extends Partial<ClientOptions> {
    */
   readonly apiVersion?: "V1" | "V2"
   readonly keyspace?: string
+  /**
+   * TiKV deletes old versions only if a client asks for it. With this option the client does so in the background, and keeps the
+   * versions of this many milliseconds: 60,000 or more. Failures are warnings of the process. A ReefKV cluster collects by itself.
+   */
+  readonly tikvHistoryMs?: number | undefined
   /** For a cluster with TLS. Endpoints that begin with `https://` need it only for a certificate. */
   readonly tls?: TlsOptions
   /**
@@ -67,6 +73,8 @@ const CONNECT_TIMEOUT_MS = 10_000
 const REFUSED_MS = 500
 const CONNECTIONS_MAX = 64
 const BATCH_MAX = 128
+/** A shorter history would end ordinary transactions of clients that set no barriers. */
+const HISTORY_MS_MIN = 60_000
 
 /** `keepsProcess` false: the connections do not keep the process alive; the caller does during calls. */
 export const makeNetworkClient = (
@@ -130,6 +138,12 @@ const connect = Effect.fnUntraced(function* (
   if (options.keyspace !== undefined && (options.apiVersion ?? "V2") !== "V2") {
     return yield* invalidArgument('a keyspace needs apiVersion "V2"')
   }
+  const { tikvHistoryMs } = options
+  if (tikvHistoryMs !== undefined && !isHistory(tikvHistoryMs)) {
+    return yield* invalidArgument(
+      `tikvHistoryMs must be a whole number of milliseconds from ${HISTORY_MS_MIN} on, this is ${shown(tikvHistoryMs)}`
+    )
+  }
   // Wrong options are reported before the wait for the cluster.
   yield* settingsOf(options)
   const endpoints = endpointsOf(options.endpoints)
@@ -155,11 +169,15 @@ const connect = Effect.fnUntraced(function* (
         )
       ),
     options,
+    tikvHistoryMs,
     renewToken: (yield* Security).token?.renew,
     traces
   })
   return withRawMembers(clients)
 })
+
+const isHistory = (ms: number): boolean =>
+  ms === Number.POSITIVE_INFINITY || (Number.isSafeInteger(ms) && ms >= HISTORY_MS_MIN)
 
 /** Undefined for anything else, which programs without types can pass. */
 export const endpointsOf = (endpoints: unknown): ReadonlyArray<string> | undefined => {
@@ -173,7 +191,7 @@ export const endpointsOf = (endpoints: unknown): ReadonlyArray<string> | undefin
 
 const keyForm = Effect.fnUntraced(function* (
   pd: PdClient,
-  { onKind }: AskedServers,
+  servers: AskedServers,
   { apiVersion, keyspace }: NetworkClientOptions,
   timeoutMs: number,
   keepsProcess: boolean
@@ -181,7 +199,7 @@ const keyForm = Effect.fnUntraced(function* (
   if (apiVersion === "V2" || keyspace !== undefined) {
     return yield* keyspaceForm(pd, monotonicMs(yield* Clock.Clock) + timeoutMs, keyspace)
   }
-  return yield* searchedForm(pd, keepsProcess, apiVersion === "V1", onKind)
+  return yield* searchedForm(pd, keepsProcess, apiVersion === "V1", servers)
 })
 
 /**

@@ -7,8 +7,8 @@ import type { KvError } from "./KvError.ts"
 
 export type ServerKind =
   | { readonly name: "ReefKV" }
-  /** `isV1Ttl`: API version V1 with `storage.enable-ttl`. */
-  | { readonly name: "TiKV"; readonly isV1Ttl: boolean }
+  /** `isV1Ttl`: API version V1 with `storage.enable-ttl`. `isV2`: `storage.api-version` is 2. */
+  | { readonly name: "TiKV"; readonly isV1Ttl: boolean; readonly isV2?: boolean }
 
 export interface Servers {
   /** Undefined until it was found out. */

@@ -10,7 +10,7 @@ import {
   versionInRefusal,
   versionQuestion
 } from "@reefkv/wire"
-import { namesV1Ttl } from "@reefkv/wire/internal"
+import { tikvVersionIn } from "@reefkv/wire/internal"
 import { Effect, Result } from "effect"
 import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"
@@ -43,17 +43,18 @@ export interface VersionQuestion {
 export const isOwnStore = ({ apiVersion, run }: metapb.Store): boolean => apiVersion !== "" || run !== undefined
 
 /**
- * TiKV with V1 and TTLs refuses every transactional read, and names its version before it looks for the region. Source: tikv
+ * TiKV with V2, or with V1 and TTLs, refuses this read, and names its version before it looks for the region. Source: tikv
  * `storage/mod.rs`, `check_api_version`.
  */
-const isV1Ttl = (channel: GrpcChannel, { clusterId }: PdClient): Effect.Effect<boolean, GrpcError> => {
+const tikvKind = (channel: GrpcChannel, { clusterId }: PdClient): Effect.Effect<ServerKind, GrpcError> => {
   const request = kvrpcpb.GetRequest.create({ context: kvrpcpb.Context.create({ clusterId }), key: Uint8Array.of(0) })
   return channel.unary(services.Tikv.methods.KvGet, request, { timeoutMs: answerMsMax }).pipe(
-    Effect.map(({ error }) => namesV1Ttl(error?.abort ?? "")),
+    Effect.map(({ error }) => tikvVersionIn(error?.abort ?? "")),
     Effect.catchIf(
       ({ code }) => code === GrpcCode.unimplemented,
-      () => Effect.succeed(false)
-    )
+      () => Effect.undefined
+    ),
+    Effect.map((version) => ({ name: "TiKV", isV1Ttl: version === "V1ttl", isV2: version === "V2" }))
   )
 }
 
@@ -103,7 +104,7 @@ export const askApiVersion = Effect.fnUntraced(function* ({
     }
     if (Result.isSuccess(answer) || answer.failure.code === GrpcCode.unimplemented) {
       const version = Result.isSuccess(answer) ? versionInRefusal(answer.success) : undefined
-      if (!isReefKv) onKind?.(version === undefined ? { name: "TiKV", isV1Ttl: yield* isV1Ttl(channel, pd) } : reefKv)
+      if (!isReefKv) onKind?.(version === undefined ? yield* tikvKind(channel, pd) : reefKv)
       return version
     }
     if (isDenial(answer.failure)) denial = answer.failure

@@ -1,31 +1,47 @@
 /** Why a call does not fit the cluster's API version, and the setting that helps. */
 import { printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
+import { tikvVersionIn } from "@reefkv/wire/internal"
 import { KvError } from "../contract/KvError.ts"
+import type { ServerKind } from "../contract/Servers.ts"
 
 const refused = (message: string): KvError => new KvError({ reason: "refused", message })
 
-export const noTransactions = (): KvError =>
-  refused(`the cluster serves raw requests only (API version V1TTL). ${TRANSACTIONS_ADVICE}`)
+const v2Option = 'connect with the option apiVersion: "V2"'
+const tikvAdvice = `For transactions beside raw keys, TiKV needs a new cluster with storage.api-version = 2 and storage.enable-ttl = true; then ${v2Option}`
+const adviceFor = (kind: ServerKind | undefined): string => (kind?.name === "TiKV" ? tikvAdvice : TRANSACTIONS_ADVICE)
+
+export const noTransactions = (kind: ServerKind | undefined): KvError =>
+  refused(`the cluster serves raw requests only (API version V1TTL). ${adviceFor(kind)}`)
+
+export const onlyV2 = (): KvError =>
+  refused(`this TiKV has storage.api-version = 2, so the call was not sent; ${v2Option}`)
 
 export const noTtls = (): KvError =>
   refused(
     'this TiKV has no TTLs for raw keys, so the call was not sent. They need a new cluster with storage.enable-ttl = true. If it has storage.api-version = 2, connect with the option apiVersion: "V2"'
   )
 
-export const bothKinds = (used: string, other: string): KvError =>
+export const bothKinds = (used: string, other: string, kind: ServerKind | undefined): KvError =>
   refused(
-    `this client has used ${used}, so it refuses ${other}: with API version V1 they would damage each other's data. ${TRANSACTIONS_ADVICE}`
+    `this client has used ${used}, so it refuses ${other}: with API version V1 they would damage each other's data. ${adviceFor(kind)}`
   )
 
 /** Regions of V2, and those of transactions, end at encoded keys. */
-export const cutAtRawKey = (regionId: number, bound: Uint8Array, isV2: boolean): KvError => {
+export const cutAtRawKey = (
+  regionId: number,
+  bound: Uint8Array,
+  isV2: boolean,
+  kind: ServerKind | undefined
+): KvError => {
   const found = `region ${regionId} is cut at the raw key "${printable(bound)}", so the cluster holds raw data of API version V1 or V1TTL`
   const option = isV2 ? ', and this client was told V2. Leave out the options "apiVersion" and "keyspace"' : ""
-  return refused(`${found}${option}. ${TRANSACTIONS_ADVICE}`)
+  return refused(`${found}${option}. ${adviceFor(kind)}`)
 }
 
-/** TiKV's refusal names no setting. Source: tikv `storage/errors.rs`, ApiVersionNotMatched. */
+/** TiKV's refusal names no setting. Source: tikv `storage/errors.rs`. */
 export const withVersionAdvice = (text: string): string => {
-  const served = /does not match with TiKV storage, .*storage: (V\d)/.exec(text)?.[1]
-  return served === undefined ? text : `${text}; connect with the option apiVersion: "${served}"`
+  const served = tikvVersionIn(text)
+  if (served === undefined) return text
+  if (served === "V2") return `${text}; ${v2Option}`
+  return `${text}; connect with the option apiVersion: "V1". V2 and keyspaces need a TiKV with storage.api-version = 2`
 }

@@ -11,16 +11,16 @@ import { Security } from "@reefkv/grpc"
 import { type ApiVersion, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import type { ServerKind } from "../contract/Servers.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import { askApiVersion } from "./askApiVersion.ts"
+import type { AskedServers } from "./askServers.ts"
 import { type KeyForm, keyspaceForm, plainForm, type VersionSearch } from "./KeyForm.ts"
 
 export const searchedForm = Effect.fnUntraced(function* (
   pd: PdClient,
   keepsProcess: boolean,
   isV1: boolean,
-  onKind: (kind: ServerKind) => void
+  { learn, onKind }: AskedServers
 ): Effect.fn.Return<KeyForm> {
   // Calls may run in fibers that lack this client's certificates and token.
   const security = yield* Security
@@ -34,6 +34,8 @@ export const searchedForm = Effect.fnUntraced(function* (
   const find = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<void, KvError> {
     if (found !== undefined) return
     const version = (yield* askApiVersion({ pd, keepsProcess, deadlineMs, isV1, onKind, onWait })) ?? "V1"
+    // What TiKV cannot serve is refused before the first request.
+    yield* learn(deadlineMs)
     waitsFor = undefined
     if (version === "V2") {
       const { context, rawCodec, txnCodec } = yield* keyspaceForm(pd, deadlineMs)

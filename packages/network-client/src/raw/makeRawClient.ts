@@ -75,7 +75,7 @@ export const rawClientOver = (routing: Routing): RawClientService => {
     command: deleteCommand(codec, toKey(key), how(options)),
     timeoutMs: timeout(options)
   })
-  const scanStream = (options: ScanOptions = {}) => scan(codec, routing, options, settings.timeoutMs)
+  const scanStream = (options: ScanOptions = {}) => scan(routing, options, settings.timeoutMs)
 
   return {
     get: (key, options) =>

@@ -3,15 +3,13 @@
  * again, so splits and leader transfers during a scan do no harm.
  */
 
-import type { KeyCodec } from "@reefkv/wire"
 import { Effect, Option, Stream } from "effect"
 import { cfOf, countOf, limitOf, rangeOf, timeoutOf } from "../contract/arguments.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Entry, ScanOptions } from "../contract/options.ts"
-import type { Locator } from "../routing/Locator.ts"
-import type { Runner } from "../routing/Runner.ts"
-import { readSized, restOf } from "../scan/pages.ts"
+import type { Routing } from "../routing/makeRouting.ts"
+import { readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead } from "../scan/ReadAhead.ts"
 import { type RawPageOptions, scanCommand } from "./commands.ts"
 import { entriesOf } from "./replies.ts"
@@ -28,22 +26,17 @@ interface Position {
   readonly pageSize: number
 }
 
-export const scan = (
-  codec: KeyCodec,
-  { locator, runner }: { readonly locator: Locator; readonly runner: Runner },
-  options: ScanOptions,
-  defaultTimeoutMs: number
-): Stream.Stream<Entry, KvError> =>
+export const scan = (routing: Routing, options: ScanOptions, defaultTimeoutMs: number): Stream.Stream<Entry, KvError> =>
   Stream.unwrap(
-    runner.started(() => {
+    routing.runner.started(() => {
       const timeoutMs = timeoutOf(options, defaultTimeoutMs)
       const left = limitOf(options.limit)
       const pageSize = Math.min(PAGE_ENTRIES_MAX, countOf("pageSize", options.pageSize ?? PAGE_ENTRIES, 1))
       const { keysOnly = false, reverse = false } = options
       const cf = cfOf(options)
       const first: Position = { range: rangeOf(options), left, pageSize }
-      const ahead = new ReadAhead(locator, reverse, (part, limit) =>
-        readPage(codec, runner, part, { cf, limit, reverse, keysOnly }, timeoutMs)
+      const ahead = new ReadAhead(routing.locator, reverse, (part, limit) =>
+        readPage(routing, part, { cf, limit, reverse, keysOnly }, timeoutMs)
       )
       return Effect.succeed(
         Stream.paginate(first, (at) => {
@@ -62,13 +55,15 @@ export const scan = (
 
 /** Reads entries of the first region of the range (reverse: the last one). Also returns the rest of the range. */
 const readPage = Effect.fnUntraced(function* (
-  codec: KeyCodec,
-  runner: Runner,
+  routing: Routing,
   range: Range,
   options: RawPageOptions,
   timeoutMs: number
 ): Effect.fn.Return<{ readonly entries: Array<Entry>; readonly rest: Range | undefined }, KvError> {
-  const { region, reply } = yield* runner.run(scanCommand(codec, range, options), timeoutMs)
+  const { codec, runner } = routing
+  const { region, reply } = yield* withEnd(routing, range, options.reverse, runner.nowMs() + timeoutMs, (asked) =>
+    runner.run(scanCommand(codec, asked, options), timeoutMs)
+  )
   const entries = entriesOf(codec, reply.kvs)
   if (entries instanceof KvError) return yield* entries
   // With fewer entries than requested the region is finished. With as many there may be more after the last one.

@@ -19,6 +19,7 @@ import {
 import { type Clock, Effect, type Fiber, Result } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
+import { serversOf } from "../contract/Servers.ts"
 import type { VersionSearch } from "../keyForm/KeyForm.ts"
 import { cutAtRawKey } from "../keyForm/refusals.ts"
 import type { PdClient, RegionInfo } from "../pd/PdClient.ts"
@@ -50,6 +51,8 @@ interface Question {
   readonly done: (located: Located) => void
 }
 
+export type RefusalOfLookUps = (asked: ReadonlyArray<{ readonly key: Uint8Array }>) => KvError | undefined
+
 export interface LocatorOptions {
   readonly pd: PdClient
   readonly cache: RegionCache
@@ -60,7 +63,7 @@ export interface LocatorOptions {
   /** Lookups wait for it, because it may change the codec. */
   readonly search?: VersionSearch | undefined
   /** Why lookups fail once the version is known. */
-  readonly refusal?: (() => KvError | undefined) | undefined
+  readonly refusal?: RefusalOfLookUps | undefined
 }
 
 export class Locator {
@@ -219,7 +222,7 @@ export class Locator {
 
   private ask(batch: ReadonlyArray<Question>): Effect.Effect<void, KvError> {
     const { clock, refusal, search } = this.options
-    const askNow = () => refusal?.() ?? this.askFor(batch, monotonicMs(clock) + ASK_MS)
+    const askNow = () => refusal?.(batch) ?? this.askFor(batch, monotonicMs(clock) + ASK_MS)
     return search === undefined ? askNow() : Effect.flatMap(search.finish(monotonicMs(clock) + ASK_MS), askNow)
   }
 
@@ -279,7 +282,7 @@ export class Locator {
       if (codec.api === "DUAL" || (!isV2 && codec.mode === "raw")) continue
       const { endKey, id, startKey } = info.region
       const plain = [startKey, endKey].find((bound) => bound.length > 0 && !isMemcomparable(bound))
-      if (plain !== undefined) refusal ??= cutAtRawKey(id, plain, isV2)
+      if (plain !== undefined) refusal ??= cutAtRawKey(id, plain, isV2, serversOf(this.options).known())
     }
     return refusal ?? Effect.void
   }

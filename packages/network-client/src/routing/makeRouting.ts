@@ -21,7 +21,7 @@ import type { PdClient } from "../pd/PdClient.ts"
 import type { Stores, StoresOptions } from "../store/Stores.ts"
 import type { CallTraces } from "../tracing/CallTraces.ts"
 import { Dispatcher } from "./Dispatcher.ts"
-import { Locator } from "./Locator.ts"
+import { Locator, type RefusalOfLookUps } from "./Locator.ts"
 import { RegionCache } from "./RegionCache.ts"
 import { type Refusal, Runner } from "./Runner.ts"
 
@@ -38,6 +38,7 @@ export interface RoutingParts {
   readonly renewToken?: TokenSource["renew"]
   /** For the calls of the first routing; see Runner. A closed client refuses all calls by itself. */
   readonly refusal?: Refusal
+  readonly refusalOfLookUps?: RefusalOfLookUps
   /** If the form of keys is not known yet. */
   readonly search?: VersionSearch
 }
@@ -105,7 +106,7 @@ export interface Routing {
   /** Runs work that no call waits for. It is interrupted when the scope closes. */
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
   /** A routing for keys of another form, over the same connections. `refusalOfLookUps`: see LocatorOptions. */
-  readonly forKeys: (codec: KeyCodec, refusal?: Refusal, refusalOfLookUps?: Refusal) => Routing
+  readonly forKeys: (codec: KeyCodec, refusal?: Refusal, refusalOfLookUps?: RefusalOfLookUps) => Routing
   /** Ends when `codec` is final. Commands need not wait for it, because they encode their keys when they have a region. */
   readonly formKnown: (deadlineMs: number) => Effect.Effect<void, KvError>
   readonly renewToken: TokenSource["renew"]
@@ -147,7 +148,7 @@ export const makeRouting = Effect.fnUntraced(function* (
       retries: retries.all()
     }
   }
-  const forKeys = (codec: KeyCodec, refusal?: Refusal, refusalOfLookUps?: Refusal): Routing => {
+  const forKeys = (codec: KeyCodec, refusal?: Refusal, refusalOfLookUps?: RefusalOfLookUps): Routing => {
     const cache = new RegionCache({ codec, context, regionsMax })
     const locator = new Locator({ pd, cache, codec, clock, fork, defer, search, refusal: refusalOfLookUps })
     const { traces } = parts
@@ -182,5 +183,5 @@ export const makeRouting = Effect.fnUntraced(function* (
       }
     })
   )
-  return forKeys(parts.codec, parts.refusal)
+  return forKeys(parts.codec, parts.refusal, parts.refusalOfLookUps)
 })

@@ -5,6 +5,8 @@ import { nonEmpty } from "../contract/arguments.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
+import { isReefKv, serversOf } from "../contract/Servers.ts"
+import type { Routing } from "../routing/makeRouting.ts"
 
 /** A refused page is requested again with this many times fewer entries. After that the size doubles each time. */
 const shrink = 8
@@ -43,6 +45,26 @@ export const readSized = Effect.fnUntraced(function* <Page extends { readonly en
     if (result.failure.reason !== "refused" || asked === 1) return yield* result.failure
   }
 })
+
+/** Longer than a key of ReefKV. */
+const highestKeyBytes = 4_097
+
+/**
+ * Gives `read` the range for a request. TiKV takes the open end of a reverse scan for the lowest key, and a keyspace has an end.
+ * Source: tikv `service/kv.rs`, `future_scan`; `raw/store.rs`, `reverse_raw_scan`.
+ */
+export const withEnd = <A>(
+  routing: Routing,
+  range: Range,
+  reverse: boolean,
+  deadlineMs: number,
+  read: (range: Range) => Effect.Effect<A, KvError>
+): Effect.Effect<A, KvError> =>
+  !reverse || range.end.length > 0 || routing.codec.api === "V2" || isReefKv(routing)
+    ? read(range)
+    : Effect.flatMap(serversOf(routing).learn(deadlineMs), ({ name }) =>
+        read(name === "TiKV" ? { start: range.start, end: new Uint8Array(highestKeyBytes).fill(0xff) } : range)
+      )
 
 /** Returns the part of the range after a page. `last` is the last key of the page, or undefined if the page has finished its region. */
 export const restOf = (range: Range, region: Range, last: Uint8Array | undefined, reverse: boolean) => {

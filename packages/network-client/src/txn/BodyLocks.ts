@@ -1,10 +1,11 @@
 /** The pessimistic locks that the body of one attempt takes, with `getForUpdate` and `lock`. The first key is the primary key. */
-import { type kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { own } from "../contract/Bytes.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import type { Isolation } from "../contract/options.ts"
+import { isReefKv } from "../contract/Servers.ts"
 import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { Writing } from "./commands.ts"
@@ -38,6 +39,8 @@ export class BodyLocks {
   primary: Uint8Array | undefined
   /** See `Writing`. */
   forUpdateTs = 0n
+  /** See `Prewriting`. */
+  lockedAt: Map<string, bigint> | undefined
   private readonly open: LockingAttempt
   private readonly clearLocks: ClearLocks
   private first: FirstLock | undefined
@@ -86,7 +89,7 @@ export class BodyLocks {
           takesNewer: true,
           isFirstLock: !open.blocksOthers
         }
-        const refused = yield* wait.ask(left, txn, (locks) => this.onLocked(locks, startTs))
+        const refused = yield* wait.ask(left, txn, (locks) => this.onLocked(locks, startTs, txn.forUpdateTs))
         if (!open.isOpen) return yield* open.endedError()
         left = refused.items
         if (refused.errors.length > 0) yield* this.afterErrors(refused.errors, wait)
@@ -94,7 +97,7 @@ export class BodyLocks {
     })
   }
 
-  private onLocked(locks: ReadonlyArray<GrantedLock>, startTs: bigint): void {
+  private onLocked(locks: ReadonlyArray<GrantedLock>, startTs: bigint, askedTs: bigint): void {
     const { open } = this
     if (!open.isOpen) {
       // The answer came after the end of the body, so neither the commit nor `unlock` covers these locks.
@@ -106,6 +109,10 @@ export class BodyLocks {
       open.writes.setLocked(key, value && own(value))
       // The value is that of a newer version, and the commit must follow it.
       if (conflictTs > this.forUpdateTs) this.forUpdateTs = conflictTs
+      if (isReefKv(open.parts.routing)) continue
+      this.lockedAt ??= new Map()
+      const ts = conflictTs > askedTs ? conflictTs : askedTs
+      if (ts > (this.lockedAt.get(mapKey(key)) ?? 0n)) this.lockedAt.set(mapKey(key), ts)
     }
     if (this.primary !== undefined) open.startHeartBeats(startTs, this.primary)
     this.stopWaiting()

@@ -1,12 +1,14 @@
 /**
  * Keeps the versions that open transactions, scans and waiting watches of this client still need. A read holds the safe point for one
- * life time, so while such a holder waits, the client reads one key at its timestamp at intervals.
+ * life time, so while such a holder waits, the client reads one key at its timestamp at intervals. On TiKV it renews a barrier.
  */
-import { ChurnSet, codeOfText } from "@reefkv/wire/internal"
+import { ChurnSet, codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
 import { Effect, Latch } from "effect"
+import { isReefKv } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { getCommand, plainRead } from "./commands.ts"
 import { getAtPeer } from "./getAtPeer.ts"
+import type { KeptVersions } from "./KeptVersions.ts"
 
 export const holdEveryMs = 1_000
 /** Only the oldest timestamp matters. But the stores refuse it if it is below the safe point already. */
@@ -31,13 +33,15 @@ export interface Hold {
 
 export class Holds {
   private readonly routing: Routing
+  private readonly kept: KeptVersions
   private readonly holders = new ChurnSet<Holder>()
   private readonly hasHolders = Latch.makeUnsafe()
   /** The highest timestamp that a store has refused. Holders that have lost their versions must not take the reads of the others. */
   private collectedTs = -1n
 
-  constructor(routing: Routing) {
+  constructor(routing: Routing, kept: KeptVersions) {
     this.routing = routing
+    this.kept = kept
   }
 
   add(holder: Holder): void {
@@ -68,9 +72,22 @@ export class Holds {
         .sort((a, b) => Number(a.ts - b.ts))
         .slice(0, readsMax)
       // The next interval does not wait for a silent store.
-      for (const one of oldest) yield* Effect.forkChild(this.read(one))
+      for (const one of oldest) yield* Effect.forkChild(isReefKv(this.routing) ? this.read(one) : this.keep(one))
     }
   })
+
+  /** After a failure the next interval tries again. If the versions are lost by then, the holder's next read fails. */
+  private keep(one: Held): Effect.Effect<void> {
+    const deadlineMs = this.routing.runner.nowMs() + holdEveryMs
+    return this.kept.ofTikv(deadlineMs).pipe(
+      Effect.flatMap((barriers) => barriers?.hold(one.ts, deadlineMs) ?? this.read(one)),
+      Effect.catch(({ code }) => Effect.sync(() => this.onAnswer(one.ts, code)))
+    )
+  }
+
+  private onAnswer(ts: bigint, code: KvErrorCode | undefined): void {
+    if (code === "history-collected" && ts > this.collectedTs) this.collectedTs = ts
+  }
 
   /** Any store that receives the read holds the timestamp, also a follower that refuses it. So all get it if no leader answers. */
   private read({ key, ts }: Held): Effect.Effect<void> {
@@ -86,11 +103,7 @@ export class Holds {
     }
     return Effect.matchEffect(runner.run(getCommand(codec, key, plainRead(ts)), answerMsMax), {
       onFailure: atAllPeers,
-      onSuccess: ({ reply }) => {
-        const isCollected = codeOfText(reply.value.error?.abort ?? "") === "history-collected"
-        if (isCollected && ts > this.collectedTs) this.collectedTs = ts
-        return Effect.void
-      }
+      onSuccess: ({ reply }) => Effect.sync(() => this.onAnswer(ts, codeOfText(reply.value.error?.abort ?? "")))
     })
   }
 }

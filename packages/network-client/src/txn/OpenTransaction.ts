@@ -119,7 +119,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   get ageMs(): number {
     return this.parts.routing.runner.nowMs() - this.lockTsMs
   }
-  private get lockTsMs(): number {
+  get lockTsMs(): number {
     return this.turn?.lockTs === undefined ? this.start.knownSinceMs : this.turn.lockTsMs
   }
 
@@ -353,8 +353,13 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   /** Reads for the check of a serializable transaction. They are not recorded, and they ignore its own locks. */
   readsAt(ts: bigint, giveWay?: ReadOptions["giveWay"]): SnapshotReads {
     const deadlineMs = () => this.deadlineMs
-    const at = new ReadTimestamp(this.parts, deadlineMs, ts)
+    const at = new ReadTimestamp(this.parts, deadlineMs, ts, this.lockTsMs)
     return new SnapshotReads(this.parts, this.clearLocks, at, deadlineMs, { ownTs: this.lockTs, giveWay })
+  }
+
+  /** TiKV accepts a transaction from below the safe point, although the records of its conflicts may be deleted. */
+  checkKept(startTs: bigint): Effect.Effect<void, KvError> {
+    return this.parts.kept.check(startTs, this.lockTsMs, this.deadlineMs)
   }
 
   /** Keeps the versions of the snapshot during work that follows the body. */
@@ -400,6 +405,10 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   /** Returns the timestamp at which the transaction starts: `ts`, if it had none. */
   startAt(ts: bigint): bigint {
     return this.start.set(ts)
+  }
+  /** See `Prewriting.lockedAt`. */
+  get lockedAt(): ReadonlyMap<string, bigint> | undefined {
+    return this.bodyLocks?.lockedAt
   }
   /** The body has locked keys. */
   get holdsLocks(): boolean {

@@ -11,12 +11,13 @@ export class ReadTimestamp {
   protected readonly parts: TxnParts
   private readonly deadlineMs: () => number
   private ts: bigint | undefined
-  private setMs = 0
+  private setMs: number
 
-  constructor(parts: TxnParts, deadlineMs: () => number, known?: bigint) {
+  constructor(parts: TxnParts, deadlineMs: () => number, known?: bigint, sinceMs = Number.NEGATIVE_INFINITY) {
     this.parts = parts
     this.deadlineMs = deadlineMs
     this.ts = known
+    this.setMs = known === undefined ? 0 : sinceMs
   }
 
   get take(): Effect.Effect<bigint, KvError> {
@@ -77,6 +78,10 @@ export class GivenTimestamp extends ReadTimestamp {
   /** A hold is a read, which only our stores may get before the check. */
   override get held(): bigint | undefined {
     return isReefKv(this.parts.routing) ? this.given : this.known
+  }
+  /** Its age is not known. */
+  override get knownSinceMs(): number {
+    return Number.NEGATIVE_INFINITY
   }
   override takeAtOnce(_onTaken: () => void, onFail: () => void): void {
     onFail()

@@ -8,9 +8,9 @@ import { own } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
 import { endsWithin, type KeyItem, type Range } from "../contract/keys.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../contract/options.ts"
-import { serversOf } from "../contract/Servers.ts"
+import { isReefKv, serversOf } from "../contract/Servers.ts"
 import { type CachedRegion, holds } from "../routing/RegionCache.ts"
-import { readSized, restOf } from "../scan/pages.ts"
+import { readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -210,7 +210,6 @@ export class SnapshotReads {
 
   /** As `get`, without a fiber, unless a lock is in the way. */
   getAsync(key: Uint8Array): Promise<Uint8Array | undefined> {
-    const { committed, ignored, isReplicaRead, isStale } = this
     const ts = this.ts.known
     if (ts === undefined) {
       return new Promise((resolve) =>
@@ -223,14 +222,25 @@ export class SnapshotReads {
     const { codec, runner } = this.parts.routing
     return runner.promised(
       () => ({
-        command: getCommand(codec, key, { ts, ignored, committed, isReplicaRead, isStale }),
+        command: getCommand(codec, key, this.pointAt(ts)),
         timeoutMs: Math.max(1, this.deadlineMs() - runner.nowMs())
       }),
       ({ value: { error, notFound, value } }) => {
         if (error !== undefined) return Effect.runPromise(this.get(key), this.parts.routing.runOptions)
-        return notFound ? undefined : own(value)
+        const found = notFound ? undefined : own(value)
+        if (!this.parts.kept.needsCheck(this.ts.knownSinceMs)) return found
+        return Effect.runPromise(Effect.as(this.checkKept(ts, this.deadlineMs()), found), this.parts.routing.runOptions)
       }
     )
+  }
+
+  private pointAt(ts: bigint): ReadPoint {
+    const { committed, ignored, isReplicaRead, isStale } = this
+    return { ts, ignored, committed, isReplicaRead, isStale, isStaleOnce: isStale && !isReefKv(this.parts.routing) }
+  }
+
+  private checkKept(ts: bigint, deadlineMs: number): Effect.Effect<void, KvError> {
+    return this.parts.kept.check(ts, this.ts.knownSinceMs, deadlineMs)
   }
 
   /** Values by `mapKey`. */
@@ -245,7 +255,13 @@ export class SnapshotReads {
         left,
         deadlineMs,
         (group) => batchGetCommand(codec, group, at),
-        ({ value: { error, pairs } }) => {
+        ({ value: { error, pairs } }, taken) => {
+          // TiKV reads no key if one is being committed.
+          if (error?.locked !== undefined) {
+            errors.push(error)
+            locked.push(...taken)
+            return undefined
+          }
           if (error !== undefined) return refusalOf(error)
           for (const pair of pairs) {
             if (pair.error === undefined) found.set(mapKey(codec.decodeKey(pair.key)), own(pair.value))
@@ -404,9 +420,14 @@ export class SnapshotReads {
 
   /** Entries from the start of the range (reverse: from its end), up to the first one that is locked. */
   private page(range: Range, options: TxnPageOptions): Effect.Effect<ReadPage, KvError> {
-    const { codec, runner } = this.parts.routing
+    const { routing } = this.parts
+    const { codec, runner } = routing
+    const ask = (at: ReadPoint, deadlineMs: number) =>
+      withEnd(routing, range, options.reverse, deadlineMs, (asked) =>
+        runner.runUntil(scanCommand(codec, asked, at, options), deadlineMs)
+      )
     return this.reading((at, deadlineMs) =>
-      Effect.map(runner.runUntil(scanCommand(codec, range, at, options), deadlineMs), ({ region, reply }) => {
+      Effect.map(ask(at, deadlineMs), ({ region, reply }) => {
         const { counted, error, pairs, showsReadable } = reply.value
         if (error !== undefined) return { errors: [error] }
         const entries: Array<Entry> = []
@@ -432,13 +453,16 @@ export class SnapshotReads {
       deadlineMs: number
     ) => Effect.Effect<{ readonly errors: ReadonlyArray<kvrpcpb.KeyError>; readonly result?: A }, KvError>
   ): Effect.Effect<A, KvError> {
-    const { clearLocks, committed, ignored, isReplicaRead, isStale, parts } = this
+    const { clearLocks, committed, ignored, parts } = this
     const deadlineMs = this.deadlineMs()
     return Effect.flatMap(this.ts.take, (ts) => {
       const backoff = new Backoff()
       const attempt: Effect.Effect<A, KvError> = Effect.flatMap(
         // A new call for each attempt: `read` collects errors.
-        Effect.suspend(() => read({ ts, ignored, committed, isReplicaRead, isStale }, deadlineMs)),
+        Effect.suspend(() => {
+          const answer = read(this.pointAt(ts), deadlineMs)
+          return isReefKv(parts.routing) ? answer : Effect.tap(answer, () => this.checkKept(ts, deadlineMs))
+        }),
         (found) => {
           // Without errors there is a result; it can be undefined.
           if (found.errors.length === 0) return Effect.succeed(found.result as A)

@@ -103,7 +103,7 @@ export interface TxnClientService {
   /**
    * Lets the stores delete versions that are older than `historyMs`, and ends transactions that began before that. Returns the
    * timestamp from which on snapshots can be read. A cluster does that by itself until the first call; from then on the program is
-   * in charge, and must call it at intervals.
+   * in charge, and must call it at intervals. TiKV never does it by itself; see `tikvHistoryMs`.
    */
   readonly collectGarbage: (options: GarbageOptions) => Effect.Effect<bigint, KvError>
   /** For backups: the first part of the range as of the timestamp. */

@@ -4,11 +4,13 @@ import { codeOfText } from "@reefkv/wire/internal"
 import { type Deferred, Duration, Effect, type Random } from "effect"
 import { explained, invalidArgument, KvError, reasonOfText } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
+import { withVersionAdvice } from "../keyForm/refusals.ts"
 import type { BatchCommand, RegionReply } from "../routing/Command.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { runBatch } from "../routing/runBatch.ts"
 import { type Backoff, backoffs } from "../time/backoff.ts"
 import { Holds } from "./Holds.ts"
+import { KeptVersions } from "./KeptVersions.ts"
 import { KeyQueue } from "./KeyQueue.ts"
 import { KeyTurns } from "./KeyTurns.ts"
 import { RerunQueue } from "./RerunQueue.ts"
@@ -16,6 +18,7 @@ import { RunningBodies } from "./RunningBodies.ts"
 
 export class TxnParts {
   readonly routing: Routing
+  readonly kept: KeptVersions
   readonly holds: Holds
   readonly bodies: RunningBodies
   readonly turns = new KeyTurns()
@@ -31,9 +34,15 @@ export class TxnParts {
   readonly finish: (effect: Effect.Effect<void>) => void
   private readonly random: (typeof Random.Random)["Service"]
 
-  constructor(routing: Routing, random: (typeof Random.Random)["Service"], finish: TxnParts["finish"]) {
+  constructor(
+    routing: Routing,
+    random: (typeof Random.Random)["Service"],
+    finish: TxnParts["finish"],
+    tikvHistoryMs?: number
+  ) {
     this.routing = routing
-    this.holds = new Holds(routing)
+    this.kept = new KeptVersions(routing, tikvHistoryMs)
+    this.holds = new Holds(routing, this.kept)
     this.bodies = new RunningBodies(routing)
     this.random = random
     this.finish = finish
@@ -98,7 +107,7 @@ export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
   new KvError({
     reason: reasonOfText(error.abort),
     code: codeOfText(error.abort),
-    message: `transaction: ${explained(error.abort) || error.retryable || shownError(error)}`
+    message: `transaction: ${withVersionAdvice(explained(error.abort)) || error.retryable || shownError(error)}`
   })
 
 const shownError = (error: kvrpcpb.KeyError): string =>

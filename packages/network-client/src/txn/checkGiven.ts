@@ -7,15 +7,15 @@ import type { Routing } from "../routing/makeRouting.ts"
 import type { HistoryStart } from "./HistoryStart.ts"
 
 /**
- * ReefKV knows where its history starts. A TiKV store can end its process after a read in the future, but takes the highest timestamp
+ * A TiKV store can end its process after a read in the future, but takes the highest timestamp
  * for "the newest version". Source: tikv `concurrency_manager`, `update_max_ts`.
  */
 export const makeCheckGiven = (routing: Routing, history: HistoryStart) => {
   let pastTs = 0n
   return Effect.fnUntraced(function* (ts: bigint, deadlineMs: number): Effect.fn.Return<void, KvError> {
     const { name } = yield* serversOf(routing).learn(deadlineMs)
-    if (name === "ReefKV") return yield* history.check("snapshot", ts, deadlineMs)
-    if (ts <= pastTs || ts === TIMESTAMP_MAX) return
+    yield* history.check("snapshot", ts, deadlineMs)
+    if (name === "ReefKV" || ts <= pastTs || ts === TIMESTAMP_MAX) return
     const now = yield* routing.pd.timestamp(deadlineMs)
     if (now > pastTs) pastTs = now
     if (ts > now)

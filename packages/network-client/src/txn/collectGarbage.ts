@@ -35,22 +35,25 @@ export const collectGarbage = Effect.fnUntraced(function* (
   return safePoint
 })
 
-/** Removes all locks of transactions that began up to `ts`, also of running ones. */
+/** Removes all locks of transactions that began up to `ts`, also of running ones. After `pauseMs` it returns the next `from`. */
 export const endTransactionsBefore = Effect.fnUntraced(function* (
   parts: TxnParts,
   ts: bigint,
   deadlineMs: number,
   /** The transactions of a keyspace with its own safe points do not end with the cluster's. */
-  { sparesOwnGc = false } = {}
-): Effect.fn.Return<void, KvError> {
+  { sparesOwnGc = false, from = EMPTY as Uint8Array, pauseMs = Number.POSITIVE_INFINITY } = {}
+): Effect.fn.Return<Uint8Array | undefined, KvError> {
   const { codec, pd, runner } = parts.routing
   const clearLocks = makeClearLocks(parts)
   const backoff = new Backoff()
-  for (let rest: Range | undefined = { start: EMPTY, end: EMPTY }; rest !== undefined; ) {
+  for (let rest: Range | undefined = { start: from, end: EMPTY }; rest !== undefined; ) {
+    if (runner.nowMs() >= pauseMs) return rest.start
     const command = scanLockCommand(codec, rest, ts, locksAtOnce)
     const { region, reply } = yield* runner.runUntil(command, deadlineMs)
-    const { error, locks: found } = reply.value
-    if (error !== undefined) return yield* refusalOf(error)
+    const { error } = reply.value
+    if (error !== undefined && error.locked === undefined) return yield* refusalOf(error)
+    // TiKV answers with only the lock of a commit that it has not applied yet.
+    const found = error?.locked === undefined ? reply.value.locks : [error.locked]
     const first = codec.api === "V2" && sparesOwnGc ? found[0] : undefined
     const keyspaceId = first && splitKeyspace(first.key)?.keyspaceId
     if (keyspaceId !== undefined && (yield* ownGcState(pd, keyspaceId, deadlineMs)) !== undefined) {
@@ -66,7 +69,8 @@ export const endTransactionsBefore = Effect.fnUntraced(function* (
       continue
     }
     // The locks that were found are gone, so a full page is followed by the same range again.
-    if (found.length < locksAtOnce && locks.length === found.length)
+    if (error === undefined && found.length < locksAtOnce && locks.length === found.length)
       rest = region.end.length === 0 ? undefined : nonEmpty(region.end, rest.end)
   }
+  return undefined
 })

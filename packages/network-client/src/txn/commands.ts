@@ -96,6 +96,8 @@ export interface ReadPoint {
   readonly isReplicaRead: boolean
   /** The timestamp is older than the call, so a replica may have all data up to it. */
   readonly isStale: boolean
+  /** A leader of TiKV without a lease refuses a stale read too. So only the first attempt asks for one. */
+  readonly isStaleOnce?: boolean
 }
 const none: ReadonlySet<bigint> = new Set()
 /** From the leader, and past no lock. */
@@ -110,9 +112,9 @@ export const plainRead = (ts: bigint): ReadPoint => ({
 const kindOf = ({ isReplicaRead }: ReadPoint): Kind => ({ write: false, isReplicaRead })
 export const reading = (
   { context }: CachedRegion,
-  { committed, ignored, isReplicaRead, isStale }: ReadPoint
+  { committed, ignored, isReplicaRead, isStale, isStaleOnce }: ReadPoint
 ): kvrpcpb.Context => {
-  const staleRead = isReplicaRead && isStale
+  const staleRead = isReplicaRead && isStale && (!isStaleOnce || context.replicaRead)
   return ignored.size === 0 && committed.size === 0 && !staleRead
     ? context
     : { ...context, resolvedLocks: [...ignored], committedLocks: [...committed], staleRead }
@@ -196,6 +198,11 @@ export interface Prewriting extends Writing {
    * `forUpdateTs`. 0n: any lock of the transaction proves it.
    */
   readonly guards: Map<string, bigint> | undefined
+  /**
+   * Only for TiKV: the `forUpdateTs` of the body's locks. It can lose a lock, and a late copy of the request would take it again after
+   * another write. Source: tikv `actions/prewrite.rs`, `check_lock`.
+   */
+  readonly lockedAt: ReadonlyMap<string, bigint> | undefined
   /** Set when a request that can commit the transaction has got no answer. */
   hasLostAnswer: boolean
 }
@@ -222,6 +229,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
       const isPessimistic = txn.forUpdateTs !== 0n
       const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, txn.primary)
       const guards = txn.guards && taken.map(({ key }) => txn.guards?.get(mapKey(key)))
+      const expected = txn.lockedAt ? taken.map(({ key }, i) => guards?.[i] || txn.lockedAt?.get(mapKey(key))) : guards
       return kvrpcpb.PrewriteRequest.create({
         context: isRetryRequest ? { ...context, isRetryRequest } : context,
         mutations: taken.map(({ key, op, value }) =>
@@ -240,7 +248,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
             )
           : [],
         forUpdateTsConstraints:
-          guards?.flatMap((ts, index) => (ts === undefined || ts === 0n ? [] : { index, expectedForUpdateTs: ts })) ??
+          expected?.flatMap((ts, index) => (ts === undefined || ts === 0n ? [] : { index, expectedForUpdateTs: ts })) ??
           [],
         tryOnePc,
         useAsyncCommit,

@@ -24,7 +24,7 @@ import { checkReads, needsCheck } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
 import { type Begun, isSmall, makeCheckedPrewriting, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
-import { checkLimits, staleView, timeIsOver } from "./commitConditions.ts"
+import { checkLimits, mayLoseLocks, staleView, timeIsOver } from "./commitConditions.ts"
 import { keyOfRerun, mustGiveWay } from "./givingWay.ts"
 import { LockWait } from "./LockWait.ts"
 import { fitsOnePhase, prewriteInOnePhase } from "./largeOnePhase.ts"
@@ -116,6 +116,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       const round = known ?? new PrewriteRound()
       if (known === undefined) {
         if (runner.nowMs() >= open.deadlineMs) return failed(timeIsOver())
+        yield* open.checkKept(txn.startTs)
         progress.mayHaveAllLocks = locked.size > 0
         yield* parts.each(
           txn.mutations,
@@ -158,6 +159,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     const { deadlineMs } = open
     // The timestamp, the renewal of a limit and the check of reads can each take longer than the locks last.
     open.startHeartBeats(txn.startTs, txn.primary)
+    yield* Effect.mapError(open.checkKept(txn.startTs), notCommitted)
     for (;;) {
       const commitTs = yield* parts.timestamp(deadlineMs)
       const passed = yield* checkLimits(open, commitTs)
@@ -224,7 +226,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       const lost = mutations.length === 1 ? Effect.undefined : lostLock(open, first.key)
       const hasRead =
         open.recorded !== undefined ||
-        (open.hasTwoTimestamps && mutations.length > 1) ||
+        (mayLoseLocks(open) && mutations.length > 1) ||
         (open.isolation === "serializable" && open.commitLimits.length > 0)
       return yield* Effect.ensuring(
         hasRead
@@ -320,7 +322,9 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     return undefined
   })
 
-  return (open, begun) => (open.recorded === undefined ? commit(open, begun) : open.holding(commit(open, begun)))
+  // Locks hold the safe point only on ReefKV.
+  return (open, begun) =>
+    open.recorded === undefined && isReefKv(parts.routing) ? commit(open, begun) : open.holding(commit(open, begun))
 }
 
 /** For the failed prewrite of a transaction that cannot commit any more. The error of a request does not know that. */

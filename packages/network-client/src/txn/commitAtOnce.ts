@@ -78,6 +78,7 @@ export const makePrewriting = (
     allowsAsyncCommit: isReefKv(open.parts.routing),
     checksReads: false,
     guards: open.turn?.guardsOf(mutations, open.writes),
+    lockedAt: open.lockedAt,
     hasLostAnswer: false
   }
 }
@@ -122,7 +123,7 @@ const leastLimit = (limits: ReadonlyArray<CommitLimit>): bigint => {
  * locked no keys.
  */
 export const commitAtOnce = (
-  { routing, turns }: TxnParts,
+  { kept, routing, turns }: TxnParts,
   open: OpenTransaction,
   mutations: ReadonlyArray<Mutation>,
   onCommitted: () => void,
@@ -159,6 +160,7 @@ export const commitAtOnce = (
     pd.timestampAtOnce(
       (ts) => {
         if (checksReads && !isUnchangedNow(open, ts)) return leave(undefined)
+        if (!open.isUnstarted && kept.needsCheck(open.lockTsMs)) return leave(undefined)
         const startTs = open.startAt(ts)
         const txn = checksReads
           ? makeCheckedAt(open, mutations, startTs, ts)

@@ -1,6 +1,7 @@
 /** What must hold at a timestamp for a transaction to end there, apart from its locks. Each check returns the conflict, if any. */
 import { Effect } from "effect"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
+import { isReefKv } from "../contract/Servers.ts"
 import { checkReads } from "./checkReads.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { conflictAt } from "./TxnParts.ts"
@@ -33,17 +34,20 @@ export const renewedLimit = Effect.fnUntraced(function* (
   return least
 })
 
+/** The end of a rerun's turn can remove a lock of its body. TiKV keeps such locks in memory, and loses them with a leader. */
+export const mayLoseLocks = (open: OpenTransaction): boolean => open.hasTwoTimestamps || !isReefKv(open.parts.routing)
+
 /**
  * For a transaction that ends without a prewrite, because it has only locked keys or its body has failed. A lock returns the newest
  * value, so the body may have seen two moments. A serializable transaction must not report a result or an error that follows from
  * such a view. Without locks the body has seen one snapshot, which is always consistent.
  *
- * A rerun is checked with either isolation, because the end of its turn can have removed a lock of its body.
+ * A transaction that may have lost a lock is checked with either isolation.
  */
 export const staleView = Effect.fnUntraced(function* (
   open: OpenTransaction
 ): Effect.fn.Return<KvError | undefined, KvError> {
-  if (!open.holdsLocks || (open.isolation !== "serializable" && !open.hasTwoTimestamps)) return undefined
+  if (!open.holdsLocks || (open.isolation !== "serializable" && !mayLoseLocks(open))) return undefined
   yield* open.settleReads()
   const ts = yield* open.parts.timestamp(open.deadlineMs)
   return (yield* checkLimits(open, ts)) ?? (yield* checkReads(open, ts, { isPrewritten: false }))

@@ -1,5 +1,5 @@
 /** The safe points that apply to a client: those of the cluster, or of its keyspace if that has its own. */
-import { EMPTY, KEYSPACE_ID_DEFAULT, pdpb, services, splitKeyspace } from "@reefkv/wire"
+import { EMPTY, KEYSPACE_ID_DEFAULT, type KeyCodec, pdpb, services, splitKeyspace } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import type { PdClient } from "../pd/PdClient.ts"
@@ -7,7 +7,10 @@ import type { Routing } from "../routing/makeRouting.ts"
 
 export type SafePoints = Pick<PdClient, "advanceTxnSafePoint" | "advanceGcSafePoint" | "gcSafePoint">
 
-const scopeOf = (value: number) => pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value } })
+export const keyspaceIdOf = (codec: KeyCodec): number | undefined =>
+  codec.api === "V2" ? splitKeyspace(codec.encodeKey(EMPTY))?.keyspaceId : undefined
+
+export const scopeOf = (value: number) => pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value } })
 
 /** Undefined if the keyspace has no safe points of its own. */
 export const ownGcState = (
@@ -32,7 +35,7 @@ export const ownSafePoints = Effect.fnUntraced(function* (
   { codec, pd }: Routing,
   deadlineMs: number
 ): Effect.fn.Return<SafePoints | undefined, KvError> {
-  const keyspaceId = codec.api === "V2" ? splitKeyspace(codec.encodeKey(EMPTY))?.keyspaceId : undefined
+  const keyspaceId = keyspaceIdOf(codec)
   const state = keyspaceId === undefined ? undefined : yield* ownGcState(pd, keyspaceId, deadlineMs)
   if (state === undefined) return undefined
   const { gcSafePoint, keyspaceScope, txnSafePoint } = state
@@ -52,7 +55,7 @@ export const ownSafePoints = Effect.fnUntraced(function* (
   }
 })
 
-const accepted = <Reply extends { readonly header: pdpb.ResponseHeader | undefined }>(reply: Reply) => {
+export const accepted = <Reply extends { readonly header: pdpb.ResponseHeader | undefined }>(reply: Reply) => {
   const message = reply.header?.error?.message ?? ""
   return message === "" ? Effect.succeed(reply) : Effect.fail(new KvError({ reason: "refused", message }))
 }

@@ -20,14 +20,17 @@ export const undetermined = ({ code, message }: KvError): KvError => {
 
 /** Fails unless the region of `key` still has all records since `startTs`. Only then does a missing one prove something. */
 export const checkRecordsKept = (
-  { routing: { codec, runner } }: TxnParts,
+  { kept, routing: { codec, runner } }: TxnParts,
   key: Uint8Array,
   startTs: bigint,
   deadlineMs: number
 ): Effect.Effect<void, KvError> =>
   Effect.flatMap(runner.runUntil(getCommand(codec, key, plainRead(startTs)), deadlineMs), ({ reply: { value } }) =>
     value.error === undefined || value.error.locked !== undefined ? Effect.void : Effect.fail(refusalOf(value.error))
-  ).pipe(Effect.mapError(undetermined))
+  ).pipe(
+    Effect.flatMap(() => kept.check(startTs, Number.NEGATIVE_INFINITY, deadlineMs)),
+    Effect.mapError(undetermined)
+  )
 
 /**
  * Ends a small transaction as another client would: it has committed if each key has its lock or its version. A key without either

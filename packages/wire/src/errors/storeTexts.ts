@@ -6,8 +6,9 @@ import type { KvErrorCode } from "./KvErrorCode.ts"
 import { PERMISSION_DENIED } from "./permissionDenied.ts"
 import { REPLY_TOO_LARGE } from "./replyTooLarge.ts"
 
+/** `KeyTooLarge` is how TiKV says it to a transaction. */
 export const isOverLimit = (text: string): boolean =>
-  /^(max (key|value) size exceeded|a request of \d+ bytes exceeds the limit)/.test(text)
+  /^(max (key|value) size exceeded|a (request|response) of \d+ bytes exceeds the limit|Error\(KeyTooLarge)/.test(text)
 
 /** Only the start of a text counts, because the rest can quote a user's key. */
 export const codeOfText = (text: string): KvErrorCode | undefined => {
@@ -19,8 +20,9 @@ export const codeOfText = (text: string): KvErrorCode | undefined => {
 /** TiKV has dropped a request that waited too long. */
 export const isDeadlineExceeded = (text: string): boolean => text.includes("Deadline is exceeded")
 
-/** TiKV names its API version when it refuses a request for it. */
-export const namesV1Ttl = (text: string): boolean => /\bV1ttl\b/i.test(text)
+/** TiKV names its API version when it refuses a request for it: V1, V1ttl or V2. Source: tikv `storage/errors.rs`. */
+export const tikvVersionIn = (text: string): string | undefined =>
+  /^(?:Api version|Key mode|Error\().*?storage(?:_api_version)?: (V\w+)/.exec(text)?.[1]
 
 /** The API version that a store of ReefKV names in such a refusal. */
 export const servedVersionIn = (text: string): string | undefined =>

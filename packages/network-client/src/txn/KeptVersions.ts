@@ -1,0 +1,44 @@
+/** ReefKV's stores refuse a timestamp below the safe point, and hold any other. For TiKV the client does both (tikv/ReadBarriers.ts). */
+import { Effect } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import { isReefKv, serversOf } from "../contract/Servers.ts"
+import type { Routing } from "../routing/makeRouting.ts"
+import type { ReadBarriers } from "../tikv/ReadBarriers.ts"
+
+/** For this long, a new timestamp or an answer of PD proves that versions are kept. So short transactions ask PD nothing. */
+export const trustedMs = 1_000
+
+export class KeptVersions {
+  private readonly routing: Routing
+  private readonly historyMs: number | undefined
+  private barriers: ReadBarriers | undefined
+
+  constructor(routing: Routing, historyMs?: number) {
+    this.routing = routing
+    this.historyMs = historyMs
+  }
+
+  /** `takenMs`: when the scheduler gave the timestamp. */
+  needsCheck(takenMs: number): boolean {
+    return !isReefKv(this.routing) && this.routing.runner.nowMs() - takenMs >= trustedMs
+  }
+
+  /** Fails if the stores may have answered a request at `ts` without some of its versions. */
+  check(ts: bigint, takenMs: number, deadlineMs: number): Effect.Effect<void, KvError> {
+    if (!this.needsCheck(takenMs)) return Effect.void
+    return Effect.flatMap(this.ofTikv(deadlineMs), (barriers) => barriers?.check(ts, deadlineMs) ?? Effect.void)
+  }
+
+  /** Undefined for ReefKV. */
+  ofTikv(deadlineMs: number): Effect.Effect<ReadBarriers | undefined, KvError> {
+    if (this.barriers !== undefined) return Effect.succeed(this.barriers)
+    const load = Effect.promise(async () => {
+      const { ReadBarriers } = await import("../tikv/ReadBarriers.ts")
+      this.barriers ??= new ReadBarriers(this.routing, this.historyMs)
+      return this.barriers
+    })
+    return Effect.flatMap(serversOf(this.routing).learn(deadlineMs), ({ name }) =>
+      name === "TiKV" ? load : Effect.undefined
+    )
+  }
+}

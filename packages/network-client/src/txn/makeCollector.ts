@@ -1,0 +1,52 @@
+/** `collectGarbage`, and the background work of the option `tikvHistoryMs`. */
+import { Context, Deferred, Effect, type Scope } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import { serversOf } from "../contract/Servers.ts"
+import { collectGarbage } from "./collectGarbage.ts"
+import { ownSafePoints } from "./safePoints.ts"
+import type { TxnParts } from "./TxnParts.ts"
+
+const againMs = 60_000
+
+/** Gets the failures of background work, which is repeated. */
+export const OnFailure = Context.Reference<(work: string, error: KvError) => void>("reefkv/OnFailure", {
+  defaultValue: () => (work, error) => process.emitWarning(`reefkv: ${work}: ${error.message}; it will be repeated`)
+})
+
+const onTikv = Effect.promise(() => import("../tikv/collect.ts"))
+
+/** `partsOf` gives the parts for all keys that share the safe points. Returns `collectGarbage`. */
+export const makeCollector = Effect.fnUntraced(function* (
+  parts: TxnParts,
+  partsOf: (hasOwnSafePoints: boolean) => TxnParts,
+  tikvHistoryMs: number | undefined
+): Effect.fn.Return<(historyMs: number, deadlineMs: number) => Effect.Effect<bigint, KvError>, never, Scope.Scope> {
+  const { routing } = parts
+  const isTikv = (deadlineMs: number) => Effect.map(serversOf(routing).learn(deadlineMs), ({ name }) => name === "TiKV")
+  if (tikvHistoryMs !== undefined) {
+    const onFailure = yield* OnFailure
+    const round = Effect.gen(function* () {
+      if (!(yield* isTikv(routing.runner.nowMs() + routing.settings.timeoutMs))) return undefined
+      return yield* (yield* onTikv).collectIfDue(parts, partsOf, tikvHistoryMs)
+    }).pipe(
+      Effect.tapError((error) => Effect.sync(() => onFailure("collecting old versions on TiKV", error))),
+      Effect.tapDefect(Effect.logError),
+      Effect.orElseSucceed(() => againMs),
+      Effect.catchDefect(() => Effect.succeed(againMs))
+    )
+    // The end of a short program waits for the first round, as it does for a second phase.
+    const first = Deferred.makeUnsafe<number | undefined>()
+    parts.finish(Effect.asVoid(Deferred.into(round, first)))
+    yield* Effect.forkScoped(
+      Effect.gen(function* () {
+        for (let ms = yield* Deferred.await(first); ms !== undefined; ms = yield* round) yield* Effect.sleep(ms)
+      })
+    )
+  }
+  return Effect.fnUntraced(function* (historyMs, deadlineMs) {
+    yield* routing.formKnown(deadlineMs)
+    if (yield* isTikv(deadlineMs)) return yield* (yield* onTikv).collectNow(parts, partsOf, historyMs, deadlineMs)
+    const own = yield* ownSafePoints(routing, deadlineMs)
+    return yield* collectGarbage(partsOf(own !== undefined), own ?? routing.pd, historyMs, deadlineMs)
+  })
+})
