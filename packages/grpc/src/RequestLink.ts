@@ -97,7 +97,7 @@ export const openRequestLink = <Request, Response>(
         fail(GrpcCode.internal, `cannot decode the response: ${error.message}`)
       }
     },
-    onTooLarge: (bytes: number) => fail(GrpcCode.resourceExhausted, `a response of ${bytes} bytes exceeds the limit`)
+    onTooLarge: (bytes: number) => fail(GrpcCode.resourceExhausted, `a response of ${bytes} bytes`)
   }
   const session = new ClientSession(
     socket,

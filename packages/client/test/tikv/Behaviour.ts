@@ -9,6 +9,7 @@ export type TikvVersion = "V1" | "V1TTL" | "V2"
 
 /** The methods that a behaviour can name. */
 export const methods = {
+  ...services.KV.methods,
   ...services.Keyspace.methods,
   ...services.PD.methods,
   ...services.ChangeData.methods,

@@ -12,7 +12,8 @@ export const inProcessBackend = Effect.fnUntraced(function* (part: HostedPart, s
   const backend: Backend = {
     call: (request, { method, storeId }) => {
       // The etcd of PD is empty.
-      if (method.name === "GetHealthFeedback" || method.name === "Range") return Promise.resolve(method.response.create())
+      if (method.name === "GetHealthFeedback" || method.name === "Range")
+        return Promise.resolve(method.response.create())
       if (storeId !== undefined) return run(store.call(method as never, request as never, 0))
       throw new GrpcError({ code: GrpcCode.unimplemented, message: `an embedded store has no ${method.name}` })
     },

@@ -6,6 +6,11 @@ export const reverseScans: Behaviour = () => ({
     KvScan: async (request, next) => {
       const reply = await next(request)
       return request.reverse && request.startKey.length === 0 ? { ...reply, pairs: [] } : reply
+    },
+    // Source: tikv `src/storage/raw/store.rs`, `reverse_raw_scan`.
+    RawScan: async (request, next) => {
+      const reply = await next(request)
+      return request.reverse && request.startKey.length === 0 ? { ...reply, kvs: [] } : reply
     }
   }
 })

@@ -122,7 +122,9 @@ export const safePoints: Behaviour<{
         const id = textOf(request.serviceId)
         const nowMs = await now()
         const least = () =>
-          isReleased ? lowestIn(cluster, { id: "gc_worker", ts: gcWorker }, nowMs) : { id: "gc_worker", ts: cluster.txn }
+          isReleased
+            ? lowestIn(cluster, { id: "gc_worker", ts: gcWorker }, nowMs)
+            : { id: "gc_worker", ts: cluster.txn }
         let blocker: string | undefined
         if (id === "gc_worker") {
           if (ttl !== forever) throw goError("TTL of gc_worker's service safe point must be infinity")
@@ -130,7 +132,8 @@ export const safePoints: Behaviour<{
           else if (safePoint >= least().ts) gcWorker = safePoint
         } else if (ttl <= 0n) cluster.barriers.delete(id)
         // A service learns only from `minSafePoint` that it came too late.
-        else if (safePoint >= least().ts) cluster.barriers.set(id, { ts: safePoint, endMs: nowMs + Number(ttl) * 1_000 })
+        else if (safePoint >= least().ts)
+          cluster.barriers.set(id, { ts: safePoint, endMs: nowMs + Number(ttl) * 1_000 })
         return pdpb.UpdateServiceGCSafePointResponse.create({
           header: headerOf(request),
           serviceId: Buffer.from(blocker ?? least().id),

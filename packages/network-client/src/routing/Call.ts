@@ -56,8 +56,6 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
   /** When to look after the attempt, and when to end it. */
   attemptDueMs = Number.POSITIVE_INFINITY
   attemptEndsMs = Number.POSITIVE_INFINITY
-  /** A stream has ended for the size of a message. As a call of its own, this request shows whether it was the cause. */
-  goesAlone = false
   /** Only for calls that are traced. */
   span: Tracer.Span | undefined
   private readonly owner: CallOwner

@@ -185,7 +185,7 @@ export class Dispatcher implements CallOwner {
     call.sentMs = now
     this.giveTime(call, now)
     this.open.moved(call)
-    if (command.transport.kind === "batch" && call.span === undefined && !call.goesAlone) {
+    if (command.transport.kind === "batch" && call.span === undefined) {
       const lane = to.lane()
       call.lane = lane
       call.progressCount = lane.heard
@@ -194,8 +194,6 @@ export class Dispatcher implements CallOwner {
       lane.send(ticket)
       return
     }
-    call.lane = undefined
-    call.progressCount = undefined
     const endsMs = call.isSentOnce ? call.deadlineMs : Math.min(call.deadlineMs, call.attemptEndsMs)
     const timeoutMs = Math.max(1, endsMs - now)
     const headers = call.span === undefined ? {} : traceHeaders(call.span)
@@ -296,8 +294,6 @@ export class Dispatcher implements CallOwner {
       this.refuseForSize(call, error.message)
       return
     }
-    // TiKV has no limit for its replies.
-    if (error !== undefined && isTooLarge(error)) call.goesAlone = true
     if (error?.code === GrpcCode.unauthenticated) {
       call.tokenRetries ??= new TokenRetries()
       const renew = call.tokenRetries.after(error, this.options.renewToken)

@@ -8,7 +8,7 @@ import { REPLY_TOO_LARGE } from "./replyTooLarge.ts"
 
 /** `KeyTooLarge` is how TiKV says it to a transaction. */
 export const isOverLimit = (text: string): boolean =>
-  /^(max (key|value) size exceeded|a (request|response) of \d+ bytes exceeds the limit|Error\(KeyTooLarge)/.test(text)
+  /^(max (key|value) size exceeded|a request of \d+ bytes exceeds the limit|Error\(KeyTooLarge)/.test(text)
 
 /** Only the start of a text counts, because the rest can quote a user's key. */
 export const codeOfText = (text: string): KvErrorCode | undefined => {
