@@ -2,11 +2,12 @@
  * The safe points of PD. Its main branch has barriers and a txn safe point. PD 7.5 and 8.5 have service safe points, and keep the txn
  * safe point in an etcd key. Source: pd `pkg/gc`; client-go `tikv/compatible_txn_safe_point_loader.go`.
  */
-import { etcdserverpb, type Method, pdpb, services } from "@reefkv/wire"
+import { etcdserverpb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { toBytes, toText } from "../contract/Bytes.ts"
 import type { KvError } from "../contract/KvError.ts"
 import { isUnimplemented } from "../pd/PdClient.ts"
+import { callEtcdUntil } from "../pd/pdRecords.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { accepted, keyspaceIdOf, scopeOf } from "../txn/safePoints.ts"
 
@@ -32,16 +33,13 @@ export class PdGc {
     this.routing = routing
   }
 
-  etcd<Request, Response>(method: Method<Request, Response>, request: Request, deadlineMs: number) {
-    // etcd's requests have no header, so that of PD is not encoded.
-    const asPd = method as unknown as Method<{ header: undefined }, Response>
-    return this.routing.pd.call(asPd, { ...request, header: undefined }, deadlineMs)
-  }
-
   /** With `end`: the first key of that range. */
   read(key: string, deadlineMs: number, end = "") {
     const request = etcdserverpb.RangeRequest.create({ key: toBytes(key), rangeEnd: toBytes(end), limit: 1 })
-    return Effect.map(this.etcd(services.KV.methods.Range, request, deadlineMs), ({ kvs }) => kvs[0])
+    return Effect.map(
+      callEtcdUntil(this.routing.pd, services.KV.methods.Range, request, deadlineMs),
+      ({ kvs }) => kvs[0]
+    )
   }
 
   readonly state = Effect.fnUntraced({ self: this }, function* (deadlineMs: number): Effect.fn.Return<
@@ -122,7 +120,7 @@ export class PdGc {
       const { minSafePoint: ts, serviceId } = yield* this.setService("gc_worker", target, 2n ** 63n - 1n, deadlineMs)
       if (ts > (yield* this.saved(deadlineMs))) {
         const request = etcdserverpb.PutRequest.create({ key: toBytes(savedSafePoint), value: toBytes(`${ts}`) })
-        yield* this.etcd(services.KV.methods.Put, request, deadlineMs)
+        yield* callEtcdUntil(this.routing.pd, services.KV.methods.Put, request, deadlineMs)
       }
       return { ts, blocker: toText(serviceId) }
     }

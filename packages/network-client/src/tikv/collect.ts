@@ -8,6 +8,7 @@ import { composeTimestamp, EMPTY, etcdserverpb, hex, physicalMsOf, services } fr
 import { Duration, Effect } from "effect"
 import { toBytes, toText } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
+import { callEtcdUntil } from "../pd/pdRecords.ts"
 import { endTransactionsBefore } from "../txn/collectGarbage.ts"
 import { trustedMs } from "../txn/KeptVersions.ts"
 import { keyspaceIdOf } from "../txn/safePoints.ts"
@@ -115,7 +116,7 @@ export const collectIfDue = Effect.fnUntraced(function* (
       ],
       success: [{ request: { case: "requestPut", value: PutRequest.create({ key, value }) } }]
     })
-    return Effect.map(gc.etcd(services.KV.methods.Txn, request, limit()), ({ header, succeeded }) => {
+    return Effect.map(callEtcdUntil(pd, services.KV.methods.Txn, request, limit()), ({ header, succeeded }) => {
       revision = header?.revision ?? 0
       return succeeded
     })
