@@ -9,6 +9,7 @@ import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
 import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
 import type { ServerKind } from "../../../network-client/src/contract/Servers.ts"
 import { type PdClient, pdClientOver } from "../../../network-client/src/pd/PdClient.ts"
+import { forServers } from "../../../network-client/src/pd/pdRecords.ts"
 import { StoreLinks } from "../../../network-client/src/store/StoreLinks.ts"
 import type { Stores } from "../../../network-client/src/store/Stores.ts"
 import { WriteRounds } from "../../../network-client/src/store/WriteRounds.ts"
@@ -79,7 +80,7 @@ export const inProcessTikv = Effect.fnUntraced(function* (
     hasSeveral: () => false,
     addresses: () => ["in process"]
   }
-  const pd: PdClient = {
+  const plain: PdClient = {
     ...(yield* pdClientOver(connection as never, { timeoutMs: 0, refusedMs: 0 })),
     ...{
       region,
@@ -91,9 +92,9 @@ export const inProcessTikv = Effect.fnUntraced(function* (
       allStores,
       timestamp,
       timestampAtOnce
-    },
-    servers: { known: () => kind, learn: () => Effect.succeed(kind) }
+    }
   }
+  const pd = forServers(plain, { known: () => kind, learn: () => Effect.succeed(kind) })
 
   const makeStores = Effect.fnUntraced(function* () {
     const channel = channelTo(front, storeId)
