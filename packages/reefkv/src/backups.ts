@@ -48,10 +48,10 @@ const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions
   if (onProgress !== undefined && typeof onProgress !== "function") {
     throw errorIn(where, `onProgress must be a function, this is ${typeof onProgress}`)
   }
-  const progressOf = (label: string): ShownProgress => {
-    const step = label.startsWith("check") ? "check-base" : "base"
-    return { show: (done, total, note) => onProgress?.({ step, done, total, note }), end: () => {} }
-  }
+  const progressOf = (_label: string, step: "check-base" | "base"): ShownProgress => ({
+    show: (done, total, note) => onProgress?.({ step, done, total, note }),
+    end: () => {}
+  })
   return { access: { key, oldKeys, s3 }, jobs, progressOf }
 }
 

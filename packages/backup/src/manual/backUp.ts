@@ -32,7 +32,7 @@ export interface BackupOptions {
   readonly jobs: number
   /** How long the stores keep old versions afterwards, so that the next backup reads only what has changed since. */
   readonly keepHours: number
-  readonly progressOf: (label: string) => ShownProgress
+  readonly progressOf: (label: string, step: "check-base" | "base") => ShownProgress
 }
 
 const hasObject = (archive: Archive, prefix: string, isMeant: (name: string) => boolean) =>
@@ -89,11 +89,11 @@ const run = Effect.fnUntraced(function* <E, R>(
   }
   const timestamp = earlier === undefined ? yield* data.timestamp : BigInt(earlier.timestamp)
   const { hasAllSince, release } = yield* endpoint.hold(timestamp, base && BigInt(base[0].manifest.timestamp))
-  if (base !== undefined) yield* checkBase(base, progressOf("check "))
+  if (base !== undefined) yield* checkBase(base, progressOf("check ", "check-base"))
   const written = yield* writeBase(endpoint, archive, {
     timestamp,
     jobs,
-    progress: progressOf("backup"),
+    progress: progressOf("backup", "base"),
     since: base && { base, hasAllSince, folder: nameFrom(folder, base[0].archive.name) }
   })
   yield* release(keepHours * 3_600)

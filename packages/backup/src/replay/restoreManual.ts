@@ -39,7 +39,7 @@ export interface RestoreOptions {
   readonly jobs: number
   /** A folder for a file of the progress. A target that keeps no records needs one, and then the default is the backup's folder. */
   readonly progressDir?: string | undefined
-  readonly progressOf: (label: string) => ShownProgress
+  readonly progressOf: (label: string, step: "check-base" | "base") => ShownProgress
 }
 
 const readChecked = Effect.fnUntraced(function* ({ access, folder, progressOf }: RestoreOptions) {
@@ -47,7 +47,7 @@ const readChecked = Effect.fnUntraced(function* ({ access, folder, progressOf }:
   const [newest, ...earlier] = yield* readBackup(folder, access)
   const once = (layer: Base[number]) => ({ ...layer, archive: downloads.of(layer.archive) })
   const base: Base = [once(newest), ...earlier.map(once)]
-  yield* checkBase(base, progressOf("check  "))
+  yield* checkBase(base, progressOf("check  ", "check-base"))
   return base
 })
 
@@ -110,7 +110,7 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
     })
   }
   const journal = kept ?? journalInMemory(first)
-  const steps = { jobs, progress: progressOf("restore"), onPart: file?.add }
+  const steps = { jobs, progress: progressOf("restore", "base"), onPart: file?.add }
   const leftOut = yield* restoreRestOfBase(base, fenced(target, journal), journal, steps)
   if (kept !== undefined) yield* markHistoryStart(target)
   if (file !== undefined) yield* file.remove

@@ -25,4 +25,6 @@ export interface BackupStatus {
 export interface WriterEvent {
   readonly type: "base" | "gap" | "failing" | "recovered" | "stopped"
   readonly message: string
+  /** Another writer has continued the archive, so this one has stopped. */
+  readonly isSuperseded?: true
 }

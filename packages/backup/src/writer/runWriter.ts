@@ -19,7 +19,7 @@ import { keepMerging } from "./keepMerging.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
 import { holdOf, positionAt, readMarks } from "./marks.ts"
 import { sweep } from "./retention.ts"
-import { isFinal, type WriterError } from "./WriterError.ts"
+import { Fenced, isFinal, type WriterError } from "./WriterError.ts"
 import { type WriterOptions, WriterState } from "./WriterState.ts"
 
 const renewHoldEveryMs = 60_000
@@ -166,9 +166,11 @@ export const runWriter = Effect.fnUntraced(function* (
   const onEnd = (cause: Cause.Cause<WriterError>) =>
     Effect.sync(() => {
       if (Cause.hasInterruptsOnly(cause)) return
-      const message = messageOf(Cause.squash(cause))
+      const error = Cause.squash(cause)
+      const message = messageOf(error)
+      const isSuperseded = error instanceof Fenced && (error.reason === "overtaken" || error.reason === "replaced")
       state.stop(message)
-      state.emit("stopped", message)
+      options.onEvent?.({ type: "stopped", message, ...(isSuperseded && { isSuperseded }) })
     })
   const fiber = yield* Effect.forkScoped(
     Effect.catchCause(abandonable(keepWriting({ endpoint, archive, state })), onEnd)

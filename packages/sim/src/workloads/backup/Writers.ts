@@ -113,9 +113,9 @@ export class Writers {
     const { etcd: _, ...endpoint } = clusterEndpoint(pd, data)
     const writer = runWriter(endpoint, this.archive, {
       ...this.options,
-      onEvent: ({ message, type }) => {
+      onEvent: ({ isSuperseded, message, type }) => {
         host.world.log(`${host.name}: ${type}: ${message}`)
-        if (type === "stopped" && !message.startsWith("another writer")) host.world.fail(`${host.name}: ${message}`)
+        if (type === "stopped" && isSuperseded !== true) host.world.fail(`${host.name}: ${message}`)
       }
     })
     yield* Effect.retry(

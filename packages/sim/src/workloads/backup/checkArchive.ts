@@ -86,6 +86,7 @@ const checkTimelines = Effect.fnUntraced(function* ({ keepMs, run, witness }: Ev
     const isRound = last.catalogAt === last.number && last.from < last.to && bases.at(-1)?.end === undefined
     check(run, !isKeptTooLong || !isRound, `the archive keeps the base of ${bases[0]?.timestamp} for too long`)
     for (const { end } of bases) {
+      // The archive has the reason of a gap only as text, in the format of release 0.4.
       if (end === undefined || (witness.rangeDeletions > 0 && end.reason.includes("range"))) continue
       check(run, false, `the archive has a gap after ${end.timestamp}, because ${end.reason}`)
     }
