@@ -146,3 +146,18 @@ test("an aborted merge has failed, and later changes of its region are other sto
   const stories = storiesOf([...mergeBegins, aborted, mergeEnds("cancelled"), event("ConfChangeApplied", 20, 7)])
   expect(stories).toMatchObject([{ kind: "other" }, { kind: "merge", outcome: "failed", title: aborted.text }])
 })
+
+test("the story of an operator follows the values of its events, whatever their texts say", () => {
+  const name = "balance-region"
+  const moved = storiesOf([
+    event("OperatorStarted", 1, 7, { operator: { name, steps: ["one", "two"], movesLeader: true } }),
+    event("LeaderElected", 2, 7),
+    event("OperatorEnded", 3, 7, { text: "no success", operator: { name, isSuccess: false } })
+  ])
+  expect(moved).toMatchObject([{ title: "region 7: one, two", outcome: "failed", steps: { length: 3 } }])
+  const merged = storiesOf([
+    event("OperatorStarted", 1, 7, { operator: { name: "merge-region", targetId: 9 } }),
+    event("OperatorEnded", 3, 7, { operator: { name: "merge-region", isSuccess: true } })
+  ])
+  expect(merged).toMatchObject([{ title: "region 7 merged into 9", outcome: "done" }])
+})

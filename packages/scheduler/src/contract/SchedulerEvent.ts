@@ -5,6 +5,7 @@
 import type { ClusterId, metapb, RegionId, StoreId } from "@reefkv/wire"
 import { Context } from "effect"
 import type { RunningFaultKind } from "../health/Fault.ts"
+import type { OperatorStep } from "./OperatorStep.ts"
 import type { Liveness } from "./SchedulerService.ts"
 
 interface AtRegion {
@@ -54,7 +55,12 @@ export type SchedulerEvent =
     })
   | (AtRegion & { readonly type: "SplitRefused"; readonly reason: string })
   | { readonly type: "SplitReported"; readonly regionIds: ReadonlyArray<RegionId> }
-  | (OfOperator & { readonly type: "OperatorStarted"; readonly steps: ReadonlyArray<string> })
+  | (OfOperator & {
+      readonly type: "OperatorStarted"
+      /** The steps in words. `plan` has them as values. */
+      readonly steps: ReadonlyArray<string>
+      readonly plan: ReadonlyArray<OperatorStep>
+    })
   | (OfOperator & { readonly type: "OperatorStepSent"; readonly step: string; readonly toStoreId: StoreId })
   | (OfOperator & { readonly type: "OperatorStepDone"; readonly step: string; readonly elapsedMs: number })
   | (OfOperator & {

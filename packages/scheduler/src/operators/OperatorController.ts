@@ -149,7 +149,7 @@ export class OperatorController implements RunningOperators {
     }
     this.running.set(plan.regionId, operator)
     if (target !== undefined) this.reserved.set(target.id, operator)
-    this.emit(operator, (of) => ({ type: "OperatorStarted", ...of, steps: operator.steps.map(describeStep) }))
+    this.emit(operator, (of) => ({ type: "OperatorStarted", ...of, steps: steps.map(describeStep), plan: steps }))
     this.advance(operator, region)
     return { _tag: "Started", operator }
   }

@@ -2,40 +2,11 @@
  * One step of an operator: a change that the region's leader is asked to make. The functions here tell whether a step is
  * done, whether it may be sent, by how much it raises conf_ver, and its pdpb message. They use the region as last reported.
  */
-import { eraftpb, findPeer, isLearner, metapb, type PeerId, pdpb, type StoreId } from "@reefkv/wire"
+import { eraftpb, findPeer, isLearner, metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { covers, isInJoint, isPending, isVoter, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
+import type { OperatorStep, ReplicaId } from "../contract/OperatorStep.ts"
 
-/** Store and peer id of a replica. Peer ids are never reused, and a store has at most one peer of a region. */
-export interface ReplicaId {
-  readonly storeId: StoreId
-  readonly peerId: PeerId
-}
-
-export type OperatorStep =
-  | { readonly type: "transferLeader"; readonly fromStoreId: StoreId; readonly toStoreId: StoreId }
-  | ({ readonly type: "addLearner" } & ReplicaId)
-  | ({ readonly type: "promoteLearner" } & ReplicaId)
-  | ({ readonly type: "removePeer" } & ReplicaId)
-  | {
-      readonly type: "enterJoint"
-      readonly promote: ReadonlyArray<ReplicaId>
-      readonly demote: ReadonlyArray<ReplicaId>
-    }
-  | {
-      readonly type: "leaveJoint"
-      readonly promote: ReadonlyArray<ReplicaId>
-      readonly demote: ReadonlyArray<ReplicaId>
-    }
-  | {
-      readonly type: "split"
-      readonly policy: pdpb.CheckPolicy
-      readonly keys: ReadonlyArray<Uint8Array>
-      /** The region's range before the split. The step is done when the range has changed. */
-      readonly startKey: Uint8Array
-      readonly endKey: Uint8Array
-    }
-  /** Both regions as they were when the plan was made. The step is done when a heartbeat of the target covers the source. */
-  | { readonly type: "merge"; readonly source: metapb.Region; readonly target: metapb.Region }
+export type { OperatorStep, ReplicaId }
 
 const list = (replicas: ReadonlyArray<ReplicaId>): string =>
   replicas.map((replica) => `${replica.peerId} on store ${replica.storeId}`).join(", ")

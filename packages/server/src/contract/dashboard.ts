@@ -159,6 +159,17 @@ export interface EventRow {
   readonly term?: number
   /** Splits: the regions that came out of it. Merges: the source and the target. */
   readonly regionIds?: ReadonlyArray<number>
+  /** The start and the end of an operator. Schedulers before 0.5 have only the text. */
+  readonly operator?: {
+    /** Such as `balance-leader`. */
+    readonly name: string
+    /** At the start: the steps in words, whether one of them moves the leader, and the target of a merge. */
+    readonly steps?: ReadonlyArray<string>
+    readonly movesLeader?: boolean
+    readonly targetId?: number
+    /** At the end. */
+    readonly isSuccess?: boolean
+  }
   /** Transactions: the start timestamp, which ties the steps of one transaction together, and what the step did. */
   readonly transaction?: {
     readonly startTs: string

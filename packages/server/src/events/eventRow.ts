@@ -68,9 +68,19 @@ const transactionOf = (event: TransactionStep): NonNullable<EventRow["transactio
   ...(event.isOnePhase ? { isOnePhase: true } : {})
 })
 
+const operatorOf = (event: ProcessEvent): EventRow["operator"] => {
+  if (event.type === "OperatorEnded") return { name: event.desc, isSuccess: event.outcome === "success" }
+  if (event.type !== "OperatorStarted") return undefined
+  const { desc, plan, steps } = event
+  const merge = plan.find((step) => step.type === "merge")
+  const movesLeader = plan.some(({ type }) => type === "transferLeader")
+  return { name: desc, steps, movesLeader, ...(merge && { targetId: merge.target.id }) }
+}
+
 export const eventRow = ({ atMs, event, id }: Recorded<ProcessEvent>): EventRow => {
   const regionIds = regionsOf(event)
   const change = changeOf(event)
+  const operator = operatorOf(event)
   return {
     id,
     atMs,
@@ -81,6 +91,7 @@ export const eventRow = ({ atMs, event, id }: Recorded<ProcessEvent>): EventRow 
     ...(change === undefined ? {} : { change }),
     ...(event.type === "LeaderElected" ? { term: event.term } : {}),
     ...(regionIds === undefined ? {} : { regionIds }),
+    ...(operator && { operator }),
     ...(event.type === "TransactionStep" ? { transaction: transactionOf(event) } : {})
   }
 }

@@ -36,7 +36,7 @@ test("a call is counted until its answer, successful or not", () => {
 test("operators are counted by purpose and outcome, and only successful ones have a duration", () => {
   const counts = new PdCounts(() => 0)
   const of = { regionId: 2, operatorId: 1, desc: "balance-leader" }
-  counts.onEvent({ type: "OperatorStarted", ...of, steps: [] })
+  counts.onEvent({ type: "OperatorStarted", ...of, steps: [], plan: [] })
   counts.onEvent({ type: "OperatorEnded", ...of, outcome: "success", reason: "", elapsedMs: 700 })
   counts.onEvent({ type: "OperatorEnded", ...of, outcome: "timeout", reason: "", elapsedMs: 9_000 })
   const { durations, events } = counts.operators.get("balance-leader")!

@@ -6,8 +6,6 @@
  *   than both before and after the plan, or with two voters on the way to three.
  * - A store that is being removed receives no replica. A learner without data is not promoted.
  * - A replica is replaced as down only after its store counts as down.
- *
- * The steps are parsed from their descriptions in the scheduler's events.
  */
 import { type SchedulerEvent, votersAmong } from "@reefkv/scheduler"
 import { formatRegion, metapb, type StoreId } from "@reefkv/wire"
@@ -18,16 +16,14 @@ interface Replica {
   readonly peerId: number
   readonly storeId: StoreId
 }
-type Step =
-  | { readonly type: "add" | "promote" | "remove"; readonly replica: Replica }
-  | { readonly type: "enter"; readonly promote: ReadonlyArray<Replica>; readonly demote: ReadonlyArray<Replica> }
-  | { readonly type: "leave" | "split" | "merge" }
-  | { readonly type: "transfer"; readonly toStoreId: StoreId }
+type Started = Extract<SchedulerEvent, { type: "OperatorStarted" }>
+type Step = Started["plan"][number]
 
 interface Running {
   readonly operatorId: number
   readonly desc: string
   readonly steps: ReadonlyArray<string>
+  readonly plan: ReadonlyArray<Step>
   readonly sinceMs: number
   done: number
 }
@@ -81,11 +77,11 @@ export class Operators implements Checker {
         this.regions.set(event.regionId, { region: event.region, leaderStoreId: event.leaderStoreId })
         return
       case "OperatorStarted": {
-        const { regionId, operatorId, desc, steps } = event
+        const { regionId, operatorId, desc, steps, plan } = event
         const other = this.running.get(regionId)
         if (other !== undefined) this.world.fail(`region ${regionId} has two operators: ${other.desc} and ${desc}`)
         this.started++
-        this.running.set(regionId, { operatorId, desc, steps, sinceMs: this.world.nowMs, done: 0 })
+        this.running.set(regionId, { operatorId, desc, steps, plan, sinceMs: this.world.nowMs, done: 0 })
         this.judgePlan(event)
         return
       }
@@ -95,9 +91,9 @@ export class Operators implements Checker {
       case "OperatorStepDone": {
         const running = this.current(event)
         if (running === undefined) return
-        running.done++
+        const step = running.plan[running.done++]!
         const known = this.regions.get(event.regionId)
-        if (known !== undefined && !isDone(parse(this.world, event.step), known.region, known.leaderStoreId)) {
+        if (known !== undefined && !isDone(step, known.region, known.leaderStoreId)) {
           this.world.fail(
             `"${event.step}" counts as done: ${describe(known.region)}, led by store ${known.leaderStoreId}`
           )
@@ -126,8 +122,8 @@ export class Operators implements Checker {
    * up to the configured number, and tolerate as many failures as at the start or at the end, whichever is less. On the way
    * to three voters it may have two only if it had two before.
    */
-  private judgePlan(event: Extract<SchedulerEvent, { type: "OperatorStarted" }>): void {
-    const { desc, regionId, steps } = event
+  private judgePlan(event: Started): void {
+    const { desc, plan, regionId, steps } = event
     const known = this.regions.get(regionId)
     if (known === undefined || !isOwn(desc)) return
     const { region } = known
@@ -139,22 +135,21 @@ export class Operators implements Checker {
     const isForDown = /^re(place|move-extra)-down-replica$/.test(desc)
     const what = (): string => `${desc} (${steps.join("; ")}) of ${describe(region)}`
     const counts: Array<number> = []
-    for (const text of steps) {
-      const step = parse(this.world, text)
+    for (const step of plan) {
       if (isForDown) this.judgeLost(desc, regionId, step)
       switch (step.type) {
-        case "add":
-          if (taken.has(step.replica.storeId)) this.world.fail(`a store gets a second replica of the region: ${what()}`)
-          taken.add(step.replica.storeId)
+        case "addLearner":
+          if (taken.has(step.storeId)) this.world.fail(`a store gets a second replica of the region: ${what()}`)
+          taken.add(step.storeId)
           break
-        case "promote":
-          voters.add(step.replica.peerId)
+        case "promoteLearner":
+          voters.add(step.peerId)
           break
-        case "remove":
-          voters.delete(step.replica.peerId)
-          taken.delete(step.replica.storeId)
+        case "removePeer":
+          voters.delete(step.peerId)
+          taken.delete(step.storeId)
           break
-        case "enter":
+        case "enterJoint":
           for (const { peerId } of step.promote) voters.add(peerId)
           for (const { peerId } of step.demote) voters.delete(peerId)
       }
@@ -166,7 +161,7 @@ export class Operators implements Checker {
     for (const [at, count] of counts.entries()) {
       if (tolerated(count) < least) this.world.fail(`"${steps[at]}" leaves ${count} voters: ${what()}`)
       // Without joint conf changes the region has two voters for a moment. The next step must promote the third.
-      const isShort = !useJointConsensus && steps[at + 1]?.startsWith("promote") === true
+      const isShort = !useJointConsensus && plan[at + 1]?.type === "promoteLearner"
       if (count === 2 && atStart !== 2 && votersWanted > 2 && !isShort) {
         this.world.fail(`"${steps[at]}" leaves two voters, so the failure of one store stops the region: ${what()}`)
       }
@@ -175,7 +170,7 @@ export class Operators implements Checker {
 
   /** A replica must not be replaced as down before its store counts as down. */
   private judgeLost(desc: string, regionId: number, step: Step): void {
-    for (const { storeId, peerId } of step.type === "remove" ? [step.replica] : []) {
+    for (const { storeId, peerId } of step.type === "removePeer" ? [step] : []) {
       const wrong = this.options.whyNotDown(storeId, peerId)
       if (wrong !== undefined) this.world.fail(`${desc} of peer ${peerId} of region ${regionId}: ${wrong}`)
     }
@@ -183,8 +178,9 @@ export class Operators implements Checker {
 
   private judgeOrder(event: Extract<SchedulerEvent, { type: "OperatorStepSent" }>): void {
     const { desc, regionId, toStoreId } = event
-    this.current(event)
-    const step = parse(this.world, event.step)
+    const running = this.current(event)
+    const step = running?.plan[running.done]
+    if (step === undefined) return
     const known = this.regions.get(regionId)
     if (known !== undefined && known.leaderStoreId !== toStoreId) {
       this.world.fail(
@@ -192,8 +188,8 @@ export class Operators implements Checker {
       )
     }
     this.judgeLoss(desc, event.step, step, known?.region)
-    const voting = step.type === "promote" ? [step.replica] : step.type === "enter" ? step.promote : []
-    for (const replica of step.type === "add" ? [step.replica] : voting) {
+    const voting = step.type === "promoteLearner" ? [step] : step.type === "enterJoint" ? step.promote : []
+    for (const replica of step.type === "addLearner" ? [step] : voting) {
       if (this.options.isLeaving(replica.storeId)) {
         this.world.fail(`${desc}: "${event.step}" of region ${regionId}, but store ${replica.storeId} is being removed`)
       }
@@ -210,8 +206,8 @@ export class Operators implements Checker {
     if (region === undefined || !isOwn(desc)) return
     const voters = new Set(region.peers.filter(votes).map(({ id }) => id))
     const atStart = voters.size
-    if (step.type === "remove") voters.delete(step.replica.peerId)
-    else if (step.type === "enter") {
+    if (step.type === "removePeer") voters.delete(step.peerId)
+    else if (step.type === "enterJoint") {
       for (const { peerId } of step.promote) voters.add(peerId)
       for (const { peerId } of step.demote) voters.delete(peerId)
     }
@@ -254,22 +250,22 @@ const isDone = (step: Step, region: metapb.Region, leaderStoreId: StoreId): bool
     return role === undefined || role === Learner || role === DemotingVoter
   }
   switch (step.type) {
-    case "add":
-      return peerOf(step.replica) !== undefined
-    case "promote":
-      return peerOf(step.replica)?.role === Voter
-    case "remove":
-      return peerOf(step.replica) === undefined
-    case "enter":
+    case "addLearner":
+      return peerOf(step) !== undefined
+    case "promoteLearner":
+      return peerOf(step)?.role === Voter
+    case "removePeer":
+      return peerOf(step) === undefined
+    case "enterJoint":
       return (
         step.promote.every((replica) => {
           const peer = peerOf(replica)
           return peer !== undefined && votes(peer)
         }) && step.demote.every(demoted)
       )
-    case "leave":
+    case "leaveJoint":
       return region.peers.every(({ role }) => role === Voter || role === Learner)
-    case "transfer":
+    case "transferLeader":
       return leaderStoreId === step.toStoreId
     case "split":
       return true
@@ -278,27 +274,3 @@ const isDone = (step: Step, region: metapb.Region, leaderStoreId: StoreId): bool
       return false
   }
 }
-
-/** Parses the text of the scheduler's `describeStep`. An unknown text is a failure. */
-const parse = (world: World, text: string): Step => {
-  const single = /^(add|promote|remove) (?:learner|peer) (\d+) on store (\d+)$/.exec(text)
-  if (single !== null) {
-    const [, type, peerId, storeId] = single
-    const replica = { peerId: Number(peerId), storeId: Number(storeId) }
-    return { type: type === "add" ? "add" : type === "promote" ? "promote" : "remove", replica }
-  }
-  const joint = /^enter joint state: promote (.*); demote (.*)$/.exec(text)
-  if (joint !== null) return { type: "enter", promote: replicasIn(joint[1] ?? ""), demote: replicasIn(joint[2] ?? "") }
-  const transfer = /^transfer leader from store \d+ to store (\d+)$/.exec(text)
-  if (transfer !== null) return { type: "transfer", toStoreId: Number(transfer[1]) }
-  if (text === "leave joint state") return { type: "leave" }
-  if (text.startsWith("merge into")) return { type: "merge" }
-  if (!text.startsWith("split")) world.fail(`unknown step: ${text}`)
-  return { type: "split" }
-}
-
-const replicasIn = (text: string): ReadonlyArray<Replica> =>
-  [...text.matchAll(/(\d+) on store (\d+)/g)].map(([, peerId, storeId]) => ({
-    peerId: Number(peerId),
-    storeId: Number(storeId)
-  }))

@@ -16,6 +16,8 @@ export interface Story {
   readonly title: string
   /** Transactions: the primary key, which not every step names. */
   readonly subject?: string
+  /** Operators: an election in the region is one of their steps. */
+  readonly movesLeader?: boolean
   readonly atMs: number
   readonly outcome: "running" | "done" | "failed"
   readonly steps: ReadonlyArray<StoryStep>

@@ -1,5 +1,6 @@
 /** The merge of a region into its neighbour, from the scheduler's plan to the heartbeat of the larger region. */
 import type { EventRow } from "@reefkv/server/dashboard"
+import { operatorOf } from "./operatorOf.ts"
 import type { Story } from "./Story.ts"
 
 const plan: ReadonlyArray<{ readonly name: string; readonly types: ReadonlyArray<string>; readonly meaning: string }> =
@@ -32,13 +33,13 @@ const plan: ReadonlyArray<{ readonly name: string; readonly types: ReadonlyArray
     }
   ]
 
-const ofMergeOperator = (event: EventRow): boolean => /^operator \S*merge-region /.test(event.text)
+const ofMergeOperator = (event: EventRow): boolean => operatorOf(event)?.name.endsWith("merge-region") === true
 
 /** Source and target, for the events that name both. */
 const pairOf = (event: EventRow): ReadonlyArray<number> | undefined => {
   if (event.type.startsWith("Merge")) return event.regionIds
-  const [, target] = (event.type === "OperatorStarted" && /merge into region (\d+)$/.exec(event.text)) || []
-  return target === undefined ? undefined : [event.regionId, Number(target)]
+  const targetId = operatorOf(event)?.targetId
+  return targetId === undefined ? undefined : [event.regionId, targetId]
 }
 
 /** Undefined if the event belongs to no merge. `open` has the last merge of each source. */
@@ -63,8 +64,7 @@ export const addMergeEvent = (
     i === at ? { ...step, atMs: step.atMs ?? event.atMs, details: [...step.details, event.text] } : step
   )
   const [source, target] = story.regionIds
-  const isSuccess =
-    event.type === "MergeCommitted" || (event.type === "OperatorEnded" && event.text.includes("ended: success"))
+  const isSuccess = event.type === "MergeCommitted" || operatorOf(event)?.isSuccess === true
   // The stores may finish a merge that the scheduler has given up.
   if (isSuccess) return { ...story, steps, outcome: "done", title: `region ${source} merged into ${target}` }
   const hasFailed = at >= plan.length - 2 && story.outcome === "running"

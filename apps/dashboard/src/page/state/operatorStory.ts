@@ -1,5 +1,6 @@
 /** A change that the scheduler has planned, with what the stores did for it. */
 import type { EventRow } from "@reefkv/server/dashboard"
+import { operatorOf } from "./operatorOf.ts"
 import type { Story } from "./Story.ts"
 
 const steps: { readonly [type: string]: { readonly name: string; readonly meaning: string } } = {
@@ -22,11 +23,14 @@ const LATE_MS = 5000
 
 const TITLE_CHARS_MAX = 70
 
-/** `operator NAME for region 7: STEPS` as `region 7: STEPS`, or with its name if the steps are many. */
-const titleOf = (text: string): string => {
-  const [, name, region, steps] = /^operator (\S+) for (region \d+): (.*)$/.exec(text) ?? []
-  if (name === undefined || steps === undefined) return text
-  return `${region}: ${steps.length <= TITLE_CHARS_MAX ? steps : name.replaceAll("-", " ")}`
+const splitNames = ["split-region", "split-hot-region"]
+
+/** `region 7: STEPS`, or the operator's name if the steps are many. */
+const titleOf = (event: EventRow): string => {
+  const { name = "", steps = [] } = operatorOf(event) ?? {}
+  const told = steps.join(", ")
+  if (told === "") return event.text
+  return `region ${event.regionId}: ${told.length <= TITLE_CHARS_MAX ? told : name.replaceAll("-", " ")}`
 }
 
 /** Undefined if the event belongs to no operator. `open` has the last one of each region. */
@@ -37,8 +41,9 @@ export const addOperatorEvent = (
 ): Story | undefined => {
   const step = steps[event.type]
   if (step === undefined) return undefined
+  const operator = operatorOf(event)
   // The split itself is a story of its own.
-  if (event.type === "OperatorStarted" && /^operator split-(hot-)?region/.test(event.text)) {
+  if (event.type === "OperatorStarted" && splitNames.includes(operator?.name ?? "")) {
     open.delete(event.regionId)
     return undefined
   }
@@ -47,7 +52,7 @@ export const addOperatorEvent = (
   if (key === undefined) return undefined
   const story = book.get(key)
   // Another peer may be elected while copies are made.
-  if (event.type === "LeaderElected" && !story?.title.includes("leader")) return undefined
+  if (event.type === "LeaderElected" && story?.movesLeader !== true) return undefined
   const told = story?.steps ?? []
   const last = told.at(-1)
   // Some stores report their part after the scheduler has seen the end.
@@ -58,9 +63,10 @@ export const addOperatorEvent = (
   return {
     key,
     kind: "operator",
-    title: story?.title ?? titleOf(event.text),
+    title: story?.title ?? titleOf(event),
+    movesLeader: story?.movesLeader ?? operator?.movesLeader === true,
     atMs: story?.atMs ?? event.atMs,
-    outcome: event.type !== "OperatorEnded" ? "running" : event.text.includes("success") ? "done" : "failed",
+    outcome: event.type !== "OperatorEnded" ? "running" : operator?.isSuccess === true ? "done" : "failed",
     steps: repeats
       ? [...told.slice(0, -1), { ...last, details: [...last.details, event.text] }]
       : [...told, { ...step, atMs: event.atMs, details: [event.text] }],

@@ -72,12 +72,11 @@ const tell = (event: EventRow, book: Map<string, Story>, open: Open): Story | un
     return open.leader.story
   }
   if (event.level === "debug" || event.type === "LeaderTransferStarted") return undefined
-  // Each store reports the same change of members.
-  const text = event.text.replace(/ on store \d+:/, ":")
   return {
-    key: event.type === "ConfChangeApplied" ? text : `event ${event.id}`,
+    // Each store reports the same change of members.
+    key: event.change ?? `event ${event.id}`,
     kind: "other",
-    title: text,
+    title: event.text,
     atMs: event.atMs,
     outcome: event.level === "error" ? "failed" : "done",
     steps: [],

@@ -41,9 +41,14 @@ export const deadStores: Scenarios = {
       const planned = s.schedulerEvents()
       s.haltScheduling(false)
       s.forMs(2_000)
-      const isToDead = (step: string) => step.endsWith(`to store ${dead.storeId}`)
+      const toDead = planned.flatMap((event) =>
+        event.type === "OperatorStarted" &&
+        event.plan.some((step) => step.type === "transferLeader" && step.toStoreId === dead.storeId)
+          ? [event.operatorId]
+          : []
+      )
       s.assert(
-        planned.some((event) => event.type === "OperatorStepSent" && isToDead(event.step)),
+        planned.some((event) => event.type === "OperatorStepSent" && toDead.includes(event.operatorId)),
         "the scheduler did not try it"
       )
       for (const key of ["a", ...keys]) s.assert(transfersTo(s, dead, key) === 0, `a transfer of ${key} began`)
