@@ -15,6 +15,8 @@ test("a store with a full disk refuses writes, and its leaders move to a store w
   const { id } = (await regionsOf(stores[0]!))[0]!
   const leader = await leaderOf(stores, id)
   await awaitRefusal("the disk is full", (options) => kv.put("key", "refused", options))
+  const readiness = await fetch(`http://${leader.statusAddress}/ready`, { proxy: false })
+  expect(await readiness.json()).toMatchObject({ ready: false, code: "disk-full" })
 
   const roomy = stores.find((store) => store !== leader)!
   await roomy.stop()

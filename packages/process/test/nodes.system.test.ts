@@ -124,7 +124,7 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     const first = [11, 14].map((machine) => start(machine, [11, 12, 14]))
     for (const machine of [11, 14]) {
       await awaitCondition("the first nodes answer", async () =>
-        (await textAt(machine, "/ready")).includes("must answer") ? true : undefined
+        /must answer.*"code": ?"no-leader"/s.test(await textAt(machine, "/ready")) ? true : undefined
       )
     }
     await refuses("the initial members differ", 12, [11, 12, 13])

@@ -11,9 +11,9 @@ import { awaitCondition, freeAddresses } from "../src/testing/index.ts"
 test("a node with a full disk is ready, unless it has another reason", () =>
   Effect.gen(function* () {
     const [address = ""] = freeAddresses(1)
-    const reasons = ["the disk is full: 1 bytes are free, and writes need 2"]
+    let answer: object = { reasons: ["any words"], code: "disk-full" }
     const ask: AskPort = (_address, _path, schema) =>
-      Effect.orDie(Schema.decodeUnknownEffect(schema)({ ready: false, reasons }))
+      Effect.orDie(Schema.decodeUnknownEffect(schema)({ ready: false, ...answer }))
     const answers = (status: number) =>
       Effect.promise(() =>
         awaitCondition(`/ready gives ${status}`, async () => {
@@ -24,7 +24,7 @@ test("a node with a full disk is ready, unless it has another reason", () =>
     const probes = yield* openProbes(yield* parseAddress("address", address))
     yield* probes.follow(ask, ["store"], Effect.undefined)
     expect(yield* answers(200)).toBe("ready\n")
-    reasons.push("regions without a leader: 1 (2)")
+    answer = { reasons: ["regions without a leader: 1 (2)", "the disk is full"] }
     expect(yield* answers(503)).toBe("not ready\n")
   }).pipe(Effect.scoped, Effect.runPromise))
 

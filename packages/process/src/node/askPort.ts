@@ -52,8 +52,12 @@ export const makeAskPort = Effect.fnUntraced(function* (security: SecurityValues
   return ask
 })
 
-const Readiness = Schema.Struct({ ready: Schema.Boolean, reasons: Schema.optional(Schema.Array(Schema.String)) })
+const Readiness = Schema.Struct({
+  ready: Schema.Boolean,
+  reasons: Schema.optional(Schema.Array(Schema.String)),
+  code: Schema.optional(Schema.String)
+})
 
-/** The reasons of `GET /ready` of a scheduler or a store. */
-export const whyNotReady = (ask: AskPort, address: string): Effect.Effect<ReadonlyArray<string>, NoAnswer> =>
-  Effect.map(ask(address, "/ready", Readiness), ({ reasons = [] }) => reasons)
+/** The first reason of `GET /ready` of a scheduler or a store, and its code if it has one. */
+export const whyNotReady = (ask: AskPort, address: string) =>
+  Effect.map(ask(address, "/ready", Readiness), ({ code, reasons }) => ({ code, reason: reasons?.[0] }))

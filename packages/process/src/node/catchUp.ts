@@ -123,7 +123,7 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
 
   const look: Effect.Effect<string | undefined, NoAnswer> = Effect.gen(function* () {
     // Until an empty scheduler has joined, the group lists the member that it replaces under the same address.
-    const [ofScheduler] = yield* whyNotReady(ask, node.address)
+    const { reason: ofScheduler } = yield* whyNotReady(ask, node.address)
     if (ofScheduler !== undefined) return ofScheduler
     const status = yield* ask(node.address, "/status", Status)
     const noSeat = whyNoSeat(status, node.address)

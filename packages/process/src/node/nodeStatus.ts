@@ -62,8 +62,8 @@ export const makeNodeStatus = Effect.fnUntraced(function* (values: NodeValues) {
   const waiting = (waitsFor: string): NodeStatus => ({ serves: false, waitsFor })
   return Effect.gen(function* () {
     // `/status` first waits for a leader, while `/ready` names the missing peers at once.
-    const noLeader = (yield* whyNotReady(ask, address)).find((reason) => reason.startsWith("no leader"))
-    if (noLeader !== undefined) return waiting(noLeader)
+    const { code, reason } = yield* whyNotReady(ask, address)
+    if (code === "no-leader" && reason !== undefined) return waiting(reason)
     return statusOf(yield* ask(address, "/status", Answer), member.server.initialCluster.length, isFirstStart)
   }).pipe(
     Effect.catch(({ isClosed, message }) =>

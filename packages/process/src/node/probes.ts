@@ -2,7 +2,7 @@
  * What `node.probe-addr` answers. The node is live from the first step of its start. It is ready when it has caught up (catchUp.ts), and
  * while its scheduler and its first store say so. A request only reads the last result, so strangers cause no work in the cluster.
  */
-import { isOfFullDisk, serveProbes } from "@reefkv/server/internal"
+import { serveProbes } from "@reefkv/server/internal"
 import { Clock, Effect } from "effect"
 import type { HostPort } from "../settings/address.ts"
 import { type AskPort, whyNotReady } from "./askPort.ts"
@@ -16,7 +16,8 @@ const logEveryMs = 5_000
  * A node with a full disk still votes, and serves reads and deletes. The replicas fill all volumes at about the same time, so an
  * orchestrator would cut off every instance, and deploy nothing that could make room.
  */
-const stopsServing = (reason: string): boolean => !isOfFullDisk(reason)
+const stopsServing = ({ code, reason }: Effect.Success<ReturnType<typeof whyNotReady>>): boolean =>
+  reason !== undefined && code !== "disk-full"
 
 export const openProbes = Effect.fnUntraced(function* (address: HostPort | undefined) {
   let isReady = false
@@ -30,7 +31,7 @@ export const openProbes = Effect.fnUntraced(function* (address: HostPort | undef
   ) {
     if (address === undefined) return
     const whyNot = Effect.forEach(ports, (port) => whyNotReady(ask, port)).pipe(
-      Effect.match({ onSuccess: (reasons) => reasons.flat().find(stopsServing), onFailure: ({ message }) => message }),
+      Effect.match({ onSuccess: (answers) => answers.find(stopsServing)?.reason, onFailure: ({ message }) => message }),
       Effect.flatMap((reason) => (reason === undefined ? whyBehind : Effect.succeed(reason)))
     )
     let quietSinceNanos = yield* Clock.monotonicTimeNanos

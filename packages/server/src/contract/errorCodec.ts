@@ -11,7 +11,7 @@ const { ErrorType } = pdpb
 /** client-go looks for this text to mark a store as a tombstone, so it must not change. */
 const STORE_NOT_FOUND = /^invalid store ID \d+, not found/
 
-/** Reasons without a type in pdpb. */
+/** Reasons without a type in pdpb. Releases from 0.1 on send and read these prefixes. */
 const bracketed: { readonly [reason in SchedulerErrorReason]?: string } = {
   stale: "[stale] ",
   notFound: "[not found] ",

@@ -106,7 +106,7 @@ export const memberHttp = (
       if (term !== undefined) return term.served.http(request)
       const members = view.members()
       const isLed = members.some(({ id, isHealthy }) => id === view.leader()?.id && id !== view.self.id && isHealthy)
-      if (!isLed) return Effect.succeed(readiness([noLeaderText(member)]))
+      if (!isLed) return Effect.succeed(readiness([noLeaderText(member)], "no-leader"))
       const isComplete = member.hasRecords() || member.isStandby()
       return Effect.succeed(readiness(isComplete ? [] : ["the scheduler is receiving the group's records"]))
     })

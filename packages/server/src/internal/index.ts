@@ -1,4 +1,3 @@
 export { problemsWithRisks } from "../monitoring/memberRows.ts"
 export { serveProbes } from "../monitoring/serveProbes.ts"
 export { ClientGate } from "../pd/ClientGate.ts"
-export { isOfFullDisk } from "../store/status/storeReasons.ts"

@@ -5,5 +5,6 @@
  */
 import { type HttpResponse, json } from "../port/HttpServer.ts"
 
-export const readiness = (reasons: ReadonlyArray<string>): HttpResponse =>
-  reasons.length === 0 ? json({ ready: true }) : json({ ready: false, reasons }, 503)
+/** `code` names the first reason for programs. A full disk is the first reason only if it is the only one. */
+export const readiness = (reasons: ReadonlyArray<string>, code?: "no-leader" | "disk-full"): HttpResponse =>
+  reasons.length === 0 ? json({ ready: true }) : json({ ready: false, reasons, code }, 503)

@@ -417,7 +417,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
 
     /** What is wrong with the cluster and what to do, as in `ctl status`. */
     get("/status", () => Effect.map(clusterFacts(scheduler), (facts) => json(clusterStatusJson(facts)))),
-    /** Status 200 if the scheduler can serve, otherwise 503 with the reasons. */
+    /** Status 200 if the scheduler can serve, otherwise 503 with the reasons. The `code` is `no-leader` if its group has none. */
     get("/ready", () => Effect.map(schedulerReasons(scheduler), readiness)),
     /** etcd's health check. It fails if the scheduler is not ready, or if etcd is full (unless `exclude=NOSPACE`). */
     get("/health", ({ query }) => etcdHealth(scheduler, query)),

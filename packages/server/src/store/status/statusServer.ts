@@ -10,7 +10,6 @@ import { refusalOfCall } from "../../access/guardBindings.ts"
 import { PortAccess } from "../../access/PortAccess.ts"
 import { eventsRoute } from "../../events/eventsRoute.ts"
 import { PROMETHEUS_TYPE, prometheusText } from "../../monitoring/prometheus.ts"
-import { readiness } from "../../monitoring/readiness.ts"
 import { guardHttp } from "../../port/guardHttp.ts"
 import { type HttpHandler, type HttpRequest, type HttpResponse, json, makeHttpServer } from "../../port/HttpServer.ts"
 import { listen, type OnePort } from "../../port/OnePort.ts"
@@ -18,7 +17,7 @@ import { HttpRefusal, idParam, type Route, refuse } from "../../port/Routes.ts"
 import { regionLocks } from "./regionLocks.ts"
 import type { StatusSource } from "./StatusSource.ts"
 import { storeMetrics } from "./storeMetrics.ts"
-import { storeReasons } from "./storeReasons.ts"
+import { storeReadiness } from "./storeReasons.ts"
 
 /** Entries in a response of /region/:id/log without `limit`. */
 const LOG_ENTRIES = 20
@@ -47,8 +46,8 @@ export const statusRoutes = (source: StatusSource): ReadonlyArray<Route> => {
   return [
     /** The store's ids, engine, and region and leader counts. The status is 503 if the store does not serve. */
     get("/status", () => json(statusJson(source), source.serving() ? 200 : 503)),
-    /** Status 200 if the store can serve, otherwise 503 with the reasons. */
-    get("/ready", () => readiness(storeReasons(source))),
+    /** Status 200 if the store can serve, otherwise 503 with the reasons. The `code` is `disk-full` if that is the only reason. */
+    get("/ready", () => storeReadiness(source)),
     /** The metrics, for Prometheus. */
     get("/metrics", () => ({ status: 200, contentType: PROMETHEUS_TYPE, body: prometheusText(storeMetrics(source)) })),
     /** The settings of the store. */

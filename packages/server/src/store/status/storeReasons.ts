@@ -3,17 +3,14 @@
 import { roomOnDisk } from "@reefkv/engine"
 import { reserveOf } from "@reefkv/engine/internal"
 import { ownFaults } from "@reefkv/scheduler/internal/health"
+import { readiness } from "../../monitoring/readiness.ts"
+import type { HttpResponse } from "../../port/HttpServer.ts"
 import type { StatusSource } from "./StatusSource.ts"
 
 /** How many ids a reason names. */
 const idsMax = 10
-const fullDisk = "the disk is full"
 
-export const isOfFullDisk = (reason: string): boolean => reason.startsWith(fullDisk)
-
-export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
-  if (!source.serving()) return ["the store has stopped"]
-  if (source.stopping()) return ["the store is stopping and transfers its leaders"]
+const whyNotServing = (source: StatusSource): ReadonlyArray<string> => {
   const reasons = [...ownFaults(source.router.health?.())]
   const rejection = source.rejection()
   if (rejection !== undefined) reasons.push(`the scheduler rejects this store: ${rejection}`)
@@ -23,11 +20,17 @@ export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
     const more = leaderless.length > idsMax ? ", …" : ""
     reasons.push(`regions without a leader: ${leaderless.length} (${ids.join(", ")}${more})`)
   }
+  return reasons
+}
+
+export const storeReadiness = (source: StatusSource): HttpResponse => {
+  if (!source.serving()) return readiness(["the store has stopped"])
+  if (source.stopping()) return readiness(["the store is stopping and transfers its leaders"])
+  const reasons = whyNotServing(source)
   const stats = source.engine.stats()
   const reserveBytes = reserveOf(stats, source.config.diskReserveBytes)
   const availableBytes = roomOnDisk(stats, reserveBytes)
-  if (availableBytes !== undefined && availableBytes < reserveBytes) {
-    reasons.push(`${fullDisk}: ${availableBytes} bytes are free, and writes need ${reserveBytes}`)
-  }
-  return reasons
+  if (availableBytes === undefined || availableBytes >= reserveBytes) return readiness(reasons)
+  const full = `the disk is full: ${availableBytes} bytes are free, and writes need ${reserveBytes}`
+  return readiness([...reasons, full], reasons.length === 0 ? "disk-full" : undefined)
 }
