@@ -73,6 +73,7 @@ const start = Effect.fnUntraced(function* (
       Stream.runForEach((line) => {
         if (said.length < linesKept) said.push(line)
         options.onLine(`${name} (pid ${child.pid}): ${line}`)
+        // Since release 0.1, this line is how a supervisor learns the port that the system has chosen.
         return line.includes("listening on") ? Deferred.succeed(announced, line) : Effect.void
       }),
       Effect.andThen(howEnded(child)),

@@ -69,7 +69,10 @@ export const settingText = ({ field }: RuntimeSetting, value: unknown): string =
   return field.endsWith("Bytes") ? formatSize(Number(value)) : String(value)
 }
 
-/** Rewrites an error of the scheduler for the operator: `maxStoreDownMs (300000)` becomes `max-store-down (5m)`. */
+/**
+ * Rewrites an error of the scheduler for the operator: `maxStoreDownMs (300000)` becomes `max-store-down (5m)`. The HTTP API of
+ * releases up to 0.4 has only this text. Another wording passes through unchanged.
+ */
 export const withSettingNames = (message: string): string =>
   message
     .replace(/(?<=Ms)( \(\d+\)| must be [^;]*)/g, (part) =>

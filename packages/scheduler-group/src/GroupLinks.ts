@@ -21,6 +21,9 @@ export class GroupError extends Data.TaggedError("GroupError")<{
   readonly isRemoved?: boolean
   /** The message advises an empty directory. */
   readonly needsEmptyDirectory?: boolean
+  /** What belongs to another cluster than the rest: the scheduler's directory, the node's store, or some of the peers. */
+  readonly foreign?: "directory" | "store" | "peers"
+  readonly cause?: unknown
 }> {}
 
 export const removedError = ({ name }: Seat): GroupError =>

@@ -47,6 +47,7 @@ export const admitNode = Effect.fnUntraced(function* (
   const ofScheduler = saved === undefined ? ownClusterId : BigInt(saved)
   if (ofScheduler !== undefined && storeClusterId !== undefined && ofScheduler !== storeClusterId) {
     return yield* new GroupError({
+      foreign: "store",
       message: `this node's store belongs to cluster ${storeClusterId}, but its scheduler to cluster ${ofScheduler}`
     })
   }

@@ -59,13 +59,14 @@ export const checkRound = (applicant: Applicant, round: Round): Effect.Effect<vo
   const inGroup = round.answers.filter(({ clusterId }) => clusterId !== 0n)
   // A directory that has been in a cluster founds no group, so its list need not agree with others.
   const mayFound = applicant.knownClusterId === undefined || applicant.ownClusterId !== undefined
-  const message =
+  const refusal =
     whyDenied(applicant, round) ??
     (mayFound ? whyListIsWrong(applicant, round) : undefined) ??
     (inGroup.length > 0
       ? whyNotEnter(applicant, inGroup)
       : whyNotFound(applicant, isListed(applicant) ? round.answers : []))
-  return message === undefined ? Effect.void : Effect.fail(new GroupError({ message }))
+  if (refusal === undefined) return Effect.void
+  return Effect.fail(typeof refusal === "string" ? new GroupError({ message: refusal }) : refusal)
 }
 
 /** A peer with a wrong certificate also denies those with the right one. So one answer outweighs all denials. */
@@ -75,7 +76,7 @@ const whyDenied = ({ knownClusterId, ownClusterId }: Applicant, { answers, silen
   return `${denial.address} does not accept this certificate as a server's: ${denial.error.message}. Give all servers certificates with the same common name, or \`server = true\` in the file of rights`
 }
 
-const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): string | undefined => {
+const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): GroupError | string | undefined => {
   const { initialMembers, knownClusterId, ownClusterId, seat } = applicant
   const { address, clusterId } = answers[0]!
   if (ownClusterId !== undefined) {
@@ -86,7 +87,10 @@ const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): stri
     const home = answers.find(({ members }) => members.some((one) => one.address === seat.address))
     return (
       other &&
-      `${address} belongs to cluster ${clusterId}, ${other.address} to cluster ${other.clusterId}: list the members of one cluster. ${bothLists(applicant, home ?? other)}`
+      new GroupError({
+        foreign: "peers",
+        message: `${address} belongs to cluster ${clusterId}, ${other.address} to cluster ${other.clusterId}: list the members of one cluster. ${bothLists(applicant, home ?? other)}`
+      })
     )
   }
   // One peer with a wrong directory must not keep the others from starting, so only a majority counts.
@@ -95,7 +99,10 @@ const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): stri
   if (listed.length * 2 <= others.length || listed.some((answer) => answer.clusterId === knownClusterId)) {
     return undefined
   }
-  return `the data directory belongs to cluster ${knownClusterId}, but ${listed[0]!.address} to cluster ${listed[0]!.clusterId}: list the peers of the directory's cluster, or start with an empty directory. ${bothLists(applicant, listed[0]!)}`
+  return new GroupError({
+    foreign: "directory",
+    message: `the data directory belongs to cluster ${knownClusterId}, but ${listed[0]!.address} to cluster ${listed[0]!.clusterId}: list the peers of the directory's cluster, or start with an empty directory. ${bothLists(applicant, listed[0]!)}`
+  })
 }
 
 const whyNotFound = ({ ownClusterId }: Applicant, answers: ReadonlyArray<Answer>): string | undefined => {

@@ -158,9 +158,10 @@ const found = Effect.fnUntraced(function* (
     return yield* Effect.as(recover, { clusterId: storeClusterId, members: [self], isFounder: true })
   }
   if (storeClusterId !== undefined) {
-    return yield* refuse(
-      `this node's store belongs to cluster ${storeClusterId}, but no peer has the scheduler's data of that cluster. Put the data back, or rebuild it: start the nodes that have their stores with \`--recovery.cluster-id ${storeClusterId}\`. For a new cluster, start with an empty directory`
-    )
+    return yield* new GroupError({
+      foreign: "store",
+      message: `this node's store belongs to cluster ${storeClusterId}, but no peer has the scheduler's data of that cluster. Put the data back, or rebuild it: start the nodes that have their stores with \`--recovery.cluster-id ${storeClusterId}\`. For a new cluster, start with an empty directory`
+    })
   }
   yield* becomeReady(member)
   const all = [self, ...answers.flatMap(({ receiver }) => receiver ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1))

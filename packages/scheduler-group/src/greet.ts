@@ -66,6 +66,7 @@ export const greetOthers = Effect.fnUntraced(function* (member: LocalMember): Ef
   const agreeing = foreign.filter((one) => one.clusterId === first?.clusterId).length
   if (first !== undefined && ownAnswers === 0 && agreeing * 2 > addresses.size + 1) {
     return yield* new GroupError({
+      foreign: "directory",
       message: `the data directory belongs to cluster ${clusterId}, but ${first.address} and most other members to cluster ${first.clusterId}: start with this member's own directory, or with an empty one`
     })
   }

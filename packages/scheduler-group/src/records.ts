@@ -71,7 +71,7 @@ export const readIdentity = (view: Pick<Peek, "get">): Effect.Effect<Identity | 
       const bytes = view.get("raft", identityKey)
       return bytes === undefined ? undefined : Schema.decodeUnknownSync(Identity)(parse(bytes))
     },
-    catch: (cause) => new GroupError({ message: `the record group/self cannot be read: ${String(cause)}` })
+    catch: (cause) => new GroupError({ message: `the record group/self cannot be read: ${String(cause)}`, cause })
   })
 
 /** Explains why a scheduler that starts alone is refused: on the records of a member it would be a second leader. */

@@ -11,14 +11,15 @@ export const lookUp = (name: string): Promise<ReadonlyArray<string> | Error> => 
   return lookup
 }
 
+const codeOf = (cause: unknown): unknown => (cause instanceof Error && "code" in cause ? cause.code : cause)
+
 const ask = async (name: string): Promise<ReadonlyArray<string> | Error> => {
   try {
     return (await dns.promises.lookup(name, { all: true })).map(({ address }) => address)
   } catch (cause) {
-    const code = cause instanceof Error && "code" in cause ? cause.code : cause
-    return new Error(`Name resolution failed for ${name}: ${code}`, { cause })
+    return new Error(`Name resolution failed for ${name}: ${codeOf(cause)}`, { cause })
   }
 }
 
 /** The name server has answered that the name has no address. Other failures say nothing about the name. */
-export const isUnknownName = (error: Error): boolean => error.message.endsWith("ENOTFOUND")
+export const isUnknownName = (error: Error): boolean => codeOf(error.cause) === "ENOTFOUND"

@@ -80,7 +80,9 @@ export class Story {
   checksSameAs(other: Story): boolean {
     const stepsOf = ({ lines }: Story): ReadonlyArray<string> =>
       lines.flatMap(({ kind, text, who }) => (kind === "clocks" ? [] : [`${who} ${who === "check" ? text : kind}`]))
-    const thrownAt = stepsOf(this).findIndex((step) => step.startsWith("check throws"))
+    const thrownAt = this.lines
+      .filter(({ kind }) => kind !== "clocks")
+      .findIndex(({ kind, who }) => who === "check" && kind === "throws")
     const theirs = stepsOf(other)
     return thrownAt >= 0 && stepsOf(this).every((step, at) => at >= thrownAt || step === theirs[at])
   }

@@ -86,10 +86,10 @@ export class GroupOperator {
     } else leader.run((running) => (member === leader ? running.transferLeader() : running.remove(id)))
   }
 
-  onRefused(member: SimMember, { isRemoved, message }: GroupError): void {
-    if (this.expectsOrphan && /belongs to cluster/.test(message)) {
+  onRefused(member: SimMember, { foreign, isRemoved, message }: GroupError): void {
+    if (this.expectsOrphan && foreign !== undefined) {
       // With a directory of its own it starts again; with an empty one it only has to ask again.
-      if (message.startsWith("the data directory")) this.startEmpty(member, "is wiped: its founding was lost", 0)
+      if (foreign === "directory") this.startEmpty(member, "is wiped: its founding was lost", 0)
     } else if (isRemoved === true && (member === this.leaving?.member || this.seats !== undefined)) {
       if (member === this.leaving?.member) this.leaving = undefined
       if (this.isEndpoint(member) || this.seats !== undefined) this.startEmpty(member, "joins again", 500)

@@ -121,7 +121,7 @@ export class SimMember implements SchedulerProcess {
     const { world } = this.env
     const error = Cause.squash(cause)
     const message = error instanceof Error ? error.message : String(error)
-    const isOfDisk = this.disk.mayHaveFailed && (error instanceof EngineError || message.includes("simulated disk"))
+    const isOfDisk = this.disk.mayHaveFailed && isOfEngine(error)
     world.log(`${this.host.name} ends: ${message}`)
     this.kill(false)
     this.restartAtMs = world.nowMs + killedMs / 4
@@ -205,3 +205,6 @@ export class SimMember implements SchedulerProcess {
     )
   }
 }
+
+const isOfEngine = (error: unknown): boolean =>
+  error instanceof EngineError || (error instanceof Error && isOfEngine(error.cause))

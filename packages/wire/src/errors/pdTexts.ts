@@ -1,4 +1,4 @@
-/** The clients' border to PD's protocol: the only module that reads a scheduler's error texts. PD has no codes for these cases. */
+/** The clients' border to PD's protocol: the only module that reads a scheduler's error texts. PD and releases from 0.1 on have no codes for them. */
 
 export const saysNotLeader = (text: string): boolean => /not leader|no leader|is not served|not primary/.test(text)
 

@@ -1,6 +1,6 @@
 /**
  * The border to the stores' protocol: the only module that reads the error texts of a store. kvproto has no field for these causes.
- * Released stores send these words and released clients search for them, so they must not change.
+ * Stores of releases 0.1 to 0.4 send these words and their clients search for them, so they must not change.
  */
 import type { KvErrorCode } from "./KvErrorCode.ts"
 import { PERMISSION_DENIED } from "./permissionDenied.ts"

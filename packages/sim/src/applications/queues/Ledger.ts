@@ -156,6 +156,7 @@ export class Ledger {
     const entry = this.get(value)
     const name = `the dead letter of ${nameOf(entry)}`
     this.run.assert(id === (entry.id ?? id), `${name} has the id ${id}`)
+    // A dead letter stores its error only as text, in the format of release 0.2.
     const hasGivenUp = error.startsWith("UnrecoverableError")
     this.run.assert(failedAt !== undefined, `${name} has no time`)
     this.run.assert(!hasGivenUp || (stack !== undefined && causes.length === 1), `${name} has no stack or no cause`)

@@ -3,6 +3,7 @@ import type { Transaction } from "@reefkv/client/parts"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { commandOf } from "@reefkv/storage"
 import { EMPTY, epochOf, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 import { Effect, Result, Stream } from "effect"
 import type { CalmChange, Scenarios } from "../calm.ts"
 import { bytesOf, type Steps } from "../steps.ts"
@@ -136,7 +137,10 @@ export const collection: Scenarios = {
         s.forMs(lifeMs / 2)
       }
       untilRecords(s, "write", 1)
-      s.assert(readAt(s, s.leader("k").store, ts).includes("garbage collected"), "a deleted version is not refused")
+      s.assert(
+        codeOfText(readAt(s, s.leader("k").store, ts)) === "history-collected",
+        "a deleted version is not refused"
+      )
     }
   },
   "gc/open-transaction": {
@@ -209,12 +213,15 @@ export const collection: Scenarios = {
       loseReportsOf(s, deaf)
       put(t, "k", "new")
       untilRecords(s, "write", 1)
-      s.assert(readAt(s, deaf, ts).includes("garbage collected"), "a replica has answered from deleted versions")
+      s.assert(codeOfText(readAt(s, deaf, ts)) === "history-collected", "a replica has answered from deleted versions")
       // After a crash the store would apply the deletes again, and learn the safe point from them.
       s.stop(deaf)
       s.start(deaf)
       s.untilRunning(deaf)
-      s.assert(readAt(s, deaf, ts).includes("garbage collected"), "a restarted replica has forgotten the safe point")
+      s.assert(
+        codeOfText(readAt(s, deaf, ts)) === "history-collected",
+        "a restarted replica has forgotten the safe point"
+      )
     }
   },
   "gc/new-replica-without-the-scheduler": {
@@ -229,7 +236,10 @@ export const collection: Scenarios = {
       put(t, "k", "new")
       untilRecords(s, "write", 1, s.membersOf(region))
       s.addCaughtUp("k", deaf)
-      s.assert(readAt(s, deaf, ts).includes("garbage collected"), "a new replica has answered from deleted versions")
+      s.assert(
+        codeOfText(readAt(s, deaf, ts)) === "history-collected",
+        "a new replica has answered from deleted versions"
+      )
     }
   },
   "gc/slow-watch": {

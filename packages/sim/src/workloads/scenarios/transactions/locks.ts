@@ -242,8 +242,8 @@ export const transactions: Scenarios = {
       s.until("both versions are deleted", () => s.stores.every((store) => s.entries(store) === 0))
       const old = readLater("k")
       s.until("the read ends", () => old.result !== undefined)
-      const refused = old.result !== undefined && Result.isFailure(old.result) ? old.result.failure.message : ""
-      s.assert(refused.includes("garbage collected"), `a read of deleted versions ended with "${refused}"`)
+      const refused = old.result !== undefined && Result.isFailure(old.result) ? old.result.failure : undefined
+      s.assert(refused?.code === "history-collected", `a read of deleted versions ended with "${refused?.message}"`)
     }
   },
   "txn/stale-read-of-a-replica-that-lags": {
