@@ -6,7 +6,7 @@ import { pdApi, root } from "./root.ts"
 
 /**
  * Status ports listen on loopback by default, so often none answers on the operator's machine. Then the stores are asked on the
- * ports for clients, where those of TiKV name no version. If no store answers, this fails: a guess would read other keys.
+ * ports for clients, where those of TiKV name only V2. If no store answers, this fails: a guess would read other keys.
  */
 export const findApiVersion = Effect.gen(function* () {
   const { data, keyspace, pd: endpoints } = yield* root

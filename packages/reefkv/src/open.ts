@@ -257,7 +257,7 @@ export const connect = async (
     { ...storeOptions, onCertificateWarning, onWatchWarning },
     (work, error) => onEvent({ type: "failed", work, error })
   )
-  await (await import("./refuseWhileFollowing.ts")).refuseWhileFollowing(store, onEvent)
+  await (await import("./refuseWhileFollowing.ts")).refuseWhileFollowing(store, onEvent, options.connectTimeoutMs)
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,
     timeoutMs: options.timeoutMs,

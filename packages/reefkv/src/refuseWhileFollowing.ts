@@ -6,10 +6,8 @@ import { Effect } from "effect"
 import { errorIn } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 
-const answerMs = 2_000
-
 /** It closes the store if it rejects. */
-export const refuseWhileFollowing = async (store: Kv, onEvent: OnEvent): Promise<void> => {
+export const refuseWhileFollowing = async (store: Kv, onEvent: OnEvent, answerMs = 10_000): Promise<void> => {
   const { keyspaceId, pd } = schedulers.get(store.txnClient.watch)!
   const check = Effect.clockWith(
     Effect.fnUntraced(function* (clock) {

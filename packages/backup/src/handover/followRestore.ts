@@ -193,6 +193,10 @@ export const finishFollowing = Effect.fnUntraced(function* (
   const source = yield* whole
   yield* advance(source, target, journal, { ...options, compares: at !== undefined })
   yield* target.raiseTimestamps(source.timeline.last.to)
+  if (at === undefined && (yield* whole).timeline.last.logBytes !== source.timeline.last.logBytes) {
+    const message = `${archive.name} still gets changes. Stop the writers of its database, and run this command again`
+    return yield* new BackupError({ message })
+  }
   const base = yield* baseOf(source)
   // A key of etcd is never overwritten, so only the last copy is restored. The other files only name what has no place here.
   const done = base[0].manifest.files.filter(({ kind }) => kind !== "etcd")

@@ -4,6 +4,7 @@ import type { ApiVersion } from "@reefkv/wire"
 import { shown } from "@reefkv/wire/internal"
 import { Clock, Effect, Layer, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
+import type { ServerKind } from "../contract/Servers.ts"
 import { askApiVersion } from "../keyForm/askApiVersion.ts"
 import { type AskedServers, askServers } from "../keyForm/askServers.ts"
 import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
@@ -203,7 +204,7 @@ const keyForm = Effect.fnUntraced(function* (
 })
 
 /**
- * The API version that the stores name; undefined for stores of TiKV, which name none. Fails as `unavailable` if no store answers.
+ * The API version that the stores name; undefined for stores of TiKV, unless it is V2. Fails as `unavailable` if no store answers.
  * It uses the certificates and the token of `Security`.
  */
 export const readApiVersion = Effect.fnUntraced(function* (
@@ -217,7 +218,11 @@ export const readApiVersion = Effect.fnUntraced(function* (
     keepsProcess: true
   })
   const deadlineMs = monotonicMs(yield* Clock.Clock) + CONNECT_TIMEOUT_MS
-  return yield* askApiVersion({ pd, keepsProcess: true, deadlineMs, onWait: () => {} })
+  let ofTikv: "V2" | undefined
+  const onKind = (kind: ServerKind): void => {
+    if (kind.name === "TiKV" && kind.isV2) ofTikv = "V2"
+  }
+  return (yield* askApiVersion({ pd, keepsProcess: true, deadlineMs, onKind, onWait: () => {} })) ?? ofTikv
 }, Effect.scoped)
 
 /** The clients for the cluster at `endpoints`; they are closed with the layer. */

@@ -3,6 +3,8 @@ import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { makeWorkplace } from "@reefkv/process/testing"
+import { Effect, Exit, Scope } from "effect"
+import { makeRealCluster } from "../../../client/test/RealCluster.ts"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
 import { jsonAt, runAt, startAt } from "../../../ctl/test/support/runCtl.ts"
 import { collection, connect, open, unchecked } from "../../src/index.ts"
@@ -59,15 +61,22 @@ test("item 16: a continuous backup of TiKV holds old versions, shows in the stat
   await using workplace = makeWorkplace()
   await using tikv = await startTikv()
   await using db = await connect(tikv.address)
-  const [to, back] = ["archive", "back"].map((name) => join(workplace.directory, name))
+  const to = join(workplace.directory, "archive")
+  const scope = Scope.makeUnsafe()
+  await using _ = { [Symbol.asyncDispose]: () => Effect.runPromise(Scope.close(scope, Exit.void)) }
+  const { address: back } = await Effect.runPromise(Scope.provide(makeRealCluster(1, { apiVersion: "DUAL" }), scope))
   await db.in(rows).put([1], 1)
   const writer = startAt(tikv.address, "backup", to, "--follow")
   await until(async () => (await db.backupStatus())?.state === "following")
   expect(await textAt(tikv.address, "status")).toContain(`backup    ${to}: following`)
+  const follower = startAt(back, "restore", to, "--follow")
+  await until(async () => (await textAt(tikv.address, "compare", back)).endsWith("all equal"))
+  expect(await connect(back).catch(String)).toContain("half restored, and follows an archive")
   await db.in(rows).put([2], 2)
   await writer.stop()
   expect((await db.backupStatus())?.problem).toContain("was stopped")
-  expect(await textAt(tikv.address, "--data", back, "restore", to)).toContain("keys restored")
+  expect(await textAt(back, "restore", to)).toContain("all keys restored")
+  expect((await follower.ended)._tag).toBe("Success")
   expect(await textAt(tikv.address, "compare", back)).toMatch(/^\d+ keys compared, all equal$/)
   await db.in(rows).put([2], 3)
   expect(await textAt(tikv.address, "compare", back)).toMatch(/^txn key .*: differs\n\d+ keys compared, 1 difference$/)
@@ -91,6 +100,8 @@ test("item 16: a TiKV with V2 follows an archive with raw keys, and refuses prog
   expect(await connect(tikv.address, options).catch(String)).toContain("half restored, and follows an archive")
   expect(await textAt(tikv.address, "restore", to)).toContain("all keys restored")
   expect((await follower.ended)._tag).toBe("Success")
+  // As the other side, a cluster is not asked on its status ports.
+  expect(await textAt(tikv.address, "--data", path, "compare", tikv.address)).toEndWith("all equal")
   await using db = await connect(tikv.address, options)
   expect(await db.in(rows).count()).toBe(3)
   expect(await db.raw.getTtl("session")).toBeGreaterThan(3_000)
@@ -110,7 +121,7 @@ test("item 16: a default TiKV refuses raw keys before any write, and takes an ar
   expect(await textAt(tikv.address, "compare", path)).toEndWith("all equal")
 })
 
-test("item 16: manual backup, restore, export and import work on TiKV, and the backup holds old versions", async () => {
+test("item 16: manual backup, restore, export and import work on TiKV, and the readers hold old versions", async () => {
   await using workplace = makeWorkplace()
   await using from = await startTikv({ splits: ["m"] })
   await using into = await startTikv()
@@ -118,7 +129,10 @@ test("item 16: manual backup, restore, export and import work on TiKV, and the b
   const lines = ['{"key":"a","value":"1"}', '{"key":"z","value":"2"}'].join("\n")
   writeFileSync(file, lines)
   await runAt(from.address, "import", file)
+  const isHeld = async () => from.sent(/UpdateServiceGCSafePoint|SetGCBarrier/).length > 0
+  const undo = from.intercept({ calls: { KvScan: (request, next) => until(isHeld).then(() => next(request)) } })
   expect(await textAt(from.address, "export")).toBe(lines)
+  undo()
   await runAt(from.address, "backup", folder)
   const holds = from
     .sent(/UpdateServiceGCSafePoint/)

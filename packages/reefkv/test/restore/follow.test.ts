@@ -157,3 +157,20 @@ test(
     expect((yield* Effect.flip(again)).message).toContain("is not empty")
   })
 )
+
+test(
+  "the finish is refused while the archive gets changes",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* send(store, writer, { a: "1" })
+    const copy = yield* openStore()
+    yield* follow(archive, copy)
+    let count = 0
+    const raiseTimestamps = (above) =>
+      Effect.andThen(send(store, writer, { a: `${++count}` }), copy.endpoint.raiseTimestamps(above))
+    const refusal = yield* Effect.flip(finishFollowing(archive, { ...copy.endpoint, raiseTimestamps }, {}))
+    expect(refusal.message).toContain("still gets changes")
+    yield* finishFollowing(archive, copy.endpoint, {})
+    expect(yield* copy.all).toEqual({ a: `${count}` })
+  })
+)
