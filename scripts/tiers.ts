@@ -12,6 +12,7 @@ const patient: ReadonlyArray<string> = [
   "packages/reefkv/test/{fromGit.system,package}.test.ts",
   "packages/reefkv/test/betterAuth/suites.system.test.ts",
   "packages/reefkv/test/frameworks/recipes.test.ts",
+  "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/sim/test/{applications.system,determinism,mutants}.test.ts",
   "scripts/typeErrors.system.test.ts"
 ]
@@ -44,9 +45,10 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "scripts/release.test.ts"
   ],
   hunt: [
+    "packages/client/test/tikv/variants.test.ts",
     "packages/reefkv/test/backup/{guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
-    "packages/reefkv/test/{judge,kubernetes}/long.test.ts",
+    "packages/reefkv/test/{judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",

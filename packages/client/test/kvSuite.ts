@@ -10,7 +10,7 @@ export interface Opened {
   readonly cleanUp: () => Promise<void>
 }
 
-export const kvSuite = (name: string, open: () => Promise<Opened>): void => {
+export const kvSuite = (name: string, open: () => Promise<Opened>, { hasTtls = true } = {}): void => {
   describe(name, () => {
     let kv: Kv
     let opened: Opened
@@ -150,10 +150,12 @@ export const kvSuite = (name: string, open: () => Promise<Opened>): void => {
 
     test("time to live, and a checksum", async () => {
       await kv.put("a", "1")
-      await kv.put("b", "1", { ttlSeconds: 1_000 })
-      expect(await kv.getTtl("a")).toBe(Number.POSITIVE_INFINITY)
-      expect(await kv.getTtl("b")).toBeWithin(990, 1_001)
-      expect(await kv.getTtl("c")).toBeUndefined()
+      await kv.put("b", "1", hasTtls ? { ttlSeconds: 1_000 } : {})
+      if (hasTtls) {
+        expect(await kv.getTtl("a")).toBe(Number.POSITIVE_INFINITY)
+        expect(await kv.getTtl("b")).toBeWithin(990, 1_001)
+        expect(await kv.getTtl("c")).toBeUndefined()
+      } else expect(await kv.getTtl("a").catch(({ message }) => message)).toContain("storage.enable-ttl")
       await split("b")
       expect((await kv.checksum()).totalKvs).toBe(2)
       expect((await kv.checksum({ start: "b" })).totalKvs).toBe(1)

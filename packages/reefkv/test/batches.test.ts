@@ -4,6 +4,7 @@ import type { Kv } from "@reefkv/client"
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
 import { keyvStore } from "../src/keyv.ts"
+import { notOnTikv } from "./tikv/target.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const count = 30
@@ -76,15 +77,18 @@ test("clearing a cache", async () => {
   expect(await Array.fromAsync(cache.iterator())).toEqual([])
 })
 
-test("taking messages", async () => {
-  const jobs = db.in(queue("jobs", { value: unchecked<string>() }))
-  let handled = 0
-  await using _ = jobs.consume(() => handled++, { concurrency: 100 })
-  // An idle consumer must not conclude that messages are small.
-  await world.clock.pause(11_000)
-  await db.transaction((tx) =>
-    Promise.all(Array.from({ length: count }, () => tx.in(queue("jobs", { value: unchecked() })).send(data)))
-  )
-  await world.clock.pause(6_000)
-  expect(handled).toBe(count)
-})
+notOnTikv("without direct reads, a search for ended leases reads values, and there it meets the backlog")(
+  "taking messages",
+  async () => {
+    const jobs = db.in(queue("jobs", { value: unchecked<string>() }))
+    let handled = 0
+    await using _ = jobs.consume(() => handled++, { concurrency: 100 })
+    // An idle consumer must not conclude that messages are small.
+    await world.clock.pause(11_000)
+    await db.transaction((tx) =>
+      Promise.all(Array.from({ length: count }, () => tx.in(queue("jobs", { value: unchecked() })).send(data)))
+    )
+    await world.clock.pause(6_000)
+    expect(handled).toBe(count)
+  }
+)

@@ -242,7 +242,7 @@ describe("transactions", () => {
     await db.in(accounts).put([2, "EUR"], { cents: 0n })
     await Promise.all(Array.from({ length: 10 }, () => transfer(10n)))
     expect([await cents(1), await cents(2)]).toEqual([0n, 100n])
-    expect(transfer(1n)).rejects.toThrow("not enough")
+    expect((await transfer(1n).catch((error) => error)).message).toContain("not enough")
     expect([await cents(1), await cents(2)]).toEqual([0n, 100n])
   })
 

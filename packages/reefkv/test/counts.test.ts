@@ -5,11 +5,13 @@ import { makeKv } from "@reefkv/client/parts"
 import { expiryKey, join, packKey, rowsOf, tuplesWith } from "@reefkv/format"
 import { startsWith } from "@reefkv/wire"
 import { z } from "zod"
+import { caseOf } from "../../client/test/tikv/batched.ts"
 import { clientsOfPart } from "../../embedded/src/inProcess/StorePart.ts"
 import { directFor } from "../src/collections/countKeys.ts"
 import { makeDatabase } from "../src/Database.ts"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
 import { readsMax } from "../src/live/Dependencies.ts"
+import { isOnTikv, notOnTikv } from "./tikv/target.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const orders = collection("orders", {
@@ -19,10 +21,11 @@ const orders = collection("orders", {
   index: ["status", "tags[]"]
 })
 const others = collection("others", { key: [Number], value: unchecked() })
+const inOneRegion = notOnTikv("it counts the requests to one region, and the front splits regions")
 const orderOf = (id: number) => ({ number: id, status: id % 2 === 0 ? "paid" : "sent", tags: ["a", "b"] })
 const ids = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
 
-for (const kind of ["a store that counts", "an older store"]) {
+for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older store"]) {
   describe(kind, () => {
     let world: VirtualStore
     /** `db` sends its requests as to another process, and they are listed in `sent`. */
@@ -49,7 +52,13 @@ for (const kind of ["a store that counts", "an older store"]) {
       }
       const connected = (id) => observe(part.stores.connected(id))
       const stores = { ...part.stores, getNow: undefined, scanNow: undefined, isEmbedded: false, connected }
-      store = makeKv(await world.run(clientsOfPart({ ...part, stores }, {})), async () => {})
+      const clients = isOnTikv() ? world : await world.run(clientsOfPart({ ...part, stores }, {}))
+      store = makeKv({ raw: clients.raw, txn: clients.txn }, async () => {})
+      const every = (value, next, { method }) => {
+        sent.push({ case: caseOf(method), value })
+        return next(value)
+      }
+      world.front?.intercept({ calls: { every } })
       db = makeDatabase(store, { leaseMs: 100, onEvent: () => {}, clock: world.clock })
       other = world.process()
       await insert(ids(0, 100))
@@ -61,11 +70,15 @@ for (const kind of ["a store that counts", "an older store"]) {
       await world.close()
     })
 
-    const insert = (some: ReadonlyArray<number>, options = {}) =>
-      other.in(orders).putMany(
+    const insert = async (some: ReadonlyArray<number>, options = {}) => {
+      const before = sent.length
+      await other.in(orders).putMany(
         some.map((id) => [[id], orderOf(id)]),
         options
       )
+      // The front sees the requests of `other` too.
+      if (isOnTikv()) sent.length = before
+    }
     const expire = async (some: ReadonlyArray<number>) => {
       await insert(some, { ttl: "1ms" })
       await world.clock.pause(2)
@@ -113,7 +126,7 @@ for (const kind of ["a store that counts", "an older store"]) {
       }
     })
 
-    test("a long range takes one request, or one for each page of keys", async () => {
+    inOneRegion("a long range takes one request, or one for each page of keys", async () => {
       await other.in(others).putMany(ids(0, 5_000).map((id) => [[id], id]))
       sent.length = 0
       expect(await db.in(others).count()).toBe(5_000)
@@ -227,7 +240,7 @@ for (const kind of ["a store that counts", "an older store"]) {
       expect(await db.in(newer).by("kind", "plain").count()).toBe(101)
     })
 
-    test("a queue counts its due messages without reading them", async () => {
+    inOneRegion("a queue counts its due messages without reading them", async () => {
       const mails = queue("mails", { value: unchecked() })
       for (const id of ids(0, 5)) await other.in(mails).send(id, id < 2 ? { delay: "1h" } : {})
       await world.clock.pause(2)

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test } from "bun:test"
 import { counterKey, later } from "@reefkv/format"
 import { type Database, open } from "../src/index.ts"
 import { advanceClock } from "../src/testing.ts"
+import { isOnTikv, notOnTikv } from "./tikv/target.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const key = ["requests", "ada"]
@@ -98,11 +99,14 @@ test("expired counters are deleted in the background, and only they", async () =
   await db.add([3], 5n, { ttl: "1h" })
   await world.clock.pause(50_000)
   expect([await storedKeys(), await db.total([3]), await db.total(["plain"])]).toEqual([4, 5n, 1n])
-  const inAnHour = db.snapshot({ timestamp: later(await db.snapshot().timestamp(), 3_600_000) })
+  const timestamp = later(await db.snapshot().timestamp(), 3_600_000)
+  // TiKV has no snapshots in the future.
+  if (isOnTikv()) world.block(3_600_001)
+  const inAnHour = db.snapshot({ timestamp })
   expect(await inAnHour.total([3])).toBe(0n)
 })
 
-test("advanceClock ends a window", async () => {
+notOnTikv("it opens an embedded store")("advanceClock ends a window", async () => {
   await using own = await open()
   await own.add(key, 1n, { ttl: "1h" })
   advanceClock(own, "59m")

@@ -261,11 +261,11 @@ describe("writes", () => {
 
   test("leave out a row that has stopped matching since it was read", async () => {
     const other = world.process().in(posts)
-    let isFirst = true
+    // zod drops the promise of its first call, and calls again.
+    let patched: Promise<unknown> | undefined
     const slow = z.custom<Post>().refine(async () => {
-      if (!isFirst) return true
-      isFirst = false
-      await Promise.all([other.patch([3], { user: "gone" }), other.patch([6], { at: -1 })])
+      patched ??= Promise.all([other.patch([3], { user: "gone" }), other.patch([6], { at: -1 })])
+      await patched
       return true
     })
     const table = db.in(collection("posts", { key: [Number], value: slow, index: ["user"] }))

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
 import { makeDatabase } from "../src/Database.ts"
 import { collection, connect, open, queue, unchecked } from "../src/index.ts"
+import { notOnTikv } from "./tikv/target.ts"
 import { virtualStore } from "./virtualStore.ts"
 
 const serializable = { isolation: "serializable" } as const
@@ -178,16 +179,19 @@ test.each([
   expect(runs).toBeLessThanOrEqual(3 * guests)
 })
 
-test("the option of open is the default of the application's transactions", async () => {
-  await using db = await open(serializable)
-  let id = 0
-  const [count, put] = [(tx) => tx.in(users).count(), () => db.in(users).put([++id], user(id))]
-  expect(await runsWith(db, count, put, {})).toBe(2)
-  expect(await runsWith(db, count, put, { isolation: "snapshot" })).toBe(1)
-  expect(await db.raw.transaction((tx) => tx.isolation)).toBe("serializable")
-})
+notOnTikv("it opens an embedded store")(
+  "the option of open is the default of the application's transactions",
+  async () => {
+    await using db = await open(serializable)
+    let id = 0
+    const [count, put] = [(tx) => tx.in(users).count(), () => db.in(users).put([++id], user(id))]
+    expect(await runsWith(db, count, put, {})).toBe(2)
+    expect(await runsWith(db, count, put, { isolation: "snapshot" })).toBe(1)
+    expect(await db.raw.transaction((tx) => tx.isolation)).toBe("serializable")
+  }
+)
 
-test("the package's own transactions do not take the default", async () => {
+notOnTikv("it opens an embedded store")("the package's own transactions do not take the default", async () => {
   const store = await openStore(serializable)
   const isolations = new Set()
   const transaction = (body, options) =>

@@ -5,6 +5,7 @@ import { expiriesBetween, expiryKey, later } from "@reefkv/format"
 import { deleteExpired } from "../src/collections/deleteExpired.ts"
 import { Shapes } from "../src/collections/shapes.ts"
 import { collection, type Database, type Duration, unchecked } from "../src/index.ts"
+import { isOnTikv } from "./tikv/target.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 interface Session {
@@ -30,7 +31,12 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const after = async (ms: number) => db.snapshot({ timestamp: later(await store.snapshot().timestamp(), ms) })
+const after = async (ms: number) => {
+  if (!isOnTikv()) return db.snapshot({ timestamp: later(await store.snapshot().timestamp(), ms) })
+  // TiKV has no snapshots in the future. No time has passed in these tests but here.
+  world.block(ms - world.clock.nowMs())
+  return db.snapshot()
+}
 /** Ends when a row that was written before with a TTL of 1 ms has expired. */
 const expired = () => world.clock.pause(2)
 const sweep = () =>

@@ -3,6 +3,7 @@ import { apiVersions } from "./apiVersions.ts"
 import { collectedReads } from "./collectedReads.ts"
 import { feed } from "./feed.ts"
 import { futureTimestamps } from "./futureTimestamps.ts"
+import { lockWaits } from "./lockWaits.ts"
 import { lostLocks } from "./lostLocks.ts"
 import { memoryLocks } from "./memoryLocks.ts"
 import { onlyKvproto } from "./onlyKvproto.ts"
@@ -22,6 +23,7 @@ export const behaviours = [
   reverseScans,
   plainCommands,
   lostLocks,
+  lockWaits,
   safePoints,
   // Each has methods of its own, so their order does not matter.
   feed,

@@ -120,6 +120,15 @@ test("a pessimistic lock vanishes, and comes back with a late request", async ()
   expect(await locks()).toBe(0)
   await repeat()
   expect(await locks()).toBe(1)
+  tikv.hooks.endLockWaits(1)
+  const later = await now()
+  const { errors } = await ask("KvPessimisticLock", {
+    mutations,
+    primaryLock: key,
+    startVersion: later,
+    forUpdateTs: later
+  })
+  expect(errors[0].locked.lockVersion).toBe(startVersion)
 })
 
 test("the safe point waits for services and does not fall, and a read below it gets what is left", async () => {

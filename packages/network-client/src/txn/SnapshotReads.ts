@@ -358,13 +358,10 @@ export class SnapshotReads {
         const countLimit = isOurs ? Math.min(left, countLimitMax) : 0
         // TiKV's limit counts locks too. Checks that saw only the first one would give way one after the other.
         const keys = this.giveWay === undefined || isOurs ? Math.min(left, pageKeys) : pageKeys
-        const step = Effect.map(
-          this.page(range, { limit: keys, reverse, keysOnly: true, countLimit }),
-          (page) => {
-            this.onCount?.({ range: readOf(range, page.rest, reverse), scanStart: whole.start, count: page.count })
-            return page
-          }
-        )
+        const step = Effect.map(this.page(range, { limit: keys, reverse, keysOnly: true, countLimit }), (page) => {
+          this.onCount?.({ range: readOf(range, page.rest, reverse), scanStart: whole.start, count: page.count })
+          return page
+        })
         const page: ReadPage = yield* this.scanStep?.(step) ?? step
         count += page.count
         rest = page.rest

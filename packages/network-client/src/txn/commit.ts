@@ -116,7 +116,12 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       const round = known ?? new PrewriteRound()
       if (known === undefined) {
         if (runner.nowMs() >= open.deadlineMs) return failed(timeIsOver())
-        yield* open.checkKept(txn.startTs)
+        const kept = yield* Effect.result(open.checkKept(txn.startTs))
+        if (Result.isFailure(kept)) {
+          if (kept.failure.code !== "history-collected" || txn.forUpdateTs === 0n) return yield* kept.failure
+          // The collection removes its pessimistic locks, which a store would report as a conflict.
+          return failed(conflictAt(txn.primary, "has lost its lock to a garbage collection"))
+        }
         progress.mayHaveAllLocks = locked.size > 0
         yield* parts.each(
           txn.mutations,

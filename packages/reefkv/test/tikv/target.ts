@@ -6,7 +6,7 @@ let isRunningOnTikv = false
 let intervalMs = 1_000
 
 /** For `virtualStore`, and for a test that expects something else of TiKV. */
-export const isOnTikv = (): boolean => isRunningOnTikv
+export const isOnTikv = (): boolean => isLoadingForTikv || isRunningOnTikv
 
 /** TiKV's `cdc.min-ts-interval` for the running file. */
 export const resolveEveryMs = (): number => intervalMs

@@ -1,0 +1,3 @@
+import { testSuites } from "./testSuites.ts"
+
+testSuites("V1", 1)

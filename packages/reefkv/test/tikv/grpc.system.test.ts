@@ -1,0 +1,4 @@
+/** Collections over gRPC, through a front with TiKV's default API version. */
+import { testOnTikv } from "./target.ts"
+
+testOnTikv(["collections"])
