@@ -2,7 +2,9 @@
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { connectEndpoint } from "@reefkv/backup/internal"
 import { makeWorkplace } from "@reefkv/process/testing"
+import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { makeRealCluster } from "../../../client/test/RealCluster.ts"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
@@ -140,4 +142,18 @@ test("item 16: manual backup, restore, export and import work on TiKV, and the r
   expect([holds[0].ttl, holds.at(-1).ttl]).toEqual([3_600n, 0n])
   expect(await textAt(into.address, "restore", folder)).toContain("2 keys restored")
   expect(await textAt(into.address, "compare", from.address)).toBe("2 keys compared, all equal")
+})
+
+test("item 16: a restore waits for a PD that is a little behind the backup, and refuses one that is far behind", async () => {
+  await using tikv = await startTikv()
+  const story = Effect.gen(function* () {
+    const { data, raiseTimestamps } = yield* connectEndpoint({ endpoints: [tikv.address] })
+    const nowMs = physicalMsOf(yield* data.timestamp)
+    const soon = composeTimestamp(nowMs + 1_500, 0)
+    yield* raiseTimestamps(soon)
+    expect(yield* data.timestamp).toBeGreaterThan(soon)
+    const { message } = yield* Effect.flip(raiseTimestamps(composeTimestamp(nowMs + 3_600_000, 0)))
+    expect(message).toContain("TiKV's PD and earlier releases of ReefKV cannot move it")
+  })
+  await Effect.runPromise(Effect.scoped(story))
 })
