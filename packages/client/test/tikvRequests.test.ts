@@ -1,6 +1,6 @@
 /** Reads, locks and API versions where TiKV differs from ReefKV. */
 import { expect, test } from "bun:test"
-import { kvrpcpb } from "@reefkv/wire"
+import { keyspacepb, kvrpcpb } from "@reefkv/wire"
 import { toText } from "../src/index.ts"
 import { failureOf, withClients } from "./tikv/withClients.ts"
 
@@ -126,12 +126,19 @@ for (const options of [{}, { apiVersion: "V1" }] as const) {
   })
 }
 
-test("item 14: the refusal of V2 by a TiKV with V1 names the option and the setting", async () => {
-  await using t = await withClients({ apiVersion: "V2" })
-  const kv = await t.connect()
-  const abort = "Error(ApiVersionNotMatched { cmd: get, storage_api_version: V1, req_api_version: V2 })"
-  t.intercept({ calls: { KvGet: () => kvrpcpb.GetResponse.create({ error: kvrpcpb.KeyError.create({ abort }) }) } })
-  expect((await failureOf(kv.snapshot().get("a"))).message).toMatch(/apiVersion: "V1".*storage\.api-version = 2/)
+test("item 14: a TiKV with V1 gets no call of V2", async () => {
+  await using t = await withClients()
+  const keyspace = keyspacepb.KeyspaceMeta.create({ keyspace: { case: "id", value: 0 } })
+  t.intercept({ calls: { LoadKeyspace: () => keyspacepb.LoadKeyspaceResponse.create({ keyspace }) } })
+  const kv = await t.connect({ apiVersion: "V2" })
+  for (const call of [
+    () => kv.snapshot().get("a"),
+    () => kv.getTtl("a"),
+    () => kv.transaction((tx) => tx.put("a", "v"))
+  ]) {
+    expect((await failureOf(call())).message).toMatch(/apiVersion: "V1".*storage\.api-version = 2/)
+  }
+  expect(commandsTo(t)).toEqual([])
 })
 
 test("a key that is too large for TiKV ends a transaction with locks at once", async () => {

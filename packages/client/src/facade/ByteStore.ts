@@ -138,7 +138,7 @@ export interface ByteStore extends AsyncDisposable {
    * at which snapshots can still be read.
    *
    * A cluster collects garbage automatically until the first call. After that, your program must call this method
-   * regularly.
+   * regularly. On TiKV, set the option `tikvHistoryMs` instead.
    */
   collectGarbage(options: GarbageOptions): Promise<bigint>
   /**

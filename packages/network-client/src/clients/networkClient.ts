@@ -8,6 +8,7 @@ import type { ServerKind } from "../contract/Servers.ts"
 import { askApiVersion } from "../keyForm/askApiVersion.ts"
 import { type AskedServers, askServers } from "../keyForm/askServers.ts"
 import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
+import { noV2 } from "../keyForm/refusals.ts"
 import { searchedForm } from "../keyForm/searchedForm.ts"
 import { makePdClient } from "../pd/makePdClient.ts"
 import type { PdClient } from "../pd/PdClient.ts"
@@ -159,16 +160,19 @@ const connect = Effect.fnUntraced(function* (
     keepsProcess
   }).pipe(inOwnScope)
   const servers = yield* askServers(pd, keepsProcess)
+  const form = yield* keyForm(pd, servers, options, connectTimeoutMs, keepsProcess)
+  // No store gets a request before it. ReefKV's stores are known by then, so they cost no further question.
+  const checkV2 = (deadlineMs: number) =>
+    Effect.flatMap(servers.learn(deadlineMs), (kind) =>
+      kind.name === "TiKV" && kind.isV2 === false ? Effect.fail(noV2()) : Effect.void
+    )
+  const allStores: PdClient["allStores"] = (deadlineMs) =>
+    Effect.tap(servers.allStores(deadlineMs), () => (form.txnCodec.api === "V2" ? checkV2(deadlineMs) : Effect.void))
   const clients = yield* makeClients({
     pd: forServers(pd, servers),
-    ...(yield* keyForm(pd, servers, options, connectTimeoutMs, keepsProcess)),
+    ...form,
     makeStores: (parts) =>
-      inOwnScope(
-        makeStores(
-          { ...pd, servers, allStores: servers.allStores },
-          { ...parts, connectionsPerStore, batchMax, keepsProcess }
-        )
-      ),
+      inOwnScope(makeStores({ ...pd, servers, allStores }, { ...parts, connectionsPerStore, batchMax, keepsProcess })),
     options,
     tikvHistoryMs,
     renewToken: (yield* Security).token?.renew,

@@ -7,7 +7,7 @@ import type { KvError } from "./KvError.ts"
 
 export type ServerKind =
   | { readonly name: "ReefKV" }
-  /** `isV1Ttl`: API version V1 with `storage.enable-ttl`. `isV2`: `storage.api-version` is 2. */
+  /** `isV1Ttl`: API version V1 with `storage.enable-ttl`. `isV2`: `storage.api-version` is 2; absent if no store has said it. */
   | { readonly name: "TiKV"; readonly isV1Ttl: boolean; readonly isV2?: boolean }
 
 export interface Servers {

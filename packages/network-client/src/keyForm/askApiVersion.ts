@@ -43,20 +43,27 @@ export interface VersionQuestion {
 export const isOwnStore = ({ apiVersion, run }: metapb.Store): boolean => apiVersion !== "" || run !== undefined
 
 /**
- * TiKV with V2, or with V1 and TTLs, refuses this read, and names its version before it looks for the region. Source: tikv
- * `storage/mod.rs`, `check_api_version`.
+ * TiKV refuses a read of another API version, and names its own before it looks for the region. With V1 and TTLs it refuses every
+ * transactional read. Source: tikv `storage/mod.rs`, `check_api_version`.
  */
-const tikvKind = (channel: GrpcChannel, { clusterId }: PdClient): Effect.Effect<ServerKind, GrpcError> => {
-  const request = kvrpcpb.GetRequest.create({ context: kvrpcpb.Context.create({ clusterId }), key: Uint8Array.of(0) })
-  return channel.unary(services.Tikv.methods.KvGet, request, { timeoutMs: answerMsMax }).pipe(
-    Effect.map(({ error }) => tikvVersionIn(error?.abort ?? "")),
-    Effect.catchIf(
-      ({ code }) => code === GrpcCode.unimplemented,
-      () => Effect.undefined
-    ),
-    Effect.map((version) => ({ name: "TiKV", isV1Ttl: version === "V1ttl", isV2: version === "V2" }))
-  )
-}
+const tikvKind = Effect.fnUntraced(function* (
+  channel: GrpcChannel,
+  { clusterId }: PdClient
+): Effect.fn.Return<ServerKind, GrpcError> {
+  const ask = (apiVersion: kvrpcpb.APIVersion) => {
+    const context = kvrpcpb.Context.create({ clusterId, apiVersion })
+    const request = kvrpcpb.GetRequest.create({ context, key: Uint8Array.of(0) })
+    return channel.unary(services.Tikv.methods.KvGet, request, { timeoutMs: answerMsMax }).pipe(
+      Effect.map(({ error }) => tikvVersionIn(error?.abort ?? "")),
+      Effect.catchIf(
+        ({ code }) => code === GrpcCode.unimplemented,
+        () => Effect.undefined
+      )
+    )
+  }
+  const version = (yield* ask(kvrpcpb.APIVersion.V1)) ?? (yield* ask(kvrpcpb.APIVersion.V2))
+  return { name: "TiKV", isV1Ttl: version === "V1ttl", ...(version && { isV2: version === "V2" }) }
+})
 
 /** Undefined: the stores answer but name no version, as those of TiKV. Fails as `unavailable` if no store answers. */
 export const askApiVersion = Effect.fnUntraced(function* ({

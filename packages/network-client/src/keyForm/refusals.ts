@@ -13,6 +13,11 @@ const adviceFor = (kind: ServerKind | undefined): string => (kind?.name === "TiK
 export const noTransactions = (kind: ServerKind | undefined): KvError =>
   refused(`the cluster serves raw requests only (API version V1TTL). ${adviceFor(kind)}`)
 
+const v1Advice = 'connect with the option apiVersion: "V1". V2 and keyspaces need a TiKV with storage.api-version = 2'
+
+export const noV2 = (): KvError =>
+  refused(`this TiKV has storage.api-version = 1, so the call was not sent; ${v1Advice}`)
+
 export const onlyV2 = (): KvError =>
   refused(`this TiKV has storage.api-version = 2, so the call was not sent; ${v2Option}`)
 
@@ -42,6 +47,5 @@ export const cutAtRawKey = (
 export const withVersionAdvice = (text: string): string => {
   const served = tikvVersionIn(text)
   if (served === undefined) return text
-  if (served === "V2") return `${text}; ${v2Option}`
-  return `${text}; connect with the option apiVersion: "V1". V2 and keyspaces need a TiKV with storage.api-version = 2`
+  return `${text}; ${served === "V2" ? v2Option : v1Advice}`
 }
