@@ -3,10 +3,8 @@ import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import type { ReadBarriers } from "../tikv/ReadBarriers.ts"
-
-/** For this long, a new timestamp or an answer of PD proves that versions are kept. So short transactions ask PD nothing. */
-export const trustedMs = 1_000
+import { trustedMs } from "./safePoints.ts"
+import type { ReadBarriers } from "./tikv/ReadBarriers.ts"
 
 export class KeptVersions {
   private readonly routing: Routing
@@ -33,7 +31,7 @@ export class KeptVersions {
   ofTikv(deadlineMs: number): Effect.Effect<ReadBarriers | undefined, KvError> {
     if (this.barriers !== undefined) return Effect.succeed(this.barriers)
     const load = Effect.promise(async () => {
-      const { ReadBarriers } = await import("../tikv/ReadBarriers.ts")
+      const { ReadBarriers } = await import("./tikv/ReadBarriers.ts")
       this.barriers ??= new ReadBarriers(this.routing, this.historyMs)
       return this.barriers
     })

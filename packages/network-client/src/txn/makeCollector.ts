@@ -13,7 +13,7 @@ export const OnFailure = Context.Reference<(work: string, error: KvError) => voi
   defaultValue: () => (work, error) => process.emitWarning(`reefkv: ${work}: ${error.message}; it will be repeated`)
 })
 
-const onTikv = Effect.promise(() => import("../tikv/collect.ts"))
+const onTikv = Effect.promise(() => import("./tikv/collect.ts"))
 
 /** `partsOf` gives the parts for all keys that share the safe points. Returns `collectGarbage`. */
 export const makeCollector = Effect.fnUntraced(function* (

@@ -5,6 +5,9 @@ import { KvError } from "../contract/KvError.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
+/** On TiKV, for this long, a new timestamp or an answer of PD proves that versions are kept. So short transactions ask PD nothing. */
+export const trustedMs = 1_000
+
 export type SafePoints = Pick<PdClient, "advanceTxnSafePoint" | "advanceGcSafePoint" | "gcSafePoint">
 
 export const keyspaceIdOf = (codec: KeyCodec): number | undefined =>

@@ -1,18 +1,17 @@
 /**
- * Garbage collection on TiKV, in the order of txn/collectGarbage.ts: by a call, or in rounds for the option `tikvHistoryMs`.
+ * Garbage collection on TiKV, in the order of collectGarbage.ts: by a call, or in rounds for the option `tikvHistoryMs`.
  *
  * Processes with the same value share a record in PD's etcd. The process that changes it first does the round, and saves its
  * progress, so that a series of short programs completes one. Each value has a barrier, so the longest value counts.
  */
 import { composeTimestamp, EMPTY, etcdserverpb, hex, physicalMsOf, services } from "@reefkv/wire"
 import { Duration, Effect } from "effect"
-import { toBytes, toText } from "../contract/Bytes.ts"
-import { KvError } from "../contract/KvError.ts"
-import { callEtcdUntil } from "../pd/pdRecords.ts"
-import { endTransactionsBefore } from "../txn/collectGarbage.ts"
-import { trustedMs } from "../txn/KeptVersions.ts"
-import { keyspaceIdOf } from "../txn/safePoints.ts"
-import type { TxnParts } from "../txn/TxnParts.ts"
+import { toBytes, toText } from "../../contract/Bytes.ts"
+import { KvError } from "../../contract/KvError.ts"
+import { callEtcdUntil } from "../../pd/pdRecords.ts"
+import { endTransactionsBefore } from "../collectGarbage.ts"
+import { keyspaceIdOf, trustedMs } from "../safePoints.ts"
+import type { TxnParts } from "../TxnParts.ts"
 import { type GcState, ownPrefix, PdGc } from "./PdGc.ts"
 import { barrierMs } from "./ReadBarriers.ts"
 

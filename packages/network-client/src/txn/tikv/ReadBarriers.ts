@@ -7,9 +7,9 @@
  */
 import { composeTimestamp, physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
-import { KvError } from "../contract/KvError.ts"
-import type { Routing } from "../routing/makeRouting.ts"
-import { trustedMs } from "../txn/KeptVersions.ts"
+import { KvError } from "../../contract/KvError.ts"
+import type { Routing } from "../../routing/makeRouting.ts"
+import { trustedMs } from "../safePoints.ts"
 import { PdGc } from "./PdGc.ts"
 
 const minuteMs = 60_000

@@ -4,12 +4,12 @@
  */
 import { etcdserverpb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { toBytes, toText } from "../contract/Bytes.ts"
-import type { KvError } from "../contract/KvError.ts"
-import { isUnimplemented } from "../pd/PdClient.ts"
-import { callEtcdUntil } from "../pd/pdRecords.ts"
-import type { Routing } from "../routing/makeRouting.ts"
-import { accepted, keyspaceIdOf, scopeOf } from "../txn/safePoints.ts"
+import { toBytes, toText } from "../../contract/Bytes.ts"
+import type { KvError } from "../../contract/KvError.ts"
+import { isUnimplemented } from "../../pd/PdClient.ts"
+import { callEtcdUntil } from "../../pd/pdRecords.ts"
+import type { Routing } from "../../routing/makeRouting.ts"
+import { accepted, keyspaceIdOf, scopeOf } from "../safePoints.ts"
 
 const savedSafePoint = "/tidb/store/gcworker/saved_safe_point"
 /** The names of the barriers that only `collectGarbage` may move. */
