@@ -5,9 +5,8 @@
  * reads all that was confirmed.
  */
 import { join } from "node:path"
-import { awaitCondition, fetchJson, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
 import { type Counts, countsOf, totalLine } from "./counts.ts"
-import { freePort } from "./freePort.ts"
 
 const main = join(import.meta.dir, "../packages/reefkv/src/cli/reefkv.ts")
 const startTimeoutMs = 120_000
@@ -68,8 +67,7 @@ export const runFailover = async (programs: ReadonlyArray<FailoverProgram>): Pro
   if (programs.length === 0) return []
   await using workplace = makeWorkplace()
   await using running = new AsyncDisposableStack()
-  const peers: Array<string> = []
-  for (let i = 0; i < 3; i++) peers.push(`127.0.0.1:${await freePort()}`)
+  const peers = freeAddresses(3)
   const nodes = peers.map((host, i) => {
     const args = ["node", "--data", join(workplace.directory, `${i}`), "--host", host, "--peers", peers.join()]
     const node = spawnProcess({ name: `node ${host}`, main, args: args })

@@ -6,8 +6,14 @@
 import { existsSync, openSync } from "node:fs"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
-import { awaitCondition, flagArgs, makeWorkplace, type RealProcess, type Workplace } from "@reefkv/process/testing"
-import { freePort } from "./freePort.ts"
+import {
+  awaitCondition,
+  flagArgs,
+  freeAddresses,
+  makeWorkplace,
+  type RealProcess,
+  type Workplace
+} from "@reefkv/process/testing"
 
 const keyCount = 12_000
 const batchKeys = 500
@@ -41,7 +47,7 @@ class Pd {
   }
 
   static async start(binary: string, directory: string): Promise<Pd> {
-    const [clients, peers] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+    const [clients = "", peers = ""] = freeAddresses(2)
     const output = openSync(join(directory, "pd.log"), "w")
     const child = Bun.spawn(
       [

@@ -71,16 +71,8 @@ interface NodePorts {
   readonly statusPort: number
 }
 
-const freeNodePorts = async (): Promise<ReadonlyArray<NodePorts>> => {
-  const found = new Set<number>()
-  while (found.size < storeCount * 3) found.add(await freePort())
-  const ports = [...found]
-  return Array.from({ length: storeCount }, () => ({
-    port: ports.pop()!,
-    storePort: ports.pop()!,
-    statusPort: ports.pop()!
-  }))
-}
+const freeNodePorts = (): ReadonlyArray<NodePorts> =>
+  Array.from({ length: storeCount }, () => ({ port: freePort(), storePort: freePort(), statusPort: freePort() }))
 
 /** REEFKV_ variables of this process must not change the configuration of the stores and the scheduler. */
 const environment = (): Record<string, string> => {
@@ -198,7 +190,7 @@ export class Cluster {
     timeoutMs: number,
     layout: Layout = "apart"
   ): Promise<Cluster> {
-    const cluster = new Cluster(seed, engines, onDeath, layout === "nodes" ? await freeNodePorts() : [])
+    const cluster = new Cluster(seed, engines, onDeath, layout === "nodes" ? freeNodePorts() : [])
     for (const member of layout === "nodes" ? [] : cluster.members) {
       const proxy = await Proxy.start({
         targetPort: () => member.port,

@@ -6,7 +6,7 @@
  *    down ─▶ running ─▶ (paused ─▶ running)* ─▶ down, by our signal; any other end is reported to `onDeath`
  */
 import { closeSync, openSync, readFileSync } from "node:fs"
-import { createServer } from "node:net"
+import { freeAddresses } from "@reefkv/process/testing"
 import type { Subprocess } from "bun"
 
 /** SIGKILL follows SIGTERM after this time; on a slow machine a busy store needs seconds to stop. */
@@ -76,7 +76,7 @@ export class Member {
   async start(): Promise<void> {
     if (this.child !== undefined) return
     const { name, args, env, main, logPath } = this.options
-    this.ports = this.options.ports ?? [await freePort(), await freePort()]
+    this.ports = this.options.ports ?? [freePort(), freePort()]
     this.ending = false
     this.paused = false
     this.startOfLife = textOf(logPath).length
@@ -168,14 +168,4 @@ const textOf = (path: string): string => {
   }
 }
 
-/** A port that is free at the moment. */
-export const freePort = (): Promise<number> => {
-  const { promise, resolve, reject } = Promise.withResolvers<number>()
-  const server = createServer()
-  server.on("error", reject)
-  server.listen(0, "127.0.0.1", () => {
-    const address = server.address()
-    server.close(() => resolve(typeof address === "object" && address !== null ? address.port : 0))
-  })
-  return promise
-}
+export const freePort = (): number => Number(freeAddresses(1)[0]?.split(":")[1])

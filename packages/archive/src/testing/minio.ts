@@ -34,9 +34,21 @@ export interface Minio extends AsyncDisposable {
   stop(): Promise<void>
 }
 
+/** Below the ports that systems choose, so that no other socket gets the server's port before its start or during a restart. */
+const ports = { first: 21_000, count: 1_000 }
+let portsTried = 0
+
 const freePort = (): number => {
-  using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } })
-  return listener.port
+  for (let i = 0; i < ports.count; i++) {
+    const port = ports.first + ((process.pid + portsTried++) % ports.count)
+    try {
+      using listener = Bun.listen({ hostname: "127.0.0.1", port, exclusive: true, socket: { data() {} } })
+      return listener.port
+    } catch (error) {
+      if (!(error instanceof Error && "code" in error && error.code === "EADDRINUSE")) throw error
+    }
+  }
+  throw new Error(`all ${ports.count} ports from ${ports.first} on are in use`)
 }
 
 export const startMinio = async ({ port = freePort() }: { readonly port?: number } = {}): Promise<Minio> => {

@@ -1,6 +1,6 @@
 /**
  * A cluster of real processes in a temporary directory. A member keeps its data directory and its addresses over
- * restarts: the system chooses the ports at the first start, and later starts use the same.
+ * restarts.
  *
  * `await using` ends all processes and deletes the directory.
  */
@@ -9,6 +9,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import type { EngineKind } from "../servers/engines.ts"
+import { freeAddresses } from "./freeAddresses.ts"
 import { awaitReplicated } from "./observe.ts"
 import { type Ended, type RealProcess, type SpawnOptions, spawnProcess } from "./RealProcess.ts"
 
@@ -163,10 +164,10 @@ const startMember = async (
   name: string = app
 ): Promise<StoreMember> => {
   const directory = join(workplace.directory, name)
-  const anyPort = "127.0.0.1:0"
+  const [addr = "", statusAddr = ""] = freeAddresses(2)
   let settings: Flags = {
-    "server.addr": anyPort,
-    ...(app === "store" ? { "server.status-addr": anyPort } : {}),
+    "server.addr": addr,
+    ...(app === "store" ? { "server.status-addr": statusAddr } : {}),
     "storage.data-dir": directory,
     ...flags
   }
