@@ -148,8 +148,9 @@ for (const language of wanted) {
 }
 if (installed.length === 0) process.exit(0)
 const failedBuilds = await buildAll(installed)
-if (suite !== "build") Object.assign(process.env, await buildTestExecutable())
 if (suite === "build") process.exit(failedBuilds.size === 0 ? 0 : 1)
+// Tests that run beside the clients may be using the executable.
+if (process.env["TEST_EXECUTABLE"] === undefined) Object.assign(process.env, await buildTestExecutable())
 let checks = 0
 let passed = 0
 let failed = failedBuilds.size

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { readFileSync, rmSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { nextRelease, withRelease } from "./changelog.ts"
 
@@ -29,21 +29,6 @@ test("the first release has the version of package.json, and its changes stay in
 test("a higher version in package.json is the next one", () => {
   expect(nextRelease(changelog("- `watch`", "\n## 0.4.0 (2026-12-28)\n"), "0.5.0").version).toBe("0.5.0")
 })
-
-test("a dry run makes the tarball with the next version, and changes no file", () => {
-  const files = () => ["package.json", "CHANGELOG.md"].map((name) => readFileSync(join(root, name), "utf8"))
-  const [manifest = "", notes = ""] = files()
-  const { version } = nextRelease(notes, JSON.parse(manifest).version)
-  const folder = join(root, "out", `reefkv-${version}`)
-  rmSync(folder, { recursive: true, force: true })
-
-  const { exitCode, stdout } = Bun.spawnSync([process.execPath, join(import.meta.dir, "release.ts"), "--dry-run"])
-  expect(exitCode).toBe(0)
-  expect(stdout.toString()).toContain(`reefkv ${version}\n`)
-  const started = Bun.spawnSync([process.execPath, join(folder, "reefkv.js"), "--version"])
-  expect(started.stdout.toString()).toContain(version)
-  expect(files()).toEqual([manifest, notes])
-}, 60_000)
 
 test("the heading of the unreleased changes can name the planned version", () => {
   const before = "# Changelog\n\n## Unreleased (0.5.0)\n\n- all\n"

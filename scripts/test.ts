@@ -8,13 +8,21 @@ import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import { canHaveOwnNetwork, exactly, finish, runTests } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isOffline, isPatient, root } from "./tiers.ts"
+import { filesOf, isBesideClients, isOffline, isPatient, root } from "./tiers.ts"
+
+type Env = Readonly<Record<string, string>>
 
 /** Where their languages are absent, the real clients say so and count nothing. */
-const runConformance = async (): Promise<Report> => {
-  const child = Bun.spawn([process.execPath, "conformance/run.ts"], { cwd: root, stdout: "pipe", stderr: "inherit" })
+const runConformance = async (env: Env = {}): Promise<Report> => {
+  const startedMs = performance.now()
+  const child = Bun.spawn([process.execPath, "conformance/run.ts"], {
+    cwd: root,
+    env: { ...process.env, ...env },
+    stdout: "pipe",
+    stderr: "inherit"
+  })
   const output = await new Response(child.stdout).text()
-  console.log(output)
+  console.log(`${output}\nThe real clients took ${((performance.now() - startedMs) / 1000).toFixed(0)} s`)
   const [, passed = 0, failed = 0] = /(?:^|\n)(\d+) passed, (\d+) failed\s*$/.exec(output) ?? []
   if ((await child.exited) === 0) return { passed: Number(passed), failed: 0, failures: [] }
   return { passed: Number(passed), failed: Math.max(1, Number(failed)), failures: ["the real clients"] }
@@ -35,26 +43,37 @@ const runQuick = (): Promise<ReadonlyArray<Report>> =>
     runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))], { env: withoutThreads })
   ])
 
+const runPatient = (files: ReadonlyArray<string>, env: Env): Promise<Report> =>
+  runTests(["--only-failures", ...exactly(files)], { env, isLowPriority: true })
+
 /** At most two files with clusters run at a time, because the timers of clusters need cores that are free. */
-const runSystem = async (selection: ReadonlyArray<string>): Promise<ReadonlyArray<Report>> => {
-  const env = await buildTestExecutable()
-  if (selection.length > 0) return [await runTests(selection, { env })]
-  const files = filesOf("system")
+const runLanes = (files: ReadonlyArray<string>, env: Env): Promise<ReadonlyArray<Report>> => {
   const apart = canHaveOwnNetwork() ? files.filter(isOffline) : []
   return Promise.all([
     ...(apart.length > 0 ? [runTests(["--only-failures", ...exactly(apart)], { env, hasOwnNetwork: true })] : []),
     runTests(["--only-failures", ...exactly(files.filter((file) => !isPatient(file) && !apart.includes(file)))], {
       env
     }),
-    runTests(["--only-failures", ...exactly(files.filter(isPatient))], { env, isLowPriority: true })
+    runPatient(files.filter(isPatient), env)
   ])
+}
+
+const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
+  const env = await buildTestExecutable()
+  if (selection.length > 0)
+    return [await runTests(selection, { env }), ...(hasClients ? [await runConformance(env)] : [])]
+  const files = filesOf("system")
+  if (!hasClients) return runLanes(files, env)
+  const reports = await runLanes(
+    files.filter((file) => !isBesideClients(file)),
+    env
+  )
+  return [...reports, ...(await Promise.all([runConformance(env), runPatient(files.filter(isBesideClients), env)]))]
 }
 
 const args = process.argv.slice(2)
 const selection = args.filter((argument) => argument !== "--conformance" && argument !== "--system")
-const reports: Array<Report> = []
-if (args.includes("--system")) reports.push(...(await runSystem(selection)))
-else if (selection.length > 0) reports.push(await runTests(selection))
-else reports.push(...(await runQuick()))
-if (args.includes("--conformance")) reports.push(await runConformance())
-finish(reports)
+const hasClients = args.includes("--conformance")
+if (args.includes("--system")) finish(await runSystem(selection, hasClients))
+const reports = selection.length > 0 ? [await runTests(selection)] : await runQuick()
+finish(hasClients ? [...reports, await runConformance()] : reports)

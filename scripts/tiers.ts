@@ -4,17 +4,23 @@ import { join } from "node:path"
 /** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds, and what takes too long. */
 export type Tier = "quick" | "system" | "hunt"
 
+/** Patient tests that share no build with others. If the real clients run too, these use the time that the clients spend waiting. */
+const besideClients: ReadonlyArray<string> = [
+  "packages/reefkv/test/fromGit.system.test.ts",
+  "packages/sim/test/{applications.system,determinism,mutants}.test.ts",
+  "scripts/typeErrors.system.test.ts"
+]
+
 /**
  * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the time
  * that the others spend waiting.
  */
 const patient: ReadonlyArray<string> = [
-  "packages/reefkv/test/{fromGit.system,package}.test.ts",
+  ...besideClients,
+  "packages/reefkv/test/package.test.ts",
   "packages/reefkv/test/betterAuth/suites.system.test.ts",
   "packages/reefkv/test/frameworks/recipes.test.ts",
-  "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
-  "packages/sim/test/{applications.system,determinism,mutants}.test.ts",
-  "scripts/typeErrors.system.test.ts"
+  "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts"
 ]
 
 /**
@@ -26,7 +32,7 @@ const offline: ReadonlyArray<string> = [
   "chaos/test/**",
   "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{kubernetes,life}/**",
-  "packages/reefkv/test/{appNode,sharedNode}.system.test.ts"
+  "packages/reefkv/test/{appNode,releases/cluster,sharedNode}.system.test.ts"
 ]
 
 const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
@@ -41,8 +47,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/client/test/realCluster.test.ts",
     "packages/ctl/test/{backup,consistencyCheck,ctl,prompt,removeStore,shell,status,unsafe}.test.ts",
     "packages/process/test/{board,frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
-    "packages/reefkv/test/{executable,guides,readme,secureGuide,start}.test.ts",
-    "scripts/release.test.ts"
+    "packages/reefkv/test/{executable,guides,readme,secureGuide,start}.test.ts"
   ],
   hunt: [
     "packages/client/test/tikv/variants.test.ts",
@@ -62,6 +67,8 @@ const isIn = (some: ReadonlyArray<string>, file: string): boolean =>
   some.some((pattern) => new Bun.Glob(pattern).match(file))
 
 export const isPatient = (file: string): boolean => isIn(patient, file)
+
+export const isBesideClients = (file: string): boolean => isIn(besideClients, file)
 
 export const isOffline = (file: string): boolean => isIn(offline, file)
 
