@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { build } from "esbuild"
 import { writeRepository } from "./installable.ts"
 
-const installTimeoutMs = 300_000
+const installTimeoutMs = 900_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-git-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }), installTimeoutMs)
 

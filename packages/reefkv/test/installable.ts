@@ -28,6 +28,8 @@ export const writeTarball = (folder: string): string => {
 export const writeRepository = (folder: string): string => {
   const repository = join(folder, "repository")
   run(["git", "init", "--quiet", "--bare", repository], folder)
+  // Each clone would look for deltas and compress the files, which takes longer than copying them.
+  for (const setting of ["core.compression", "pack.window"]) run(["git", "config", setting, "0"], repository)
   const user = ["-c", "user.name=test", "-c", "user.email=test@example.com"]
   const git = ["git", `--git-dir=${repository}`, "--work-tree=.", ...user]
   const workspace = join(import.meta.dir, "../../..")

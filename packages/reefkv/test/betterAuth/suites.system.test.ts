@@ -7,7 +7,7 @@ import manifest from "../../package.json" with { type: "json" }
 import { run, writeTarball } from "../installable.ts"
 import suites from "./suites/package.json" with { type: "json" }
 
-const timeoutMs = 300_000
+const timeoutMs = 900_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-better-auth-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }), timeoutMs)
 
