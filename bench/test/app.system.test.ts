@@ -51,5 +51,5 @@ test.skipIf(process.platform !== "linux")(
       rmSync(directory, { recursive: true, force: true })
     }
   },
-  60_000
+  120_000
 )

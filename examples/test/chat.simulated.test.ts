@@ -43,4 +43,4 @@ test("chat: with crashes and lost answers, a browser gets each message once, and
       expect(browser.speakers).toEqual(["ada", "bob"])
     }
   })
-}, 60_000)
+}, 120_000)

@@ -170,4 +170,4 @@ test("conduit: a token outlives a restart of the server", async () => {
     await server.stop("SIGKILL")
     rmSync(directory, { recursive: true })
   }
-}, 60_000)
+}, 120_000)

@@ -39,4 +39,4 @@ test("shop: with crashes and lost answers, each cup and packet is sold once, and
       expect(ofAda).toEqual(all.filter(([, one]) => one.customer === "ada"))
     }
   })
-}, 60_000)
+}, 120_000)

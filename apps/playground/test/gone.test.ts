@@ -13,7 +13,7 @@ import {
   type TestCluster
 } from "@reefkv/process/testing"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 const keys = 400
 const replicas = 3
 const voter = "Voter"

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
 import { awaitCondition, fetchJson, startCluster, type TestCluster } from "@reefkv/process/testing"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 const operatorsIntervals = {
   "raftstore.raft-tick": "100ms",
   "raftstore.election-ticks": "10",

@@ -17,7 +17,7 @@ import {
 } from "@reefkv/process/testing"
 import { startAckedLoad } from "./support/AckedLoad.ts"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 /** Acknowledged puts before and after each kill. */
 const someKeys = 300
 

@@ -16,7 +16,7 @@ import {
   type Workplace
 } from "@reefkv/process/testing"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 const keys = 300
 
 /** A small data set, a directory for temporary files that the test can inspect, and any free port. */

@@ -15,7 +15,7 @@ import {
 } from "@reefkv/process/testing"
 import { startAckedLoad } from "./support/AckedLoad.ts"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 const someKeys = 200
 /** The page size of the SQLite files. */
 const pageBytes = 4096

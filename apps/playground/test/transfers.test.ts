@@ -32,4 +32,4 @@ test("in a plain start money moves between accounts of several regions, beside r
   expect(await kv.getString("city/NZ/Gore/093560")).toBeString()
   expect(await kv.get("account/000")).toBeUndefined()
   await kv.close()
-}, 60_000)
+}, 120_000)

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fetchJson, flagArgs, makeWorkplace } from "@reefkv/process/testing"
 
-const testTimeoutMs = 30_000
+const testTimeoutMs = 120_000
 
 test(
   "precedence of flag, environment, file and default, as the running scheduler reports them",

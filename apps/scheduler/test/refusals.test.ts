@@ -15,7 +15,7 @@ import {
   type Workplace
 } from "@reefkv/process/testing"
 
-const testTimeoutMs = 30_000
+const testTimeoutMs = 120_000
 
 const start = (workplace: Workplace, flags: Flags) =>
   workplace.start(

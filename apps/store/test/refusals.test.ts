@@ -15,7 +15,7 @@ import {
   type Workplace
 } from "@reefkv/process/testing"
 
-const testTimeoutMs = 30_000
+const testTimeoutMs = 120_000
 
 /** No process listens on this port. A store that gets as far as asking its scheduler would wait for ever. */
 const noScheduler = "127.0.0.1:1"

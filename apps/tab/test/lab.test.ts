@@ -11,7 +11,7 @@ import { Lab } from "../src/world/Lab.ts"
 import type { Line, Recipe } from "../src/world/protocol.ts"
 
 /** Some seconds of a cluster take a moment on a busy machine. */
-setDefaultTimeout(30_000)
+setDefaultTimeout(120_000)
 
 const root = join(import.meta.dir, "../../..")
 

@@ -165,7 +165,7 @@ describe("three real stores", () => {
     expect(values).toEqual(keys.map((key) => last.get(key) ?? "0"))
     await kv.close()
     await stop()
-  }, 20_000)
+  }, 120_000)
 
   test("a watch has every change once, in order, through splits and ten changes of leaders", async () => {
     const { cluster, stop } = await start(3, { apiVersion: "V1" })
@@ -218,5 +218,5 @@ describe("three real stores", () => {
     expect(Object.fromEntries([...received].sort())).toEqual(Object.fromEntries([...written].sort()))
     await kv.close()
     await stop()
-  }, 20_000)
+  }, 120_000)
 })

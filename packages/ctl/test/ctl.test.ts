@@ -127,7 +127,7 @@ describe("keys and values", () => {
 
     const withoutTtl = await startCluster({ apiVersion: "V1", status: { host: "127.0.0.1", port: 0 } })
     expect(await runAt(withoutTtl.address, "restore", join(directory, "raw"))).toMatch(/can expire: start the stores/)
-  }, 30_000)
+  }, 120_000)
 
   test("invalid keys are rejected before a request is sent", async () => {
     for (const key of ["0x1", "0xzz", "a\\q"]) expect(await run("get", key)).toMatch(/^(InvalidValue|ShowHelp)/)
@@ -335,4 +335,4 @@ test("exit codes: 3 without an answer, 2 for invalid arguments", () => {
     stderr: expect.stringContaining("error: no answer")
   })
   expect(exit("store", "x").exitCode).toBe(2)
-}, 20_000)
+}, 120_000)

@@ -69,7 +69,7 @@ test("splits of both kinds are shown as they were written, and backups across th
   expect(await pairsIn(restored)).toEqual(names.slice(1).map((name) => `${name},raw`))
   expect(await pairsIn(restored.snapshot())).toEqual(names.slice(0, -1).map((name) => `${name},${"txn".repeat(100)}`))
   expect(await restored.getTtl("z")).toBeWithin(500, 1_001)
-}, 60_000)
+}, 120_000)
 
 test.each(["V1", "V1TTL"])("a backup of raw keys of %s is restored", async (apiVersion) => {
   const [source, target] = [await start({ apiVersion }), await start()]

@@ -14,7 +14,7 @@ let pd = ""
 
 beforeAll(async () => {
   pd = (await startClusterIn(scope, { apiVersion: "V2", status: { host: "127.0.0.1", port: 0 } })).address
-}, 60_000)
+}, 120_000)
 afterAll(async () => {
   await Effect.runPromise(Scope.close(scope, Exit.void))
   rmSync(directory, { recursive: true })

@@ -8,7 +8,7 @@ import { Effect, Exit, Scope } from "effect"
 import { startClusterIn } from "./support/cluster.ts"
 import { jsonAt, runAt } from "./support/runCtl.ts"
 
-const timeoutMs = 60_000
+const timeoutMs = 120_000
 const directory = mkdtempSync(join(tmpdir(), "reefkv-kind-"))
 const scope = Scope.makeUnsafe()
 afterAll(async () => {

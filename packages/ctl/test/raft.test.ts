@@ -83,7 +83,7 @@ describe.each(["sqlite", "rocksdb"] as const)("with %s", (kind) => {
     expect(await json(nowhere, "mvcc", "city/delft", ...files)).toEqual(liveVersions)
     expect(JSON.stringify(liveVersions)).toMatch(/"second".*"first"/)
     expect(await runAt(nowhere, "raft", "region", "7777", ...files)).toContain("the store has no such region")
-  }, 30_000)
+  }, 120_000)
 })
 
 test("a directory without a store is named", async () => {

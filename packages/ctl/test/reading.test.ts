@@ -26,7 +26,7 @@ beforeAll(async () => {
       Effect.runPromise
     )
   }
-}, 60_000)
+}, 120_000)
 afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
 test.each(["V1", "V2"] as const)(

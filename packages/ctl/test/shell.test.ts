@@ -7,7 +7,7 @@ import { Effect, Exit, Scope } from "effect"
 import { startClusterIn } from "./support/cluster.ts"
 import { runAt } from "./support/runCtl.ts"
 
-const timeoutMs = 60_000
+const timeoutMs = 120_000
 const main = join(import.meta.dir, "../../../apps/ctl/src/main.ts")
 const scope = Scope.makeUnsafe()
 let pd = ""

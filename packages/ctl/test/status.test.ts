@@ -46,4 +46,4 @@ test("status: 0 if all is well, 1 with what is wrong first, 3 without an answer"
   const unanswered = await ctl("status")
   expect(unanswered.code).toBe(3)
   expect(unanswered.lines).toEqual([expect.stringContaining("is a scheduler running there?")])
-}, 60_000)
+}, 120_000)

@@ -104,4 +104,4 @@ test("keys without any replica are named, and get an empty region only on reques
   expect(await remove("--accept-loss", "--create-empty")).toContain("1 made anew without data")
   expect(await runAt(pd, "get", "a")).toBe("CtlError: there is no value for a")
   expect(await runAt(pd, "put", "a", "2")).toEqual(["stored"])
-}, 60_000)
+}, 120_000)

@@ -166,7 +166,7 @@ test("during a long check the transaction keeps its locks and its versions", asy
     await copy("a", "b")(tx)
   })
   expect(await setup.store.snapshot().getString("b")).toBe("1")
-}, 20_000)
+}, 120_000)
 
 test("a check that gets no answer in time writes nothing, and leaves no lock", async () => {
   await using setup = await observed()

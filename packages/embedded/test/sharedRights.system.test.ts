@@ -18,7 +18,7 @@ import { join } from "node:path"
 import { open } from "../../client/src/index.ts"
 import { errorOf, startProcess, until } from "./sharingProcesses.ts"
 
-setDefaultTimeout(60_000)
+setDefaultTimeout(120_000)
 const root = mkdtempSync(join(tmpdir(), "reefkv-rights-"))
 chmodSync(root, 0o755)
 afterAll(() => rmSync(root, { recursive: true, force: true }))

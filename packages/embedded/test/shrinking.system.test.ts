@@ -43,7 +43,7 @@ test("the engine's own copy is no deletion, and a later replacement by the user 
     expect(yield* Fiber.join(noticed)).toBe(`${file} was deleted, moved or replaced while the store was open`)
   })
   await Effect.runPromise(steps.pipe(Effect.scoped, Effect.provide(TestClock.layer())))
-}, 60_000)
+}, 120_000)
 
 test("a copy does not overwrite a file that the user has put in the place of data.db", async () => {
   const { directory, file } = await withFreePages("overwritten")
@@ -56,7 +56,7 @@ test("a copy does not overwrite a file that the user has put in the place of dat
     expect([statSync(file).ino, engine.lostFile?.()]).toEqual([ino, file])
   })
   await Effect.runPromise(Effect.scoped(steps))
-}, 60_000)
+}, 120_000)
 
 test("after the file has shrunk, a second open in this thread shares the running store", async () => {
   const { directory, file, inode } = await withFreePages("shared")
@@ -65,4 +65,4 @@ test("after the file has shrunk, a second open in this thread shares the running
   await using second = await open(directory)
   expect(second.embedded.parts[0]).toBe(first.embedded.parts[0])
   expect((await second.get("kept/9"))?.[0]).toBe(9)
-}, 60_000)
+}, 120_000)

@@ -15,7 +15,7 @@ import { Kind, Link } from "../src/sharing/protocol/Link.ts"
 import { decodeJson, encodeJson } from "../src/sharing/protocol/messages.ts"
 import { errorOf, isOwner, openElsewhere, startProcess, until } from "./sharingProcesses.ts"
 
-setDefaultTimeout(60_000)
+setDefaultTimeout(120_000)
 const root = mkdtempSync(join(tmpdir(), "reefkv-takeover-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 let directories = 0

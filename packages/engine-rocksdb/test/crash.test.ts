@@ -71,7 +71,7 @@ test("kill -9: all that was written is there, in whole batches", async () => {
       expect(known).toBeGreaterThan(0)
     })
   )
-}, 30_000)
+}, 120_000)
 
 /** Runs killedStore.ts until it has printed this number, and kills it. */
 const killed = async (

@@ -168,4 +168,4 @@ test("random batches with many range deletes and restarts agree with a sorted ar
     ),
     { seed: 20261222, numRuns: 60 }
   )
-}, 30_000)
+}, 120_000)

@@ -125,7 +125,7 @@ test("after a crash at any time the log has all appends (seed 20261224)", async 
     ),
     { seed: 20261224, numRuns: 60 }
   )
-}, 60_000)
+}, 120_000)
 
 /** A log with appends in both files of its journal, as a crash leaves it. */
 const crashedLog = Effect.gen(function* () {

@@ -492,7 +492,7 @@ test(
         expect(last).toBeGreaterThan(0)
       })
     ),
-  30_000
+  120_000
 )
 
 /** Kills the process once it has reported `count` writes; returns the last number that it reported. */

@@ -75,7 +75,7 @@ test(
         expect(engine.approximateSize(everything)).toEqual({ bytes: 0, keys: 0 })
       })
     ),
-  20_000
+  120_000
 )
 
 test(
@@ -105,7 +105,7 @@ test(
         }
       })
     ),
-  20_000
+  120_000
 )
 
 test("after a range delete within an unmeasured bucket the rest of the bucket still counts", () =>

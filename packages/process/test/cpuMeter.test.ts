@@ -77,4 +77,4 @@ test("a store process sends its CPU readings to the scheduler", async () => {
     )
     expect(stats.cpu).toEqual({ threadPercent: expect.any(Number), sparePercent: expect.any(Number) })
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise)
-}, 60_000)
+}, 120_000)

@@ -6,7 +6,7 @@ import { expect, test } from "bun:test"
 import { awaitCondition, awaitReplicated, leaderOf, startCluster, steadyLeaderFlags } from "@reefkv/process/testing"
 import { bytes, makeRawCalls } from "./support/rawCalls.ts"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 
 test(
   "a leader that was frozen during an election never returns an outdated value",

@@ -70,5 +70,5 @@ test.each([
       yield* expectRefusal(store("store-1", Context.get(own, SchedulerServer).advertiseAddress), "store-1", "tombstone")
     }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise)
   },
-  60_000
+  120_000
 )

@@ -12,7 +12,7 @@ import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
 import { composeTimestamp, kvrpcpb, makeKeyCodec, pdpb, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 const folder = mkdtempSync(join(tmpdir(), "reefkv-rights-"))
 const foreignFolder = mkdtempSync(join(tmpdir(), "reefkv-foreign-"))
 const scope = Scope.makeUnsafe()

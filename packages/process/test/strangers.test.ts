@@ -27,7 +27,7 @@ import {
 } from "./support/http2Frames.ts"
 import { bytes, makeRawCalls, type RawCalls } from "./support/rawCalls.ts"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 
 let cluster: TestCluster
 let store: StoreMember

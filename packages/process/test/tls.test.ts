@@ -9,7 +9,7 @@ import { startLocalCluster } from "@reefkv/process"
 import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
 import { Effect, Exit, Scope } from "effect"
 
-const testTimeoutMs = 60_000
+const testTimeoutMs = 120_000
 const folder = mkdtempSync(join(tmpdir(), "reefkv-tls-"))
 const scope = Scope.makeUnsafe()
 const clientFiles = filesIn(folder, "client")

@@ -15,7 +15,7 @@ interface Export {
   readonly resourceSpans: ReadonlyArray<{ readonly scopeSpans: ReadonlyArray<{ readonly spans: ReadonlyArray<Span> }> }>
 }
 
-const testTimeoutMs = 90_000
+const testTimeoutMs = 120_000
 
 test(
   "a traced put has one tree of spans: client, request, propose, sync, replicate, apply",

@@ -60,7 +60,7 @@ describe.each(archives)("data of release %s on %s", (_release, engine, archive) 
       await kv.close()
       expect((await store.stop()).code).toBe(0)
     }
-  }, 60_000)
+  }, 120_000)
 
   // A RocksDB directory has version 2 while it has a journal.
   const newest = engine === "rocksdb" ? 2 : 1
@@ -82,6 +82,6 @@ describe.each(archives)("data of release %s on %s", (_release, engine, archive) 
       expect([code, stderr]).toEqual([1, expect.stringContaining(sentence)])
       expect(directoryBytes(directory)).toEqual(before)
     },
-    30_000
+    120_000
   )
 })

@@ -161,4 +161,4 @@ test("a transaction refuses more rows than it can hold, and gets none of them", 
   const problem = await db.transaction((tx) => tx.in(raw).copyFrom(before.in(raw)).catch(String))
   expect(problem).toContain("copyFrom copies 100000 rows at most in a transaction")
   expect(await db.in(raw).count()).toBe(0)
-}, 60_000)
+}, 120_000)

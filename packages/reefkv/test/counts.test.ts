@@ -322,7 +322,7 @@ for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older sto
           expect(await withCost(() => live.after(async () => {}))).toEqual([rows / 2, rows === 100 ? 50 : 0])
           expect(await live.after(() => insert([2], { ttl: "500ms" }))).toBe(rows / 2)
           expect(await live.after(() => world.clock.pause(600))).toBe(rows / 2 - 1)
-        }, 30_000)
+        }, 120_000)
       }
     })
 

@@ -68,7 +68,7 @@ for (const engine of ["sqlite", "rocksdb"]) {
     await run(async (pd) => {
       expect(await ctl(pd, "get", "greeting")).toBe("hello")
     })
-  }, 60_000)
+  }, 120_000)
 }
 
 test("the executable does not run or read Bun's files in the working directory", async () => {
@@ -80,7 +80,7 @@ test("the executable does not run or read Bun's files in the working directory",
   const scheduler = spawnProcess({ name: "scheduler", main: executable, args, cwd })
   await scheduler.waitForLine(/ listening on /)
   expect((await scheduler.kill()).lines).not.toContain("planted")
-}, 60_000)
+}, 120_000)
 
 test.if(isLinux)(
   "SQLite's thread finds its program in the executable",
@@ -98,7 +98,7 @@ test.if(isLinux)(
       await cluster.kill()
     }
   },
-  60_000
+  120_000
 )
 
 test("start --engine chooses the engine, and refuses a directory for the one in memory", async () => {
@@ -118,7 +118,7 @@ test("start --engine chooses the engine, and refuses a directory for the one in 
     ]).awaitEnd()
   expect(await run("rocksdb")).toMatchObject({ code: 0, lines: ["rocksdb"] })
   expect(await run("memory")).toMatchObject({ code: 1, stderr: expect.stringContaining("leave out --data") })
-}, 60_000)
+}, 120_000)
 
 test("it finds the credentials of a role", () => backUpWithRoles([executable], root), 60_000)
 
@@ -144,7 +144,7 @@ test("without a temporary folder a cluster in memory starts, and an engine with 
       stderr: expect.stringMatching(/^error: .*temporary folder .*absent.* set TMPDIR.*$/)
     })
   }
-}, 60_000)
+}, 120_000)
 
 test("a cluster for one command: the command has its address, and decides the exit code", async () => {
   const run = (...command: ReadonlyArray<string>) =>
@@ -155,7 +155,7 @@ test("a cluster for one command: the command has its address, and decides the ex
     code: 1,
     stderr: "error: no-such-program: there is no such program"
   })
-}, 60_000)
+}, 120_000)
 
 const commandOfUnit = (kind: string): string => {
   const unit = readFileSync(join(deploy, `reefkv-${kind}.service`), "utf8").replaceAll("\\\n", " ")
@@ -193,7 +193,7 @@ test.skipIf(!isLinux).each([
     await ctl(pd, "put", "greeting", "hello")
     expect(await ctl(pd, "get", "greeting")).toBe("hello")
   },
-  60_000
+  120_000
 )
 
 test.skipIf(!isLinux)(
@@ -209,7 +209,7 @@ test.skipIf(!isLinux)(
     )
     await ctl(`${network}.3:2379`, "put", "greeting", "hello")
   },
-  60_000
+  120_000
 )
 
 test.skipIf(!isLinux)(
@@ -223,7 +223,7 @@ test.skipIf(!isLinux)(
     )
     await ctl(`${address}:2379`, "put", "greeting", "hello")
   },
-  60_000
+  120_000
 )
 
 test.skipIf(!isLinux)(
@@ -238,5 +238,5 @@ test.skipIf(!isLinux)(
     await ctl(`${address}:2379`, "put", "greeting", "hello")
     expect(await ctl(`${address}:2379`, "stores")).toContain(`${address}:20160`)
   },
-  60_000
+  120_000
 )

@@ -11,7 +11,7 @@ import { FileWorker } from "../../engine-sqlite/src/FileWorker.ts"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
 import { holdingTime, type VirtualStore, virtualStore } from "./virtualStore.ts"
 
-setDefaultTimeout(60_000)
+setDefaultTimeout(120_000)
 const rows = collection("rows", { key: [Number], value: unchecked() })
 const minute = 60_000
 

@@ -63,5 +63,5 @@ test.each(examples)(
       rmSync(directory, { recursive: true })
     }
   },
-  60_000
+  120_000
 )

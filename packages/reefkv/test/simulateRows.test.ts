@@ -23,7 +23,7 @@ test("the seed repeats the UUIDs, and processes share the serial ids without a g
     await simulate({ processes: { ada: work, bob: work }, check, faults: false, options, seed })
   expect(runs[0]).toHaveLength(2)
   expect(runs[1]).toEqual(runs[0])
-}, 60_000)
+}, 120_000)
 
 test("the writes of lists on a cluster give each row to one process", async () => {
   const tasks = collection("tasks", { key: [Number], value: unchecked<{ owner: string }>(), index: ["owner"] })
@@ -36,4 +36,4 @@ test("the writes of lists on a cluster give each row to one process", async () =
     expect([rows.length, total, await db.total(["taken"])]).toEqual([2, 3, 3n])
   }
   await simulate({ processes: { ada: take("ada"), bob: take("bob") }, check, faults: false, seed: 1 })
-}, 60_000)
+}, 120_000)

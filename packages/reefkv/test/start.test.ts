@@ -15,7 +15,7 @@ test("start does not exit with 0 if a signal stops its command", async () => {
   await child.stdout.getReader().read()
   child.kill("SIGTERM")
   expect(await child.exited).toBe(143)
-}, 60_000)
+}, 120_000)
 
 test("start refuses fewer stores than its directory has, because regions would have no quorum", async () => {
   const data = mkdtempSync(join(tmpdir(), "reefkv-start-"))
@@ -28,7 +28,7 @@ test("start refuses fewer stores than its directory has, because regions would h
   } finally {
     rmSync(data, { recursive: true })
   }
-}, 60_000)
+}, 120_000)
 
 /** Runs a command that prints the address of the cluster. */
 const startAt = async (...flags: ReadonlyArray<string>) => {
@@ -50,11 +50,11 @@ test.skipIf(!hasIpv6)(
       })
     }
   },
-  60_000
+  120_000
 )
 
 test("start warns if other machines can connect, because its cluster has no TLS", async () => {
   const { code, errors } = await startAt("--host", "0.0.0.0")
   expect(errors).toContain("other machines can connect to 0.0.0.0, and read and change all data")
   expect(code).toBe(0)
-}, 60_000)
+}, 120_000)

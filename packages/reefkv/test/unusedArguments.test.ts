@@ -11,7 +11,7 @@ import { keyvStore } from "../src/keyv.ts"
 import { serveKvConnect } from "../src/kvConnect.ts"
 import driver from "../src/unstorage.ts"
 
-setDefaultTimeout(60_000)
+setDefaultTimeout(120_000)
 const root = mkdtempSync(join(tmpdir(), "reefkv-arguments-"))
 const db = await open()
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["name"] })

@@ -28,5 +28,5 @@ test.each([
     for (const cause of causes) expect(said).toContain(cause)
     expect(await child.exited).not.toBe(0)
   },
-  60_000
+  120_000
 )

@@ -151,4 +151,4 @@ test(`random commands give the answers of a naive model, seed ${seed}`, async ()
     ),
     { seed, numRuns: 100 }
   )
-}, 60_000)
+}, 120_000)

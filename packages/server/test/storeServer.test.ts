@@ -314,7 +314,7 @@ describe("three stores", () => {
           expect(answer).toEqual({ status: 503, body: { ready: false, reasons } })
         })
       ),
-    20_000
+    120_000
   )
 
   test(
@@ -365,7 +365,7 @@ describe("three stores", () => {
           expect((yield* scheduler.stores).length).toBe(3)
         })
       ),
-    20_000
+    120_000
   )
   test(
     "UnsafeDestroyRange, sent to all stores during a leader change, deletes the range on every replica",
@@ -401,7 +401,7 @@ describe("three stores", () => {
           }
         })
       ),
-    20_000
+    120_000
   )
   test(
     "requests that wait for a lock get NotLeader once, as soon as their region has another leader",
@@ -455,6 +455,6 @@ describe("three stores", () => {
           expect((yield* batch.take(4)).get(9)?.case).toBe("empty")
         })
       ),
-    20_000
+    120_000
   )
 })

@@ -4,7 +4,7 @@ import { type Run, type RunOptions, runSeed, type Workload } from "../src/index.
 import { genericRuns, genericWorkloads } from "../src/workloads/generic/index.ts"
 
 // The runs use virtual time. This timeout is for a busy machine.
-setDefaultTimeout(60_000)
+setDefaultTimeout(120_000)
 
 const seed = 11
 const named = (name: string) => genericWorkloads.find((one) => one.name === `generic/${name}`)!

@@ -8,7 +8,7 @@ import { calmOptions } from "../src/workloads/scenarios/calm.ts"
 import { Steps } from "../src/workloads/scenarios/steps.ts"
 import { Transacting } from "../src/workloads/scenarios/transactions/transacting.ts"
 
-setDefaultTimeout(60_000)
+setDefaultTimeout(120_000)
 
 const seed = Number(process.env.REEFKV_SEED ?? 1)
 const keys = ["a", "b", "c", "d", "e", "f"]

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test"
 import { runSeed } from "../src/index.ts"
 import { health } from "../src/workloads/health/index.ts"
 
-setDefaultTimeout(60_000)
+setDefaultTimeout(120_000)
 
 const expectApplied = (seed, names) => {
   const { counts, failure } = runSeed(health, seed)

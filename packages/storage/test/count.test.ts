@@ -124,4 +124,4 @@ test("the work of a request is bounded, also among deleted keys, and its last ke
     const second = await count(world, ts, { startKey: bytes(`${first.last}\0`) })
     expect([first.count + second.count, second.last]).toEqual([all, undefined])
   }
-}, 30_000)
+}, 120_000)

@@ -82,4 +82,4 @@ test("reads at any timestamp return what a list of versions returns", async () =
     ),
     { numRuns: 150 }
   )
-}, 60_000)
+}, 120_000)

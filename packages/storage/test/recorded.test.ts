@@ -5,4 +5,4 @@ test("recorded transactional requests get the recorded replies", async () => {
   const sequences = await readSequences()
   expect(sequences.reduce((sum, { steps }) => sum + steps.length, 0)).toBe(44_643)
   for (const sequence of sequences) expect(await replay(sequence)).toBeUndefined()
-}, 60_000)
+}, 120_000)

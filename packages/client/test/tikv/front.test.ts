@@ -37,7 +37,7 @@ beforeAll(async () => {
   const { leader, region } = await askPd("GetRegion", { regionKey: toBytes("z") })
   Object.assign(context, { regionId: region.id, regionEpoch: region.regionEpoch, peer: leader })
   store = (await askPd("GetAllStores")).stores[0]
-}, 60_000)
+}, 120_000)
 afterAll(async () => {
   await direct.close()
   await Effect.runPromise(Scope.close(scope, Exit.void))

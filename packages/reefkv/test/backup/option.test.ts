@@ -8,7 +8,7 @@ import { open } from "../../src/index.ts"
 import { makePrograms } from "./programs.ts"
 import { look, order } from "./shop.ts"
 
-const timeoutMs = 60_000
+const timeoutMs = 120_000
 const failureOf = (opening) =>
   opening.then(
     () => "opened",

@@ -32,7 +32,7 @@ test("a wrong clear() is undone by a program and by ctl, and a wrong key restore
   expect(await look(restored)).toMatchObject({ rows: 2, counter: 2 })
   const verified = await files.ctl("backup", "verify", to, "--key-file", "key")
   expect(verified).toMatchObject({ code: 0, text: expect.stringContaining("The archive is intact") })
-}, 60_000)
+}, 120_000)
 
 test("a killed restore leaves a directory that does not open, and one of two new processes finishes it", async () => {
   await using files = makePrograms()

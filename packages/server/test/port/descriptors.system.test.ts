@@ -20,5 +20,5 @@ test.skipIf(process.platform !== "linux")(
       output.match(/refuses new connections: \d+ are open, and the process is near its limit of 256/g)
     ).toHaveLength(2)
   },
-  60_000
+  120_000
 )

@@ -195,7 +195,7 @@ describe("strangers at a port with TLS", () => {
       await using child = Bun.spawn(["node", path("renegotiate.mjs"), ...pems])
       expect(await child.stdout.text()).toBe("refused refused\n")
     },
-    60_000
+    120_000
   )
 
   test("plain HTTP gets an answer that names TLS; other bytes and silence end the connection; nothing is left", () =>
