@@ -14,10 +14,17 @@ const run = (body: Effect.Effect<void, never, Scope.Scope>) => Effect.runPromise
 
 type Headers = Readonly<Record<string, string>>
 
+/** It closes before its server stops, which would wait a second for that. */
+const openWire = Effect.acquireRelease(
+  Effect.sync(() => new Wire()),
+  (wire) => Effect.sync(() => wire.destroy())
+)
+
 /** A server with one connection, and functions that send calls as frames. */
 const serve = (bindings: ReadonlyArray<Binding>, heldBytesMax = 1_000_000) =>
-  Effect.map(makeGrpcServer({ bindings, graceMs: 100, receiveBytesMax: 100_000, heldBytesMax }), (server) => {
-    const wire = new Wire()
+  Effect.gen(function* () {
+    const server = yield* makeGrpcServer({ bindings, graceMs: 100, receiveBytesMax: 100_000, heldBytesMax })
+    const wire = yield* openWire
     let nextId = 1
     server.accept(wire)
     wire.push(hello)
@@ -359,7 +366,7 @@ describe("limits of what clients can make the server hold", () => {
     run(
       Effect.gen(function* () {
         const server = yield* makeGrpcServer({ bindings: [], graceMs: 0, greetingMs: 5 })
-        const [silent, polite] = [new Wire(), new Wire()]
+        const [silent, polite] = [yield* openWire, yield* openWire]
         server.accept(silent)
         server.accept(polite)
         silent.push(hello.subarray(0, 20))
