@@ -8,7 +8,7 @@ import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import { canHaveOwnNetwork, exactly, finish, runTests } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isBesideClients, isOffline, isPatient, root } from "./tiers.ts"
+import { filesOf, isBesideClients, isOffline, isPatient, isWaiting, root } from "./tiers.ts"
 
 type Env = Readonly<Record<string, string>>
 
@@ -37,11 +37,13 @@ const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.jso
  */
 const withoutThreads = { BUN_JSC_useFTLJIT: "0", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" }
 
-const runQuick = (): Promise<ReadonlyArray<Report>> =>
-  Promise.all([
-    runChecks(),
-    runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))], { env: withoutThreads })
-  ])
+const runQuick = (): Promise<ReadonlyArray<Report>> => {
+  const run = (flags: ReadonlyArray<string>, files: ReadonlyArray<string>) =>
+    runTests([...flags, "--only-failures", ...exactly(files)], { env: withoutThreads })
+  const files = filesOf("quick")
+  const busy = files.filter((file) => !isWaiting(file))
+  return Promise.all([runChecks(), run(inParallel, busy), run([], files.filter(isWaiting))])
+}
 
 const runPatient = (files: ReadonlyArray<string>, env: Env): Promise<Report> =>
   runTests(["--only-failures", ...exactly(files)], { env, isLowPriority: true })

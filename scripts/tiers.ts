@@ -4,6 +4,9 @@ import { join } from "node:path"
 /** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds, and what takes too long. */
 export type Tier = "quick" | "system" | "hunt"
 
+/** Tests of the tier `quick` that mostly wait for real timers. They get a process of their own, so that no worker's core is idle. */
+const waiting: ReadonlyArray<string> = ["packages/reefkv/test/{backup/option,releases/continuous}.test.ts"]
+
 /** Patient tests that share no build with others. If the real clients run too, these use the time that the clients spend waiting. */
 const besideClients: ReadonlyArray<string> = [
   "packages/reefkv/test/fromGit.system.test.ts",
@@ -65,6 +68,8 @@ export const root = join(import.meta.dir, "..")
 
 const isIn = (some: ReadonlyArray<string>, file: string): boolean =>
   some.some((pattern) => new Bun.Glob(pattern).match(file))
+
+export const isWaiting = (file: string): boolean => isIn(waiting, file)
 
 export const isPatient = (file: string): boolean => isIn(patient, file)
 
