@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { type Minio, minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"
 import { makePdClient } from "@reefkv/client/internal"
 import { startLocalCluster } from "@reefkv/process"
-import { freeAddresses, quickStoreFlags } from "@reefkv/process/testing"
+import { commandOf, freeAddresses, quickStoreFlags } from "@reefkv/process/testing"
 import { etcdserverpb, resource_manager, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { callEtcd } from "../../backup/src/endpoint/schedulerCalls.ts"
@@ -152,7 +152,7 @@ describe.skipIf(minioPath === undefined)(withMinio("a manual backup in S3"), () 
 
   const ctl = async (directory: string, ...args: Array<string>) => {
     const main = join(import.meta.dir, "../src/cli/reefkv.ts")
-    const child = Bun.spawn([process.execPath, main, "ctl", "--data", at(directory), ...args], {
+    const child = Bun.spawn([...commandOf(main), "ctl", "--data", at(directory), ...args], {
       env: { ...process.env, ...minio.env },
       stderr: "pipe"
     })

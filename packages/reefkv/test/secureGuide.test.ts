@@ -69,7 +69,12 @@ test(
       const named = (name: string) => collection(name, { key: [Number], value: unchecked<string>() })
       await db.in(named("users")).put([1], "Ada")
       expect(await db.in(named("users")).get(1)).toBe("Ada")
-      await expect(db.in(named("others")).put([1], "Ada")).rejects.toMatchObject({
+      // Not `rejects`: its nested event loop holds up the call for seconds.
+      const denied = await db
+        .in(named("others"))
+        .put([1], "Ada")
+        .catch((error) => error)
+      expect(denied).toMatchObject({
         reason: "denied",
         code: "missing-right"
       })

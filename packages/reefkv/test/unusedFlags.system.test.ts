@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { makeWorkplace } from "@reefkv/process/testing"
+import { commandOf, makeWorkplace } from "@reefkv/process/testing"
 
 const program = join(import.meta.dir, "../src/cli/reefkv.ts")
 
@@ -18,7 +18,7 @@ test.each([
   async (line, causes) => {
     await using workplace = makeWorkplace()
     const args = line.split(" ").map((word) => word.replace("''", ""))
-    await using child = Bun.spawn([process.execPath, program, ...args], {
+    await using child = Bun.spawn([...commandOf(program), ...args], {
       cwd: workplace.directory,
       env: { ...process.env, REEFKV_BACKUP_TO: "b" },
       stdout: "ignore",

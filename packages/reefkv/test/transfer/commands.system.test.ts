@@ -3,14 +3,18 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { commandOf } from "@reefkv/process/testing"
 import { definition } from "./files.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-files-"))
 afterAll(() => rmSync(root, { recursive: true }))
 
-const reefkv = [process.execPath, join(import.meta.dir, "../../src/cli/reefkv.ts")]
+const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const reefkv = commandOf(main)
 const run = async (args: ReadonlyArray<string>, input = "") => {
-  const child = Bun.spawn([...reefkv, ...args], { cwd: root, stdin: Buffer.from(input), stderr: "pipe" })
+  // The definition imports packages, which the executable does not find.
+  const command = args.includes(definition) ? [process.execPath, main] : reefkv
+  const child = Bun.spawn([...command, ...args], { cwd: root, stdin: Buffer.from(input), stderr: "pipe" })
   const [out, err, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited])
   return `${code} ${out}${err}`.trim()
 }
