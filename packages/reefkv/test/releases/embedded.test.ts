@@ -106,7 +106,7 @@ describe.each(archives.filter((name) => name.endsWith("killed")))("a refused ope
     const directory = join(files.directory, "store")
     await spoil(directory)
     const before = directoryBytes(directory)
-    await expect(open(directory)).rejects.toMatchObject({
+    expect(await open(directory).catch((error) => error)).toMatchObject({
       reason: "refused",
       message: expect.stringContaining(sentence)
     })
