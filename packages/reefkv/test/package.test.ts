@@ -85,7 +85,10 @@ const start = (runtime: Runtime, ...args: ReadonlyArray<string>) =>
 const outputOf = async (runtime: Runtime, ...args: ReadonlyArray<string>): Promise<string> => {
   const child = start(runtime, ...args)
   const output = await new Response(child.stdout).text()
-  expect(await child.exited).toBe(0)
+  const code = await child.exited
+  // A program that was killed after `answerTimeoutMs` has hung, or has not had the CPU.
+  const cpuMs = Number(child.resourceUsage()?.cpuTime.total) / 1_000
+  if (code !== 0) throw new Error(`${args.join(" ")} ended with ${code} after ${cpuMs} ms of CPU: ${output}`)
   return output
 }
 const firstOutputOf = async (child: ReturnType<typeof start>): Promise<string> => {
