@@ -97,8 +97,16 @@ const library = await findRocksdb(target)
 mkdirSync(dirname(outfile), { recursive: true })
 await Bun.build({
   entrypoints: [command, join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")],
-  // By default Bun would run the programs that a `bunfig.toml` in the working directory names, and read a `.env` there.
-  compile: { target: `bun-${target}`, outfile, autoloadBunfig: false, autoloadDotenv: false },
+  compile: {
+    target: `bun-${target}`,
+    outfile,
+    // By default Bun would run the programs that a `bunfig.toml` in the working directory names, and read a `.env` there.
+    autoloadBunfig: false,
+    autoloadDotenv: false,
+    // The module of `ctl import --definition` imports the program's packages, also by its aliases for paths.
+    autoloadPackageJson: true,
+    autoloadTsconfig: true
+  },
   // Without bytecode and chunks, each start parses all code, which doubles its time.
   bytecode: true,
   format: "esm",

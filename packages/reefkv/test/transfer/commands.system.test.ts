@@ -12,9 +12,7 @@ afterAll(() => rmSync(root, { recursive: true }))
 const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
 const reefkv = commandOf(main)
 const run = async (args: ReadonlyArray<string>, input = "") => {
-  // The definition imports packages, which the executable does not find.
-  const command = args.includes(definition) ? [process.execPath, main] : reefkv
-  const child = Bun.spawn([...command, ...args], { cwd: root, stdin: Buffer.from(input), stderr: "pipe" })
+  const child = Bun.spawn([...reefkv, ...args], { cwd: root, stdin: Buffer.from(input), stderr: "pipe" })
   const [out, err, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited])
   return `${code} ${out}${err}`.trim()
 }
