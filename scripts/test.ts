@@ -4,6 +4,9 @@
  * `--conformance` adds the real clients in other languages. The last line counts tests.
  */
 
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import { canHaveOwnNetwork, exactly, finish, runTests } from "./runTests.ts"
@@ -61,7 +64,9 @@ const runLanes = (files: ReadonlyArray<string>, env: Env): Promise<ReadonlyArray
 }
 
 const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
-  const env = await buildTestExecutable()
+  const scratch = mkdtempSync(join(tmpdir(), "reefkv-system-"))
+  process.once("exit", () => rmSync(scratch, { recursive: true }))
+  const env = { ...(await buildTestExecutable()), TEST_TARBALL: join(scratch, "reefkv.tgz") }
   if (selection.length > 0)
     return [await runTests(selection, { env }), ...(hasClients ? [await runConformance(env)] : [])]
   const files = filesOf("system")

@@ -16,11 +16,10 @@ const besideClients: ReadonlyArray<string> = [
 
 /**
  * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the time
- * that the others spend waiting.
+ * that the others spend waiting. There a process can get less than a tenth of a core.
  */
 const patient: ReadonlyArray<string> = [
   ...besideClients,
-  "packages/reefkv/test/package.test.ts",
   "packages/reefkv/test/betterAuth/suites.system.test.ts",
   "packages/reefkv/test/frameworks/recipes.test.ts",
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts"
@@ -50,7 +49,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/client/test/realCluster.test.ts",
     "packages/ctl/test/{backup,consistencyCheck,ctl,prompt,removeStore,shell,status,unsafe}.test.ts",
     "packages/process/test/{board,frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
-    "packages/reefkv/test/{executable,guides,readme,secureGuide,start}.test.ts"
+    "packages/reefkv/test/{executable,guides,package,readme,secureGuide,start}.test.ts"
   ],
   hunt: [
     "packages/client/test/tikv/variants.test.ts",

@@ -1,5 +1,5 @@
 /** The two forms in which users get the package: its tarball, and a git repository. */
-import { readFileSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 
@@ -12,14 +12,23 @@ export const run = (command: ReadonlyArray<string>, cwd: string, env: Record<str
 
 let tarball: Buffer | undefined
 
-/** Writes the tarball into the folder, and returns its path. It is built once for all test files that run in one process. */
+/**
+ * Writes the tarball into the folder, and returns its path. It is built once for all test files that run in one process. The
+ * processes of one run pass it on through the file TEST_TARBALL.
+ */
 export const writeTarball = (folder: string): string => {
   const path = join(folder, "reefkv.tgz")
+  const shared = process.env["TEST_TARBALL"]
+  if (shared !== undefined && existsSync(shared)) tarball ??= readFileSync(shared)
   if (tarball === undefined) {
     const built = join(folder, "package")
     run([process.execPath, join(import.meta.dir, "../scripts/build.ts"), built], folder)
     run([process.execPath, "pm", "pack", "--quiet", "--filename", path], built)
     tarball = readFileSync(path)
+    if (shared !== undefined) {
+      writeFileSync(`${shared}.${process.pid}`, tarball)
+      renameSync(`${shared}.${process.pid}`, shared)
+    }
   } else writeFileSync(path, tarball)
   return path
 }
