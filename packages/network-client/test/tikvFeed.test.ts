@@ -11,7 +11,7 @@ import { Watcher } from "../src/watch/Watcher.ts"
 import { turn } from "./clock.ts"
 
 const { ChangeDataEvent, Event, Event_LogType: Log, Event_Row: Row, Event_Row_OpType: Op } = cdcpb
-const bytes = (text: string) => new TextEncoder().encode(text)
+const bytes = (text: string) => new Uint8Array(Buffer.from(text, "latin1"))
 const text = (value?: Uint8Array) => value && new TextDecoder().decode(value)
 const watchers: Array<Watcher> = []
 afterEach(() => {
@@ -262,6 +262,12 @@ test("item 10: a watch whose registrations all end before they resolve is refuse
   expect(taken(watcher)).toEqual([])
   await lose(1)
   expect(taken(watcher)).toMatchObject({ reason: "refused", message: expect.stringContaining('begins with "r"') })
+})
+
+test("item 11: an open end is above a start that is longer than any key", async () => {
+  const t = await start()
+  t.watch("\xff".repeat(9_000), "")
+  expect(t.requests.map(({ endKey, startKey }) => Buffer.compare(startKey, endKey))).toEqual([-1])
 })
 
 test("item 11: no bound is empty, and the keys that begin with r are registered apart", async () => {

@@ -109,6 +109,10 @@ class Conn {
 
   private register(request: cdcpb.ChangeDataRequest, checksCluster: boolean): void {
     const { checkpointTs, endKey, header, regionId, requestId, startKey } = request
+    // Source: `on_min_ts` passes the bounds to `BTreeMap::range`, which panics.
+    if (isKey(startKey) && isKey(endKey) && Buffer.compare(startKey, endKey) > 0) {
+      throw this.tikv.forbid("a feed whose start is above its end ends a TiKV store")
+    }
     const store = this.open({
       message: ({ events }) => {
         for (const { event } of events) if (this.downstreams.has(downstream)) this.onEvent(downstream, event)

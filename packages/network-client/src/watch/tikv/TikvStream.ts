@@ -12,8 +12,8 @@ const { ChangeDataRequest, Event, Event_LogType } = cdcpb
 
 /** It switches on resolved timestamps in batches, and the check of the cluster id. */
 const ticdcVersion = "7.5.0"
-/** TiKV's `storage.max-key-size` is 8 KiB. */
-const aboveAllKeys = new Uint8Array(8_193).fill(0xff)
+/** TiKV's `storage.max-key-size` is 8 KiB. An end below the start would end its process. */
+const aboveAllKeys = (start: Uint8Array) => new Uint8Array(Math.max(8_193, start.length)).fill(0xff)
 /** A COMMIT has a value up to this length. A longer one is only in the PREWRITE. */
 const shortValueBytesMax = 255
 /** For values that wait for their COMMIT. Beyond it the oldest are dropped, and the watch reads them from the store. */
@@ -85,7 +85,7 @@ class TikvStream {
           requestId,
           // TiKV cannot decode an empty bound, and then drops both.
           startKey: startKey.length > 0 ? startKey : encodeMemcomparable(EMPTY),
-          endKey: endKey.length > 0 ? endKey : encodeMemcomparable(aboveAllKeys)
+          endKey: endKey.length > 0 ? endKey : encodeMemcomparable(aboveAllKeys(startKey))
         })
       },
       cancel: () => {
