@@ -61,6 +61,18 @@ test("item 8: a lock that is lost, and taken again by a late request, hides no w
   expect([runs, await kv.snapshot().getString("n")]).toEqual([2, "11"])
 })
 
+test("item 8: a lock that has found a newer version is no conflict", async () => {
+  await using t = await withClients()
+  const [kv, other] = [await t.connect(), await t.connect()]
+  const body = async (tx) => {
+    await tx.get("a")
+    await other.transaction((inner) => inner.put("n", "1"))
+    tx.put("n", `${toText(await tx.getForUpdate("n"))}2`)
+  }
+  await kv.transaction(body, { attempts: 1 })
+  expect(await kv.snapshot().getString("n")).toBe("12")
+})
+
 test("item 8: a transaction that only locks does not return values of two moments", async () => {
   await using t = await withClients()
   const [kv, other] = [await t.connect(), await t.connect()]
@@ -118,6 +130,9 @@ for (const options of [{}, { apiVersion: "V1" }] as const) {
     await expectRefusal(kv.transaction((tx) => tx.put("a", "v")))
     await expectRefusal(kv.snapshot().scan().toArray())
     await expectRefusal(kv.put("a", "v"))
+    for (const call of [() => kv.getTtl("a"), () => kv.put("a", "v", { ttlSeconds: 1 })]) {
+      expect((await failureOf(call())).message).toContain("this TiKV has storage.api-version = 2")
+    }
     await expectRefusal(kv.transaction((tx) => tx.getForUpdate("a")))
     expect(commandsTo(t)).toEqual([])
     // It does serve the keys of TiDB.

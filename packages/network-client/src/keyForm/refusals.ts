@@ -23,7 +23,7 @@ export const onlyV2 = (): KvError =>
 
 export const noTtls = (): KvError =>
   refused(
-    'this TiKV has no TTLs for raw keys, so the call was not sent. They need a new cluster with storage.enable-ttl = true. If it has storage.api-version = 2, connect with the option apiVersion: "V2"'
+    `this TiKV has no TTLs for raw keys, so the call was not sent. They need a new cluster with storage.enable-ttl = true. ${tikvAdvice}`
   )
 
 export const bothKinds = (used: string, other: string, kind: ServerKind | undefined): KvError =>

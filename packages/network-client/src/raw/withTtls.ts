@@ -15,5 +15,5 @@ export const withTtls = <A>(
   isReefKv(routing) || routing.codec.api === "V2"
     ? call()
     : Effect.flatMap(serversOf(routing).learn(deadlineMs), (kind) =>
-        kind.name === "ReefKV" || kind.isV1Ttl ? call() : Effect.fail(noTtls())
+        kind.name === "ReefKV" || kind.isV1Ttl || kind.isV2 ? call() : Effect.fail(noTtls())
       )
