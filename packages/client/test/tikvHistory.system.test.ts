@@ -212,6 +212,28 @@ describe("any PD", () => {
     expect(all.kvs.filter((one) => Buffer.from(one.key).includes("reefkv"))).toEqual([])
   })
 
+  test("item 5: a cluster whose kind is not known yet causes no report about TiKV", async () => {
+    await using t = await withClients()
+    t.intercept({ calls: { GetAllStores: async (request, next) => ({ ...(await next(request)), stores: [] }) } })
+    await (await t.connect({ tikvHistoryMs: minuteMs, timeoutMs: 50 })).close()
+    expect(t.failures).toEqual([])
+  })
+
+  test("item 6: a transaction that falls below the safe point during its prewrite does not commit", async () => {
+    await using t = await withClients({ splits: ["m"], isReleasedPd: true })
+    const kv = await t.connect()
+    const KvPrewrite = async (request, next) => {
+      const reply = await next(request)
+      t.tikv.gcSafePoint = await t.tikv.timestamp()
+      await outlastTrust()
+      return reply
+    }
+    t.intercept({ calls: { KvPrewrite } })
+    const body = (tx) => ["a", "z"].forEach((key) => void tx.put(key, "v"))
+    expect(await failureOf(kv.transaction(body, { timeoutMs: 50_000 }))).toMatchObject(collected)
+    expect(t.sent(/KvCommit/)).toEqual([])
+  })
+
   test("item 6: a transaction from below the safe point does not commit", async () => {
     await using t = await withClients()
     const [kv, other] = [await t.connect(), await t.connect()]

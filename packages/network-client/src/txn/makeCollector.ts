@@ -26,8 +26,10 @@ export const makeCollector = Effect.fnUntraced(function* (
   if (tikvHistoryMs !== undefined) {
     const onFailure = yield* OnFailure
     const round = Effect.gen(function* () {
-      if (!(yield* isTikv(routing.runner.nowMs() + routing.settings.timeoutMs))) return undefined
-      return yield* (yield* onTikv).collectIfDue(parts, partsOf, tikvHistoryMs)
+      const kind = yield* Effect.result(isTikv(routing.runner.nowMs() + routing.settings.timeoutMs))
+      // The cluster may be ReefKV's, which ignores the option. Each call reports the cause.
+      if (kind._tag === "Failure") return againMs
+      return kind.success ? yield* (yield* onTikv).collectIfDue(parts, partsOf, tikvHistoryMs) : undefined
     }).pipe(
       Effect.tapError((error) => Effect.sync(() => onFailure("collecting old versions on TiKV", error))),
       Effect.tapDefect(Effect.logError),
