@@ -2,8 +2,10 @@ export {
   type Claim,
   type CommitFeed,
   type Commits,
+  callEtcdUntil,
   callingTransaction,
   contextSlowsPromises,
+  forServers,
   hasRestoreMark,
   isInsideTransaction,
   isolationOf,
@@ -18,6 +20,7 @@ export {
   ownTransaction,
   type PdClient,
   partlyWritten,
+  pdRecordsPrefix,
   planOfOption,
   ReadSet,
   readSetBounds,
@@ -27,16 +30,13 @@ export {
   schedulers,
   serversOf,
   smallBytesMax,
-  smallKeysMax
+  smallKeysMax,
+  updatePdRecords
 } from "@reefkv/network-client/internal"
 export {
-  callEtcdUntil,
   endpointsOf,
-  forServers,
   keyspaceForm,
   makePdClient,
-  pdRecordsPrefix,
-  updatePdRecords,
   withSecurity
 } from "@reefkv/network-client/internal/connect"
 export { answersOf } from "../facade/answersOf.ts"

@@ -2,4 +2,3 @@
 export * from "../clients/networkClient.ts"
 export { keyspaceForm } from "../keyForm/KeyForm.ts"
 export { makePdClient } from "../pd/makePdClient.ts"
-export { callEtcdUntil, forServers, pdRecordsPrefix, updatePdRecords } from "../pd/pdRecords.ts"
