@@ -44,6 +44,21 @@ test("item 7: so does a raw one", async () => {
   expect(texts(entries.map(([key]) => key))).toEqual(["c", "b", "a"])
 })
 
+test("a scan learns the size of the values from a small page, because TiKV limits no response", async () => {
+  await using t = await withClients({ apiVersion: "V2" })
+  const kv = await t.connect()
+  const entries = Array.from({ length: 100 }, (_, i) => [`key ${i}`, "v"])
+  await kv.putMany(entries)
+  await kv.transaction((tx) => entries.forEach(([key, value]) => void tx.put(key, value)))
+  for (const [reader, request] of [
+    [kv, /^RawScan$/],
+    [kv.snapshot(), /^KvScan$/]
+  ]) {
+    expect(await reader.scan().toArray()).toHaveLength(100)
+    expect(t.sent(request).map(({ limit }) => limit)).toEqual([32, 64, 128])
+  }
+})
+
 test("item 8: a lock that is lost, and taken again by a late request, hides no write", async () => {
   await using t = await withClients()
   const [kv, other] = [await t.connect(), await t.connect()]

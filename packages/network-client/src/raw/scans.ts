@@ -9,7 +9,7 @@ import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Entry, ScanOptions } from "../contract/options.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { readSized, restOf, withEnd } from "../scan/pages.ts"
+import { firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead } from "../scan/ReadAhead.ts"
 import { type RawPageOptions, scanCommand } from "./commands.ts"
 import { entriesOf } from "./replies.ts"
@@ -34,7 +34,7 @@ export const scan = (routing: Routing, options: ScanOptions, defaultTimeoutMs: n
       const pageSize = Math.min(PAGE_ENTRIES_MAX, countOf("pageSize", options.pageSize ?? PAGE_ENTRIES, 1))
       const { keysOnly = false, reverse = false } = options
       const cf = cfOf(options)
-      const first: Position = { range: rangeOf(options), left, pageSize }
+      const first: Position = { range: rangeOf(options), left, pageSize: firstSize(routing, pageSize, keysOnly) }
       const ahead = new ReadAhead(routing.locator, reverse, (part, limit) =>
         readPage(routing, part, { cf, limit, reverse, keysOnly }, timeoutMs)
       )

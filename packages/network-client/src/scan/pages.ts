@@ -26,6 +26,12 @@ export interface SizedPage<Page> {
   readonly nextSize: number
 }
 
+/** TiKV refuses no response for its size, so there a small first page shows how large the values are. */
+const trialEntries = 32
+
+export const firstSize = (routing: Routing, size: number, keysOnly: boolean): number =>
+  keysOnly || isReefKv(routing) ? size : Math.min(size, trialEntries)
+
 /** Reads a page of at most `size` entries. Later ones have at most `sizeMax`. */
 export const readSized = Effect.fnUntraced(function* <Page extends { readonly entries: ReadonlyArray<Entry> }>(
   size: number,

@@ -10,7 +10,7 @@ import { endsWithin, type KeyItem, type Range } from "../contract/keys.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../contract/options.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
 import { type CachedRegion, holds } from "../routing/RegionCache.ts"
-import { readSized, restOf, withEnd } from "../scan/pages.ts"
+import { firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -293,7 +293,8 @@ export class SnapshotReads {
       this.parts.routing.runner.started(() => {
         const wanted = limitOf(options.limit)
         const { keysOnly = false, reverse = false } = options
-        const first = { range: rangeOf(options), left: wanted, size: pageEntries, hidden: 0 }
+        const size = firstSize(this.parts.routing, pageEntries, keysOnly)
+        const first = { range: rangeOf(options), left: wanted, size, hidden: 0 }
         const ahead = new ReadAhead(this.parts.routing.locator, reverse, (part, limit) =>
           this.page(part, { limit, reverse, keysOnly })
         )
