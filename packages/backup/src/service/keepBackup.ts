@@ -47,6 +47,8 @@ export interface KeptBackup {
   report(): BackupReport
   /** Sends all that has committed. If the archive is refused, or after `flushMsMax`, it returns the reason. */
   readonly flush: Effect.Effect<string | undefined>
+  /** The same, with the raw keys of a cluster. */
+  readonly flushAll: Effect.Effect<string | undefined>
   /** The flush before a close. It also releases the archive to the next container. */
   readonly finish: Effect.Effect<string | undefined>
 }
@@ -135,14 +137,11 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   })
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(attempt, pause)))
 
-  const flushOnce = Effect.suspend(() =>
-    running === undefined ? Effect.succeed(false) : Effect.isSuccess(running.flush)
-  )
-  const flush = Effect.gen(function* () {
+  const flush = Effect.fnUntraced(function* (part: "flush" | "flushAll" = "flush") {
     // No client can commit before the restore has finished.
     if (restore !== undefined) return undefined
     const earlier = attempts
-    while (!(yield* flushOnce)) {
+    while (running === undefined || !(yield* Effect.isSuccess(running[part] ?? running.flush))) {
       // A writer that has begun since this call was refused too, so waiting cannot help.
       if (stoppedAttempt > earlier) return problem
       if (attempts === earlier) yield* endOfPause.release
@@ -160,6 +159,6 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     return `${work} within ${flushMsMax / 1_000} s`
   })
   const inTime = Effect.timeoutOrElse({ duration: flushMsMax, orElse: () => whyNot })
-  const finish = Effect.tap(flush, (why) => (why === undefined && options.handover?.release) || Effect.void)
-  return { report, flush: inTime(flush), finish: inTime(finish) }
+  const finish = Effect.tap(flush(), (why) => (why === undefined && options.handover?.release) || Effect.void)
+  return { report, flush: inTime(flush()), flushAll: inTime(flush("flushAll")), finish: inTime(finish) }
 })

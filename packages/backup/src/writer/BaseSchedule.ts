@@ -138,9 +138,8 @@ export class BaseSchedule {
     return this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)
   }
 
-  /** The nodes of a cluster flush at each restart, and their raw keys have other replicas. So only a database waits for them. */
-  private rawTsOf({ ts = 0n }: Flush): bigint {
-    return this.parts.endpoint.noun === "database" ? ts : 0n
+  private rawTsOf({ ts = 0n, withRawKeys }: Flush): bigint {
+    return withRawKeys ? ts : 0n
   }
 
   onAnnounced({ entry, manifest }: Finished): void {
@@ -152,7 +151,7 @@ export class BaseSchedule {
     state.hasUnsentRawKeys = false
     // A flush may need a comparison with this base.
     this.hasNews ||= [...state.flushes].some((flush) => !this.hasBaseFor(flush))
-    const notes = (manifest.leftOut ?? []).map((text) => `. Left out: ${text}`).join("")
+    const notes = (manifest.leftOut ?? []).map((text) => `. Left out: ${text.replace(/\.$/, "")}`).join("")
     const sumOf = (field: "items" | "bytes") => manifest.files.reduce((sum, file) => sum + file[field], 0)
     const what = `${entry.raw === undefined ? "a base" : "a raw copy"} of ${plural(sumOf("items"), "key")}`
     state.emit("base", `${what} (${bytesText(sumOf("bytes"))}) is in ${archive.name}${notes}`)

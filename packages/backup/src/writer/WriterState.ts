@@ -35,6 +35,7 @@ export type Task = (typeof tasks)[number]
 export interface Flush {
   /** The commits up to this timestamp must be sent. Undefined until the writer has seen the call. */
   ts: bigint | undefined
+  readonly withRawKeys: boolean
   readonly done: Deferred.Deferred<void, BackupError>
 }
 
@@ -134,9 +135,9 @@ export class WriterState {
     this.report()
   }
 
-  readonly flush: Effect.Effect<void, BackupError> = Effect.suspend(() => {
+  flush(withRawKeys: boolean): Effect.Effect<void, BackupError> {
     if (this.stoppedBecause !== undefined) return Effect.fail(new BackupError({ message: this.stoppedBecause }))
-    const flush: Flush = { ts: undefined, done: Deferred.makeUnsafe() }
+    const flush: Flush = { ts: undefined, withRawKeys, done: Deferred.makeUnsafe() }
     this.flushes.add(flush)
     this.retryNow()
     const limitMs = this.monotonicMs() + mergeWaitMsMax
@@ -144,7 +145,7 @@ export class WriterState {
       Effect.ensuring(Effect.sync(() => this.flushes.delete(flush))),
       Effect.flatMap(() => this.waitUntil(() => !this.owesMerge(), limitMs - this.monotonicMs()))
     )
-  })
+  }
 
   /** Ends the pauses after failures. */
   readonly retryNow = (): void => {

@@ -35,6 +35,8 @@ export interface Writer {
    * For an embedded database it also waits for a raw copy if raw keys have changed. It fails only if the writer has stopped.
    */
   readonly flush: Effect.Effect<void, BackupError>
+  /** The same, but it waits for the raw keys of a cluster too. */
+  readonly flushAll?: Effect.Effect<void, BackupError>
 }
 
 const savePosition = ({ archive, endpoint }: WriterParts, { last, runningBaseTs, untilTs }: LogAppender) => {
@@ -178,7 +180,9 @@ export const runWriter = Effect.fnUntraced(function* (
   return {
     status: () => state.status(),
     stopped: Effect.asVoid(Fiber.await(fiber)),
-    flush: state.flush,
+    // The nodes of a cluster flush at each restart, and their raw keys have other replicas.
+    flush: Effect.suspend(() => state.flush(endpoint.noun === "database")),
+    flushAll: Effect.suspend(() => state.flush(true)),
     retryNow: state.retryNow,
     wake: state.wake
   }

@@ -126,6 +126,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
   yield* Effect.addFinalizer(
     Effect.fnUntraced(function* () {
       const why = yield* kept.flush
+      const whyNotRaw = why ?? (yield* kept.flushAll)
       const report = kept.report()
       yield* Effect.catch(save({ ...report, state: "stopped", problem: `${report.writer} was stopped` }), warnOnce)
       if (why !== undefined) {
@@ -135,6 +136,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
         )
       }
       yield* Console.error(`the backup to ${terminalLine(archive.name)} has all changes of transactions`)
+      if (whyNotRaw !== undefined) yield* Console.error(terminalLine(`warning: it may lack raw keys: ${whyNotRaw}`))
       yield* (yield* Shell).hasFinished ?? Effect.void
     })
   )

@@ -51,7 +51,7 @@ const reportNoWriter = Effect.fnUntraced(function* (scheduler: SchedulerServiceS
   const last = scheduler.backups?.all().find(({ source }) => source === "option")
   const problem = `${name} leads the schedulers, and has no backup.to`
   if (last !== undefined) yield* report(scheduler, { ...last, state: "stopped", problem, restorable: [] })
-  return Effect.succeed(problem)
+  return () => Effect.succeed(problem)
 })
 
 /** Fails if the settings are wrong. `name` says which process this is. `gate` keeps clients away during a restore. */
@@ -115,10 +115,9 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     // The first report precedes the first request of the term, so `open` cannot miss a restore.
     yield* reportNow
     yield* Effect.forkScoped(Effect.forever(Effect.delay(reportNow, reportEveryMs)))
-    return answeredTogether(
-      Effect.tap(kept.flush, () => reportNow),
-      flushMsMax
-    )
+    const reported = (flush: typeof kept.flush) => Effect.tap(flush, () => reportNow)
+    const ofNodes = answeredTogether(reported(kept.flush), flushMsMax)
+    return (withRawKeys: boolean) => (withRawKeys ? reported(kept.flushAll) : ofNodes)
   })
 
   const startBackup: MemberServerOptions["startBackup"] = Effect.fnUntraced(function* (scheduler, endpoint) {

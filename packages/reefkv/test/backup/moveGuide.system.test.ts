@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { freeAddresses } from "@reefkv/process/testing"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
+import { runAt } from "../../../ctl/test/support/runCtl.ts"
 import { collection, connect, queue, unchecked } from "../../src/index.ts"
 import { Reader } from "../guide/Reader.ts"
 import { makePrograms } from "./programs.ts"
@@ -99,6 +100,25 @@ test(
     expect(await db.in(mails).counts()).toMatchObject({ waiting: 0, delayed: 1 })
     await until(async () => (await db.backupStatus())?.state === "following")
     expect((await backup.stop()).stderr).toContain("has all changes")
+  },
+  timeoutMs
+)
+
+test(
+  "the flush of the guide also sends the last raw keys",
+  async () => {
+    await using programs = makePrograms({ no_proxy: "*" })
+    const [address = ""] = freeAddresses(1)
+    await programs
+      .reefkv(["node", "--data", "old", "--host", address, "--backup.to", programs.at("archive")])
+      .waitForLine(/^node of cluster/)
+    await using old = await connect(address, { timeoutMs: 60_000 })
+    for (const value of ["1", "2"]) {
+      await old.raw.put("session", value)
+      await until(async () => (await fetch(`http://${address}/backups/flush`, { method: "POST" })).ok)
+    }
+    await runAt(address, "--data", programs.at("copy"), "restore", programs.at("archive"))
+    expect(await runAt(address, "compare", programs.at("copy"))).toEqual(["1 key compared, all equal"])
   },
   timeoutMs
 )
