@@ -5,7 +5,7 @@
 import { connectionProblem, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
 import { isUnknownPath } from "@reefkv/wire/internal"
-import { Effect, Inspectable, Option, Schema } from "effect"
+import { Effect, Inspectable, Option, Predicate, Schema } from "effect"
 import { HttpBody, HttpClient, HttpClientRequest } from "effect/http"
 import { CtlError } from "./CtlError.ts"
 import { firstAnswer } from "./firstAnswer.ts"
@@ -101,12 +101,12 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     return { status, body: parsed }
   })
 
-  const successful = Effect.fnUntraced(function* (send: Send) {
-    const { body, status } = yield* answer(send)
+  const bodyOf = Effect.fnUntraced(function* ({ body, status }: { readonly body: unknown; readonly status: number }) {
     if (status >= 200 && status < 300) return body
     const said = typeof body === "string" && body.trim() !== "" ? body.trim() : `status ${status}`
     return yield* new CtlError({ message: said })
   })
+  const successful = (send: Send) => Effect.flatMap(answer(send), bodyOf)
 
   const decode = <S extends Schema.ConstraintDecoder<unknown, never>>(
     path: string,
@@ -156,6 +156,13 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     })
   })
 
+  /** For an unknown region ReefKV sends null, PD 8.5 a region with the id 0, and later ones status 404 (pd `server/api/region.go`). */
+  const findRegion = Effect.fnUntraced(function* (path: string) {
+    const { body, status } = yield* answer((base) => HttpClientRequest.get(`${base}${v1}${path}`))
+    if (status === 404 || body === null || (Predicate.hasProperty(body, "id") && body.id === 0)) return null
+    return yield* decode(v1 + path, formats.PdRegion, yield* bodyOf({ body, status }))
+  })
+
   const stores = Effect.map(get(`${v1}/stores`, formats.Stores), ({ stores }) => stores ?? [])
   /** For a request that TiKV or PD would take in another sense. Any other failure is left to that request. */
   const needsReefKv = Effect.flatMap(
@@ -194,15 +201,12 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     keepStore: (id: number) => change("POST", `/store/${id}/state?state=Up`),
     regions: Effect.map(get(`${v1}/regions`, formats.Regions), ({ regions }) => regions ?? []),
     region: Effect.fnUntraced(function* (id: number) {
-      // PD returns null for an unknown region.
-      const region = yield* get(`${v1}/region/id/${id}`, Schema.NullOr(formats.PdRegion))
+      const region = yield* findRegion(`/region/id/${id}`)
       return region ?? (yield* new CtlError({ message: `there is no region ${id}` }))
     }),
-    hasRegion: (id: number) =>
-      Effect.map(get(`${v1}/region/id/${id}`, Schema.NullOr(formats.PdRegion)), (region) => region !== null),
+    hasRegion: (id: number) => Effect.map(findRegion(`/region/id/${id}`), (region) => region !== null),
     /** Null in a gap between known regions. `key`: in the form of region bounds. */
-    regionOf: (key: Uint8Array) =>
-      get(`${v1}/region/key/${Buffer.from(key).toString("hex")}?format=hex`, Schema.NullOr(formats.PdRegion)),
+    regionOf: (key: Uint8Array) => findRegion(`/region/key/${Buffer.from(key).toString("hex")}?format=hex`),
     /**
      * The API version of the stores. PD does not know it, so this asks the stores' status ports. Undefined if
      * none of them responds.

@@ -15,7 +15,10 @@ export const PdRegion = Schema.Struct({
   end_key: Schema.String,
   epoch: Schema.Struct({ conf_ver: Schema.optional(Schema.Number), version: Schema.optional(Schema.Number) }),
   peers: Schema.Array(Peer),
-  leader: Schema.optional(Peer),
+  /** For a region without a leader, PD sends a peer without ids. */
+  leader: Schema.optional(
+    Schema.Struct({ ...Peer.fields, id: Schema.optional(Schema.Number), store_id: Schema.optional(Schema.Number) })
+  ),
   pending_peers: Schema.optional(Schema.Array(Peer)),
   down_peers: Schema.optional(Schema.Array(Schema.Struct({ peer: Schema.optional(Peer) }))),
   /** The term of the last leader that sent a heartbeat. PD has no such field. */

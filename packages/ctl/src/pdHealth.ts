@@ -12,6 +12,10 @@ const Stats = Schema.Struct({ count: Schema.Number, storage_size: Schema.Number,
 const Replication = Schema.Struct({ "max-replicas": Schema.Number })
 const regionIdsMax = 100
 
+/** PD rounds a size to four digits, such as `66.16GiB`, which is no whole number of bytes. */
+const bytesIn = (size = "0B") =>
+  Math.round(Number.parseFloat(size) * (parseSize(size.replace(/^[\d.]+/, "1"), "B") ?? 0))
+
 const readRecords = Effect.fnUntraced(
   function* (endpoints: ReadonlyArray<string>) {
     const pd = yield* makePdClient({ endpoints, timeoutMs: 10_000, refusedMs: 500, keepsProcess: true })
@@ -58,7 +62,7 @@ export const pdHealth = Effect.fnUntraced(function* (
     add(found.kind, found.text, found.advice)
   }
   const bytesOf = (field: "available" | "capacity") =>
-    stores.reduce((sum, { status }) => sum + (parseSize(status[field] ?? "0", "B") ?? 0), 0)
+    stores.reduce((sum, { status }) => sum + bytesIn(status[field]), 0)
   return {
     cluster_id: String(clusterId),
     is_well: problems.every(({ kind }) => kind === "backup-begins"),

@@ -14,6 +14,9 @@ const shared = [
 /** `ctl` must ask for these before it can know that PD lacks them. PD does nothing for an unknown path. */
 const questions = /^\/(status|ready|pd\/api\/v1\/members\/(node\/.*|keep-alone))$/
 const ownFields = new Set(["node_address", "fault", "term", "mode"])
+/** Source: pd v8.5.7 `pkg/response/region.go`, `covertAPIRegionInfo`. */
+export const noLeader = { role_name: "" }
+const unknownRegion = { id: 0, start_key: "", end_key: "", leader: noLeader, approximate_size: 0 }
 
 const headerOf = async (tikv: Tikv) => {
   const { header } = await tikv.direct("GetMembers", pdpb.GetMembersRequest.create())
@@ -36,7 +39,8 @@ export const pdHttp: Behaviour = (tikv) => ({
       const reply = await next()
       // PD ignores `?object` here, and answers with a text.
       if (/^GET v1\/operators\//.test(route)) return Response.json("operator", { status: reply.status })
-      const body = JSON.stringify(await reply.json(), (name, value) => (ownFields.has(name) ? undefined : value))
+      const found = (await reply.json()) ?? (/^GET v1\/region\//.test(route) ? unknownRegion : null)
+      const body = JSON.stringify(found, (name, value) => (ownFields.has(name) ? undefined : value))
       return new Response(body, { status: reply.status, headers: { "content-type": "application/json" } })
     }
     if (storeId !== undefined && pathname === "/config") {

@@ -1,5 +1,5 @@
 /** `compare <other>`: whether two databases have the same data. */
-import { existsSync } from "node:fs"
+import { existsSync, realpathSync } from "node:fs"
 import { plural } from "@reefkv/backup/internal/data"
 import { expandHome } from "@reefkv/process"
 import { Effect, Option } from "effect"
@@ -7,7 +7,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"
 import { CtlError } from "../CtlError.ts"
 import { bytesJson, showBytes } from "../keys.ts"
-import { backups, directoryEndpoint, openData } from "../openEndpoint.ts"
+import { backups, directoryEndpoint, openEndpoint } from "../openEndpoint.ts"
 import { addressesIn } from "../PdApi.ts"
 import { Progress } from "../Progress.ts"
 import { print, root } from "../root.ts"
@@ -32,15 +32,23 @@ export const compare = Command.make(
         return yield* new CtlError({ message: `--other-keyspace: ${other} is no cluster`, exitCode: 2 })
       }
       const { compareData, connectEndpoint } = yield* backups
-      const { data: there } = isCluster
+      const there = isCluster
         ? yield* connectEndpoint({ endpoints: addressesIn(other), keyspace: Option.getOrUndefined(keyspace) })
         : yield* directoryEndpoint(path)
+      const here = yield* openEndpoint()
+      const own = Option.getOrElse(flags.data, () => flags.pd)
+      // Without --pd, the default address is often that of the old cluster, and "all equal" would prove nothing.
+      const isItself = Option.isSome(flags.data)
+        ? !isCluster && realpathSync(own) === realpathSync(path)
+        : isCluster &&
+          here.clusterId === there.clusterId &&
+          here.data.form.keyspace?.id === there.data.form.keyspace?.id
+      if (isItself) return yield* new CtlError({ message: `${own} and ${other} are the same database`, exitCode: 2 })
       const progress = new Progress("compare")
-      const { differences, first, keys } = yield* compareData([yield* openData(), there], (count) =>
+      const { differences, first, keys } = yield* compareData([here.data, there.data], (count) =>
         progress.count(plural(count, "key"))
       )
       progress.end()
-      const own = Option.getOrElse(flags.data, () => flags.pd)
       const texts = { "only-here": `only in ${own}`, "only-there": `only in ${other}`, differs: "differs" }
       const lines = first.map(({ key, kind, problem }) => `${kind} key ${showBytes(key)}: ${texts[problem]}`)
       const named = first.map(({ key, ...rest }) => ({ ...rest, ...bytesJson("key", key) }))

@@ -3,12 +3,15 @@ import { syncOutput } from "@reefkv/disk"
 import { nextKey } from "@reefkv/wire"
 import { Console, Effect, FileSystem, Option, Stream } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
+import { findApiVersion } from "../apiVersion.ts"
 import { CtlError, onFile } from "../CtlError.ts"
+import { chosenKind } from "../chosenKind.ts"
 import { client } from "../client.ts"
 import { countFlag, keyArgument, rangeFlags, switchFlag } from "../flags.ts"
 import { openReader, txnFlag } from "../keyReader.ts"
 import { bytesJson, showBytes, showValue } from "../keys.ts"
 import { noteWrite } from "../noteWrite.ts"
+import { openData } from "../openEndpoint.ts"
 import { print, printData, printJson, root } from "../root.ts"
 
 const SCAN_LIMIT = 100
@@ -51,6 +54,15 @@ const valueOf = Effect.fnUntraced(function* (text: Option.Option<string>, file: 
   return yield* files.readFile(file.value).pipe(Effect.mapError(fileFailed(file.value)))
 })
 
+/** TiKV has no `dual`, and one raw key among its rows would end its backups. Keys that cannot be read are left to the write. */
+const refuseBesideRows = Effect.gen(function* () {
+  if ((yield* findApiVersion) !== "V1") return
+  const data = Option.getOrUndefined(yield* Effect.option(openData()))
+  if (!data?.isTikv) return
+  const message = "this TiKV has transactional keys. Raw keys beside them need storage.api-version = 2"
+  yield* Effect.catchTag(chosenKind(data, { raw: true, txn: false }), "CtlError", () => new CtlError({ message }))
+})
+
 export const put = Command.make(
   "put",
   {
@@ -69,6 +81,7 @@ export const put = Command.make(
   },
   Effect.fnUntraced(function* ({ file, key, ttl, value: text }) {
     const value = yield* valueOf(text, file)
+    yield* refuseBesideRows
     yield* (yield* Effect.tap(client, noteWrite)).put(key, value, Option.isSome(ttl) ? { ttlSeconds: ttl.value } : {})
     yield* print({ ...bytesJson("key", key), stored_bytes: value.length }, () => "stored")
   }, Effect.scoped)

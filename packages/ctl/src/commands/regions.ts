@@ -71,7 +71,7 @@ const shownOf = (region: PdRegion, silent: ReadonlySet<number>): Shown => {
     version: region.epoch.version ?? 0,
     confVer: region.epoch.conf_ver ?? 0,
     leaderStoreId: region.leader?.store_id,
-    isLeaderSilent: region.leader !== undefined && silent.has(region.leader.store_id),
+    isLeaderSilent: region.leader?.store_id !== undefined && silent.has(region.leader.store_id),
     hasQuorum: voters.filter(({ store_id }) => !silent.has(store_id)).length * 2 > voters.length,
     stores: region.peers.map(({ id, is_learner, role_name, store_id }) => {
       const marks = [

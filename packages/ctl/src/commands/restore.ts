@@ -67,9 +67,11 @@ export const restore = Command.make(
       if (archive !== undefined) yield* warnOfUnused("for a continuous backup", { "progress-dir": progressDir })
       const { data } = yield* root
       if (follow) {
-        if (archive !== undefined && at === undefined && Option.isNone(data)) return yield* followArchive(archive, jobs)
-        const message = "--follow needs a continuous backup and a cluster as its target, and takes no --at"
-        return yield* new CtlError({ message, exitCode: 2 })
+        const refuse = (why: string) => new CtlError({ message: `--follow ${why}`, exitCode: 2 })
+        if (at !== undefined) return yield* refuse("takes no --at")
+        if (Option.isSome(data)) return yield* refuse("needs a cluster as its target, not --data")
+        if (archive === undefined) return yield* refuse(`needs a continuous backup, and ${folder} holds none`)
+        return yield* followArchive(archive, jobs)
       }
       if (archive === undefined) {
         const options = { progressOf, folder, access, jobs, progressDir: Option.getOrUndefined(progressDir) }

@@ -40,7 +40,7 @@ const infoOf = Effect.fnUntraced(function* (key: Uint8Array) {
   const codec = codecOf(form, "txn")
   const region = yield* api.regionOf(codec.encodeRegionKey(key))
   const { leader } = region ?? {}
-  if (region === null || leader === undefined) {
+  if (region === null || leader?.id === undefined || leader.store_id === undefined) {
     return yield* new CtlError({ message: `the region of ${showBytes(key)} has no leader; see ctl status` })
   }
   const { store } = yield* api.store(leader.store_id)

@@ -2,11 +2,12 @@
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { connectEndpoint } from "@reefkv/backup/internal"
+import { type BackupEndpoint, connectEndpoint } from "@reefkv/backup/internal"
 import { makeWorkplace } from "@reefkv/process/testing"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { makeRealCluster } from "../../../client/test/RealCluster.ts"
+import { noLeader } from "../../../client/test/tikv/pdHttp.ts"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
 import { jsonAt, runAt, startAt } from "../../../ctl/test/support/runCtl.ts"
 import { collection, connect, open, unchecked } from "../../src/index.ts"
@@ -16,6 +17,9 @@ const textAt = async (address: string, ...args: Array<string>) => [await runAt(a
 const until = async (isTrue: () => Promise<boolean>) => {
   while (!(await isTrue())) await Bun.sleep(20)
 }
+
+const atEndpoint = <A, E>(address: string, use: (endpoint: BackupEndpoint) => Effect.Effect<A, E>) =>
+  Effect.runPromise(Effect.scoped(Effect.flatMap(connectEndpoint({ endpoints: [address] }), use)))
 
 const archiveWith = async (directory: string, { hasRaw }: { readonly hasRaw: boolean }) => {
   const [path, to] = [join(directory, "old"), join(directory, "archive")]
@@ -59,6 +63,103 @@ test("item 15: under PD the status works, and each command works or names why it
   }
 })
 
+test("item 15: ctl reads PD's forms of an unknown region, and of a region without a leader", async () => {
+  await using workplace = makeWorkplace()
+  await using tikv = await startTikv({ splits: ["m"] })
+  expect(await textAt(tikv.address, "region", "999")).toEndWith("there is no region 999")
+  const undo = tikv.intercept({
+    http: async (request, next) => {
+      if (request.url.includes("/region/id/")) return Response.json("region 999 not found", { status: 404 })
+      if (!request.url.endsWith("/regions")) return next()
+      const { count, regions } = await (await next()).json()
+      return Response.json({ count, regions: regions.map((one: object) => ({ ...one, leader: noLeader })) })
+    }
+  })
+  expect(await textAt(tikv.address, "region", "999")).toEndWith("there is no region 999")
+  expect(await runAt(tikv.address, "regions")).toBeArray()
+  expect(await runAt(tikv.address, "backup", join(workplace.directory, "backup"))).toBeArray()
+  undo()
+})
+
+test("item 15: under PD the status adds up rounded sizes, and half of the voters are no quorum", async () => {
+  await using tikv = await startTikv()
+  const status = { capacity: "1.001TiB", available: "66.16GiB" }
+  const stores = ["Up", "Disconnected"].map((state_name, i) => ({
+    store: { id: i + 1, address: "", state_name },
+    status
+  }))
+  const peers = [1, 2].map((id) => ({ id, store_id: id }))
+  const regions = [{ id: 7, start_key: "", end_key: "", epoch: {}, peers }]
+  tikv.intercept({
+    http: async ({ url }, next) => {
+      if (url.endsWith("/stores")) return Response.json({ count: 2, stores })
+      return url.endsWith("/regions/store/2") ? Response.json({ count: 1, regions }) : next()
+    }
+  })
+  const text = await textAt(tikv.address, "status")
+  expect(text).toContain("132 GiB of 2 TiB free")
+  expect(text).toContain("no quorum in 1 region")
+})
+
+test("ctl puts no raw key beside the rows of a default TiKV", async () => {
+  await using tikv = await startTikv()
+  expect(await textAt(tikv.address, "put", "a", "1")).toBe("stored")
+  await runAt(tikv.address, "delete", "a")
+  await using db = await connect(tikv.address)
+  await db.in(rows).put([1], 1)
+  expect(await textAt(tikv.address, "put", "a", "2")).toEndWith("storage.api-version = 2")
+  expect(tikv.sent(/^RawPut$/)).toHaveLength(1)
+})
+
+test("item 16: a record in PD's etcd changes only if its condition holds", async () => {
+  await using tikv = await startTikv()
+  const found = await atEndpoint(tikv.address, ({ records }) =>
+    Effect.forEach(
+      [
+        ["", "first"],
+        ["", "late"],
+        ["first", "second"],
+        ["first", "late"]
+      ],
+      ([expected, text]) =>
+        Effect.andThen(
+          records.update({ onlyIf: { name: "fence", text: expected }, put: [{ name: "fence", text }] }),
+          records.get("fence")
+        )
+    )
+  )
+  expect(found).toEqual(["first", "first", "second", "second"])
+})
+
+test("compare refuses one database as both sides, and --follow names what does not fit", async () => {
+  await using workplace = makeWorkplace()
+  await using tikv = await startTikv()
+  const { path, to } = await archiveWith(workplace.directory, { hasRaw: false })
+  for (const [line, refusal] of [
+    [`compare ${tikv.cluster.address}`, "are the same database"],
+    [`--data ${path} compare ${path}/../old`, "are the same database"],
+    [`restore ${to}-typo --follow`, `${to}-typo holds none`],
+    [`restore ${to} --follow --at 2026-01-01T00:00:00Z`, "takes no --at"],
+    [`--data ${path}-new restore ${to} --follow`, "not --data"]
+  ]) {
+    expect(await textAt(tikv.address, ...line.split(" "))).toEndWith(refusal)
+  }
+})
+
+test("Ctrl-C of a continuous backup sends the last raw keys of a cluster", async () => {
+  await using workplace = makeWorkplace()
+  await using tikv = await startTikv({ apiVersion: "V2" })
+  await using db = await connect(tikv.address, { apiVersion: "V2" })
+  const [to, copy] = ["archive", "copy"].map((name) => join(workplace.directory, name))
+  await db.raw.put("session", "1")
+  const writer = startAt(tikv.address, "backup", to, "--follow")
+  await until(async () => (await db.backupStatus())?.state === "following")
+  await db.raw.put("session", "2", { ttlSeconds: 3_600 })
+  await writer.stop()
+  await runAt(tikv.address, "--data", copy, "restore", to)
+  expect(await textAt(tikv.address, "compare", copy)).toBe("1 key compared, all equal")
+})
+
 test("item 16: a continuous backup of TiKV holds old versions, shows in the status, and leads back to ReefKV", async () => {
   await using workplace = makeWorkplace()
   await using tikv = await startTikv()
@@ -68,6 +169,8 @@ test("item 16: a continuous backup of TiKV holds old versions, shows in the stat
   await using _ = { [Symbol.asyncDispose]: () => Effect.runPromise(Scope.close(scope, Exit.void)) }
   const { address: back } = await Effect.runPromise(Scope.provide(makeRealCluster(1, { apiVersion: "DUAL" }), scope))
   await db.in(rows).put([1], 1)
+  const setting = { key: Buffer.from("/shop/setting"), value: Buffer.from("1"), expiresAt: 0 }
+  await atEndpoint(tikv.address, ({ etcd, records }) => Effect.andThen(records.set("own", "1"), etcd!.write([setting])))
   const writer = startAt(tikv.address, "backup", to, "--follow")
   await until(async () => (await db.backupStatus())?.state === "following")
   expect(await textAt(tikv.address, "status")).toContain(`backup    ${to}: following`)
@@ -82,6 +185,11 @@ test("item 16: a continuous backup of TiKV holds old versions, shows in the stat
   expect(await textAt(tikv.address, "compare", back)).toMatch(/^\d+ keys compared, all equal$/)
   await db.in(rows).put([2], 3)
   expect(await textAt(tikv.address, "compare", back)).toMatch(/^txn key .*: differs\n\d+ keys compared, 1 difference$/)
+  expect((await startAt(tikv.address, "compare", back).ended)._tag).toBe("Failure")
+  const ofEtcd = await atEndpoint(back, ({ etcd }) =>
+    etcd!.pages({ start: Buffer.from("/r"), end: Buffer.from("/t") }, 0n)
+  )
+  expect(ofEtcd?.map(({ key }) => `${Buffer.from(key)}`)).toEqual(["/shop/setting"])
 
   await runAt(tikv.address, "backup", to, "--forget")
   expect(await db.backupStatus()).toBeUndefined()
@@ -107,6 +215,20 @@ test("item 16: a TiKV with V2 follows an archive with raw keys, and refuses prog
   await using db = await connect(tikv.address, options)
   expect(await db.in(rows).count()).toBe(3)
   expect(await db.raw.getTtl("session")).toBeGreaterThan(3_000)
+})
+
+test("item 16: a keyspace that follows an archive refuses only its own programs", async () => {
+  await using workplace = makeWorkplace()
+  await using tikv = await startTikv({ apiVersion: "V2" })
+  const { path, to } = await archiveWith(workplace.directory, { hasRaw: true })
+  await fetch(`http://${tikv.cluster.address}/pd/api/v2/keyspaces`, { method: "POST", body: '{"name":"shop"}' })
+  const follower = startAt(tikv.address, "--keyspace", "shop", "restore", to, "--follow")
+  const compare = () => textAt(tikv.address, "--data", path, "compare", tikv.address, "--other-keyspace", "shop")
+  await until(async () => (await compare()).endsWith("all equal"))
+  await follower.stop()
+  expect(await connect(tikv.address, { apiVersion: "V2", keyspace: "shop" }).catch(String)).toContain("half restored")
+  await using other = await connect(tikv.address, { apiVersion: "V2" })
+  expect(await other.in(rows).count()).toBe(0)
 })
 
 test("item 16: a default TiKV refuses raw keys before any write, and takes an archive without them", async () => {

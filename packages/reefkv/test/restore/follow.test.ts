@@ -1,5 +1,6 @@
 /** A restore that follows an archive, on virtual time. */
 import { expect, test } from "bun:test"
+import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { compareData, finishFollowing, followRestore, restoreAt, runWriter } from "@reefkv/backup/internal"
 import { Effect, Fiber } from "effect"
 import { dayMs, gated, inWorld, moment, namesIn, openStore, startWriter, until } from "../writerWorld.ts"
@@ -172,5 +173,35 @@ test(
     expect(refusal.message).toContain("still gets changes")
     yield* finishFollowing(archive, copy.endpoint, {})
     expect(yield* copy.all).toEqual({ a: `${count}` })
+  })
+)
+
+test(
+  "another archive neither follows nor finishes, and leaves the follower running",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    const [other, wrong, copy] = [yield* openStore(), makeMemoryArchive(), yield* openStore()]
+    yield* send(store, writer, { a: "1" })
+    yield* send(other, yield* startWriter(other, wrong), { b: "1" })
+    const follower = yield* follow(archive, copy)
+    const following = followRestore(wrong, copy.endpoint, { onRound: () => Effect.void })
+    for (const attempt of [following, finishFollowing(wrong, copy.endpoint, {})]) {
+      expect((yield* Effect.flip(attempt)).message).toContain("is not finished")
+    }
+    yield* send(store, writer, { a: "2" })
+    yield* follower.caughtUp
+    expect(yield* copy.all).toEqual({ a: "2" })
+  })
+)
+
+test(
+  "a comparison names the first 20 differences, and counts all",
+  inWorld(function* ({ store }) {
+    yield* store.write(Object.fromEntries(Array.from({ length: 30 }, (_, i) => [i, "x"])))
+    const { differences, first } = yield* compareData(
+      [store.endpoint.data, (yield* openStore()).endpoint.data],
+      () => {}
+    )
+    expect([differences, first.length]).toEqual([30, 20])
   })
 )
