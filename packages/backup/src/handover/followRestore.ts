@@ -8,7 +8,7 @@
  * newest base and writes the differences, as a standby does (Follower.ts).
  */
 import type { Archive } from "@reefkv/archive/internal"
-import { Clock, Effect, Schedule } from "effect"
+import { Clock, Effect, Fiber, Schedule } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { withFiles } from "../base/readBase.ts"
 import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
@@ -37,6 +37,8 @@ import { adoptRawKeys, adoptTransactionalKeys } from "./differences.ts"
 
 const roundMs = 500
 const retryMs = 2_000
+/** A finish cannot be undone, so the archive must be still for longer than a change takes to reach it by default. */
+const quietMs = 2_000
 
 export interface Followed {
   /** The target has all transactions up to this timestamp. */
@@ -191,8 +193,10 @@ export const finishFollowing = Effect.fnUntraced(function* (
   const journal = yield* begin(archive, target, yield* whole)
   // The follower may have gone on until it lost the fence, so the archive is read again.
   const source = yield* whole
+  const quiet = yield* Effect.forkChild(Effect.sleep(at === undefined ? quietMs : 0))
   yield* advance(source, target, journal, { ...options, compares: at !== undefined })
   yield* target.raiseTimestamps(source.timeline.last.to)
+  yield* Fiber.join(quiet)
   if (at === undefined && (yield* whole).timeline.last.logBytes !== source.timeline.last.logBytes) {
     const message = `${archive.name} still gets changes. Stop the writers of its database, and run this command again`
     return yield* new BackupError({ message })

@@ -135,7 +135,7 @@ test(
       }
       yield* Effect.timeoutOption(followRestore(archive, endpoint, { onRound: () => Effect.void }), 2_000)
       yield* send(store, writer, { a: `${steps}`, [steps]: "x", [steps - 1]: undefined })
-      isKilled = (yield* Effect.timeoutOption(finishFollowing(archive, endpoint, {}), 2_000))._tag === "None"
+      isKilled = (yield* Effect.timeoutOption(finishFollowing(archive, endpoint, {}), 4_000))._tag === "None"
       if (isKilled) yield* finishFollowing(archive, copy.endpoint, {})
       expect(yield* differences(store, copy)).toEqual([])
       yield* copy.close
@@ -167,10 +167,12 @@ test(
     const copy = yield* openStore()
     yield* follow(archive, copy)
     let count = 0
-    const raiseTimestamps = (above) =>
-      Effect.andThen(send(store, writer, { a: `${++count}` }), copy.endpoint.raiseTimestamps(above))
-    const refusal = yield* Effect.flip(finishFollowing(archive, { ...copy.endpoint, raiseTimestamps }, {}))
+    const write = Effect.suspend(() => store.write({ a: `${++count}` }))
+    const forgotten = yield* Effect.forkScoped(Effect.forever(Effect.delay(write, 1_000)))
+    const refusal = yield* Effect.flip(finishFollowing(archive, copy.endpoint, {}))
     expect(refusal.message).toContain("still gets changes")
+    yield* Fiber.interrupt(forgotten)
+    yield* writer.flush
     yield* finishFollowing(archive, copy.endpoint, {})
     expect(yield* copy.all).toEqual({ a: `${count}` })
   })
