@@ -115,7 +115,7 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   )
   const flush =
     (yield* options.startBackup?.(scheduler, whenOpen) ?? Effect.undefined) ??
-    (() => Effect.succeed("this scheduler runs no backup"))
+    Effect.succeed("this scheduler runs no backup")
   const pd = routesHandler([...routes, ...backupRoutes(scheduler, flush), eventsRoute(events)])
   const dashboard = yield* makeDashboard({
     scheduler,

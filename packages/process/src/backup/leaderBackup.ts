@@ -5,7 +5,7 @@
 import type { Archive, BackupNotice } from "@reefkv/backup/internal"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { MemberServerOptions } from "@reefkv/server"
-import { ClientGate } from "@reefkv/server/internal"
+import { ClientGate, FlushesRawKeys } from "@reefkv/server/internal"
 import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import { Effect, Layer, Queue } from "effect"
 import { answeredTogether } from "./answeredTogether.ts"
@@ -51,7 +51,7 @@ const reportNoWriter = Effect.fnUntraced(function* (scheduler: SchedulerServiceS
   const last = scheduler.backups?.all().find(({ source }) => source === "option")
   const problem = `${name} leads the schedulers, and has no backup.to`
   if (last !== undefined) yield* report(scheduler, { ...last, state: "stopped", problem, restorable: [] })
-  return () => Effect.succeed(problem)
+  return Effect.succeed(problem)
 })
 
 /** Fails if the settings are wrong. `name` says which process this is. `gate` keeps clients away during a restore. */
@@ -117,7 +117,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     yield* Effect.forkScoped(Effect.forever(Effect.delay(reportNow, reportEveryMs)))
     const reported = (flush: typeof kept.flush) => Effect.tap(flush, () => reportNow)
     const ofNodes = answeredTogether(reported(kept.flush), flushMsMax)
-    return (withRawKeys: boolean) => (withRawKeys ? reported(kept.flushAll) : ofNodes)
+    return FlushesRawKeys.use((withRawKeys) => (withRawKeys ? reported(kept.flushAll) : ofNodes))
   })
 
   const startBackup: MemberServerOptions["startBackup"] = Effect.fnUntraced(function* (scheduler, endpoint) {

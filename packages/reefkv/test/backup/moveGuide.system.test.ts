@@ -31,7 +31,10 @@ test(
     const variables: Record<string, string> = { OLD, NEW: tikv.address, ARCHIVE: programs.at("archive") }
     const linesOf = (chapter: string) => reader.blocks(chapter)[0].text.trim().split("\n")
     const start = (line: string) => {
-      const [name, ...words] = line.split(" ").map((word) => word.replace(/\$([A-Z]+)/, (_, one) => variables[one]))
+      const [name, ...words] = line
+        .replaceAll('"', "")
+        .split(" ")
+        .map((word) => word.replace(/\$([A-Z]+)/, (_, one) => variables[one]))
       return name === "reefkv" ? programs.reefkv(words) : programs.start(name, words)
     }
     const run = async (line: string) => {
@@ -115,7 +118,7 @@ test(
     await using old = await connect(address, { timeoutMs: 60_000 })
     for (const value of ["1", "2"]) {
       await old.raw.put("session", value)
-      await until(async () => (await fetch(`http://${address}/backups/flush`, { method: "POST" })).ok)
+      await until(async () => (await fetch(`http://${address}/backups/flush?raw`, { method: "POST" })).ok)
     }
     await runAt(address, "--data", programs.at("copy"), "restore", programs.at("archive"))
     expect(await runAt(address, "compare", programs.at("copy"))).toEqual(["1 key compared, all equal"])

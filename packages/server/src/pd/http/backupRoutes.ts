@@ -1,13 +1,16 @@
 /** The reports of continuous backups over HTTP, and their metrics. */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
-import { Effect } from "effect"
+import { Context, Effect } from "effect"
 import { type Family, gauge } from "../../monitoring/prometheus.ts"
 import { json } from "../../port/HttpServer.ts"
 import { jsonBody, type Route, refuse } from "../../port/Routes.ts"
 
 /** Sends all committed transactions to the archive. Returns the reason if that fails. */
-export type FlushBackup = (withRawKeys: boolean) => Effect.Effect<string | undefined>
+export type FlushBackup = Effect.Effect<string | undefined>
+
+/** Tells a `FlushBackup` to send the raw keys too. */
+export const FlushesRawKeys = Context.Reference<boolean>("reefkv/FlushesRawKeys", { defaultValue: () => false })
 
 export const backupRoutes = ({ backups }: SchedulerServiceShape, flush: FlushBackup): ReadonlyArray<Route> => {
   const route =
@@ -30,12 +33,12 @@ export const backupRoutes = ({ backups }: SchedulerServiceShape, flush: FlushBac
     /** Removes the backup with the archive `to` from the status. */
     del("/backups", ({ query }) => Effect.as(backups.forget(query.get("to") ?? ""), json("The backup is forgotten."))),
     /**
-     * Answers when the archive of `backup.to` has all committed transactions and raw keys, or with status 504 and the reason. A
-     * node that stops passes `to`. Raw keys are then not awaited, and the status is 409 if it names another archive.
+     * Answers when the archive of `backup.to` has all committed transactions, or with status 504 and the reason. With `raw`, it
+     * also waits for the raw keys. If `to` names another archive, the status is 409.
      */
     post("/backups/flush", ({ query }) =>
       Effect.gen(function* () {
-        const why = yield* flush(!query.has("to"))
+        const why = yield* Effect.provideService(flush, FlushesRawKeys, query.has("raw"))
         if (why !== undefined) return yield* refuse(504, why)
         const own = backups.all().find(({ source }) => source === "option")?.to
         if (own === undefined || own === (query.get("to") ?? own)) return json("The archive is current.")
