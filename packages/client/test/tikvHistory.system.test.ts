@@ -47,7 +47,7 @@ const leaveLock = async (t, kv): Promise<void> => {
 for (const isReleasedPd of [true, false]) {
   describe(isReleasedPd ? "PD 8.5" : "PD's main branch", () => {
     for (const apiVersion of ["V1", "V2"] as const) {
-      test(`item 5: the option removes locks, and then moves the safe point up to other services, with ${apiVersion}`, async () => {
+      test(`the option removes locks, and then moves the safe point up to other services, with ${apiVersion}`, async () => {
         await using t = await withClients({ apiVersion, isReleasedPd, splits: ["m"] })
         await leaveLock(t, await t.connect())
         const needed = await t.tikv.timestamp()
@@ -68,7 +68,7 @@ for (const isReleasedPd of [true, false]) {
       })
     }
 
-    test("item 5: processes share one round, and the longest history counts", async () => {
+    test("processes share one round, and the longest history counts", async () => {
       await using t = await withClients({ isReleasedPd })
       const long = { tikvHistoryMs: 60 * minuteMs }
       await runProgram(t, long)
@@ -89,7 +89,7 @@ for (const isReleasedPd of [true, false]) {
       expect(t.sent(/KvScanLock/)).toHaveLength(1)
     })
 
-    test("item 6: each kind of read below the safe point fails", async () => {
+    test("each kind of read below the safe point fails", async () => {
       await using t = await withClients({ isReleasedPd })
       const kv = await t.connect()
       await kv.transaction((tx) => tx.put("a", "old"))
@@ -106,7 +106,7 @@ for (const isReleasedPd of [true, false]) {
       expect(await kv.snapshot().getString("a")).toBe("new")
     })
 
-    test("item 6: a waiting transaction holds the safe point against other collectors", async () => {
+    test("a waiting transaction holds the safe point against other collectors", async () => {
       await using t = await withClients({ isReleasedPd })
       const [kv, other] = [await t.connect(), await t.connect()]
       await kv.transaction((tx) => tx.put("a", "old"))
@@ -122,7 +122,7 @@ for (const isReleasedPd of [true, false]) {
       expect(await kv.snapshot().getString("b")).toBe("old")
     })
 
-    test("item 17: a target below the safe point leaves it where it is", async () => {
+    test("a target below the safe point leaves it where it is", async () => {
       await using t = await withClients({ isReleasedPd })
       const kv = await t.connect()
       const safePoint = await kv.collectGarbage({ historyMs: minuteMs })
@@ -133,7 +133,7 @@ for (const isReleasedPd of [true, false]) {
 }
 
 describe("any PD", () => {
-  test("item 5: a TiDB stays in charge, and keeps the history of the option", async () => {
+  test("a TiDB stays in charge, and keeps the history of the option", async () => {
     await using t = await withClients({ isReleasedPd: true })
     await t.putEtcd("/tidb/ddl/global_schema_version")
     await runProgram(t)
@@ -147,14 +147,14 @@ describe("any PD", () => {
     expect(t.failures).toEqual([])
   })
 
-  test("item 5: a keyspace with its own safe points moves only those", async () => {
+  test("a keyspace with its own safe points moves only those", async () => {
     await using t = await withClients({ apiVersion: "V2" })
     t.hooks.giveOwnSafePoints(0)
     await runProgram(t, { apiVersion: "V2" })
     expect([t.hooks.safePoints(0).gc > 0n, t.hooks.safePoints().gc]).toEqual([true, 0n])
   })
 
-  test("item 5: a failure is reported, and the next program continues the round", async () => {
+  test("a failure is reported, and the next program continues the round", async () => {
     await using t = await withClients({ splits: ["m"] })
     const error = kvrpcpb.KeyError.create({ abort: "broken" })
     const KvScanLock = async (request, next) => {
@@ -173,7 +173,7 @@ describe("any PD", () => {
     expect(t.hooks.safePoints().gc).toBe(t.sent(/KvScanLock/)[0].maxVersion)
   })
 
-  test("item 5: a lock in memory does not hide the other locks of its region", async () => {
+  test("a lock in memory does not hide the other locks of its region", async () => {
     await using t = await withClients({ splits: ["m"] })
     const kv = await t.connect()
     await leaveLock(t, kv)
@@ -191,7 +191,7 @@ describe("any PD", () => {
     expect(t.sent(/KvResolveLock/).map(({ keys }) => Buffer.from(keys[0]).toString())).toEqual(["y", "z"])
   })
 
-  test("item 5: programs that end without `close` collect", async () => {
+  test("programs that end without `close` collect", async () => {
     await using t = await withClients()
     const program = `
       const { connect } = await import(${JSON.stringify(import.meta.resolve("../src/index.ts"))})
@@ -200,7 +200,7 @@ describe("any PD", () => {
     while (t.hooks.safePoints().gc === 0n) expect(await Bun.spawn([process.execPath, "-e", program]).exited).toBe(0)
   })
 
-  test("item 5: bad values are refused, and ReefKV collects by itself", async () => {
+  test("bad values are refused, and ReefKV collects by itself", async () => {
     await using t = await withClients()
     for (const tikvHistoryMs of [0, 600, 59_999, -1, 60_000.5, Number.NaN, "600000", null]) {
       const { message, reason } = await failureOf(t.connect({ tikvHistoryMs }))
@@ -212,14 +212,14 @@ describe("any PD", () => {
     expect(all.kvs.filter((one) => Buffer.from(one.key).includes("reefkv"))).toEqual([])
   })
 
-  test("item 5: a cluster whose kind is not known yet causes no report about TiKV", async () => {
+  test("a cluster whose kind is not known yet causes no report about TiKV", async () => {
     await using t = await withClients()
     t.intercept({ calls: { GetAllStores: async (request, next) => ({ ...(await next(request)), stores: [] }) } })
     await (await t.connect({ tikvHistoryMs: minuteMs, timeoutMs: 50 })).close()
     expect(t.failures).toEqual([])
   })
 
-  test("item 6: a transaction that falls below the safe point during its prewrite does not commit", async () => {
+  test("a transaction that falls below the safe point during its prewrite does not commit", async () => {
     await using t = await withClients({ splits: ["m"], isReleasedPd: true })
     const kv = await t.connect()
     const KvPrewrite = async (request, next) => {
@@ -234,7 +234,7 @@ describe("any PD", () => {
     expect(t.sent(/KvCommit/)).toEqual([])
   })
 
-  test("item 6: a transaction from below the safe point does not commit", async () => {
+  test("a transaction from below the safe point does not commit", async () => {
     await using t = await withClients()
     const [kv, other] = [await t.connect(), await t.connect()]
     const body = async (tx) => {
@@ -246,7 +246,7 @@ describe("any PD", () => {
     expect(t.sent(/KvPrewrite/)).toEqual([])
   })
 
-  test("item 6: a commit without an answer stays undetermined if its record may be deleted", async () => {
+  test("a commit without an answer stays undetermined if its record may be deleted", async () => {
     await using t = await withClients({ splits: ["m"] })
     const kv = await t.connect()
     let commits = 0

@@ -6,7 +6,7 @@ import { failureOf, withClients } from "./tikv/withClients.ts"
 
 const texts = (values) => values.map((value) => value && toText(value))
 
-test("item 4: a batch get that meets a lock in memory reads all its keys again", async () => {
+test("a batch get that meets a lock in memory reads all its keys again", async () => {
   await using t = await withClients({ splits: ["m"] })
   const kv = await t.connect()
   await kv.transaction((tx) => ["a", "c", "x"].forEach((key) => void tx.put(key, key)))
@@ -24,7 +24,7 @@ test("item 4: a batch get that meets a lock in memory reads all its keys again",
 })
 
 for (const apiVersion of ["V1", "V2"] as const) {
-  test(`item 7: a reverse scan without an end begins at the last key, with ${apiVersion}`, async () => {
+  test(`a reverse scan without an end begins at the last key, with ${apiVersion}`, async () => {
     await using t = await withClients({ apiVersion, splits: ["b"] })
     const kv = await t.connect()
     const keys = [Buffer.alloc(4_092, 0xff), Buffer.of(0xff), Buffer.from("c"), Buffer.from("a")]
@@ -36,7 +36,7 @@ for (const apiVersion of ["V1", "V2"] as const) {
   })
 }
 
-test("item 7: so does a raw one", async () => {
+test("so does a raw one", async () => {
   await using t = await withClients()
   const kv = await t.connect({ apiVersion: "V1" })
   await kv.putMany(["a", "b", "c"].map((key) => [key, key]))
@@ -59,7 +59,7 @@ test("a scan learns the size of the values from a small page, because TiKV limit
   }
 })
 
-test("item 8: a lock that is lost, and taken again by a late request, hides no write", async () => {
+test("a lock that is lost, and taken again by a late request, hides no write", async () => {
   await using t = await withClients()
   const [kv, other] = [await t.connect(), await t.connect()]
   await kv.transaction((tx) => tx.put("n", "0"))
@@ -76,7 +76,7 @@ test("item 8: a lock that is lost, and taken again by a late request, hides no w
   expect([runs, await kv.snapshot().getString("n")]).toEqual([2, "11"])
 })
 
-test("item 8: a lock that has found a newer version is no conflict", async () => {
+test("a lock that has found a newer version is no conflict", async () => {
   await using t = await withClients()
   const [kv, other] = [await t.connect(), await t.connect()]
   const body = async (tx) => {
@@ -88,7 +88,7 @@ test("item 8: a lock that has found a newer version is no conflict", async () =>
   expect(await kv.snapshot().getString("n")).toBe("12")
 })
 
-test("item 8: a transaction that only locks does not return values of two moments", async () => {
+test("a transaction that only locks does not return values of two moments", async () => {
   await using t = await withClients()
   const [kv, other] = [await t.connect(), await t.connect()]
   const putBoth = (value: string) => other.transaction((tx) => ["b", "c"].forEach((key) => void tx.put(key, value)))
@@ -118,7 +118,7 @@ const expectRefusal = async (call: Promise<unknown>) => {
 /** Without the questions for the kind of the store, which name no region. */
 const commandsTo = (t) => t.sent(/^(Kv|Raw)/).filter(({ context }) => context.regionId !== 0)
 
-test("item 13: with V1, raw calls beside transactions are refused with the settings of TiKV", async () => {
+test("with V1, raw calls beside transactions are refused with the settings of TiKV", async () => {
   await using t = await withClients()
   const [kv, raw] = [await t.connect(), await t.connect()]
   await kv.transaction((tx) => tx.put("a", "v"))
@@ -131,7 +131,7 @@ test("item 13: with V1, raw calls beside transactions are refused with the setti
 })
 
 for (const options of [{}, { apiVersion: "V1" }] as const) {
-  test(`item 13: a TiKV with V1 and TTLs gets no transaction, with ${JSON.stringify(options)}`, async () => {
+  test(`a TiKV with V1 and TTLs gets no transaction, with ${JSON.stringify(options)}`, async () => {
     await using t = await withClients({ apiVersion: "V1TTL" })
     const kv = await t.connect(options)
     await expectRefusal(kv.transaction((tx) => tx.put("a", "v")))
@@ -139,7 +139,7 @@ for (const options of [{}, { apiVersion: "V1" }] as const) {
     expect(commandsTo(t)).toEqual([])
   })
 
-  test(`item 14: a TiKV with V2 gets no call of V1, with ${JSON.stringify(options)}`, async () => {
+  test(`a TiKV with V2 gets no call of V1, with ${JSON.stringify(options)}`, async () => {
     await using t = await withClients({ apiVersion: "V2" })
     const kv = await t.connect(options)
     await expectRefusal(kv.transaction((tx) => tx.put("a", "v")))
@@ -156,7 +156,7 @@ for (const options of [{}, { apiVersion: "V1" }] as const) {
   })
 }
 
-test("item 14: a TiKV with V1 gets no call of V2", async () => {
+test("a TiKV with V1 gets no call of V2", async () => {
   await using t = await withClients()
   const keyspace = keyspacepb.KeyspaceMeta.create({ keyspace: { case: "id", value: 0 } })
   t.intercept({ calls: { LoadKeyspace: () => keyspacepb.LoadKeyspaceResponse.create({ keyspace }) } })

@@ -35,7 +35,7 @@ watchSuite("connect, to TiKV", async () => {
   return { kv, cleanUp: tikv.close }
 })
 
-test("item 10: keys that begin with r arrive in order with their neighbours, in one phase and in two", async () => {
+test("keys that begin with r arrive in order with their neighbours, in one phase and in two", async () => {
   await using t = await start({ splits: ["room/5"] })
   const long = "x".repeat(1_000)
   const [rooms, all] = [take(4, t.kv.watch({ prefix: "room/" })), take(7, t.kv.watch())]
@@ -50,7 +50,7 @@ test("item 10: keys that begin with r arrive in order with their neighbours, in 
   expect(await all).toEqual([first, ...["q", "room/2", "room/7", "s"].map((key) => `${key}=${long}`), "a=1", last])
 })
 
-test("item 10: the commit feed of a backup has the keys that begin with r", async () => {
+test("the commit feed of a backup has the keys that begin with r", async () => {
   await using t = await start()
   const follow = Effect.gen(function* () {
     const { txnClient } = t.kv
@@ -65,7 +65,7 @@ test("item 10: the commit feed of a backup has the keys that begin with r", asyn
 })
 
 for (const apiVersion of ["V1", "V2"] as const) {
-  test(`item 11: an open-ended watch gets only its keys, with ${apiVersion}`, async () => {
+  test(`an open-ended watch gets only its keys, with ${apiVersion}`, async () => {
     await using t = await start({ apiVersion })
     const last = new Uint8Array(4_000).fill(0xff)
     const [low, high] = [take(2, t.kv.watch({ end: "c" })), take(2, t.kv.watch({ start: "t" }))]
@@ -86,7 +86,7 @@ for (const apiVersion of ["V1", "V2"] as const) {
   })
 }
 
-test("item 12: watches of the same regions share a stream, and lose nothing over errors and splits", async () => {
+test("watches of the same regions share a stream, and lose nothing over errors and splits", async () => {
   const keys = Array.from({ length: 12 }, (_, i) => `k${String(i).padStart(2, "0")}`)
   await using t = await start({ splits: keys.slice(1) })
   const errors = [

@@ -110,7 +110,7 @@ const taken = (watcher) => {
   return rows instanceof KvError ? rows : rows.map(({ key, value }) => `${text(key)}=${text(value)}`)
 }
 
-test("item 12: every request has the header, and all watches of a store share one multiplexed stream", async () => {
+test("every request has the header, and all watches of a store share one multiplexed stream", async () => {
   const t = await start()
   const [one, other] = [t.watch("a", "b"), t.watch("c", "d")]
   one.close()
@@ -129,7 +129,7 @@ test("item 12: every request has the header, and all watches of a store share on
   expect(t.streams[0].isCancelled).toBe(true)
 })
 
-test("item 12: a batch resolves the regions of its request id, and no later registration of them", async () => {
+test("a batch resolves the regions of its request id, and no later registration of them", async () => {
   const t = await start()
   const [wide, narrow] = [t.watch("a", "q"), t.watch("a", "b")]
   const [left, right, other] = t.requests
@@ -153,7 +153,7 @@ test.each([
   [{ clusterIdMismatch: { current: 8n, request: 7n } }, "it belongs to cluster 8, this client to 7"],
   [{ compatibility: { requiredVersion: "6.2.0" } }, "it needs 6.2.0"],
   [{ duplicateRequest: { regionId: 1 } }, "duplicateRequest"]
-])("item 12: an error that no retry mends is named: %#", async (error, why) => {
+])("an error that no retry mends is named: %#", async (error, why) => {
   const t = await start()
   const watcher = t.watch("a", "b")
   t.error(t.requests[0], error)
@@ -203,7 +203,7 @@ test("a long value comes from the last PREWRITE after INITIALIZED, and is otherw
   expect(watcher.take(() => {}).map(({ value }) => value?.length)).toEqual([undefined, half.length])
 })
 
-test("item 9: a change that waits for the interval causes no search for locks; a timestamp that stands still does", async () => {
+test("a change that waits for the interval causes no search for locks; a timestamp that stands still does", async () => {
   const t = await start()
   const watcher = t.watch("a", "b")
   const [to] = t.requests
@@ -222,7 +222,7 @@ test("item 9: a change that waits for the interval causes no search for locks; a
   expect([t.lockSearches, t.longWaits]).toEqual([["a 20", "a 20", "a 20"], [20n]])
 })
 
-test("item 10: keys that begin with r are polled, up to a timestamp from before the scan or its oldest lock", async () => {
+test("keys that begin with r are polled, up to a timestamp from before the scan or its oldest lock", async () => {
   const t = await start()
   t.clearLocks = () => Effect.fail(new KvError({ reason: "unavailable", message: "a commit is being written" }))
   const watcher = t.watch("room/", "room0")
@@ -246,7 +246,7 @@ test("item 10: keys that begin with r are polled, up to a timestamp from before 
   expect([taken(watcher), watcher.orderedTs]).toEqual([["room/1=late", "room/3=3"], 200n])
 })
 
-test("item 10: a watch whose registrations all end before they resolve is refused with the cause", async () => {
+test("a watch whose registrations all end before they resolve is refused with the cause", async () => {
   const t = await start()
   const watcher = t.watch("n", "o")
   const lose = async (times) => {
@@ -264,13 +264,13 @@ test("item 10: a watch whose registrations all end before they resolve is refuse
   expect(taken(watcher)).toMatchObject({ reason: "refused", message: expect.stringContaining('begins with "r"') })
 })
 
-test("item 11: an open end is above a start that is longer than any key", async () => {
+test("an open end is above a start that is longer than any key", async () => {
   const t = await start()
   t.watch("\xff".repeat(9_000), "")
   expect(t.requests.map(({ endKey, startKey }) => Buffer.compare(startKey, endKey))).toEqual([-1])
 })
 
-test("item 11: no bound is empty, and the keys that begin with r are registered apart", async () => {
+test("no bound is empty, and the keys that begin with r are registered apart", async () => {
   const t = await start()
   t.watch("", "")
   await t.pass(0)

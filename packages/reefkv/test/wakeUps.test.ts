@@ -10,7 +10,7 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-test("item 9: each waiting consumer of a process wakes when a job is sent", async () => {
+test("each waiting consumer of a process wakes when a job is sent", async () => {
   const jobs = queue("jobs", { value: unchecked() })
   const [worker, sender] = [world.process(), world.process()]
   const started: Array<string> = []
@@ -27,7 +27,7 @@ test("item 9: each waiting consumer of a process wakes when a job is sent", asyn
   }
 })
 
-test("item 9: a lock passes to the next process when it is released", async () => {
+test("a lock passes to the next process when it is released", async () => {
   const times: Array<number> = []
   const hold = () =>
     world.process().lock(["report"], { ttl: "30s", wait: "1m" }, async () => {

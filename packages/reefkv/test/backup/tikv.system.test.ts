@@ -29,7 +29,7 @@ const archiveWith = async (directory: string, { hasRaw }: { readonly hasRaw: boo
   return { path, to }
 }
 
-test("item 15: under PD the status works, and each command works or names why it cannot", async () => {
+test("under PD the status works, and each command works or names why it cannot", async () => {
   await using tikv = await startTikv()
   await using db = await connect(tikv.address)
   await db.in(rows).put([1], 1)
@@ -63,7 +63,7 @@ test("item 15: under PD the status works, and each command works or names why it
   }
 })
 
-test("item 15: ctl reads PD's forms of an unknown region, and of a region without a leader", async () => {
+test("ctl reads PD's forms of an unknown region, and of a region without a leader", async () => {
   await using workplace = makeWorkplace()
   await using tikv = await startTikv({ splits: ["m"] })
   expect(await textAt(tikv.address, "region", "999")).toEndWith("there is no region 999")
@@ -81,7 +81,7 @@ test("item 15: ctl reads PD's forms of an unknown region, and of a region withou
   undo()
 })
 
-test("item 15: under PD the status adds up rounded sizes, and half of the voters are no quorum", async () => {
+test("under PD the status adds up rounded sizes, and half of the voters are no quorum", async () => {
   await using tikv = await startTikv()
   const status = { capacity: "1.001TiB", available: "66.16GiB" }
   const stores = ["Up", "Disconnected"].map((state_name, i) => ({
@@ -111,7 +111,7 @@ test("ctl puts no raw key beside the rows of a default TiKV", async () => {
   expect(tikv.sent(/^RawPut$/)).toHaveLength(1)
 })
 
-test("item 16: a record in PD's etcd changes only if its condition holds", async () => {
+test("a record in PD's etcd changes only if its condition holds", async () => {
   await using tikv = await startTikv()
   const found = await atEndpoint(tikv.address, ({ records }) =>
     Effect.forEach(
@@ -160,7 +160,7 @@ test("Ctrl-C of a continuous backup sends the last raw keys of a cluster", async
   expect(await textAt(tikv.address, "compare", copy)).toBe("1 key compared, all equal")
 })
 
-test("item 16: a continuous backup of TiKV holds old versions, shows in the status, and leads back to ReefKV", async () => {
+test("a continuous backup of TiKV holds old versions, shows in the status, and leads back to ReefKV", async () => {
   await using workplace = makeWorkplace()
   await using tikv = await startTikv()
   await using db = await connect(tikv.address)
@@ -199,7 +199,7 @@ test("item 16: a continuous backup of TiKV holds old versions, shows in the stat
   expect([holds[0].ttl, holds.at(-1).ttl]).toEqual([86_400n, 0n])
 })
 
-test("item 16: a TiKV with V2 follows an archive with raw keys, and refuses programs until the restore is finished", async () => {
+test("a TiKV with V2 follows an archive with raw keys, and refuses programs until the restore is finished", async () => {
   await using workplace = makeWorkplace()
   await using tikv = await startTikv({ apiVersion: "V2" })
   const { path, to } = await archiveWith(workplace.directory, { hasRaw: true })
@@ -217,7 +217,7 @@ test("item 16: a TiKV with V2 follows an archive with raw keys, and refuses prog
   expect(await db.raw.getTtl("session")).toBeGreaterThan(3_000)
 })
 
-test("item 16: a keyspace that follows an archive refuses only its own programs", async () => {
+test("a keyspace that follows an archive refuses only its own programs", async () => {
   await using workplace = makeWorkplace()
   await using tikv = await startTikv({ apiVersion: "V2" })
   const { path, to } = await archiveWith(workplace.directory, { hasRaw: true })
@@ -231,7 +231,7 @@ test("item 16: a keyspace that follows an archive refuses only its own programs"
   expect(await other.in(rows).count()).toBe(0)
 })
 
-test("item 16: a default TiKV refuses raw keys before any write, and takes an archive without them", async () => {
+test("a default TiKV refuses raw keys before any write, and takes an archive without them", async () => {
   await using withRaw = makeWorkplace()
   await using without = makeWorkplace()
   await using tikv = await startTikv()
@@ -245,7 +245,7 @@ test("item 16: a default TiKV refuses raw keys before any write, and takes an ar
   expect(await textAt(tikv.address, "compare", path)).toEndWith("all equal")
 })
 
-test("item 16: manual backup, restore, export and import work on TiKV, and the readers hold old versions", async () => {
+test("manual backup, restore, export and import work on TiKV, and the readers hold old versions", async () => {
   await using workplace = makeWorkplace()
   await using from = await startTikv({ splits: ["m"] })
   await using into = await startTikv()
@@ -266,7 +266,7 @@ test("item 16: manual backup, restore, export and import work on TiKV, and the r
   expect(await textAt(into.address, "compare", from.address)).toBe("2 keys compared, all equal")
 })
 
-test("item 16: a restore waits for a PD that is a little behind the backup, and refuses one that is far behind", async () => {
+test("a restore waits for a PD that is a little behind the backup, and refuses one that is far behind", async () => {
   await using tikv = await startTikv()
   const story = Effect.gen(function* () {
     const { data, raiseTimestamps } = yield* connectEndpoint({ endpoints: [tikv.address] })

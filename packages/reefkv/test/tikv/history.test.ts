@@ -4,7 +4,7 @@ import { goError } from "../../../client/test/tikv/Behaviour.ts"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
 import { connect } from "../../src/index.ts"
 
-test("item 5: a failed collection of old versions is an event", async () => {
+test("a failed collection of old versions is an event", async () => {
   await using tikv = await startTikv()
   tikv.intercept({ calls: { UpdateGCSafePoint: () => Promise.reject(goError("no way")) } })
   const { promise, resolve } = Promise.withResolvers()
