@@ -11,6 +11,8 @@ import { type ClusterHealth, Regions } from "./pdFormats.ts"
 const Stats = Schema.Struct({ count: Schema.Number, storage_size: Schema.Number, storage_keys: Schema.Number })
 const Replication = Schema.Struct({ "max-replicas": Schema.Number })
 const regionIdsMax = 100
+/** By default TiKV refuses writes at the latest below this share of free space. Source: tikv `components/server/src/common.rs`. */
+const reserveShare = 0.05
 
 /** PD rounds a size to four digits, such as `66.16GiB`, which is no whole number of bytes. */
 const bytesIn = (size = "0B") =>
@@ -51,6 +53,11 @@ export const pdHealth = Effect.fnUntraced(function* (
   if (lost.size > 0) {
     const ids = { store_ids: silent, region_ids: [...lost].slice(0, regionIdsMax) }
     add("no-quorum", `no quorum in ${plural(lost.size, "region")}`, "Start the silent stores.", { severity, ...ids })
+  }
+  for (const { status, store } of stores) {
+    if (status.available === undefined || bytesIn(status.available) >= reserveShare * bytesIn(status.capacity)) continue
+    const more = { severity, store_ids: [store.id] } as const
+    add("disk-full", `the disk of store ${store.id} is full`, "Add space, or another store.", more)
   }
   if (mark !== undefined) {
     const advice = "Keep applications away until it ends. If it was interrupted, run it again."

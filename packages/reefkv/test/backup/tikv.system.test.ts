@@ -101,6 +101,18 @@ test("under PD the status adds up rounded sizes, and half of the voters are no q
   expect(text).toContain("no quorum in 1 region")
 })
 
+test("under PD the status reports a full disk", async () => {
+  await using tikv = await startTikv()
+  const stores = ["5.1GiB", "4.9GiB"].map((available, i) => ({
+    store: { id: i + 1, address: "", state_name: "Up" },
+    status: { capacity: "100GiB", available }
+  }))
+  tikv.intercept({
+    http: async ({ url }, next) => (url.endsWith("/stores") ? Response.json({ count: 2, stores }) : next())
+  })
+  expect((await textAt(tikv.address, "status")).match(/CRITICAL.*/g)).toEqual(["CRITICAL  the disk of store 2 is full"])
+})
+
 test("ctl puts no raw key beside the rows of a default TiKV", async () => {
   await using tikv = await startTikv()
   expect(await textAt(tikv.address, "put", "a", "1")).toBe("stored")
