@@ -8,9 +8,9 @@ import { Effect, Option, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError, messageOf } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
+import { beforeWrite } from "../clientsForWrite.ts"
 import { switchFlag } from "../flags.ts"
 import { parseImportLine } from "../importLine.ts"
-import { noteWrite } from "../noteWrite.ts"
 import { openData } from "../openEndpoint.ts"
 import { print } from "../root.ts"
 import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
@@ -125,7 +125,7 @@ export const importLines = Command.make(
       }
     })
 
-    yield* noteWrite
+    yield* beforeWrite
     yield* Stream.runForEach(chunksOf(file), (chunk) => store(reader.push(chunk)))
     yield* store(reader.end())
     yield* write

@@ -6,11 +6,10 @@ import { Argument, CliError, Command, Flag } from "effect/cli"
 import { findApiVersion } from "../apiVersion.ts"
 import { CtlError, onFile } from "../CtlError.ts"
 import { chosenKind } from "../chosenKind.ts"
-import { client } from "../client.ts"
+import { clientsForWrite } from "../clientsForWrite.ts"
 import { countFlag, keyArgument, rangeFlags, switchFlag } from "../flags.ts"
 import { openReader, txnFlag } from "../keyReader.ts"
 import { bytesJson, showBytes, showValue } from "../keys.ts"
-import { noteWrite } from "../noteWrite.ts"
 import { openData } from "../openEndpoint.ts"
 import { print, printData, printJson, root } from "../root.ts"
 
@@ -82,7 +81,7 @@ export const put = Command.make(
   Effect.fnUntraced(function* ({ file, key, ttl, value: text }) {
     const value = yield* valueOf(text, file)
     yield* refuseBesideRows
-    yield* (yield* Effect.tap(client, noteWrite)).put(key, value, Option.isSome(ttl) ? { ttlSeconds: ttl.value } : {})
+    yield* (yield* clientsForWrite).raw.put(key, value, Option.isSome(ttl) ? { ttlSeconds: ttl.value } : {})
     yield* print({ ...bytesJson("key", key), stored_bytes: value.length }, () => "stored")
   }, Effect.scoped)
 ).pipe(
@@ -97,7 +96,7 @@ export const remove = Command.make(
   "delete",
   { key: keyArgument },
   Effect.fnUntraced(function* ({ key }) {
-    yield* (yield* Effect.tap(client, noteWrite)).delete(key)
+    yield* (yield* clientsForWrite).raw.delete(key)
     yield* print(bytesJson("key", key), () => "deleted")
   }, Effect.scoped)
 ).pipe(Command.withDescription("Delete a raw key, if it exists"))

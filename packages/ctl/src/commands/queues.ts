@@ -17,9 +17,9 @@ import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
-import { clients, txnClient } from "../client.ts"
+import { txnClient } from "../client.ts"
+import { clientsForWrite } from "../clientsForWrite.ts"
 import { countFlag, switchFlag } from "../flags.ts"
-import { noteWrite } from "../noteWrite.ts"
 import { print, printData, printJson, root } from "../root.ts"
 import { table } from "../table.ts"
 
@@ -127,8 +127,7 @@ const dead = Command.make(
 
 const change = Effect.fnUntraced(function* (asked: QueueChange) {
   const { data } = yield* root
-  const target = { clients: yield* clients, isEmbedded: Option.isSome(data), open: yield* OpenQueueControl }
-  yield* noteWrite
+  const target = { clients: yield* clientsForWrite, isEmbedded: Option.isSome(data), open: yield* OpenQueueControl }
   const changed = yield* changeQueue(target, asked)
   yield* print(changed, () => terminalLine(changed.text))
 }, Effect.scoped)

@@ -220,6 +220,15 @@ test("a TiKV with V2 follows an archive with raw keys, and refuses programs unti
   expect(await textAt(tikv.address, "status")).toContain("CRITICAL  a restore is not finished")
   const options = { apiVersion: "V2" } as const
   expect(await connect(tikv.address, options).catch(String)).toContain("half restored, and follows an archive")
+  const lines = join(workplace.directory, "lines.jsonl")
+  writeFileSync(lines, '{"key":"a","value":"1"}\n')
+  for (const write of [
+    ["put", "a", "1"],
+    ["delete", "session"],
+    ["import", "--txn", lines]
+  ]) {
+    expect(await textAt(tikv.address, ...write)).toContain("half restored, and follows an archive")
+  }
   expect(await textAt(tikv.address, "restore", to)).toContain("all keys restored")
   expect((await follower.ended)._tag).toBe("Success")
   // As the other side, a cluster is not asked on its status ports.
