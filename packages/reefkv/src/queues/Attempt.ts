@@ -2,7 +2,8 @@
  * One attempt at a message that a consumer has taken. It ends in one of three ways:
  *
  *    done          the function has returned: the message is deleted
- *    failed        the function has thrown, or its time is over: the attempt counts, and is reported
+ *    failed        the function has thrown, its time is over, or it may have stopped at the end of its lease: the attempt counts,
+ *                  and is reported
  *    handed back   the consumer stops: the message is due again, as if it had not been taken
  *
  * After `job.done` or `job.postpone` has committed, the message is no longer under its lease, so none of the three changes it.
@@ -38,7 +39,7 @@ export interface Job<Value> {
   readonly occurrence?: { readonly name: string; readonly at: Date }
   /**
    * This signal is aborted after `timeout` or `stopTimeout`, or if the lease could not be renewed. Another consumer may
-   * then get the message.
+   * then get the message. A handler that has read this property, and returns after the abort, has not succeeded.
    */
   readonly signal: AbortSignal
   /**
@@ -82,6 +83,7 @@ export const windDownMs = 500
  */
 const patienceMs = 300_000
 const patienceDoublingsMax = 10
+const returnedAfterLease = "the handler has returned after its lease had ended, so it may not have finished"
 
 export class Attempt<Output> {
   private readonly worker: Worker<Output>
@@ -182,6 +184,8 @@ export class Attempt<Output> {
     const { key, message } = this.taken
     const { occurrence } = message
     if (timeoutMs !== undefined) void this.limitTime(timeoutMs, ended)
+    const { signal } = this.aborting
+    let hasReadSignal = false
     let outcome: Outcome = { type: "done" }
     try {
       const { origin, value } = await readMessage(queue, message)
@@ -190,7 +194,10 @@ export class Attempt<Output> {
         value,
         attempt: attemptsOf(message) + 1,
         ...(occurrence && { occurrence: { name: occurrence.name, at: new Date(occurrence.atMs) } }),
-        signal: this.aborting.signal,
+        get signal() {
+          hasReadSignal = true
+          return signal
+        },
         done: (tx) => {
           this.postponing = undefined
           return this.refusal === undefined ? this.held.done(tx) : Promise.reject(this.refusal)
@@ -209,6 +216,8 @@ export class Attempt<Output> {
       )
       // A function that wanted its message back must not lose it by returning.
       if (this.postponing !== undefined) await this.postponing
+      // Only a function that has the signal can have left its work undone because of it. A timeout or a stop has its own outcome.
+      else if (hasReadSignal && signal.aborted) throw errorIn(queue.name, returnedAfterLease, "deadline")
     } catch (error) {
       outcome = { type: "failed", error }
     }

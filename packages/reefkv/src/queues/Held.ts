@@ -3,6 +3,7 @@
  *
  * A function that computes without a pause for longer than the lease may lose its message to another process. Its success counts
  * all the same, wherever the message is by then. Otherwise the processes would take it from each other until it is a dead letter.
+ * `Attempt` decides whether a return is a success.
  */
 
 import {

@@ -1,6 +1,6 @@
 /** The lease of a lock or a message, while the answers of the store come late or not at all. */
 import { expect, test } from "bun:test"
-import { aborted, jobWorld, work } from "./jobWorld.ts"
+import { aborted, jobWorld, none, work } from "./jobWorld.ts"
 
 const { pause, start, world } = jobWorld()
 
@@ -23,14 +23,17 @@ const withEarlyFailures = () => {
     await pause((options?.timeoutMs ?? 100) - 50)
     throw new Error("the store is away")
   }
-  const timeUntilAbort = async (signal: AbortSignal) => {
+  const cutOffWhile = async (wait: () => Promise<unknown>) => {
     const startMs = world().clock.nowMs()
     isCutOff = true
-    await aborted(signal)
+    await wait()
     isCutOff = false
     return world().clock.nowMs() - startMs
   }
-  return { db: world().process({}, { transaction }), timeUntilAbort }
+  const timeUntilAbort = (signal: AbortSignal) => cutOffWhile(() => aborted(signal))
+  const failures: Array<string> = []
+  const onEvent = (event) => event.type === "job-failed" && failures.push(event.error.message)
+  return { db: world().process({ onEvent }, { transaction }), cutOffWhile, failures, timeUntilAbort }
 }
 
 test("a lock whose lease has ended before its answer arrives does not run beside the next holder", async () => {
@@ -87,4 +90,29 @@ test("the signal of a job is aborted at the end of its lease, also if the last r
     db.in(work).consume(({ signal }) => timeUntilAbort(signal).then(resolve), { lease: "30s" })
   })
   expect(lostAfterMs).toBe(30_000)
+})
+
+test.each([
+  ["stops at its signal", (job) => aborted(job.signal), [1, 2]],
+  ["polls a copy of its job", ({ ...job }) => pause(31_000).then(() => job.signal.aborted), [1, 2]],
+  ["has never read its signal", () => pause(31_000), [1]]
+])("after a lost lease, the attempts of a handler that %s and returns", async (_, handle, expected) => {
+  const { cutOffWhile, db, failures } = withEarlyFailures()
+  const attempts: Array<number> = []
+  await db.in(work).send("a")
+  db.in(work).consume((job) => attempts.push(job.attempt) === 1 && cutOffWhile(() => handle(job)), { lease: "30s" })
+  await pause(100_000)
+  expect(attempts).toEqual(expected)
+  expect(failures).toEqual(
+    expected.slice(1).map(() => "work: the handler has returned after its lease had ended, so it may not have finished")
+  )
+  expect(await db.in(work).counts()).toEqual(none)
+})
+
+test("a handler that postpones its message after a lost lease has not failed", async () => {
+  const { db, failures, timeUntilAbort } = withEarlyFailures()
+  await db.in(work).send("a")
+  db.in(work).consume((job) => timeUntilAbort(job.signal).then(() => job.postpone("1h")), { lease: "30s" })
+  await pause(100_000)
+  expect([failures, await db.in(work).counts()]).toEqual([[], { ...none, delayed: 1 }])
 })
