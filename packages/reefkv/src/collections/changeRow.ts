@@ -2,6 +2,7 @@
 import type { KeyPart } from "@reefkv/format"
 import { isFresh } from "../schemas/passedOn.ts"
 import { validatedNow } from "../schemas/validated.ts"
+import { putValue } from "./putValue.ts"
 import type { RowWriter } from "./RowWriter.ts"
 import { changing, type Rewrite, rewriteRow } from "./rewriteRow.ts"
 import { expiryIn, ttlOf } from "./rowExpiry.ts"
@@ -28,9 +29,11 @@ export const upsertRow = async (
   change: (value: never) => unknown,
   options: PutOptions | undefined
 ): Promise<unknown> => {
-  const { definition, rows, write } = writer
+  const { access, definition, rows, write } = writer
   const { name, schema } = definition
-  const keeping = changing(definition, "upsert", change)
+  const keeping = changing(definition, "upsert", change, (value, details) =>
+    putValue(access, definition, packed, value, details, (output) => output)
+  )
   const ttlMs = ttlOf(name, options)
   const rewrite: Rewrite = isFresh(name, options)
     ? (stored, details) => validatedNow(schema, change(stored as never), details, (output) => output)

@@ -18,8 +18,13 @@ import { type RowStore, writeRow } from "./writeRow.ts"
 /** Returns the value to store, or a promise of it. It may change `stored`, which is undefined for a missing row. */
 export type Rewrite = (stored: unknown, details: CollectionErrorDetails) => unknown
 
-/** Throws if `change` is no function. `call` is named in the error. */
-export const changing = ({ name, schema }: AnyCollection, call: string, change: (value: never) => unknown): Rewrite => {
+/** Throws if `change` is no function. `call` is named in the error. `checkNew` checks the value for a missing row. */
+export const changing = (
+  { name, schema }: AnyCollection,
+  call: string,
+  change: (value: never) => unknown,
+  checkNew?: Rewrite
+): Rewrite => {
   if (typeof change !== "function") throw errorIn(name, `${call} needs a function that returns the new value`)
   const problem = `the function of ${call} must be synchronous, but it returns a promise. To await something, use db.transaction`
   const changed = (stored: unknown, details: CollectionErrorDetails): unknown => {
@@ -27,9 +32,11 @@ export const changing = ({ name, schema }: AnyCollection, call: string, change: 
     refusePromise(next, problem, details)
     return next
   }
-  return isUnchecked(schema)
-    ? changed
-    : (stored, details) => updatedKeepingUnknowns(schema, stored, (value) => changed(value, details), details)
+  if (isUnchecked(schema)) return changed
+  return (stored, details) =>
+    stored === undefined && checkNew !== undefined
+      ? checkNew(changed(stored, details), details)
+      : updatedKeepingUnknowns(schema, stored, (value) => changed(value, details), details)
 }
 
 /** Checks and copies the fields, so call it before the first `await`. One result serves any number of rows. */
