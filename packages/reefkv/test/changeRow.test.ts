@@ -103,6 +103,24 @@ test("a computed field follows a patch, and other transformed fields stay", asyn
   expect(await offers.patch([2], { parts: [{ price: 200 }] })).toEqual({ net: 100, parts: [{ price: 20_000 }] })
 })
 
+test("a patch does not transform the objects that a read has returned again", async () => {
+  const carts = db.in(itemsOf(z.object({ tip: cents, lines: z.array(z.object({ sku: z.string(), price: cents })) })))
+  await carts.put([1], { tip: 1, lines: [{ sku: "a", price: 2 }] })
+  const { lines } = await carts.get(1)
+  const fields = { tip: 100, lines: [...lines, { sku: "b", price: 3 }] }
+  const expected = {
+    tip: 10_000,
+    lines: [
+      { sku: "a", price: 200 },
+      { sku: "b", price: 300 }
+    ]
+  }
+  expect(await carts.patch([1], fields)).toEqual(expected)
+  await carts.put([1], { tip: 1, lines: [] })
+  await carts.list().patch(fields)
+  expect(await carts.get(1)).toEqual(expected)
+})
+
 test("a patch is taken at the call, and must fit the row", async () => {
   await db.in(raw).putMany([
     [[1], {}],

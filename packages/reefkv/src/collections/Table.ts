@@ -218,8 +218,9 @@ export interface Table<
    */
   upsert(key: Readonly<Key>, change: (value: Output | undefined) => Given<Input>, options?: PutOptions): Promise<Output>
   /**
-   * Replaces these fields, and returns the new value. Returns undefined if there is no such row. The fields are new
-   * input for the schema, and the rest of the row stays as in an `update`. A nested object is replaced as a whole.
+   * Replaces these fields, and returns the new value. Returns undefined if there is no such row. A field is new
+   * input for the schema, unless it holds an object that a read has returned. The rest of the row stays as in an
+   * `update`. A nested object is replaced as a whole.
    *
    * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`.
    */

@@ -1,9 +1,9 @@
-/** Applies the fields of a `patch`. They are new input, and the other fields are passed on as by an `update`. */
+/** Applies the fields of a `patch`. They are new input, unless they hold objects of a read. The rest is passed on as by an `update`. */
 import { shown } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
-import { ownCopyOf } from "./compare.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { fieldIn, isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { copyWithStamps, hasStamps } from "./origins.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
 import { rewritten } from "./rewritten.ts"
 import { run, type Steps } from "./steps.ts"
@@ -47,7 +47,8 @@ function* throughSchema(
   const outline = outlineOfFields(schema)
   checkKnown(outline, { ...stored, ...fields }, fields, details)
   const names = Object.keys(fields)
-  const { value } = yield* rewritten(schema, stored, (row: Fields) => ({ ...row, ...fields }), true, details, names)
+  const fresh = names.filter((name) => !hasStamps(fields[name]))
+  const { value } = yield* rewritten(schema, stored, (row: Fields) => ({ ...row, ...fields }), true, details, fresh)
   // Of other schemas only the output shows which fields they know.
   const stripped =
     outline === undefined && isFields(value) ? names.find((name) => !Object.hasOwn(value, name)) : undefined
@@ -56,7 +57,7 @@ function* throughSchema(
 }
 
 const copyOfFields = (fields: Fields): Fields =>
-  Object.fromEntries(Object.entries(fields).map(([name, part]) => [name, ownCopyOf(part)]))
+  Object.fromEntries(Object.entries(fields).map(([name, part]) => [name, copyWithStamps(part)]))
 
 const outlineOfFields = (schema: Schema): Outline | undefined => {
   const outline = inputOutlineOf(schema)
