@@ -203,6 +203,7 @@ export const makeDatabase = (
     shapes,
     reader,
     getNow,
+    isStandby,
     write: isStandby === undefined ? store.transaction : writeAsStandby,
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write of db")

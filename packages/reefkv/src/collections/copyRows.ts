@@ -27,6 +27,7 @@ interface Destination {
   readonly definition: AnyCollection
   /** Each page has a transaction of its own. */
   readonly isOwn: boolean
+  readonly isStandby?: (() => boolean) | undefined
   /** Calls `copy` after the earlier writes of the range. */
   readonly inOrder: (range: Range, copy: (write: Write) => Promise<number>) => Promise<number>
 }
@@ -56,6 +57,8 @@ export const copyRows = async (
   const viewing = source.access.view?.()
   let count = 0
   const copy = async (write: Write): Promise<number> => {
+    // The source may be this database, and a standby has all rows only after a write.
+    if (to.isStandby?.() === true) await write(async () => {})
     const view = (await viewing) ?? source.access.reader()
     const hold = view.hold?.()
     try {

@@ -40,6 +40,8 @@ export interface WriteAccess extends ReadAccess {
   readonly write: <A>(body: (txn: KvTransaction) => Promise<A>) => Promise<A>
   /** Calls `start` after the earlier writes of the claimed keys. A write calls it before its first `await`. */
   readonly inOrder: <A>(space: Space, claim: Claim, start: Start<A>) => Promise<A>
+  /** Whether another database may hold the archive. A transaction does not need it, because it runs again. */
+  readonly isStandby?: (() => boolean) | undefined
 }
 
 type Key = ReadonlyArray<KeyPart>
@@ -266,7 +268,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     },
     copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("copyFrom", 2, surplus)
-      return copyRows({ definition, isOwn, inOrder: inSteps }, source, options)
+      return copyRows({ definition, isOwn, isStandby: access.isStandby, inOrder: inSteps }, source, options)
     }
   }
 }

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { cpSync } from "node:fs"
 import { awaitCondition } from "@reefkv/process/testing"
-import { open, queue, unchecked } from "../../src/index.ts"
+import { collection, open, queue, unchecked } from "../../src/index.ts"
 import { deletePrefix } from "../../src/stringKeys.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
@@ -31,6 +31,20 @@ test.concurrent(
     await using third = await openIn(programs, "third")
     await next.in(orders).put(["later"], row)
     expect(await third.transaction((tx) => tx.in(orders).delete(["later"]))).toBe(true)
+  },
+  timeoutMs
+)
+
+test.concurrent(
+  "a standby that copies its own rows copies the newest ones too",
+  async () => {
+    await using programs = makePrograms()
+    const copies = collection("copies", { key: [String], value: unchecked() })
+    await using old = await openIn(programs, "old", { interval: "1h" })
+    await old.in(orders).put(["first"], row)
+    await using next = await openIn(programs, "next")
+    await old.in(orders).put(["unsent"], row)
+    expect(await next.in(copies).copyFrom(next.in(orders))).toBe(2)
   },
   timeoutMs
 )
