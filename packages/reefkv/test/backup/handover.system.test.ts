@@ -36,20 +36,6 @@ test.concurrent(
 )
 
 test.concurrent(
-  "a standby that copies its own rows copies the newest ones too",
-  async () => {
-    await using programs = makePrograms()
-    const copies = collection("copies", { key: [String], value: unchecked() })
-    await using old = await openIn(programs, "old", { interval: "1h" })
-    await old.in(orders).put(["first"], row)
-    await using next = await openIn(programs, "next")
-    await old.in(orders).put(["unsent"], row)
-    expect(await next.in(copies).copyFrom(next.in(orders))).toBe(2)
-  },
-  timeoutMs
-)
-
-test.concurrent(
   "a guest is refused like its owner, also after it has become the owner",
   async () => {
     await using programs = makePrograms()
@@ -105,6 +91,8 @@ const mails = queue("mails", { value: unchecked<number>() })
 const send = (db, id: string) => db.in(mails).send(1, { id, delay: "1h" })
 const delayedIn = async (db) => (await db.in(mails).counts()).delayed
 const insert = (db) => db.in(orders).insert(["gone"], row)
+const copies = collection("copies", { key: [String], value: unchecked() })
+const names = collection("names", { key: [Number], value: unchecked<{ name: string }>(), unique: ["name"] })
 const countIn = (db) => db.in(orders).count()
 
 for (const [name, call, expected] of [
@@ -121,6 +109,17 @@ for (const [name, call, expected] of [
   ["stopRepeating", (db) => db.in(mails).stopRepeating("yearly"), true],
   ["insert", (db) => insert(db).then(() => countIn(db)), 2],
   ["insert in a transaction", (db) => db.transaction(insert).then(() => countIn(db)), 2],
+  ["put of a unique value", (db) => db.in(names).put([2], { name: "gone" }), undefined],
+  [
+    "the delete of a list",
+    (db) =>
+      db
+        .in(orders)
+        .list({ from: ["new"] })
+        .delete(),
+    1
+  ],
+  ["copyFrom", (db) => db.in(copies).copyFrom(db.in(orders), { from: ["new"] }), 1],
   ["the clear of a cache", (db) => deletePrefix(db, orders, "n", async () => undefined).then(() => countIn(db)), 0]
 ] as const) {
   test.concurrent(
@@ -128,10 +127,10 @@ for (const [name, call, expected] of [
     async () => {
       await using programs = makePrograms()
       await using old = await openIn(programs, "old", { interval: "1m" })
-      await Promise.all([insert(old), send(old, "gone")])
+      await Promise.all([insert(old), send(old, "gone"), old.in(names).put([1], { name: "gone" })])
       await (await openIn(programs, "old")).close()
       await using next = await openIn(programs, "next")
-      await Promise.all([old.in(orders).delete(["gone"]), old.in(mails).cancel("gone")])
+      await Promise.all([old.in(orders).delete(["gone"]), old.in(mails).cancel("gone"), old.in(names).delete(1)])
       await Promise.all([old.in(orders).put(["new"], row), send(old, "new")])
       await old.in(mails).repeat("yearly", 1, { cron: "0 0 1 1 *" })
       expect(await call(next)).toBe(expected)

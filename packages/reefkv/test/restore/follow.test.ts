@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { compareData, finishFollowing, followRestore, restoreAt, runWriter } from "@reefkv/backup/internal"
+import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { dayMs, gated, inWorld, moment, namesIn, openStore, startWriter, until } from "../writerWorld.ts"
 
@@ -175,6 +176,24 @@ test(
     yield* writer.flush
     yield* finishFollowing(archive, copy.endpoint, {})
     expect(yield* copy.all).toEqual({ a: `${count}` })
+  })
+)
+
+test(
+  "the finish raises the timestamps above a change that arrives after its first look at the archive",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* send(store, writer, { a: "1" })
+    const copy = yield* openStore()
+    yield* (yield* follow(archive, copy)).kill
+    const ahead = (yield* store.endpoint.data.timestamp) + composeTimestamp(60_000, 0)
+    const sendLate = yield* Effect.cached(
+      Effect.andThen(store.endpoint.raiseTimestamps(ahead), send(store, writer, { a: "late" }))
+    )
+    const raiseTimestamps = (above) => Effect.andThen(sendLate, copy.endpoint.raiseTimestamps(above))
+    yield* finishFollowing(archive, { ...copy.endpoint, raiseTimestamps }, {})
+    expect(yield* copy.all).toEqual({ a: "late" })
+    expect(yield* copy.endpoint.data.timestamp).toBeGreaterThan(ahead)
   })
 )
 
