@@ -156,13 +156,14 @@ export class QueueRows {
   }
 
   /**
-   * The job of the latest message with an id may send that id again. Returns the messages that then share the id with the new one, or
-   * undefined if `sender` is another message.
+   * The job of the latest message with an id may send that id again. Returns the messages that then share the id with the new one, and
+   * the `keepId` that the new one inherits. Returns undefined if `sender` is another message.
    */
-  async passOn(id: string, sender: Serial): Promise<ReadonlyArray<Serial> | undefined> {
+  async passOn(id: string, sender: Serial): Promise<Pick<IdClaim, "earlier" | "keepMs"> | undefined> {
     const claim = await this.claims.get(...queueKeys.id(id))
     if (claim === undefined || !isSame(claim.serial, sender)) return undefined
-    return claim.untilMs === undefined ? [sender, ...(claim.earlier ?? [])].slice(0, earlierMax) : []
+    const earlier = claim.untilMs === undefined ? [sender, ...(claim.earlier ?? [])].slice(0, earlierMax) : []
+    return { ...claim, earlier }
   }
 
   /** Takes an ended message out of a claim that several have. Returns false if no other one is left. */

@@ -94,9 +94,9 @@ export const makeWriter = <Input, Output>(
           return generatedId(serial)
         }
         const rows = new QueueRows(tx, queue.messages)
-        const earlier = id === undefined || caller === undefined ? undefined : await rows.passOn(id, caller)
-        if (id !== undefined && earlier === undefined && (await rows.isInUse(id))) return id
-        await rows.add(key, message, earlier)
+        const passed = id === undefined || caller === undefined ? undefined : await rows.passOn(id, caller)
+        if (id !== undefined && passed === undefined && (await rows.isInUse(id))) return id
+        await rows.add(key, { ...(passed?.keepMs && { keepMs: passed.keepMs }), ...message }, passed?.earlier)
         return id ?? generatedId(serial)
       })
     return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }))

@@ -175,6 +175,20 @@ test.each(["send", "send and done", "done and send", "keepId", "a generated id"]
   }
 )
 
+test.each([
+  ["inherits", {}, 1],
+  ["replaces", { keepId: "1s" }, 2]
+])("a job that sends its own id again %s keepId", async (_, keep, expected) => {
+  const { jobs } = start()
+  let hooks = 0
+  jobs.consume(({ id, value }) => value === "hook" && ++hooks && jobs.send("poll", { id, delay: "1s", ...keep }))
+  for (const _ of ["first", "duplicate"]) {
+    await jobs.send("hook", { id: "x", keepId: "1h" })
+    await pause(5_000)
+  }
+  expect(hooks).toBe(expected)
+})
+
 test("while a job runs, its id is a duplicate for other jobs and other code of its process", async () => {
   const { db, jobs } = start()
   await jobs.send("runs", { id: "x" })
