@@ -1,6 +1,7 @@
 /** What ordinary libraries do in a simulated process: they keep state in their modules, compute, log, and open the database. */
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test"
 import { pbkdf2, pbkdf2Sync, randomBytes, randomFillSync, scrypt, scryptSync } from "node:crypto"
+import { once } from "node:events"
 import fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -201,6 +202,41 @@ test("a consumer that has succeeded in an earlier seed gets no warning", async (
   } finally {
     warnings.mockRestore()
   }
+})
+
+test("a handler that has not read its signal succeeds after a pause beyond its lease, as in production", async () => {
+  const faults = { lostAnswers: false, kills: false, partitions: false, cluster: false, clocks: false }
+  const shop = (db) => Promise.all([1, 2, 3].map((value) => db.in(mails).send(value)))
+  const mailer = (db) => db.in(mails).consume(() => sleep(500).then(() => db.in(mails).counts()), { lease: "1s" })
+  const story = (await run({ processes: { shop }, workers: { mailer }, faults }, 2)).story.whole()
+  expect(story).toMatch(/mailer +FAULT: paused/)
+  expect(story).not.toContain("job-failed")
+})
+
+test("a handler that returns after its timeout, or at its signal, has not succeeded", async () => {
+  const warnings = spyOn(process, "emitWarning").mockImplementation(() => {})
+  const receipts = queue("receipts", { value: unchecked() })
+  try {
+    await simulate({
+      seed: 1,
+      faults: false,
+      processes: { shop: (db) => Promise.all([db.in(mails).send({}), db.in(receipts).send({}), sleep(3_000)]) },
+      workers: {
+        mailer: (db) => db.in(mails).consume(() => sleep(2_000), { attempts: 1, timeout: "1s" }),
+        printer: (db) => db.in(receipts).consume(({ signal }) => once(signal, "abort"), { attempts: 1, timeout: "1s" })
+      }
+    })
+    expect(warnings.mock.calls).toEqual(Array(2).fill([expect.stringContaining("has not ended within its timeout")]))
+  } finally {
+    warnings.mockRestore()
+  }
+})
+
+test("a listener for a signal of the operating system is removed at the end of the run", async () => {
+  const counts = () => ["SIGINT", "SIGTERM"].map((name) => process.listenerCount(name))
+  const before = counts()
+  await run({ processes: { shop: (db) => void process.once("SIGTERM", () => db.close()).on("SIGINT", () => {}) } })
+  expect(counts()).toEqual(before)
 })
 
 test("a job that is slow to end stays within its timeout", async () => {

@@ -44,6 +44,7 @@ export const withSimulatedGlobals = async (driver: Driver, run: (patches: Patche
     allowOutput(patches)
     refuseRealWork(patches, driver)
     refuseExit(patches, driver)
+    removeSignalListenersLater(patches)
     refuseFakeTimers(driver)
     updateNamedImports(patches, timers, modules)
     await driver.within(() => run(patches))
@@ -170,6 +171,13 @@ const replaceRandom = (patches: Patches, running: () => Running): void => {
 const refuseExit = (patches: Patches, driver: Driver): void =>
   patches.divert(process, "exit", () => {
     throw driver.fail("not-simulated", `${driver.current?.name} has called process.exit. Return or throw instead`)
+  })
+
+/** A listener that outlived its run would keep a signal such as SIGTERM from ending the test runner. */
+const removeSignalListenersLater = (patches: Patches): void =>
+  patches.intercept(process, ["addListener", "on", "once"], (add, self, args) => {
+    if (/^SIG[A-Z]/.test(String(args[0]))) patches.afterUndo(() => Reflect.apply(process.off, process, args))
+    return Reflect.apply(add, self, args)
   })
 
 /** Call it after the timers are replaced. Most fake timers replace them again, and those of Bun only mark `setTimeout`. */

@@ -209,10 +209,20 @@ const consume = (place: Place, method: Method, [handle, given]: ReadonlyArray<un
       if (transaction !== undefined) transaction.ends = body
       return job.done(tx, ...surplus)
     }
-    const observed = new Proxy(job, { get: (target, name) => (name === "done" ? done : Reflect.get(target, name)) })
+    // Only the handler may read `job.signal`, because that read decides whether a return after a lost lease is a success.
+    let signal: AbortSignal | undefined
+    const observed = new Proxy(job, {
+      get: (target, name) => {
+        if (name === "signal") signal = target.signal
+        return name === "done" ? done : Reflect.get(target, name)
+      }
+    })
+    const { host } = incarnation.owner
+    const endMs = host.monotonicMs() + (timeoutMs ?? Infinity)
     await runBody(incarnation, open, body, async () => {
       await (handle as Method)(observed)
-      if (!job.signal.aborted) incarnation.surroundings.jobs.onSuccess(incarnation.name, queue)
+      if (!signal?.aborted && host.monotonicMs() < endMs)
+        incarnation.surroundings.jobs.onSuccess(incarnation.name, queue)
     })
     incarnation.tell(`${text} returns`)
   }
