@@ -28,6 +28,19 @@ test("a node with a full disk is ready, unless it has another reason", () =>
     expect(yield* answers(503)).toBe("not ready\n")
   }).pipe(Effect.scoped, Effect.runPromise))
 
+test("a node is not ready from the first step of its stop on, and stays live", () =>
+  Effect.gen(function* () {
+    const [address = ""] = freeAddresses(1)
+    const statusOf = async (path: string) => (await fetch(`http://${address}${path}`)).status
+    const probes = yield* openProbes(yield* parseAddress("address", address))
+    const ready = Effect.promise(() =>
+      awaitCondition("ready", async () => (await statusOf("/ready")) === 200 || undefined)
+    )
+    const ask: AskPort = () => Effect.die("there is no port to ask")
+    yield* Effect.scoped(Effect.andThen(probes.follow(ask, [], Effect.undefined), ready))
+    expect(yield* Effect.promise(() => Promise.all(["/ready", "/live"].map(statusOf)))).toEqual([503, 200])
+  }).pipe(Effect.scoped, Effect.runPromise))
+
 test("a start that cannot reach its own address names the other one on which it listens", async () => {
   const [host = "", listen = ""] = freeAddresses(2)
   const waitsFor = (flags: Record<string, string>) =>
