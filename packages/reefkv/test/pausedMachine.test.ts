@@ -48,6 +48,25 @@ test("a running job and a held lock go on, and the job does not start again", as
   expect(aborted).toEqual([false, false])
 })
 
+test.each([
+  ["postpone", (job, tx) => job.postpone("1h", tx)],
+  ["keepId", (job, tx) => job.done(tx)]
+])("in the transaction of a job that has run during the pause, %s counts from the new time", async (_, end) => {
+  await using time = await virtualStore({ onClockWarning: () => {} })
+  const db = time.process()
+  let runs = 0
+  db.in(jobs).consume(async (job) => {
+    if (++runs > 1) return
+    time.setWallClock(8 * hourMs)
+    await db.transaction((tx) => end(job, tx))
+  })
+  for (const value of ["first", "duplicate"]) {
+    await db.in(jobs).send(value, { id: "hook", keepId: "1h" })
+    await time.clock.pause(10_000)
+  }
+  expect(runs).toBe(1)
+})
+
 test("an open snapshot and a backup go on after a pause that is longer than their holds and than `keep`", async () => {
   await using time = await virtualStore({ onClockWarning: () => {} })
   const store = await time.run(openStore({ onClockWarning: () => {} }))

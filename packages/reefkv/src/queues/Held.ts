@@ -148,12 +148,17 @@ export class Held {
     return this.inOrder(() => transaction((own) => putBack(new QueueRows(own, messages))))
   }
 
-  private rowsIn(tx: Pick<QueueTransaction, "in">): QueueRows {
+  private rowsIn(tx: Pick<QueueTransaction, "in"> & Partial<QueueTransaction>): QueueRows {
     const { clock, leaseMs, messages } = this.holder
     const { endMs, message } = this.taken
     // The program need not pass a transaction with `timestamp`, so the time is that of the take plus what has passed since.
-    const timestamp = later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
-    return new QueueRows({ in: (definition) => tx.in(definition), timestamp: async () => timestamp }, messages)
+    const counted = later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
+    const timestamp = async (): Promise<bigint> => {
+      // The clock of this process stands still while its machine is paused.
+      const begun = (await tx.timestamp?.()) ?? counted
+      return begun > counted ? begun : counted
+    }
+    return new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
   }
 
   /** `deleteWithOthers`: see `Acknowledger.delete`. */
