@@ -107,9 +107,9 @@ test("a patch does not transform the objects that a read has returned again", as
   const carts = db.in(itemsOf(z.object({ tip: cents, lines: z.array(z.object({ sku: z.string(), price: cents })) })))
   await carts.put([1], { tip: 1, lines: [{ sku: "a", price: 2 }] })
   const { lines } = await carts.get(1)
-  const fields = { tip: 100, lines: [...lines, { sku: "b", price: 3 }] }
+  const fields = { tip: 7, lines: [...lines, { sku: "b", price: 3 }] }
   const expected = {
-    tip: 10_000,
+    tip: 700,
     lines: [
       { sku: "a", price: 200 },
       { sku: "b", price: 300 }
@@ -119,6 +119,27 @@ test("a patch does not transform the objects that a read has returned again", as
   await carts.put([1], { tip: 1, lines: [] })
   await carts.list().patch(fields)
   expect(await carts.get(1)).toEqual(expected)
+})
+
+test("a patch that copies a transformed value with its row or its object is refused", async () => {
+  const line = z.object({ sku: z.string().trim(), price: cents })
+  const carts = db.in(itemsOf(z.object({ id: z.number(), tip: cents, note: z.string(), lines: z.array(line) })))
+  await carts.put([1], { id: 1, tip: 1, note: "", lines: [{ sku: "a", price: 2 }] })
+  const row = await carts.get(1)
+  const { id: _, ...rest } = row
+  for (const [field, fields] of [
+    ["tip", row],
+    ["tip", { ...row, note: "thanks" }],
+    ["tip", { ...rest, note: "thanks" }],
+    ["lines", { lines: row.lines.map((one) => ({ ...one, sku: "b" })) }]
+  ]) {
+    await expect(carts.patch([1], fields)).rejects.toMatchObject({ reason: "invalid-value", field })
+  }
+  expect(await carts.get(1)).toEqual({ id: 1, tip: 100, note: "", lines: [{ sku: "a", price: 200 }] })
+  expect(await carts.patch([1], { tip: 100, note: "more" })).toMatchObject({ tip: 10_000 })
+  // The schema leaves the repeated id and sku as they are.
+  const fresh = { id: 1, tip: 3, note: "", lines: [{ sku: "a", price: 4 }] }
+  expect(await carts.patch([1], fresh)).toEqual({ ...fresh, tip: 300, lines: [{ sku: "a", price: 400 }] })
 })
 
 test("a patch is taken at the call, and must fit the row", async () => {

@@ -223,6 +223,7 @@ export interface Table<
    * `update`. A nested object is replaced as a whole.
    *
    * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`.
+   * A copy of the stored row, or of an object in it, is refused too if the schema would transform its values again.
    */
   patch(key: Readonly<Key>, fields: Given<Partial<Input>>): Promise<Output | undefined>
   /**

@@ -2,6 +2,7 @@
 import { shown } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
+import { leavesOf, objectsIn } from "./leaves.ts"
 import { fieldIn, isOpen, type Outline, variantsOf } from "./Outline.ts"
 import { copyWithStamps, hasStamps } from "./origins.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
@@ -53,7 +54,23 @@ function* throughSchema(
   const stripped =
     outline === undefined && isFields(value) ? names.find((name) => !Object.hasOwn(value, name)) : undefined
   if (stripped !== undefined) throw unknownField(stripped, details)
-  return value
+  const copied = isFields(value) ? fresh.find((name) => isChangedCopy(name, stored, fields, value)) : undefined
+  if (copied === undefined) return value
+  throw inDoubt(
+    [copied],
+    "may be copied from the stored row, and the schema would change it. To keep it, use update. If it is new input, use put with { fresh: true }",
+    details
+  )
+}
+
+/** A spread leaves no trace of the read, except that it repeats a whole row, or an object in it, with stored values. */
+const isChangedCopy = (name: string, stored: Fields, fields: Fields, output: Fields): boolean => {
+  const hasSeveral = (one: unknown): boolean => isFields(one) && Object.keys(one).length > 1
+  // A program may take the row's id out of the copy.
+  const isWholeRow = hasSeveral(fields) && Object.keys(stored).filter((one) => !Object.hasOwn(fields, one)).length <= 1
+  if (!isWholeRow && ![...objectsIn(fields[name])].some(hasSeveral)) return false
+  const [before, after] = [new Set(leavesOf(stored[name], name)), new Set(leavesOf(output[name], name))]
+  return leavesOf(fields[name], name).some((leaf) => before.has(leaf) && !after.has(leaf))
 }
 
 const copyOfFields = (fields: Fields): Fields =>
