@@ -79,6 +79,17 @@ describe.each(["before", "after"])("%s the index is filled", (when) => {
     expect(await ids(users.list())).toEqual([1, 2, 4])
   })
 
+  test("null is not below a bound in a later field either", async () => {
+    const on = ["team", "at"]
+    const rows = [{ at: 1 }, { at: null }, { at: 3 }, {}].map((row) => ({ team: "a", ...row }))
+    const users = await start({ index: [{ on, nulls: true }] }, [...rows, { at: 1 }, {}])
+    expect(await ids(users.listBy(on, { from: ["a"], to: ["a", 2] }))).toEqual([1])
+    expect(await ids(users.listBy(on, { from: ["a", null], to: ["a", 2] }))).toEqual([2, 4, 1])
+    expect(await ids(users.listBy(on, { prefix: ["a"], to: ["b", 2] }))).toEqual([2, 4, 1, 3])
+    expect(await ids(users.listBy(on, { prefix: [null], to: [null, 2] }))).toEqual([5])
+    expect(await users.listBy(on, { prefix: ["a"], to: ["a", 2] }).delete()).toBe(1)
+  })
+
   test.each(["unique", "index"])("null sorts first in %s, on pages of any size", async (kind) => {
     const users = await start({ [kind]: [{ on: "at", nulls: true }] }, [{ at: 2 }, {}, { at: 1 }, { at: null }, {}])
     const paged = async (open: (options: object) => { cursor: string | undefined }, options: object) => {

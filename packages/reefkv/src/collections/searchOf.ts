@@ -65,7 +65,9 @@ const nameAmong = (
   throw errorIn(collection, `${name} has no ${kind}; there are ${names.map(plainNameOf).join(", ") || "none"}`)
 }
 
-const firstOf = (values: unknown): unknown => (Array.isArray(values) ? values[0] : undefined)
+/** The values of a checked bound, for an index on `length` fields. */
+const valuesIn = (bound: unknown, length: number): ReadonlyArray<unknown> =>
+  bound === undefined ? [] : length === 1 ? [bound] : (bound as ReadonlyArray<unknown>)
 
 const rangesOf = (
   collection: string,
@@ -99,9 +101,18 @@ const rangesOf = (
   }
   const head = prefix === undefined ? indexOf(collection, name) : startOf(prefix)
   const prefixed = startsWith === undefined ? tuplesWith(head) : textRange()
+  let all = within(prefixed, {
+    start: from === undefined ? prefixed.start : startOf(from),
+    end: to === undefined ? prefixed.end : startOf(to)
+  })
   // As in SQL, null is not below any value. Otherwise the deletion of all rows before a date would include those without one.
-  const skipsNulls = optionsOfIndex(name).nulls && to !== undefined && (length === 1 ? to : firstOf(to)) !== null
-  const lowest = skipsNulls ? tuplesWith(entryStart(collection, name, [null])).end : prefixed.start
-  const start = from === undefined ? lowest : startOf(from)
-  return { prefixed, all: within(prefixed, { start, end: to === undefined ? prefixed.end : startOf(to) }) }
+  const upper = optionsOfIndex(name).nulls ? valuesIn(to, length) : []
+  for (let at = valuesIn(from, length).length; at < upper.length; at++) {
+    const before = upper.slice(0, at)
+    const { end } = tuplesWith(startOf(length === 1 ? null : [...before, null]))
+    // A range that begins at lower values of the earlier fields has these nulls in its middle.
+    const isAtStart = Buffer.compare(all.start, entryStart(collection, name, before)) >= 0
+    if (isAtStart && upper[at] !== null) all = within(all, { start: end, end: all.end })
+  }
+  return { prefixed, all }
 }
