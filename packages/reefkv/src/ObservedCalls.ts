@@ -113,6 +113,7 @@ export class ObservedCalls {
       const timed: AsyncIterableIterator<unknown> = {
         next: () => step(() => rows.next()),
         return: () => step(async () => (await rows.return?.()) ?? { done: true, value: undefined }),
+        throw: (error) => step(() => rows.throw?.(error) ?? Promise.reject(error)),
         [Symbol.asyncIterator]: () => timed
       }
       return timed

@@ -26,6 +26,16 @@ test("leaving the loop closes the pages", async () => {
   expect([state.isClosed, (await items.next()).done]).toEqual([true, true])
 })
 
+test("an error that is thrown into a delegating generator closes the pages, and stays the same", async () => {
+  const { items, state } = itemsOf((item) => item)
+  const outer = (async function* () {
+    yield* items
+  })()
+  await outer.next()
+  await expect(outer.throw(new Error("the reader is gone"))).rejects.toThrow("the reader is gone")
+  expect(state.isClosed).toBe(true)
+})
+
 test("an item that fails ends the iteration and closes the pages", async () => {
   for (const failing of [1, 2]) {
     for (const fail of [() => Promise.reject(new Error("bad")), () => JSON.parse("bad")]) {

@@ -38,6 +38,12 @@ export class PageItems<Item, A> implements AsyncIterableIterator<A, undefined> {
     return this.inTurn(() => this.end())
   }
 
+  /** Without it, `yield*` would replace the error by a TypeError. */
+  async throw(error: unknown): Promise<never> {
+    await this.return()
+    throw error
+  }
+
   private async nextOfPages(): Promise<IteratorResult<A, undefined>> {
     while (this.at === this.page.length) {
       const next = this.isOver ? done : await this.pages.next()
