@@ -16,13 +16,13 @@ export const fieldOfColumn = (column: string): string | undefined =>
   !reserved.test(column) ? column : column.startsWith("$$") ? column.slice(1) : undefined
 
 /**
- * Source: OWASP, "CSV Injection". A spreadsheet that expects another delimiter also begins a cell after a semicolon or a tab.
- * Apostrophes before such a start get one more, so that the guard can be undone.
+ * Source: OWASP, "CSV Injection". A spreadsheet that expects another delimiter also begins a cell after a semicolon, a tab or
+ * a line break, because it does not see the quotes. Apostrophes before such a start get one more, so that the guard can be undone.
  */
 const sign = `[ "\\u00a0]*[=+\\-@＝＋－＠]`
 const formulaStart = String.raw`'*(?:${sign}|[\t\r\n])`
-const unguardedStart = new RegExp(String.raw`^(?=${formulaStart})|(?<=[;\t])(?='*${sign})`, "g")
-const guardedStart = new RegExp(String.raw`^'(?=${formulaStart})|(?<=[;\t])'(?='*${sign})`, "g")
+const unguardedStart = new RegExp(String.raw`^(?=${formulaStart})|(?<=[;\t\r\n])(?='*${sign})`, "g")
+const guardedStart = new RegExp(String.raw`^'(?=${formulaStart})|(?<=[;\t\r\n])'(?='*${sign})`, "g")
 
 /** A spreadsheet shows the result as text. */
 export const guarded = (text: string): string => text.replace(unguardedStart, "'")

@@ -127,13 +127,15 @@ test("no header, key or cell is a formula, and an import restores them", async (
     "'=1",
     "a;=1",
     "a\t=1",
+    "a\n=1;",
+    "a\r=1;",
     "$version",
     "$key"
   ]
   for (const text of risky) await from.db.in(texts).put([text], { [text.trim()]: text })
   const text = await from.exported("texts", csv)
   const cells = parse(text).flat()
-  expect(cells.flatMap((cell) => cell.split(/[;\t]/)).filter((cell) => /^\s*[=+\-@＝]/.test(cell))).toEqual([])
+  expect(cells.flatMap((cell) => cell.split(/[;\t\r\n]/)).filter((cell) => /^\s*[=+\-@＝]/.test(cell))).toEqual([])
   expect(await to.imported("texts", text, csv)).toBe(risky.length)
   expect(await to.exported("texts")).toBe(await from.exported("texts"))
 
