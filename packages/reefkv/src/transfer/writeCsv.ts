@@ -102,14 +102,20 @@ export class CsvWriter {
     return field !== undefined && typesOf(field).length > 1 ? "json" : undefined
   }
 
+  /** Between tabs, an import doubts whether 1.234 is above a thousand. It has no doubt about 1.2340. */
+  private cellOf(value: unknown, type?: CellType): string {
+    const cell = cellOf(value, type)
+    return this.delimiter !== "," && typeof value === "number" && /\.\d{3}$/.test(cell) ? `${cell}0` : cell
+  }
+
   private cellsOf({ expiresMs, key, value, version }: ExportedRow): Array<string> {
     const parts = new Map(this.isWhole ? [] : Object.entries(value as object))
     const values = this.isWhole
-      ? [cellOf(value, this.wholeType)]
-      : Array.from(this.fields, ([name, type]) => (isEmpty(parts.get(name)) ? "" : cellOf(parts.get(name), type)))
+      ? [this.cellOf(value, this.wholeType)]
+      : Array.from(this.fields, ([name, type]) => (isEmpty(parts.get(name)) ? "" : this.cellOf(parts.get(name), type)))
     const empties = [...parts].filter(([, part]) => isEmpty(part))
     return [
-      ...(this.keyFields === undefined ? key.map((part) => cellOf(part)) : []),
+      ...(this.keyFields === undefined ? key.map((part) => this.cellOf(part)) : []),
       ...values,
       String(version),
       ...(this.hasExpiries ? [Number.isFinite(expiresMs) ? cellOf(new Date(expiresMs)) : ""] : []),

@@ -101,6 +101,14 @@ test("an export comes back with its types, empty cells and expiry", async () => 
   }
 })
 
+test("an export with tabs has no number whose point could group thousands", async () => {
+  await using from = await openFiles()
+  await using to = await openFiles()
+  await from.db.in(people).put([1], { id: 1, name: "1.234", balance: -59.913 })
+  expect(await to.imported("people", await from.exported("people", { ...csv, delimiter: "\t" }), csv)).toBe(1)
+  expect(await to.db.in(people).get(1)).toEqual({ id: 1, name: "1.234", balance: -59.913 })
+})
+
 test("a transform runs only for a row that was added to an export", async () => {
   await using files = await openFiles()
   await files.db.in(prices).put(["a"], { name: "Tea", cents: 2 })
