@@ -156,6 +156,24 @@ test("a create during a load gets an id that the load does not use or give back"
   expect([await table.list().keys(), (await table.create({ name: "c" })).id]).toEqual([[[1], [2]], 2_050])
 })
 
+test("serial ids follow a given id that the schema converts", async () => {
+  const value = named.extend({ id: z.coerce.number() })
+  const table = db.in(collection("serial", { key: [Number], keyFields: ["id"], generate: "serial", value }))
+  await table.load([{ name: "a" }, { id: "2", name: "b" }, { name: "c" }], { overwrite: true })
+  expect((await table.list().values()).map(({ id, name }) => id + name)).toEqual(["1a", "2b", "3c"])
+})
+
+test("a row with a generated id replaces no row, also with overwrite", async () => {
+  const table = db.in(serial)
+  const rows = async function* () {
+    yield { name: "a" }
+    await table.create({ id: 2, name: "between" })
+    yield { name: "b" }
+  }
+  expect(await failure(table.load(rows(), { overwrite: true }))).toMatchObject({ reason: "exists", position: 1 })
+  expect((await table.list().values()).map(({ name }) => name)).toEqual(["a", "between"])
+})
+
 test("generated uuids keep the order of the rows", async () => {
   const value = z.object({ id: z.uuid(), n: z.number() })
   const table = db.in(collection("uuids", { key: [String], keyFields: ["id"], generate: "uuidv7", value }))

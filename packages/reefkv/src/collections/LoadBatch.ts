@@ -42,8 +42,11 @@ class Overfull {
   }
 }
 
-interface Settings {
+interface LoadRow extends PackedRow {
   readonly mode: Mode
+}
+
+interface Settings {
   readonly ttlMs: number | undefined
   readonly onProgress: LoadOptions["onProgress"]
   readonly signal: AbortSignal | undefined
@@ -52,7 +55,7 @@ interface Settings {
 export class LoadBatch {
   /** The number of committed rows. */
   written = 0
-  private rows: Array<PackedRow> = []
+  private rows: Array<LoadRow> = []
   private bytes = 0
   private fittingRows: number
   private readonly batchShare: number
@@ -71,8 +74,8 @@ export class LoadBatch {
     return this.rows.length >= this.fittingRows || this.bytes >= batchBytesMax * this.batchShare
   }
 
-  add({ encoded, packed }: PackedRow): void {
-    this.rows.push({ encoded, packed })
+  add({ encoded, packed }: PackedRow, mode: Mode): void {
+    this.rows.push({ encoded, packed, mode })
     this.bytes += packed.length + encoded.length
   }
 
@@ -103,18 +106,21 @@ export class LoadBatch {
   }
 
   /** The body returns the share of the limits of one phase that it has used. */
-  private writing(rows: ReadonlyArray<PackedRow>): Body<number> {
+  private writing(rows: ReadonlyArray<LoadRow>): Body<number> {
     const { definition, putRow } = this.writer
-    const { mode, ttlMs } = this.settings
+    const { ttlMs } = this.settings
     return async (txn, shape) => {
       const { target } = shape
       const written = hasSeveralForms(definition, shape) ? await inWrittenForm(txn, definition, shape, rows) : rows
-      const options = { isOwn: true, readsRows: mode === "insert" || target.indexes.length > 0 }
+      const options = {
+        isOwn: true,
+        readsRows: target.indexes.length > 0 || rows.some(({ mode }) => mode === "insert")
+      }
       let counting: CountingStore | undefined
       let count = 0
       await writeMany(txn, target, PackedRows.from(written), options, async (store, row) => {
         counting ??= new CountingStore(store)
-        await putRow(counting, shape, mode, row, ttlMs)
+        await putRow(counting, shape, rows[count]!.mode, row, ttlMs)
         if (counting.share > 1 && rows.length > 1) throw new Overfull(Math.max(1, count))
         count += 1
       })

@@ -2,6 +2,7 @@
  * The generated ids of a `load`. The schema must see a row's id before the row is written, so serial ids are reserved in blocks,
  * each by a transaction of its own. What is left of the last block is given back, unless a later id has been taken.
  */
+import { unpackKey } from "@reefkv/format/internal"
 import { isFields } from "../schemas/withDefaults.ts"
 import { fieldOf } from "./keyFields.ts"
 import type { RowWriter } from "./RowWriter.ts"
@@ -36,17 +37,19 @@ export class LoadedIds {
     const { generate, keyFields } = this.writer.definition
     const field = keyFields?.at(-1)
     if (generate === undefined || field === undefined) return row
-    const value: unknown = Array.isArray(row) ? row[1] : row
-    const given = fieldOf(value, field)
-    // The row may not be written yet when the next block is reserved.
-    if (typeof given === "number" && given > this.lastUsed) this.lastUsed = Math.floor(given)
-    if (given !== undefined || !isFields(row)) return row
+    if (!isFields(row) || fieldOf(row, field) !== undefined) return row
     if (generate === "uuidv7") return { ...row, [field]: uuidv7() }
     if (this.lastUsed < this.lastReserved) return { ...row, [field]: ++this.lastUsed }
     return this.reserve().then(
       () => ({ ...row, [field]: ++this.lastUsed }),
       (error: unknown) => Promise.reject(new NoIds(error))
     )
+  }
+
+  /** Call it with the key of each checked row. The row may not be written yet when the next id is made. */
+  note(packed: Uint8Array): void {
+    if (this.writer.definition.generate !== "serial") return
+    this.lastUsed = Math.max(this.lastUsed, Math.floor(Number(unpackKey(packed, ["number"])[0])))
   }
 
   /** Call it after the last row. It also records the ids that the rows have brought, so that none is generated later. */

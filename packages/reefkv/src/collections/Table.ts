@@ -17,7 +17,7 @@ export interface PutOptions {
 }
 
 export interface LoadOptions extends PutOptions, SignalOptions {
-  /** Replaces the rows that exist. By default an existing key rejects with `exists`. */
+  /** Replaces the rows that exist, but never by a row with a generated id. By default an existing key rejects with `exists`. */
   readonly overwrite?: boolean
   /** Called after each commit, with the number of rows that are written so far. A returned promise is awaited. */
   readonly onProgress?: ((written: number) => unknown) | undefined

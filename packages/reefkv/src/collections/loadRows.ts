@@ -28,7 +28,7 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
   const { onProgress, overwrite, signal, ttl } = options
   const ttlMs = ttl === undefined ? undefined : millisOf(`${name}: ttl`, ttl)
   const encode = encoderOf(writer, isFresh(name, options) ? undefined : access)
-  const batch = new LoadBatch(writer, { mode: overwrite === true ? "put" : "insert", onProgress, signal, ttlMs })
+  const batch = new LoadBatch(writer, { onProgress, signal, ttlMs })
   const ids = new LoadedIds(writer)
   const source = new RowSource(name, given, signal)
 
@@ -40,7 +40,10 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
       if (next.done === true) return false
       const row = ids.withId(next.value)
       const encoding = encode(row === next.value || !(row instanceof Promise) ? row : await row)
-      batch.add(encoding instanceof Promise ? await encoding : encoding)
+      const checked = encoding instanceof Promise ? await encoding : encoding
+      ids.note(checked.packed)
+      // A generated id must not replace a row that another writer has put under it.
+      batch.add(checked, overwrite === true && row === next.value ? "put" : "insert")
     }
     return true
   }
