@@ -89,7 +89,7 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
 /**
  * A list of a table that can write. Its writes change each row once, and return the number of rows. In a transaction they change
  * all rows or none, up to 100,000. Outside they go page by page, and leave out a row that no longer matches. An error then says
- * how many rows were changed before it.
+ * how many rows were changed before it. Like `clear`, they refuse a `prefix`, `from`, `to` or `startsWith` that is undefined.
  */
 export interface WritableList<Key, Input, Output> extends List<Key, Output> {
   /** Works like the table's `update` for each row. */

@@ -13,6 +13,7 @@ import type { Listed, Query } from "./Query.ts"
 import type { Body, RowWriter } from "./RowWriter.ts"
 import { valueToStore } from "./readValue.ts"
 import { changing, patching, type Rewrite, rewriteRow } from "./rewriteRow.ts"
+import { checkBoundsSet } from "./rowKeys.ts"
 import { type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
 import type { Shape } from "./shapes.ts"
 import { checkUniqueAcrossVersions, hasSeveralForms, type NewRow } from "./uniqueAcrossVersions.ts"
@@ -34,9 +35,16 @@ interface Change {
   readonly rewrite: Rewrite | undefined
 }
 
-export const writesOfList = (writer: RowWriter, inSteps: InSteps, query: Query, selection: Selection) => {
+export const writesOfList = (
+  writer: RowWriter,
+  inSteps: InSteps,
+  query: Query,
+  selection: Selection,
+  options: object
+) => {
   const { access, definition } = writer
   const run = (call: string, rewrite: Rewrite | undefined): Promise<number> => {
+    checkBoundsSet(definition.name, call, options)
     const change = { writer, call, query, selection, rewrite }
     return inSteps(query.rowRange, (step) =>
       access.calls === undefined ? changeInPages(change, step) : step((txn, shape) => changeAtOnce(change, txn, shape))

@@ -27,7 +27,7 @@ import type { ReadAccess } from "./ReadAccess.ts"
 import type { Body, Mode, RowWriter } from "./RowWriter.ts"
 import { changing, patching } from "./rewriteRow.ts"
 import { expireRow, expiryIn, ttlOf } from "./rowExpiry.ts"
-import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
+import { checkBoundsSet, checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
 import type { LiveTable, PutOptions, Table } from "./Table.ts"
 import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
@@ -197,7 +197,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   const inSteps: InSteps = (range, work) => inRange(range, (turn) => work((body) => begin(turn, body)))
 
   return {
-    ...makeTableReader(access, definition, (query, selection) => writesOfList(writer, inSteps, query, selection)),
+    ...makeTableReader(access, definition, (...list) => writesOfList(writer, inSteps, ...list)),
     put: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("put", 3, surplus)
       return putOne("put", key, value, options)
@@ -259,10 +259,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     clear: async (keys = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("clear", 1, surplus)
       checkOptions(collection, keys, ["from", "prefix", "to"])
-      for (const [bound, value] of Object.entries(keys)) {
-        // A variable that was never set must not delete everything.
-        if (value === undefined) throw errorIn(collection, `clear: ${bound} is undefined`)
-      }
+      checkBoundsSet(collection, "clear", keys)
       const range = rangeOf(definition, keys)
       return inRange(range, (turn) => clear(turn, range))
     },

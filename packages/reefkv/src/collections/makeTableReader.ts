@@ -42,7 +42,7 @@ interface Lists<K extends Key, O, Result> {
 export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writes extends object = object>(
   access: ReadAccess,
   definition: Collection<K, I, O, F>,
-  writesOf?: (query: Query, selection: Selection) => Writes
+  writesOf?: (query: Query, selection: Selection, options: object) => Writes
 ): Omit<TableReader<K, O, F>, Listing> &
   Lists<K, O, List<K, O> & Writes> & { readonly [copySource]: () => CopySource } => {
   const { name } = definition
@@ -56,7 +56,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     })
   const listed = (query: Query, options: FindOptions<K, O>): List<K, O> & Writes => {
     const selection = selectionOf(definition, options)
-    return Object.assign(listOf<K, O>(access, definition, query, selection), writesOf?.(query, selection))
+    return Object.assign(listOf<K, O>(access, definition, query, selection), writesOf?.(query, selection, options))
   }
   const getInView = (key: Uint8Array, checking?: Promise<void>) =>
     readInView(access, async (view) => {

@@ -69,6 +69,14 @@ export interface KeyBounds extends Partial<Record<"from" | "prefix" | "to", Key>
   readonly startsWith?: string | undefined
 }
 
+/** A variable that was never set must not widen a write to all rows. */
+export const checkBoundsSet = (collection: string, call: string, options: object): void => {
+  for (const bound of ["from", "prefix", "startsWith", "to"]) {
+    if (bound in options && Reflect.get(options, bound) === undefined)
+      throw errorIn(collection, `${call}: ${bound} is undefined`)
+  }
+}
+
 export const checkedText = (collection: string, startsWith: unknown): string => {
   if (typeof startsWith !== "string")
     throw errorIn(collection, `startsWith must be a string, this is ${shown(startsWith)}`)
