@@ -294,6 +294,15 @@ describe("writes", () => {
     })
   })
 
+  test("leave out a row that has expired since it was read", async () => {
+    await fill([0], "1s")
+    const where = () => {
+      world.block(1_100)
+      return true
+    }
+    expect(await db.in(posts).by("user", "u0", { where }).patch({ at: -1 })).toBe(3)
+  })
+
   test("refuse a bound that is undefined, as clear does", async () => {
     const table = db.in(posts)
     await expect(table.list({ prefix: undefined }).delete()).rejects.toThrow("delete: prefix is undefined")

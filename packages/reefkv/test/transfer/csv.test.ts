@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { parse } from "csv-parse/sync"
 import fc from "fast-check"
 import { guarded, unguarded } from "../../src/transfer/csvText.ts"
-import { libraries, people, prices, texts } from "./definitions.ts"
+import { libraries, people, prices, texts, tickets } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 
 const csv = { format: "csv", definition } as const
@@ -99,6 +99,18 @@ test("an export comes back with its types, empty cells and expiry", async () => 
     // The fields have the order of the columns.
     expect(parsed(await to.exported("people"))).toEqual(parsed(await from.exported("people")))
   }
+})
+
+test.each(["+05:30", "+0530"])("the offset %s counts with its minutes", async (offset) => {
+  await using files = await openFiles()
+  await files.imported("people", `id,name,joined\n1,a,2024-07-01T12:00${offset}`, csv)
+  expect((await files.db.in(people).get(1))?.joined).toEqual(new Date("2024-07-01T06:30Z"))
+})
+
+test("a row that gets a generated id keeps its expiry time", async () => {
+  await using files = await openFiles()
+  expect(await files.imported("tickets", "text,$expires\na,2000-01-01\nb,2500-01-01", csv)).toBe(1)
+  expect(await files.db.in(tickets).expiresIn(1)).toBeGreaterThan(0)
 })
 
 test("an export with tabs has no number whose point could group thousands", async () => {

@@ -2,6 +2,8 @@ import { expect, test } from "bun:test"
 import { allIndexesOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
 import fc from "fast-check"
 import { collection, type Database, queue, unchecked } from "../../src/index.ts"
+import { rowFiles } from "../../src/transfer/index.ts"
+import { virtualStore } from "../virtualStore.ts"
 import { anything, indexedUsers, newUsers, notes, oldUsers, people, prices, tickets } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 
@@ -33,6 +35,23 @@ test("every value, key and expiry comes back with the same bytes", async () => {
   expect(await to.imported("anything", await from.exported("anything"))).toBe(values.length)
   expect(await storedBytes(to.db, "anything")).toEqual(await storedBytes(from.db, "anything"))
   expect((await to.db.checkIndexes(anything)).faults).toBe(0)
+})
+
+test("an export leaves out a row that has expired and is not deleted yet", async () => {
+  await using world = await virtualStore()
+  const table = world.process().in(oldUsers)
+  await table.put([1], { mail: "gone" }, { ttl: "1s" })
+  await table.put([2], { mail: "alive" })
+  world.block(1_100)
+  const options = {
+    collection: "users",
+    format: "csv",
+    definition: undefined,
+    delimiter: ",",
+    onProgress() {}
+  } as const
+  const texts = await Array.fromAsync(rowFiles.exportRows({ store: world.store, isEmbedded: true }, options))
+  expect(texts).toEqual(["$key,mail,$version", "2,alive,0"])
 })
 
 test("an error keeps its class, cause and properties", async () => {
