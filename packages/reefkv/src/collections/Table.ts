@@ -261,7 +261,7 @@ export interface Table<
 }
 
 /** `New` is `never` without `keyFields`, and then only the pair is left. */
-type LoadedRow<Key, Input, New> = readonly [key: Readonly<Key>, value: Given<Input>] | Given<Input & New>
+type LoadedRow<Key, Input, New> = readonly [key: Readonly<Key>, value: Given<Input>] | Given<New>
 
 /** Reads, writes and watches the rows of a collection outside a transaction. */
 export interface LiveTable<
