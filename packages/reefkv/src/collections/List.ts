@@ -47,7 +47,7 @@ export interface IndexListOptions<Bound, Key = ReadonlyArray<KeyPart>, Value = u
   /** The end of the range, exclusive. */
   readonly to?: Bound | undefined
   /** Selects the rows whose first indexed field, or the one after `prefix`, begins with this text. */
-  readonly startsWith?: string | undefined
+  readonly startsWith?: (Bound extends Exclude<KeyPart, string> | Date | null ? never : string) | undefined
 }
 
 export interface Page<Key, Value> {

@@ -68,10 +68,9 @@ type AnyValue<Output, Field, F> = {
 /** A string is iterable too, but no list of values. */
 type AnyValues<Output, Field, F> = Iterable<AnyValue<Output, Field, F>> & object
 
-/** The options of `listBy` for the index `F`. `startsWith` needs a field that can hold a string. */
+/** The options of `listBy` for the index `F`. */
 type ListByOptions<Key, Output, Field, F> = {
-  one: IndexListOptions<OneValue<Output, F> | NullIn<Field, F>, Key, Output> &
-    ([OneValue<Output, F>] extends [Exclude<KeyPart, string> | Date] ? { readonly startsWith?: undefined } : unknown)
+  one: IndexListOptions<OneValue<Output, F> | NullIn<Field, F>, Key, Output>
   several: IndexListOptions<ValuesOf<Output, F, NullIn<Field, F>>, Key, Output> & {
     readonly prefix?: ValuesOf<Output, F, NullIn<Field, F>>
   }
