@@ -17,12 +17,14 @@ const notes = collection("notes", { key: [String], keyFields: ["id"], generate: 
 export const untyped = collection("any", { key: [String], keyFields: ["id"], generate: "uuidv7", value: unchecked() })
 
 export const calls = async (db: Database) => {
-  const created: { id: number; plan: string } = await db.in(users).create({ name: "Ada" })
+  const created: { id: number; name: string; plan: string } = await db.in(users).create({ name: "Ada" })
   db.transaction((tx) => tx.in(users).create({ id: 7, name: "Ada" }))
   db.in(notes).create({ text: "a" })
   db.in(untyped).create({ text: "a" })
   db.in(likes).create(created)
   db.in(users).load([created, [[1], created]])
+  db.in(users).load([{ name: "Ada" }])
+  db.in(notes).load([{ text: "a" }])
   db.in(plain).load([[[1], created]])
   db.in(plain).upsert([1], (old) => ({ id: 1, name: old?.name ?? "" }))
   db.in(plain).patch([1], { name: "Eve" })
