@@ -15,8 +15,8 @@ import {
   errorsPage,
   httpPage,
   indexPage,
-  isConfigurationFlag,
-  metricsPage
+  metricsPage,
+  ownFlagsOf
 } from "./pages.ts"
 import { commandNames, compare, exportNames } from "./publicNames.ts"
 import { routesOf } from "./routes.ts"
@@ -60,9 +60,7 @@ pages.set("README.md", indexPage(pages))
 
 const names = {
   exports: exportNames(entries),
-  commands: commandNames(
-    commands.map((one) => ({ ...one, flags: one.flags.filter((flag) => !isConfigurationFlag(flag)) }))
-  ),
+  commands: commandNames(commands.map((one) => ({ ...one, flags: ownFlagsOf(one.flags) }))),
   configuration: configurations.flatMap(([process, table]) =>
     Object.entries(table).flatMap(([section, keys]) =>
       Object.keys(keys).map((key) => `${process} ${keyName(section, key)}`)

@@ -98,8 +98,9 @@ export const configurationPage = (): string =>
       .join("\n")
   ])
 
-/** The flags of a store and a scheduler that are keys of their configuration. */
-export const isConfigurationFlag = ({ name }: Parameter): boolean => name.includes(".")
+/** Leaves out the keys of the configuration, which a command with `--config` takes as flags. */
+export const ownFlagsOf = (flags: ReadonlyArray<Parameter>): ReadonlyArray<Parameter> =>
+  flags.some(({ name }) => name === "config") ? flags.filter(({ name }) => !name.includes(".")) : flags
 
 const flagRow = ({
   aliases,
@@ -118,6 +119,7 @@ const flagRow = ({
 
 const commandBlocks = (command: CommandDoc, all: ReadonlyArray<CommandDoc>): ReadonlyArray<string> => {
   const { alias, description, examples, flags, path, usage } = command
+  const ownFlags = ownFlagsOf(flags)
   const children = all.filter((one) => one.path.replace(/ \S+$/, "") === path && one !== command)
   return [
     `${path.split(" ").length > 2 ? "###" : "##"} ${path}`,
@@ -127,8 +129,8 @@ const commandBlocks = (command: CommandDoc, all: ReadonlyArray<CommandDoc>): Rea
       ["argument", "meaning"],
       command.arguments.map((one) => [code(one.name), one.description])
     ),
-    table(["flag", "value", "default", "meaning"], flags.filter((flag) => !isConfigurationFlag(flag)).map(flagRow)),
-    flags.some(isConfigurationFlag) ? "Each key of [the configuration](configuration.md) is a flag too." : "",
+    table(["flag", "value", "default", "meaning"], ownFlags.map(flagRow)),
+    ownFlags.length < flags.length ? "Each key of [the configuration](configuration.md) is a flag too." : "",
     table(
       ["command", "what it does"],
       children.map((one) => [`[${one.path.slice(path.length + 1)}](${anchorOf(one.path)})`, one.description])
