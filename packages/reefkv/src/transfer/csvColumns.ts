@@ -27,6 +27,8 @@ export interface ValueColumn {
 export interface Columns {
   /** Without the empty names at the end. */
   readonly names: ReadonlyArray<string>
+  /** Removes the guard against formulas if the file is an export. In any other file an apostrophe is data. */
+  readonly textOf: (cell: string) => string
   /** Undefined if the definition takes the key from the value. */
   readonly key: ReadonlyArray<{ readonly at: number; readonly type: CellType }> | undefined
   readonly values: ReadonlyArray<ValueColumn>
@@ -40,7 +42,8 @@ export const columnsOf = async (
   const { definition } = to
   if (to.keyTypes === undefined) throw missingCollection(to.name)
   const outline = outlineIn(definition)
-  const all = header.map((cell) => inSchemasCase(unguarded(cell).trim(), outline))
+  const textOf = header.some((cell) => cell.trim() === own.version) ? unguarded : (cell: string) => cell
+  const all = header.map((cell) => inSchemasCase(textOf(cell).trim(), outline))
   const types = new Map(Array.from(given, ([name, type]) => [inSchemasCase(name, outline), type]))
   const names = all.slice(0, all.findLastIndex((name) => name !== "") + 1)
   const twice = names.find((name, at) => name !== "" && names.indexOf(name) < at)
@@ -88,11 +91,16 @@ export const columnsOf = async (
 
   const missing = keyNames.find((name) => !names.includes(name))
   if (missing === undefined) {
-    return { names, values, key: keyTypes.map((type, i) => ({ at: names.indexOf(keyNames[i] as string), type })) }
+    return {
+      names,
+      textOf,
+      values,
+      key: keyTypes.map((type, i) => ({ at: names.indexOf(keyNames[i] as string), type }))
+    }
   }
   if (keyFields !== undefined) throw new BadInput(`--key-fields names ${shown(missing)}, and there is no such column`)
   if (definition?.keyFields === undefined) throw missingKey()
-  return { names, values, key: undefined }
+  return { names, textOf, values, key: undefined }
 }
 
 /** JSON can tell numbers, booleans and containers apart. Text beside any other type is in doubt. */

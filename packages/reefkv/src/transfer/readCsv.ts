@@ -5,7 +5,7 @@ import { anything, type Outline } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"
 import { type Columns, columnsOf, type ValueColumn } from "./csvColumns.ts"
 import { type CsvRecord, csvRecords } from "./csvRecords.ts"
-import { own, unguarded } from "./csvText.ts"
+import { own } from "./csvText.ts"
 import { BadInput, type Destination, type Entry, type FileRow } from "./FileRow.ts"
 import { typedJson } from "./fieldTypes.ts"
 import { bigintOf, booleanOf, bytesOf, numberOf, timeOf } from "./scalars.ts"
@@ -44,7 +44,7 @@ const checkLength = ({ cells }: CsvRecord, { names }: Columns, { ignoreUnknown }
 
 const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: ImportOptions): FileRow => {
   checkLength(record, columns, options)
-  const { names } = columns
+  const { names, textOf } = columns
   const { decimal, timeZone } = options
   const style = { decimal, mayGroupByPoints: record.delimiter !== "," }
   const converted = (given: string, type: CellType, outline: Outline): unknown => {
@@ -68,7 +68,7 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
   }
   const inColumn = <A>(at: number, read: (text: string) => A): A => {
     try {
-      return read(unguarded(record.cells[at] ?? ""))
+      return read(textOf(record.cells[at] ?? ""))
     } catch (error) {
       throw error instanceof BadInput ? new BadInput(`column ${shown(names[at])}: ${error.message}`) : error
     }

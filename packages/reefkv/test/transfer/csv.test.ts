@@ -162,3 +162,9 @@ test("no header, key or cell is a formula, and an import restores them", async (
   const any = fc.string({ unit: fc.constantFrom(..."'=; \t\n\"a-") })
   for (const one of fc.sample(any, { seed: 1, numRuns: 5_000 })) expect(unguarded(guarded(one))).toBe(one)
 })
+
+test("an apostrophe stays in a file that is no export", async () => {
+  await using files = await openFiles()
+  await files.imported("people", "id,name,balance,active\n1,'-',0,true\n", csv)
+  expect((await files.db.in(people).get(1)).name).toBe("'-'")
+})
