@@ -24,6 +24,10 @@ const reservedBytes = 1_024
 
 /** The errors of HTTP clients hold the request with its credentials, and a dead letter is shown to every operator. */
 const secretName = /auth(?:orization)?$|cookie|credential|passw|secret|token|api.?key|^(?:config|headers|request)$/i
+/** The start of a URL, and its password. The user can be empty, as for Redis. A password that was not escaped can contain `/` and `@`. */
+const urlPassword = /(:\/\/[^\s:/["]*:)(?!\d+[/?#])[^\s@"]+@(?:[^\s/"]*@)?/g
+/** A text is searched this far beyond its cut, for the `@` of a password that begins before the cut. */
+const passwordLengthMax = 2_048
 const shownElsewhere = new Set(["cause", "message", "name", "stack"])
 /** Bun adds these to an error, and the stack has the same. */
 const positions = new Set(["column", "line", "originalColumn", "originalLine", "sourceURL"])
@@ -150,5 +154,10 @@ const orElse = <A>(fallback: A, read: () => A): A => {
   }
 }
 
-/** Half of a surrogate pair could not be stored. */
-const cut = (text: string, lengthMax: number): string => text.slice(0, lengthMax).toWellFormed()
+/** Every stored text passes here, so it also hides the passwords of URLs. Half of a surrogate pair could not be stored. */
+const cut = (text: string, lengthMax: number): string =>
+  text
+    .slice(0, lengthMax + passwordLengthMax)
+    .replace(urlPassword, "$1[hidden]@")
+    .slice(0, lengthMax)
+    .toWellFormed()

@@ -42,6 +42,22 @@ test("a plain object shows its fields, but no credentials", async () => {
   ])
 })
 
+test.each([
+  ["https://ada:s3cret@x.org:8/a@b", "https://ada:[hidden]@x.org:8/a@b"],
+  ["redis://:s3cret@a,redis://:s3cret@b", "redis://:[hidden]@a,redis://:[hidden]@b"],
+  ["smtp://ada@x.org:s3/cr@et@x.org", "smtp://ada@x.org:[hidden]@x.org"],
+  [`postgres://ada:${"s3cret".repeat(300)}@x.org`, "postgres://ada:[hidden]@x.org"],
+  ["http://x.org:80/@ada http://[::1]:80/@ada ssh://git@x.org:a", undefined]
+])("a dead letter shows no password of a URL: %#", async (url, hidden) => {
+  const shown = hidden ?? url
+  const letter = await letterOf(() => Object.assign(new Error(url, { cause: { urls: [url] } }), { url }))
+  expect(firstLines([letter.error, letter.stack, ...letter.causes])).toEqual([
+    `Error: ${shown}`,
+    `Error: ${shown} { url: "${shown}" }`,
+    `{ urls: ["${shown}"] }`
+  ])
+})
+
 const cyclic = () => {
   const error = new Error("outer")
   return Object.assign(error, { cause: new Error("needle", { cause: error }), self: error })
