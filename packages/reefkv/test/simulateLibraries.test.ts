@@ -11,6 +11,7 @@ import { promisify } from "node:util"
 import { createGunzip, gunzipSync, gzip, gzipSync } from "node:zlib"
 import { type Consumer, collection, connect, type Database, open, queue, unchecked } from "reefkv"
 import { simulate } from "reefkv/testing"
+import { JobOutcomes } from "../src/simulation/JobOutcomes.ts"
 import { planOf } from "../src/simulation/Plan.ts"
 import { runSeed } from "../src/simulation/runSeed.ts"
 
@@ -230,6 +231,49 @@ test("a handler that returns after its timeout, or at its signal, has not succee
   } finally {
     warnings.mockRestore()
   }
+})
+
+const warningsOf = async (options) => {
+  const warnings = spyOn(process, "emitWarning").mockImplementation(() => {})
+  try {
+    await simulate({ processes: { shop: (db) => Promise.all([1, 2].map((n) => db.in(mails).send(n))) }, ...options })
+    return warnings.mock.calls.flat()
+  } finally {
+    warnings.mockRestore()
+  }
+}
+
+test("a handler that always exceeds its timeout gets a warning, although faults can cause timeouts", async () => {
+  const mailer = (db) => db.in(mails).consume(() => sleep(3_000), { attempts: 2, timeout: "1s" })
+  expect(await warningsOf({ seed: 1, workers: { mailer } })).toEqual([
+    expect.stringMatching(/no job of mails has succeeded in mailer.*has not ended within its timeout/)
+  ])
+})
+
+test("a postpone that is not awaited is a success only if it works", async () => {
+  const postponing = (until) => ({
+    seed: 1,
+    faults: false,
+    workers: {
+      mailer: (db) => db.in(mails).consume((job) => void job.postpone(job.value === 1 ? 5 : until), { attempts: 1 })
+    }
+  })
+  expect(await warningsOf(postponing(5))).toEqual([expect.stringMatching(/all 2 attempts.*the time of postpone/)])
+  expect(await warningsOf(postponing("1d"))).toEqual([])
+})
+
+test("beside a consumer that succeeds, errors that a fault explains give a warning only in a second seed", () => {
+  const all = new JobOutcomes()
+  const warningsAfter = (seed, error, isExplained) => {
+    const one = new JobOutcomes()
+    one.onSuccess("a", "mails")
+    for (const _ of [1, 2]) one.onFailure("b", "mails", { seed, error, isExplained })
+    all.add(one)
+    return all.warnings()
+  }
+  expect(warningsAfter(1, "late", true)).toEqual([])
+  expect(warningsAfter(2, "late", true)).toEqual([expect.stringMatching(/in b: all 4 .*seed 1: "late"/)])
+  expect(warningsAfter(3, "typo", false)).toEqual([expect.stringMatching(/in b: all 6 .*seed 3: "typo"/)])
 })
 
 test("a listener for a signal of the operating system is removed at the end of the run", async () => {

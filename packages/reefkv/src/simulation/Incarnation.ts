@@ -229,8 +229,8 @@ export class Incarnation implements Running {
       const isNoise = event.type === "failed" && error instanceof KvError && passingReasons.includes(error.reason)
       if (!isNoise)
         this.tell(`event ${event.type}${about}${work}`, event.type, "error" in event ? errorText(error) : undefined)
-      if (event.type === "job-failed" && !isExplained(error))
-        jobs.onFailure(this.name, event.queue, host.world.seed, error)
+      if (event.type === "job-failed")
+        jobs.onFailure(this.name, event.queue, { seed: host.world.seed, error, isExplained: isExplained(error) })
       options.onEvent?.(event)
     }
     return makeDatabase(

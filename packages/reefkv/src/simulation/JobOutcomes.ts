@@ -11,8 +11,21 @@ interface Outcomes {
   readonly queue: string
   successes: number
   failures: number
-  first: { readonly seed: number; readonly error: string } | undefined
+  /** The first failure that no fault explains, or else the first of all. */
+  first: Failure<string> | undefined
+  /** In how many seeds an attempt has failed. */
+  seeds: number
 }
+
+interface Failure<Thrown> {
+  readonly seed: number
+  readonly error: Thrown
+  /** A fault may be the cause. After the first fault of a run, that is true of each timeout. */
+  readonly isExplained: boolean
+}
+
+const firstOf = (a: Outcomes["first"], b: Outcomes["first"]): Outcomes["first"] =>
+  a === undefined || (a.isExplained && b?.isExplained === false) ? b : a
 
 export class JobOutcomes {
   private readonly byConsumer = new Map<string, Outcomes>()
@@ -21,26 +34,31 @@ export class JobOutcomes {
     this.of(process, queue).successes++
   }
 
-  /** Only for an error that no fault explains. */
-  onFailure(process: string, queue: string, seed: number, error: unknown): void {
+  onFailure(process: string, queue: string, failure: Failure<unknown>): void {
     const outcomes = this.of(process, queue)
     outcomes.failures++
-    outcomes.first ??= { seed, error: shortened(errorText(error), errorLengthMax) }
+    outcomes.seeds = 1
+    outcomes.first = firstOf(outcomes.first, { ...failure, error: shortened(errorText(failure.error), errorLengthMax) })
   }
 
   /** Adds the outcomes of another run. */
   add(other: JobOutcomes): void {
-    for (const { failures, first, process, queue, successes } of other.byConsumer.values()) {
+    for (const { failures, first, process, queue, seeds, successes } of other.byConsumer.values()) {
       const outcomes = this.of(process, queue)
       outcomes.successes += successes
       outcomes.failures += failures
-      outcomes.first ??= first
+      outcomes.seeds += seeds
+      outcomes.first = firstOf(outcomes.first, first)
     }
   }
 
   warnings(): ReadonlyArray<string> {
-    return [...this.byConsumer.values()].flatMap(({ failures, first, process, queue, successes }) => {
+    const all = [...this.byConsumer.values()]
+    return all.flatMap(({ failures, first, process, queue, seeds, successes }) => {
       if (successes > 0 || first === undefined) return []
+      // In one seed, a fault can hit a correct consumer while the others do all the work.
+      if (first.isExplained && seeds === 1 && all.some((other) => other.queue === queue && other.successes > 0))
+        return []
       const count = failures === 1 ? "its only attempt has" : `all ${failures} attempts have`
       return [
         `simulate has passed, but no job of ${queue} has succeeded in ${process}: ${count} failed. ` +
@@ -51,7 +69,14 @@ export class JobOutcomes {
 
   private of(process: string, queue: string): Outcomes {
     const key = JSON.stringify([process, queue])
-    const outcomes = this.byConsumer.get(key) ?? { process, queue, successes: 0, failures: 0, first: undefined }
+    const outcomes = this.byConsumer.get(key) ?? {
+      process,
+      queue,
+      successes: 0,
+      failures: 0,
+      first: undefined,
+      seeds: 0
+    }
     this.byConsumer.set(key, outcomes)
     return outcomes
   }

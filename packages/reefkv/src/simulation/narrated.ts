@@ -204,7 +204,14 @@ const consume = (place: Place, method: Method, [handle, given]: ReadonlyArray<un
     const leaseMs = millisOf("lease", options?.lease ?? defaultLease)
     const timeoutMs = options?.timeout === undefined ? undefined : millisOf("timeout", options.timeout)
     const body = { ...bodyIn(incarnation, open, leaseMs), job: { queue, id: job.id, timeoutMs } }
+    /** As in `Attempt`, the last call of `postpone` decides the outcome, even if the handler has not awaited it. */
+    let postponing: Promise<void> | undefined
+    const postpone: Job<unknown>["postpone"] = (...args) => {
+      postponing = job.postpone(...args)
+      return postponing
+    }
     const done: Job<unknown>["done"] = (tx, ...surplus) => {
+      postponing = undefined
       const transaction = bodyOfTransaction.get(tx)
       if (transaction !== undefined) transaction.ends = body
       return job.done(tx, ...surplus)
@@ -214,15 +221,17 @@ const consume = (place: Place, method: Method, [handle, given]: ReadonlyArray<un
     const observed = new Proxy(job, {
       get: (target, name) => {
         if (name === "signal") signal = target.signal
-        return name === "done" ? done : Reflect.get(target, name)
+        return name === "done" ? done : name === "postpone" ? postpone : Reflect.get(target, name)
       }
     })
     const { host } = incarnation.owner
     const endMs = host.monotonicMs() + (timeoutMs ?? Infinity)
     await runBody(incarnation, open, body, async () => {
       await (handle as Method)(observed)
-      if (!signal?.aborted && host.monotonicMs() < endMs)
-        incarnation.surroundings.jobs.onSuccess(incarnation.name, queue)
+      if (signal?.aborted || host.monotonicMs() >= endMs) return
+      const succeed = () => incarnation.surroundings.jobs.onSuccess(incarnation.name, queue)
+      if (postponing === undefined) succeed()
+      else postponing.then(succeed, () => {})
     })
     incarnation.tell(`${text} returns`)
   }
