@@ -54,6 +54,8 @@ export class Choice {
   newerVersion: number | undefined
   /** A message is due that a job of this database still has. */
   hasOverdue = false
+  /** A message is due whose group is at its limit. */
+  hasBlocked = false
   private readonly rows: DueRows
   private readonly marks: Bookmarks
   private readonly size: PageSize
@@ -188,6 +190,7 @@ export class Choice {
         }
         const verdict = this.consider(found)
         if (verdict === "blocked") at = keyAt(lane + laneStep)
+        this.hasBlocked ||= verdict === "blocked"
         this.isAmongBlocked = verdict === "blocked" && rows.at(-1)?.stored[0][1] === lane && found !== rows.at(-1)
         if (verdict === "stays") newer = undefined
         if (verdict !== "newer") continue

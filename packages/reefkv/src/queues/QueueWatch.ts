@@ -7,35 +7,55 @@ import { join, type KeyPart, packKey, queueKeys, rowsOf } from "@reefkv/format/i
 import { Alarm } from "../common/Alarm.ts"
 import type { Clock } from "../common/Clock.ts"
 import { lookAgainMs, watch } from "../common/changes.ts"
+import type { Batch } from "./Taker.ts"
 
 /** After so many takes without a wait for messages, the watch ends. */
 const busyTakesMax = 64
+/**
+ * A blocked consumer ignores the changes of its queue for a while. A job's slot mostly goes to the next job of the same consumer, so the
+ * others would read all blocked groups after each job, and get nothing. The cost of that depends on the groups and on the load. So the
+ * pause is the time of the last take, times the number of blocked takes since the last message. Both the number and the pause are bounded.
+ */
+const blockedTakesMax = 8
+const blockedMsMax = 500
+
+export type TakeResult = Pick<Batch, "isBlocked" | "isPaused" | "nextMs" | "taken">
 
 export class QueueWatch {
   private readonly store: ByteStore
   private readonly queue: string
   private readonly clock: Clock
   private readonly alarm: Alarm
+  /** Changes in the store do not ring it. */
+  private readonly ownAlarm: Alarm
   private watching: { readonly isPaused: boolean; readonly ending: AbortController } | undefined
   private busyTakes = 0
+  private blockedTakes = 0
 
   constructor(store: ByteStore, queue: string, clock: Clock) {
     this.store = store
     this.queue = queue
     this.clock = clock
     this.alarm = new Alarm(clock)
+    this.ownAlarm = new Alarm(clock)
   }
 
   /** Ends the current wait, or else the next one. */
-  readonly ring = (): void => this.alarm.ring()
+  ring(): void {
+    this.alarm.ring()
+    this.ownAlarm.ring()
+  }
 
-  /** Call it after each take. It ends after `ms`, after a change of the messages or the end of the pause, or without a reason. */
-  async next(ms: number, isPaused: boolean): Promise<void> {
-    this.busyTakes = ms > 0 ? 0 : this.busyTakes + 1
+  /** Call it after each take. It ends after `nextMs`, after a change of the messages or the end of the pause, or without a reason. */
+  async next({ isBlocked, isPaused, nextMs, taken }: TakeResult, takeMs: number): Promise<void> {
+    this.busyTakes = nextMs > 0 ? 0 : this.busyTakes + 1
     if (this.busyTakes > busyTakesMax) this.end()
-    if (ms <= 0) return
-    if (this.watching?.isPaused !== isPaused) this.begin(isPaused)
-    await this.alarm.wait(Math.min(ms, lookAgainMs))
+    if (nextMs > 0 && this.watching?.isPaused !== isPaused) this.begin(isPaused)
+    if (taken.length > 0) this.blockedTakes = 0
+    this.blockedTakes = isBlocked ? Math.min(this.blockedTakes + 1, blockedTakesMax) : 0
+    const blockedMs = Math.min(this.blockedTakes * takeMs, blockedMsMax, nextMs || blockedMsMax)
+    if (blockedMs > 0) await this.ownAlarm.wait(blockedMs)
+    if (nextMs > blockedMs) await this.alarm.wait(Math.min(nextMs, lookAgainMs) - blockedMs)
   }
 
   end(): void {
@@ -49,6 +69,6 @@ export class QueueWatch {
     this.watching = { isPaused, ending }
     const key: ReadonlyArray<KeyPart> = isPaused ? queueKeys.paused() : ["waiting"]
     const prefix = join(rowsOf(this.queue), packKey(key))
-    void watch(this.store, { prefix }, { clock: this.clock, signal: ending.signal }, this.ring)
+    void watch(this.store, { prefix }, { clock: this.clock, signal: ending.signal }, () => this.alarm.ring())
   }
 }

@@ -73,6 +73,8 @@ export interface Batch extends Leased {
   /** The time until another message is due. */
   readonly nextMs: number
   readonly isPaused: boolean
+  /** The consumer has places left, because groups are at their limit. */
+  readonly isBlocked?: boolean
   /** The version of a message that was left to a newer program. */
   readonly newerVersion: number | undefined
 }
@@ -171,10 +173,8 @@ export class Taker {
     const [next] = looksAgain ? [] : await due.keys(dueEnd, keyAt(Number.POSITIVE_INFINITY), 1)
     const dueInMs = looksAgain ? 0 : (next?.[1] ?? Number.POSITIVE_INFINITY) - nowMs
     // The late renewal of an overdue message ends the wait.
-    return {
-      batch: { ...batch, nextMs: choice.hasOverdue ? Math.min(dueInMs, overdueMs) : dueInMs },
-      promotionsAtMs: 0
-    }
+    const nextMs = choice.hasOverdue ? Math.min(dueInMs, overdueMs) : dueInMs
+    return { batch: { ...batch, nextMs, isBlocked: choice.hasBlocked && !hasPromoted }, promotionsAtMs: 0 }
   }
 
   /**

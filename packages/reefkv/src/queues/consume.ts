@@ -12,7 +12,7 @@ import { Attempt, type Job, type Worker, windDownMs } from "./Attempt.ts"
 import type { Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
-import { QueueWatch } from "./QueueWatch.ts"
+import { QueueWatch, type TakeResult } from "./QueueWatch.ts"
 import type { Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
 import { type Batch, messagesAtOnce, Taker } from "./Taker.ts"
@@ -123,15 +123,13 @@ export const consume = <Input, Output>(
   }
 
   let reportedVersion = 0
-  const finishAndTake = async (
-    free: number,
-    finished: ReadonlyArray<Finished>
-  ): Promise<Pick<Batch, "isPaused" | "nextMs">> => {
+  const finishAndTake = async (free: number, finished: ReadonlyArray<Finished>): Promise<TakeResult> => {
     // What this transaction takes starts at once, so no job may begin to run alone meanwhile.
     isolation.enter()
     let batch: Batch | undefined
     try {
-      if (!(await host.restoreGate.isOpen(name))) return { isPaused: false, nextMs: Number.POSITIVE_INFINITY }
+      if (!(await host.restoreGate.isOpen(name)))
+        return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
       batch = await taker.take(
         free,
         finished.map(({ stored }) => stored)
@@ -165,8 +163,10 @@ export const consume = <Input, Output>(
         continue
       }
       try {
-        const { isPaused, nextMs } = await finishAndTake(free, finished)
-        if (free > 0 && !stopped.aborted) await changes.next(waiting.length > 0 ? 0 : nextMs, isPaused)
+        const startMs = clock.nowMs()
+        const result = await finishAndTake(free, finished)
+        const next = waiting.length > 0 ? { ...result, isBlocked: false, nextMs: 0 } : result
+        if (free > 0 && !stopped.aborted) await changes.next(next, clock.nowMs() - startMs)
       } catch (error) {
         failed(free > 0 ? "taking messages of" : "ending a message of", error)
         await clock.pause(pauseMs, stopped)

@@ -200,6 +200,57 @@ test("a consumer with many free places reads few rows of each group at its limit
   expect(cost.scanned).toBeLessThan(300)
 })
 
+/** A process whose transactions take `ms` longer. */
+const slowProcess = (ms: number, cost = { transactions: 0 }) => {
+  const transaction = async (body, options) => {
+    cost.transactions += 1
+    await pause(ms)
+    return world().store.transaction(body, options)
+  }
+  return world().process({}, { transaction }).in(work)
+}
+
+test("consumers that find all groups at their limit do not look again after each job of the others", async () => {
+  for (const group of ["a", "b"]) await sendAll(numbered(60, group), { group })
+  const got = []
+  const consume = (jobs) => jobs.consume(({ value }) => got.push(value), { concurrency: 3, groupConcurrency: 1 })
+  const [busy, idle] = [{ transactions: 0 }, { transactions: 0 }]
+  consume(slowProcess(2, busy))
+  await pause(3)
+  for (let i = 0; i < 3; i++) consume(slowProcess(2, idle))
+  while (got.length < 120) await pause(1)
+  expect(busy.transactions).toBeLessThan(66)
+  expect(idle.transactions).toBeLessThan(45)
+  await pause(100)
+  expect([new Set(got).size, got.length, await rows()]).toEqual([120, 120, []])
+})
+
+test.each([
+  [2, 16],
+  [200, 500]
+])("a blocked consumer whose takes last %d ms pauses for at most %d ms", async (takeMs, pauseMs) => {
+  await sendAll(numbered(2), { group: "a" })
+  const { jobs } = start()
+  jobs.consume(never, { groupConcurrency: 1 })
+  await pause(1)
+  const [cost, got] = [{ transactions: 0 }, []]
+  slowProcess(takeMs, cost).consume(({ value }) => got.push(value), { groupConcurrency: 1 })
+  while (cost.transactions < 12) await jobs.send("blocked", { group: "a" }).then(() => pause(takeMs / 2))
+  await pause(takeMs + 1)
+  await jobs.send("free", { group: "b" })
+  await pause(pauseMs + takeMs)
+  expect(got).toEqual(["free"])
+})
+
+test("the end of its own job ends the pause of a blocked consumer", async () => {
+  await sendAll(numbered(2), { group: "a" })
+  const got = []
+  const options = { concurrency: 2, groupConcurrency: 1 }
+  slowProcess(100).consume(({ value }) => got.push(value) && pause(10), options)
+  await pause(215)
+  expect(got).toEqual(["0", "1"])
+})
+
 /** A process whose transactions fail while it is cut off. Its jobs go on. */
 const cutOff = () => {
   const link = { isCut: false }
