@@ -53,7 +53,7 @@ export const inJobs: MutantsByName = {
     what: "the message that a job sends with its own id is dropped as a duplicate",
     workload: "tenants",
     in: "makeWriter",
-    from: "earlier === undefined &&"
+    from: "passed === undefined &&"
   },
   "group-limit-per-process": {
     what: "a consumer counts only its own jobs of a group",
