@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, logName, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
 import { gateOf } from "@reefkv/client/internal/embedded"
-import { Clock, Effect, Exit, Fiber, Scope } from "effect"
+import { Clock, Effect, Exit, Fiber, Scope, Semaphore } from "effect"
 import { dayMs, gated, inWorld, keysAt, namesIn, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
 
 /** With `kept`, a container starts again on its volume. */
@@ -216,3 +216,39 @@ test(
     expect(yield* (yield* start(archive)).all).toEqual({ a: "1" })
   })
 )
+
+for (const [readMs, name] of [
+  [300, "catches up before it asks, so the holder writes meanwhile"],
+  [1_500, "asks all the same if it cannot catch up"]
+] as const) {
+  test(
+    `a standby that is far behind ${name}`,
+    inWorld(function* ({ archive }) {
+      const old = yield* start(archive)
+      yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+      const volume = yield* Effect.tap(start(archive), ({ kill }) => kill)
+      const times: Array<number> = []
+      const write = (db) =>
+        Effect.andThen(
+          Effect.suspend(() => db.write({ [times.length]: "" })),
+          Effect.map(Clock.currentTimeMillis, (ms) => times.push(ms))
+        )
+      yield* Effect.forkChild(Effect.forever(Effect.delay(write(old), 200)))
+      yield* Effect.sleep(readMs < 1_000 ? 40_000 : 5_000)
+      // Each log object costs the standby the same time, once.
+      const view = viewOf(archive)
+      const link = Semaphore.makeUnsafe(1)
+      const seen = new Set()
+      const read = (name, ...rest) =>
+        Effect.tap(view.read(name, ...rest), (found) =>
+          found && name.startsWith("log/") && !seen.has(name) && seen.add(name)
+            ? link.withPermit(Effect.sleep(readMs))
+            : Effect.void
+        )
+      const next = yield* start(archive, volume, { ...view, read })
+      yield* Effect.retry(write(next), { times: 20 })
+      expect(yield* next.all).toMatchObject(yield* old.all)
+      if (readMs < 1_000) expect(times.at(-1)! - times.at(-2)!).toBeLessThan(4_000)
+    })
+  )
+}

@@ -28,6 +28,8 @@ const refusalShownMs = 60_000
 /** A standby that is further behind lists the log, whose objects may have been merged. */
 const polledObjectsMax = 4
 const pollGapMsMax = 5_000
+/** After a longer catch-up, the archive may have many new changes. */
+const behindMsMax = 250
 const never = Number.NEGATIVE_INFINITY
 
 /** The database may try to create the next object. */
@@ -60,6 +62,8 @@ export class Standby {
   private polledAtMs: number
   /** For how long the archive has answered without a new object, since the request. */
   private silentMs = 0
+  /** How long the last poll and its catch-up took. */
+  private behindMs = 0
 
   /** `release` is the timeline with which this process has just released the archive. */
   constructor(
@@ -159,6 +163,7 @@ export class Standby {
   > {
     const { archive, endpoint, nowMs, rankAt } = this.parts
     const log = this.timeline?.last.log ?? this.place?.log
+    const beganMs = nowMs()
     const timeline = yield* this.poll()
     const rank = rankAt(timeline?.last.number ?? 0)
     if (timeline === undefined || (log !== undefined && timeline.last.log !== log)) return { timeline }
@@ -179,6 +184,10 @@ export class Standby {
     if (follower.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
       yield* follower.setAside(timeline)
     }
+    // No database writes between the release and the takeover, so the standby asks only when its lag is short or has stopped shrinking.
+    const behindMs = nowMs() - beganMs
+    const isGaining = behindMs > behindMsMax && (behindMs < this.behindMs || this.behindMs <= behindMsMax)
+    this.behindMs = behindMs
     if (this.isReplacedForGood(last)) return undefined
     if (this.hasDemand && !this.hasConditions) {
       const unusable = yield* Effect.catchIf(
@@ -195,7 +204,7 @@ export class Standby {
       return { timeline, takeover: yield* follower.takeover(timeline) }
     }
     const isAnswerKnown = this.isOutranked(last) && nowMs() - this.objectAtMs < aliveMs / 2
-    if (this.hasDemand && !hasAsked && !isAnswerKnown && last.holder !== undefined) {
+    if (this.hasDemand && !hasAsked && !isAnswerKnown && !isGaining && last.holder !== undefined) {
       if (last.holder.isReleased !== true) yield* sendRequest(archive, last, rank)
       this.sentRequest = requestName(last)
       this.silentMs = 0
