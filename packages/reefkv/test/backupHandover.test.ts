@@ -1,10 +1,18 @@
 /** Databases with `restoreIfEmpty` that overlap on one archive. The simulator's workload `deploys` adds crashes and faults. */
 import { expect, test } from "bun:test"
-import { within } from "@reefkv/archive/internal"
-import { embeddedEndpoint, Handover, keepBackup, logName, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
+import { makeMemoryArchive, within } from "@reefkv/archive/internal"
+import {
+  embeddedEndpoint,
+  Handover,
+  keepBackup,
+  logName,
+  readTimeline,
+  restoreAt,
+  restoreIfEmpty
+} from "@reefkv/backup/internal"
 import { gateOf } from "@reefkv/client/internal/embedded"
 import { Clock, Effect, Exit, Fiber, Scope, Semaphore } from "effect"
-import { dayMs, gated, inWorld, keysAt, namesIn, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
+import { dayMs, gated, inWorld, keysAt, moment, namesIn, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
 
 /** With `kept`, a container starts again on its volume. */
 const start = Effect.fnUntraced(function* (shared, kept?, archive = viewOf(shared)) {
@@ -252,3 +260,142 @@ for (const [readMs, name] of [
     })
   )
 }
+
+const byHand = (archive, at?) => Effect.tap(openStore(), ({ endpoint }) => restoreAt(archive, endpoint, { at }))
+const send = (db, changes) => Effect.andThen(db.write(changes), db.flush)
+const refusalOf = Effect.fnUntraced(function* (db) {
+  const { message, reason } = yield* Effect.flip(db.write({ never: "" }))
+  expect(reason).toBe("refused")
+  return message
+})
+
+for (const isSent of [true, false]) {
+  test(
+    `a database that a user has restored is a standby, and gets the holder's ${isSent ? "sent" : "unsent"} writes`,
+    inWorld(function* ({ archive }) {
+      const old = yield* start(archive)
+      yield* Effect.andThen(old.raw.put("raw", "1"), send(old, { a: "1" }))
+      const copy = yield* byHand(archive)
+      if (isSent) yield* send(old, { b: "1" })
+      const next = yield* start(archive, copy)
+      yield* Effect.sleep(6_000)
+      yield* old.write({ b: "2" })
+      yield* next.write({ c: "1" })
+      expect(yield* refusalOf(old)).toContain("a newer one holds")
+      yield* next.stop
+      expect(yield* keysAt(archive)).toEqual({ a: "1", b: "2", c: "1" })
+      expect([...old.warnings, ...next.warnings]).toEqual([])
+    })
+  )
+}
+
+for (const [name, change] of [
+  ["an earlier time", undefined],
+  ["a write of its own", (copy) => copy.write({ own: "1" })],
+  ["a raw key of its own", (copy) => copy.raw.put("own", "1")]
+] as const) {
+  const diverge = Effect.fnUntraced(function* (archive) {
+    const old = yield* start(archive)
+    yield* send(old, { a: "1" })
+    const atMs = yield* moment
+    yield* send(old, { a: "2" })
+    const copy = yield* byHand(archive, change ? undefined : atMs)
+    if (change) yield* change(copy)
+    return { old, copy, keys: yield* copy.all }
+  })
+
+  test(
+    `a restored database with ${name} refuses writes and changes nothing if the holder has sent more`,
+    inWorld(function* ({ archive }) {
+      const { copy, keys, old } = yield* diverge(archive)
+      yield* send(old, { b: "1" })
+      const objects = new Map(archive.objects)
+      const next = yield* start(archive, copy)
+      for (const isAway of [false, true, false]) {
+        next.archive.faults.isAway = isAway
+        yield* Effect.sleep(isAway ? 10_000 : 0)
+        expect(yield* refusalOf(next)).toContain("restore again")
+      }
+      expect([yield* next.all, archive.objects]).toEqual([keys, objects])
+      yield* next.kill
+      const other = makeMemoryArchive()
+      yield* send(yield* start(other, copy), { c: "1" })
+      expect(yield* keysAt(other)).toEqual({ ...keys, c: "1" })
+    })
+  )
+
+  for (const end of ["stop", "kill"] as const) {
+    test(
+      `a restored database with ${name} refuses writes beside an idle holder, and continues after its ${end}`,
+      inWorld(function* ({ archive }) {
+        const { copy, keys, old } = yield* diverge(archive)
+        const next = yield* start(archive, copy)
+        expect(yield* refusalOf(next)).toContain("Stop that database")
+        expect(old.report().state).toBe("following")
+        yield* Effect.andThen(old[end], Effect.sleep(4_000))
+        yield* Effect.andThen(next.write({ c: "1" }), next.stop)
+        expect(yield* keysAt(archive)).toEqual({ ...keys, c: "1" })
+      })
+    )
+  }
+}
+
+test(
+  "a restore to the time before a damaged last object continues the archive",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* send(old, { a: "1" })
+    const atMs = yield* moment
+    yield* send(old, { a: "2" })
+    yield* Effect.andThen(send(old, { a: "3" }), old.kill)
+    const name = namesIn(archive, "log/").at(-1)!
+    yield* Effect.andThen(archive.delete(name), archive.create(name, new Uint8Array(100)))
+    yield* send(yield* start(archive, yield* byHand(archive, atMs)), { b: "1" })
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
+  })
+)
+
+test(
+  "an outage stops no write of a restored copy that has written to an archive of its own",
+  inWorld(function* ({ archive }) {
+    yield* send(yield* start(archive), { a: "1" })
+    const [copy, other] = [yield* byHand(archive), makeMemoryArchive()]
+    const writer = yield* startWriter(copy, other)
+    yield* Effect.andThen(writer.flush, writer.close)
+    other.faults.isAway = true
+    yield* (yield* start(other, copy, other)).write({ b: "1" })
+  })
+)
+
+test(
+  "a database with other data refuses writes beside a holder, until the archive is emptied",
+  inWorld(function* ({ archive, store }) {
+    const holder = yield* start(archive)
+    yield* send(holder, { a: "1" })
+    yield* store.write({ own: "1" })
+    const other = yield* start(archive, store)
+    for (let i = 0; i < 3; i++) {
+      expect(yield* refusalOf(other)).toContain("is the archive of another database")
+      yield* Effect.sleep(5_000)
+    }
+    yield* holder.stop
+    archive.objects.clear()
+    yield* Effect.sleep(35_000)
+    yield* send(other, { b: "1" })
+    expect(yield* keysAt(archive)).toEqual({ b: "1", own: "1" })
+  })
+)
+
+test(
+  "only one of two databases goes on writing after their archive was emptied",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* send(old, { a: "1" })
+    const next = yield* start(archive)
+    archive.objects.clear()
+    yield* Effect.andThen(Effect.ignore(next.write({ b: "1" })), Effect.sleep(10_000))
+    yield* send(old, { c: "1" })
+    expect(yield* refusalOf(next)).toContain("name another archive")
+    expect(yield* keysAt(archive)).toEqual({ a: "1", c: "1" })
+  })
+)

@@ -8,6 +8,7 @@ import { rawTimestampOf } from "../base/rawCopies.ts"
 import { writeBase } from "../base/writeBase.ts"
 import { isDamage } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
+import type { KindData } from "../endpoint/clusterData.ts"
 import { markHistoryStart } from "../endpoint/historyStart.ts"
 import { encodedBytesOf, type LogChange } from "../log/LogObject.ts"
 import { readLogObject } from "../log/readLog.ts"
@@ -23,7 +24,7 @@ import { type Position, savePlace } from "./Place.ts"
 /** A write relies for 200 ms on what its process has read of the indexes, and the last changes may have added an index. */
 const shapeLeaseMs = 250
 
-const isLostObject = (error: WriterError): boolean =>
+export const isLostObject = (error: WriterError): boolean =>
   (error._tag === "ArchiveError" || error._tag === "BackupError") && isDamage(error)
 
 export const newestTsOf = (timeline: Timeline): bigint => {
@@ -112,23 +113,36 @@ export class Follower {
     return { type: "continue", untilTs: yield* endpoint.data.timestamp }
   })
 
-  private readonly begin = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
-    const { archive, endpoint } = this.parts
-    const { cleanTs, number } = this.position
+  /** True if the database has exactly the state of its position, also in its raw keys. It changes nothing. */
+  readonly isUnchanged = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const { endpoint } = this.parts
+    yield* this.findReached(timeline)
+    const hasCommits = yield* mayHaveCommits(endpoint, this.position.cleanTs)
+    return (yield* this.countOwn([], hasCommits ? undefined : endpoint.data.kindsFor(["raw"]))) === 0
+  })
+
+  private readonly findReached = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const { archive } = this.parts
+    const { number } = this.position
     if (number === timeline.last.number) this.reached = timeline
     else if (number > 0) {
       this.reached = yield* Effect.catchIf(readTimelineAt(archive, number), isDamage, () => Effect.undefined)
     }
+  })
+
+  private readonly begin = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    yield* this.findReached(timeline)
     yield* this.save(timeline)
-    this.hasUnsent ??= (yield* mayHaveCommits(endpoint, cleanTs)) && (yield* this.countOwn([])) > 0
+    this.hasUnsent ??=
+      (yield* mayHaveCommits(this.parts.endpoint, this.position.cleanTs)) && (yield* this.countOwn([])) > 0
   })
 
   /** If retention has deleted the state of the position, every key counts as changed since. */
-  private countOwn(others: ReadonlyArray<ArchivedState>) {
+  private countOwn(others: ReadonlyArray<ArchivedState>, kinds?: ReadonlyArray<KindData>) {
     const { endpoint } = this.parts
     const former = this.reached === undefined ? emptyState : this.stateOf(this.reached, this.position.ts)
-    return Effect.catchIf(countOwnKeys(endpoint, [former, ...others]), isLostObject, () =>
-      countOwnKeys(endpoint, [emptyState, ...others])
+    return Effect.catchIf(countOwnKeys(endpoint, [former, ...others], kinds), isLostObject, () =>
+      countOwnKeys(endpoint, [emptyState, ...others], kinds)
     )
   }
 

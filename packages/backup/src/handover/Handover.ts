@@ -34,20 +34,22 @@ const isBlank = Effect.fnUntraced(function* ({ archive, endpoint }: HandoverPart
   return !hasWritten && (yield* firstKeyOf(endpoint)) === undefined
 })
 
-const takeoverOf = ({ name }: Archive, { takeover, timeline }: Claim) =>
-  takeover &&
-  (({ last }: Timeline): Takeover =>
-    last.sha256 === timeline?.last.sha256
+const takeoverOf =
+  ({ name }: Archive, { isFree, takeover, timeline }: Claim) =>
+  ({ last }: Timeline): Takeover | undefined =>
+    isFree !== true || last.sha256 === timeline?.last.sha256
       ? takeover
-      : { type: "refuse", message: `another writer has continued the backup in ${name}` })
+      : { type: "refuse", message: `another writer has continued the backup in ${name}` }
 
 export class Handover implements WritePolicy {
   private readonly options: HandoverOptions
   private role: Standby | Tenure | undefined
   private rank: string | undefined
   private hasHeld = false
-  /** The archive cannot be this database's, so it has no say in its writes. The status reports that. */
+  /** The archive cannot be this database's, and has no holder, so it has no say in its writes. The status reports that. */
   private isUnrelated = false
+  /** The archive belongs to other databases that hand it over. It stays set until this database holds the archive. */
+  private refusal: string | undefined
   private unusable: string | undefined
   private problem: string | undefined
 
@@ -61,7 +63,10 @@ export class Handover implements WritePolicy {
 
   admit() {
     if (this.isUnguarded) return undefined
-    if (this.role !== undefined) return this.role.admit()
+    // A standby learns of the write also if it is refused, and asks for the archive if it can.
+    const obstacle = this.role?.admit()
+    if (this.refusal !== undefined && !this.isHolding) return { isFinal: true, message: this.refusal }
+    if (this.role !== undefined) return obstacle
     return waitBecause(`this database checks that it holds its archive${this.problem ? `: ${this.problem}` : ""}`)
   }
 
@@ -129,7 +134,11 @@ export class Handover implements WritePolicy {
 
   private get isUnguarded(): boolean {
     if (this.unusable !== undefined) return true
-    return this.isUnrelated && !(this.role instanceof Tenure && this.role.timeline !== undefined)
+    return this.isUnrelated && !this.isHolding
+  }
+
+  private get isHolding(): boolean {
+    return this.role instanceof Tenure && this.role.timeline !== undefined
   }
 
   private tryFlush(): Effect.Effect<boolean> {
@@ -149,17 +158,24 @@ export class Handover implements WritePolicy {
     for (let release: Timeline | undefined; ; wasHolder = false) {
       let claim: Claim = { timeline: undefined }
       if (!wasHolder) {
-        this.role = new Standby(parts, place, { hasHeld: this.hasHeld, release })
+        this.role = new Standby(parts, place, {
+          hasHeld: this.hasHeld,
+          wasRefused: this.refusal !== undefined,
+          release
+        })
         claim = yield* this.role.awaitClaim
         this.unusable = claim.unusable
         if (claim.unusable !== undefined) return claim.unusable
+        this.refusal = claim.refusal ?? this.refusal
+        if (claim.refusal !== undefined) return claim.refusal
       }
       const isEmpty = !wasHolder && !claim.timeline?.bases.length && (yield* firstKeyOf(endpoint)) === undefined
       const tenure = new Tenure(parts, { takeover: takeoverOf(archive, claim), wasHolder, isEmpty })
       this.role = tenure
       const problem = yield* tenure.run
       this.isUnrelated = this.isUnguarded
-      this.hasHeld ||= tenure.timeline !== undefined
+      this.hasHeld ||= this.isHolding
+      if (this.isHolding) this.refusal = undefined
       place = yield* readPlace(endpoint)
       release = problem === undefined ? tenure.timeline : undefined
       if (problem === undefined) continue
@@ -170,9 +186,10 @@ export class Handover implements WritePolicy {
         () => Effect.undefined
       ))?.last
       const isOwnLog = place === undefined ? isNew && !this.isUnrelated : last?.log === place.log
-      this.isUnrelated = last === undefined || !isOwnLog
+      if (!isOwnLog && last?.holder !== undefined) this.refusal = `this database accepts no writes, because ${problem}`
+      this.isUnrelated = this.refusal === undefined && (last === undefined || !isOwnLog)
       if (this.isUnrelated) gate.sealedTs = undefined
-      if (this.isUnrelated || last?.sha256 === claim.timeline?.last.sha256) return problem
+      if (last === undefined || !isOwnLog || last.sha256 === claim.timeline?.last.sha256) return problem
     }
   })
 }

@@ -23,20 +23,28 @@ const Place = Schema.fromJsonString(
     position: Schema.optionalKey(Position)
   })
 )
-export type Place = typeof Place.Type
+export type Place = typeof Place.Type & {
+  /** Set after a user's restore, until the database has followed or continued the log. */
+  readonly restored?: { readonly content: string; readonly isNewest: boolean }
+}
 
 export const savePlace = ({ records }: BackupEndpoint, place: Place) =>
   records.set(placeName, Schema.encodeSync(Place)(place))
 
-/** The first place of a database that `restoreIfEmpty` has filled comes from the mark of that restore. */
+/** The first place of a restored database comes from the mark of its restore. */
 export const readPlace = Effect.fnUntraced(function* ({ records }: BackupEndpoint) {
   const all = yield* records.list("log/")
   const saved = Schema.decodeUnknownOption(Place)(all.find(({ name }) => name === placeName)?.text)
   const restored = all.flatMap(({ name, text }): ReadonlyArray<Place> => {
     const [, log = "", kind] = name.split("/")
     const mark = kind === "restored" ? decodeRestored(text) : undefined
-    if (mark?.isAutomatic !== true || mark.number === undefined) return []
-    return [{ log, position: { ts: mark.target, number: mark.number, cleanTs: mark.endTs } }]
+    if (mark?.number === undefined) return []
+    const { content, endTs, hasNewest, number, target } = mark
+    const place = { log, position: { ts: target, number, cleanTs: endTs } }
+    if (mark.isAutomatic) return [place]
+    // A copy that has written to an archive of its own is the holder of that one.
+    if (all.some(({ name }) => name.includes("/run/") && !name.startsWith(`log/${log}/`))) return []
+    return [{ ...place, restored: { content, isNewest: hasNewest || content === "" } }]
   })
   return Option.getOrUndefined(saved) ?? restored[0]
 })

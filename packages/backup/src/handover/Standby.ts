@@ -9,8 +9,9 @@ import { readTimeline, readTimelineAt, restorableOf, type Timeline } from "../lo
 import type { BackupStatus } from "../writer/BackupStatus.ts"
 import { forgetLog, readMarks } from "../writer/marks.ts"
 import type { Takeover } from "../writer/TenureHooks.ts"
+import { contentOf } from "../writer/takeover.ts"
 import type { WriterError } from "../writer/WriterError.ts"
-import { Follower, newestTsOf } from "./Follower.ts"
+import { Follower, isLostObject, newestTsOf } from "./Follower.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
 import type { Place, Position } from "./Place.ts"
 import { hasLogObject, requestName, sendRequest } from "./requests.ts"
@@ -30,6 +31,8 @@ const polledObjectsMax = 4
 const pollGapMsMax = 5_000
 /** After a longer catch-up, the archive may have many new changes. */
 const behindMsMax = 250
+/** Every holder declines a request with this rank, and so shows that it lives. */
+const lowestRank = "0"
 const never = Number.NEGATIVE_INFINITY
 
 /** The database may try to create the next object. */
@@ -38,6 +41,10 @@ export interface Claim {
   readonly timeline: Timeline | undefined
   /** Undefined if the database has not followed this log, so that the ordinary rules of a writer decide. */
   readonly takeover?: Takeover
+  /** The claim ends if the log grows, because another database has then taken the archive. */
+  readonly isFree?: boolean
+  /** Why this database can neither follow nor continue the log. */
+  readonly refusal?: string
   /** Why no database can hold the archive: its server has no conditional writes. */
   readonly unusable?: string
 }
@@ -53,6 +60,8 @@ export class Standby {
   private predecessor: string | undefined
   private problem: string | undefined
   private sentRequest: string | undefined
+  /** A user has restored the database to an earlier time, or has written to it since. Following would undo that. */
+  private isDiverged: boolean
   private isClosing = false
   private hasConditions: boolean
   private hasFailed = false
@@ -69,10 +78,11 @@ export class Standby {
   constructor(
     parts: HandoverParts,
     place: Place | undefined,
-    past: { readonly hasHeld: boolean; readonly release: Timeline | undefined }
+    past: { readonly hasHeld: boolean; readonly wasRefused: boolean; readonly release: Timeline | undefined }
   ) {
     this.parts = parts
     this.place = place
+    this.isDiverged = past.wasRefused && place?.restored !== undefined
     this.hasConditions = past.hasHeld
     this.release = past.release
     this.timeline = past.release
@@ -102,7 +112,8 @@ export class Standby {
     const { archive, nowMs } = this.parts
     const { timeline } = this
     const hasRefused = nowMs() - this.refusedAtMs < refusalShownMs
-    const problem = this.problem ?? this.refusal(hasRefused ? refusalShownMs : 0)
+    const problem =
+      this.problem ?? this.refusal(this.isDiverged ? Number.POSITIVE_INFINITY : hasRefused ? refusalShownMs : 0)
     return {
       to: archive.name,
       state: problem !== undefined ? "failing" : this.hasSentAll ? "following" : "starting",
@@ -127,6 +138,15 @@ export class Standby {
       this.wanted.closeUnsafe()
       const result = yield* Effect.result(this.step())
       if (Result.isSuccess(result) && result.success !== undefined) return result.success
+      // A restore to an earlier time is the way past a damaged end of the log, and only a writer can continue there.
+      if (
+        Result.isFailure(result) &&
+        this.timeline === undefined &&
+        this.place?.restored &&
+        isLostObject(result.failure)
+      ) {
+        return { timeline: undefined }
+      }
       this.problem = Result.isFailure(result) ? result.failure.message : undefined
       this.hasFailed = Result.isFailure(result)
       yield* Effect.timeoutOption(this.wanted.await, this.hasDemand ? urgentPollMs : pollEveryMs)
@@ -138,7 +158,7 @@ export class Standby {
   }
 
   private isOutranked({ holder, number }: LogHead): boolean {
-    return holder !== undefined && holder.rank > this.parts.rankAt(number)
+    return holder !== undefined && holder.rank > (this.isDiverged ? lowestRank : this.parts.rankAt(number))
   }
 
   /** Such a writer accepts writes also without its archive, and cannot be asked whether it lives. */
@@ -154,7 +174,12 @@ export class Standby {
       return `this database accepts no writes, because a database that cannot hand it back has taken over the archive ${archive.name}. Write to that one, or stop it and open this one again`
     }
     if (!this.isOutranked(last) || nowMs() - this.objectAtMs >= objectAgeMsMax) return undefined
+    if (this.isDiverged) return this.divergence("another database holds", "Stop that database")
     return `this database accepts no writes while a newer one holds the archive ${archive.name}. Write to the newer database, or stop it`
+  }
+
+  private divergence(cause: string, wayOut: string): string {
+    return `this database accepts no writes, because it was restored to an earlier time or written to since its restore, and ${cause} the archive ${this.parts.archive.name}. ${wayOut}, or name another archive for this copy`
   }
 
   private readonly step = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<
@@ -170,18 +195,29 @@ export class Standby {
     const { last } = timeline
     // A database that closes stays the last holder, so that its next start does not need the archive.
     if (timeline === this.release && last.holder?.rank === "" && !this.hasDemand) return undefined
-    if (this.follower === undefined) {
+    const restored = this.place?.restored
+    if (this.follower === undefined && !this.isDiverged) {
       const marks = yield* readMarks(endpoint)
       if (marks.hasClaimed(last) && last.holder?.isReleased !== true) return { timeline }
       const position = this.place?.position ?? (yield* this.lastSent(last))
-      // A standby reads no old versions.
-      yield* forgetLog(endpoint, last.log)
-      this.follower = new Follower(this.parts, position, this.release !== undefined)
+      const follower = new Follower(this.parts, position, this.release !== undefined || restored !== undefined)
+      this.isDiverged = restored !== undefined && !(restored.isNewest && (yield* follower.isUnchanged(timeline)))
+      if (this.isDiverged) this.demandAtMs = nowMs()
+      else {
+        // A standby reads no old versions.
+        yield* forgetLog(endpoint, last.log)
+        this.follower = follower
+      }
     }
+    if (this.isDiverged && restored?.content !== contentOf(timeline)) {
+      const wayOut = "Stop that database and restore again into an empty directory"
+      return { timeline, refusal: this.divergence("another database has since sent changes to", wayOut) }
+    }
+    if (this.isDiverged && last.holder === undefined) return { timeline }
     const { follower } = this
-    yield* follower.catchUp(timeline)
+    if (follower !== undefined) yield* follower.catchUp(timeline)
     const isFree = last.holder?.isReleased === true && !this.isOutranked(last)
-    if (follower.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
+    if (follower?.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
       yield* follower.setAside(timeline)
     }
     // No database writes between the release and the takeover, so the standby asks only when its lag is short or has stopped shrinking.
@@ -200,12 +236,12 @@ export class Standby {
     }
     const hasAsked = this.sentRequest === requestName(last)
     const isSilent = this.silentMs >= silenceMsMax && (hasAsked || last.holder === undefined)
-    if ((isFree || isSilent) && (this.hasDemand || hasAsked)) {
-      return { timeline, takeover: yield* follower.takeover(timeline) }
+    if ((isFree || isSilent) && (this.hasDemand || hasAsked || this.isDiverged)) {
+      return { timeline, isFree: true, ...(follower && { takeover: yield* follower.takeover(timeline) }) }
     }
     const isAnswerKnown = this.isOutranked(last) && nowMs() - this.objectAtMs < aliveMs / 2
     if (this.hasDemand && !hasAsked && !isAnswerKnown && !isGaining && last.holder !== undefined) {
-      if (last.holder.isReleased !== true) yield* sendRequest(archive, last, rank)
+      if (last.holder.isReleased !== true) yield* sendRequest(archive, last, this.isDiverged ? lowestRank : rank)
       this.sentRequest = requestName(last)
       this.silentMs = 0
       this.polledAtMs = nowMs()

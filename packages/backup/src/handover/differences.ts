@@ -14,11 +14,12 @@ export const appliedBytesMax = 4 * 1_048_576
 /** The number of keys in which the database differs from every one of the states. */
 export const countOwnKeys = Effect.fnUntraced(function* (
   { data }: BackupEndpoint,
-  states: ReadonlyArray<ArchivedState>
+  states: ReadonlyArray<ArchivedState>,
+  kinds = data.kinds
 ) {
   const ts = yield* data.heldTimestamp(everything)
   let count = 0
-  for (const { kind, pages } of [...data.kinds, ...data.families]) {
+  for (const { kind, pages } of [...kinds, ...data.families]) {
     const archived = yield* Effect.forEach(states, (state) => state(kind))
     const own = join(
       archived.map((one) => changes<BaseError>(one, pages(everything, ts))),

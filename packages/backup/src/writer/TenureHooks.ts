@@ -9,8 +9,8 @@ export type Takeover =
 
 /** How a handover steers the writer of a database with `restoreIfEmpty`. */
 export interface TenureHooks {
-  /** For a database that has followed the log. It replaces the rules of takeover.ts. */
-  readonly takeover: ((timeline: Timeline) => Takeover) | undefined
+  /** For a database that has followed the log. Its result replaces the rules of takeover.ts. */
+  readonly takeover: ((timeline: Timeline) => Takeover | undefined) | undefined
   /** The field `holder` of the object that the writer is about to create. */
   holderFor(number: number): Holder
   /** True if the writer must create an object at once, also without changes. */

@@ -1,6 +1,6 @@
 /**
  * When a restored database may continue the archive that it came from. The restore records what the archive had, and the writer
- * compares that with what it has now. An embedded database with `restoreIfEmpty` follows handover/README.md instead.
+ * compares that with what it has now. An embedded database with `restoreIfEmpty` follows handover/README.md first.
  *
  * | since the restore | the restored database |
  * | --- | --- |
@@ -41,7 +41,7 @@ export const decodeRestored = (text: string | undefined) =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Restored)(text))
 
 /** It stays the same if objects without changes are added, as by a `close` or by retention. */
-const contentOf = ({ bases, last }: Timeline): string =>
+export const contentOf = ({ bases, last }: Timeline): string =>
   `${last.logBytes}/${bases.at(-1)?.raw?.at(-1) ?? bases.at(-1)?.timestamp}`
 
 interface RestoreFacts {
