@@ -142,6 +142,23 @@ test("a patch that copies a transformed value with its row or its object is refu
   expect(await carts.patch([1], fresh)).toEqual({ ...fresh, tip: 300, lines: [{ sku: "a", price: 400 }] })
 })
 
+test("a patch may copy an object whose fields the schema computes or drops, if it transforms none again", async () => {
+  const amounts = z.object({ count: z.number(), price: z.number(), total: z.number().optional() })
+  const line = amounts.transform((one) => ({ ...one, total: one.count * one.price }))
+  const card = z.object({ kind: z.literal("card"), last: z.string() })
+  const payment = z.discriminatedUnion("kind", [card, z.object({ kind: z.literal("cash") })])
+  const carts = db.in(itemsOf(z.object({ line, payment, tip: cents, note: z.string() })))
+  await carts.put([1], { line: { count: 1, price: 2 }, payment: { kind: "card", last: "1234" }, tip: 1, note: "" })
+  const row = await carts.get(1)
+  const fields = { line: { ...row.line, count: 3 }, payment: { ...row.payment, kind: "cash" } }
+  await expect(carts.patch([1], { ...row, ...fields })).rejects.toMatchObject({ field: "tip" })
+  expect(await carts.patch([1], fields)).toEqual({
+    ...row,
+    line: { count: 3, price: 2, total: 6 },
+    payment: { kind: "cash" }
+  })
+})
+
 test("a patch is taken at the call, and must fit the row", async () => {
   await db.in(raw).putMany([
     [[1], {}],

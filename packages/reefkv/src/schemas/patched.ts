@@ -1,12 +1,13 @@
 /** Applies the fields of a `patch`. They are new input, unless they hold objects of a read. The rest is passed on as by an `update`. */
 import { shown } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { isEqual } from "./compare.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { leavesOf, objectsIn } from "./leaves.ts"
 import { fieldIn, isOpen, type Outline, variantsOf } from "./Outline.ts"
 import { copyWithStamps, hasStamps } from "./origins.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
-import { rewritten } from "./rewritten.ts"
+import { outputOf, rewritten } from "./rewritten.ts"
 import { run, type Steps } from "./steps.ts"
 import { inDoubt } from "./validated.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
@@ -54,7 +55,10 @@ function* throughSchema(
   const stripped =
     outline === undefined && isFields(value) ? names.find((name) => !Object.hasOwn(value, name)) : undefined
   if (stripped !== undefined) throw unknownField(stripped, details)
-  const copied = isFields(value) ? fresh.find((name) => isChangedCopy(name, stored, fields, value)) : undefined
+  const changed = isFields(value) ? fresh.filter((name) => isChangedCopy(name, stored, fields, value)) : []
+  // If the schema leaves the stored field as it is, the change follows from the patch, as a computed total does.
+  const again = changed.length > 0 ? yield* outputOf(schema, stored) : undefined
+  const copied = changed.find((name) => !(isFields(again) && isEqual(again[name], stored[name])))
   if (copied === undefined) return value
   throw inDoubt(
     [copied],

@@ -119,7 +119,7 @@ function* checked(
   return isEqual(first, second) || !isEqual(first, (yield* trial(0)) ?? first) ? first : yield* attempt(undefined)
 }
 
-function* outputOf(schema: Schema, value: unknown): Steps<unknown> {
+export function* outputOf(schema: Schema, value: unknown): Steps<unknown> {
   const result = yield* awaited(
     tried(
       schema,
