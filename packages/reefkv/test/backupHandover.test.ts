@@ -341,6 +341,35 @@ for (const [name, change] of [
 }
 
 test(
+  "a restored database with an earlier time that has met a living holder takes the archive only for a write",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* send(old, { a: "1" })
+    const atMs = yield* moment
+    yield* send(old, { a: "2" })
+    const reader = yield* start(archive, yield* byHand(archive, atMs))
+    yield* Effect.andThen(Effect.sleep(5_000), old.stop)
+    yield* Effect.sleep(20_000)
+    expect(yield* keysAt(archive)).toEqual({ a: "2" })
+    yield* send(reader, { b: "1" })
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
+  })
+)
+
+test(
+  "a restored database keeps its rows and refuses writes if its archive is an older copy",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* send(old, { a: "1" })
+    const mirror = makeMemoryArchive({ objects: new Map(archive.objects) })
+    yield* Effect.andThen(send(old, { b: "1" }), old.stop)
+    const next = yield* start(mirror, yield* byHand(archive))
+    expect(yield* refusalOf(next)).toContain("lacks changes")
+    expect(yield* next.all).toEqual({ a: "1", b: "1" })
+  })
+)
+
+test(
   "a restore to the time before a damaged last object continues the archive",
   inWorld(function* ({ archive }) {
     const old = yield* start(archive)

@@ -196,6 +196,10 @@ export class Standby {
     // A database that closes stays the last holder, so that its next start does not need the archive.
     if (timeline === this.release && last.holder?.rank === "" && !this.hasDemand) return undefined
     const restored = this.place?.restored
+    if (restored && last.number < (this.place?.position?.number ?? 0) && restored.content !== contentOf(timeline)) {
+      const refusal = `this database accepts no writes, because the archive ${archive.name} lacks changes that it had at the restore. Name another archive`
+      return { timeline, refusal }
+    }
     if (this.follower === undefined && !this.isDiverged) {
       const marks = yield* readMarks(endpoint)
       if (marks.hasClaimed(last) && last.holder?.isReleased !== true) return { timeline }
@@ -236,7 +240,9 @@ export class Standby {
     }
     const hasAsked = this.sentRequest === requestName(last)
     const isSilent = this.silentMs >= silenceMsMax && (hasAsked || last.holder === undefined)
-    if ((isFree || isSilent) && (this.hasDemand || hasAsked || this.isDiverged)) {
+    // A copy that is only read must not roll the archive back when a holder that it has met closes for a deploy.
+    const isReplacement = this.isDiverged && this.objectAtMs === never
+    if ((isFree || isSilent) && (this.hasDemand || hasAsked || isReplacement)) {
       return { timeline, isFree: true, ...(follower && { takeover: yield* follower.takeover(timeline) }) }
     }
     const isAnswerKnown = this.isOutranked(last) && nowMs() - this.objectAtMs < aliveMs / 2
