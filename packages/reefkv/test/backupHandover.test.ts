@@ -6,6 +6,7 @@ import {
   Handover,
   keepBackup,
   logName,
+  markRestored,
   readTimeline,
   restoreAt,
   restoreIfEmpty
@@ -340,14 +341,70 @@ for (const [name, change] of [
   }
 }
 
+/** The copy has 1 in the key `a`, and the archive has 2. */
+const earlierCopy = Effect.fnUntraced(function* (archive, old) {
+  yield* send(old, { a: "1" })
+  const atMs = yield* moment
+  yield* send(old, { a: "2" })
+  return yield* byHand(archive, atMs)
+})
+
+test(
+  "a restored database with an earlier time replaces a killed holder without a write",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    const copy = yield* earlierCopy(archive, old)
+    yield* Effect.andThen(old.kill, start(archive, copy))
+    yield* Effect.sleep(12_000)
+    expect(yield* keysAt(archive)).toEqual({ a: "1" })
+  })
+)
+
+test(
+  "a restored database with an earlier time does not wait for a writer that cannot hand over",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    const copy = yield* earlierCopy(archive, { ...store, flush: writer.flush })
+    yield* writer.close
+    expect(yield* msOf((yield* start(archive, copy)).write({ b: "1" }))).toBeLessThan(2_000)
+  })
+)
+
+test(
+  "a restored database with an earlier time does not fence a container that has just taken the free archive",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    const copy = yield* earlierCopy(archive, old)
+    yield* old.stop
+    const next = yield* start(archive)
+    const slow = gated(viewOf(archive), () => true)
+    yield* start(archive, copy, slow)
+    yield* until("the copy has found the archive free", () => slow.waiting.length > 0)
+    yield* next.write({ b: "1" })
+    yield* Effect.andThen(slow.latch.open, Effect.sleep(12_000))
+    expect(yield* keysAt(archive)).toEqual({ a: "2", b: "1" })
+  })
+)
+
+test(
+  "a database whose restore was continued after the archive had grown is a standby",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* send(old, { a: "1" })
+    const facts = { target: (yield* readTimeline(archive))!.last.to, hasTime: false, isAutomatic: false }
+    const copy = yield* byHand(archive)
+    yield* send(old, { b: "1" })
+    yield* markRestored(copy.endpoint, (yield* readTimeline(archive))!, facts)
+    yield* send(yield* start(archive, copy), { c: "1" })
+    expect([yield* copy.all, yield* keysAt(archive)]).toEqual(Array(2).fill({ a: "1", b: "1", c: "1" }))
+  })
+)
+
 test(
   "a restored database with an earlier time that has met a living holder takes the archive only for a write",
   inWorld(function* ({ archive }) {
     const old = yield* start(archive)
-    yield* send(old, { a: "1" })
-    const atMs = yield* moment
-    yield* send(old, { a: "2" })
-    const reader = yield* start(archive, yield* byHand(archive, atMs))
+    const reader = yield* start(archive, yield* earlierCopy(archive, old))
     yield* Effect.andThen(Effect.sleep(5_000), old.stop)
     yield* Effect.sleep(20_000)
     expect(yield* keysAt(archive)).toEqual({ a: "2" })
@@ -412,6 +469,10 @@ test(
     yield* Effect.sleep(35_000)
     yield* send(other, { b: "1" })
     expect(yield* keysAt(archive)).toEqual({ b: "1", own: "1" })
+    // The old refusal does not return after a later handover.
+    const script = yield* start(archive)
+    yield* Effect.andThen(script.write({ c: "1" }), script.stop)
+    yield* other.write({ d: "1" })
   })
 )
 

@@ -251,6 +251,18 @@ test("the end of its own job ends the pause of a blocked consumer", async () => 
   expect(got).toEqual(["0", "1"])
 })
 
+test("the due time of a message ends the pause of a blocked consumer", async () => {
+  await sendAll(numbered(2), { group: "a" })
+  const { jobs } = start()
+  jobs.consume(never, { groupConcurrency: 1 })
+  await pause(1)
+  await jobs.send("late", { delay: "250ms" })
+  const got = []
+  slowProcess(200).consume(({ value }) => got.push(value), { groupConcurrency: 1 })
+  await pause(460)
+  expect(got).toEqual(["late"])
+})
+
 /** A process whose transactions fail while it is cut off. Its jobs go on. */
 const cutOff = () => {
   const link = { isCut: false }
