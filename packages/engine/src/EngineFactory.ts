@@ -1,15 +1,13 @@
-/**
- * The choice of an engine by configuration. Each engine package exports an `EngineFactory`, and the programs that start a
- * store have a table of them by `kind`. A new engine is a package and one line in that table.
- */
+/** The two forms of an engine that configuration can choose. A module exports one of them as `engineFactory`, or as its default. */
 import type { Effect, Layer, Scope } from "effect"
-import type { Engine } from "./Engine.ts"
+import type { Engine, EngineService } from "./Engine.ts"
 import type { EngineError } from "./EngineError.ts"
 import type { Peek } from "./Peek.ts"
 import type { RaftLog } from "./RaftLog.ts"
 
+/** An engine with its own Raft log. It locks its directory itself. */
 export interface EngineFactory {
-  /** The value of `[storage] engine`, also written to the marker file of a data directory. */
+  /** The engine's name in the marker file of a data directory: up to 64 letters, digits, `-` and `_`. */
   readonly kind: string
   /**
    * False if all data is lost when the process ends. Such a store must start again with a new store id, since its votes are
@@ -20,6 +18,18 @@ export interface EngineFactory {
   readonly layer: (options: StoreFiles) => Layer.Layer<Engine | RaftLog, EngineError>
   /** Fails where `layer` would refuse the directory. The scope holds its lock. An engine without files needs none. */
   readonly peek?: (directory: string) => Effect.Effect<Peek, EngineError, Scope.Scope>
+}
+
+/**
+ * An engine for the data alone. The store marks and locks the directory, and keeps the Raft log in SQLite, or in memory if the
+ * engine is not durable.
+ */
+export interface DataEngineFactory extends Pick<EngineFactory, "kind" | "durable"> {
+  /**
+   * Opens the engine, which the scope closes. A durable engine gets a directory that exists and is its own; any other must ignore
+   * the directory. A start can open and close the engine once before, to check whose data it has.
+   */
+  readonly open: (files: StoreFiles) => Effect.Effect<EngineService, EngineError, Scope.Scope>
 }
 
 export interface StoreFiles {

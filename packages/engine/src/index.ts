@@ -28,7 +28,7 @@ export {
   versionBytes
 } from "./Engine.ts"
 export { EngineError, EngineErrorReason, rejoinAdvice } from "./EngineError.ts"
-export type { EngineFactory, StoreFiles } from "./EngineFactory.ts"
+export type { DataEngineFactory, EngineFactory, StoreFiles } from "./EngineFactory.ts"
 export { isBytes } from "./isBytes.ts"
 export { emptyPeek, type Peek } from "./Peek.ts"
 export {
