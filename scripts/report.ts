@@ -34,6 +34,26 @@ export const parseReport = (xml: string): Report => {
   return { passed, failed, failures }
 }
 
+export interface TestCase {
+  readonly file: string
+  /** With the names of its `describe` blocks. */
+  readonly name: string
+  /** The start of the message, if the test has failed. */
+  readonly failure: string | undefined
+  readonly isSkipped: boolean
+}
+
+export const parseCases = (xml: string): ReadonlyArray<TestCase> =>
+  Array.from(
+    xml.matchAll(/(<testcase\b[^>]*>)\s*(?:(<(?:failure|error)\b[^>]*>)|(<skipped))?/g),
+    ([, test = "", failure, skipped]) => ({
+      file: attribute(test, "file"),
+      name: [attribute(test, "classname"), attribute(test, "name")].filter((part) => part !== "").join(" > "),
+      failure: failure && (attribute(failure, "message") || attribute(failure, "type")).slice(0, messageLengthMax),
+      isSkipped: skipped !== undefined
+    })
+  )
+
 /** The files that took longest, slowest first, from the file that `bun test --update-timings` writes. */
 export const slowestFiles = (
   timings: string,

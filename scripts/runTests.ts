@@ -6,10 +6,16 @@ import { parseReport, type Report, slowestFiles } from "./report.ts"
 import { root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
-const testTimeoutMs = 120_000
+export const testTimeoutMs = 120_000
 const slowestShown = 40
 /** On Linux such a process gets a third of the time of a normal one. */
 const lowPriority = 5
+
+/**
+ * All cores run tests, so the runtime's own threads only take time from them. Without its last tier of compilation and its
+ * parallel collector, the simulator's tests need about a fifth less CPU. The tier `system` runs with the defaults.
+ */
+export const withoutThreads = { BUN_JSC_useFTLJIT: "0", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" }
 
 /** Without `./` Bun takes a path for a filter, which other files may match too. */
 export const exactly = (files: ReadonlyArray<string>): ReadonlyArray<string> => files.map((file) => `./${file}`)

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
-import { canHaveOwnNetwork, exactly, finish, runTests } from "./runTests.ts"
+import { canHaveOwnNetwork, exactly, finish, runTests, withoutThreads } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
 import { filesOf, isBesideClients, isOffline, isPatient, isWaiting, root } from "./tiers.ts"
 
@@ -33,12 +33,6 @@ const runConformance = async (env: Env = {}): Promise<Report> => {
 
 /** A worker keeps its modules from file to file: loading them again for each would take longer than most tests. */
 const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.json"]
-
-/**
- * All cores run tests, so the runtime's own threads only take time from them. Without its last tier of compilation and its
- * parallel collector, the simulator's tests need about a fifth less CPU. The tier `system` runs with the defaults.
- */
-const withoutThreads = { BUN_JSC_useFTLJIT: "0", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" }
 
 const runQuick = (): Promise<ReadonlyArray<Report>> => {
   const run = (flags: ReadonlyArray<string>, files: ReadonlyArray<string>) =>

@@ -11,7 +11,7 @@ const waiting: ReadonlyArray<string> = ["packages/reefkv/test/{backup/option,rel
 const besideClients: ReadonlyArray<string> = [
   "packages/reefkv/test/fromGit.system.test.ts",
   "packages/sim/test/{applications.system,determinism,mutants}.test.ts",
-  "scripts/typeErrors.system.test.ts"
+  "scripts/{released,typeErrors}.system.test.ts"
 ]
 
 /**

@@ -1,0 +1,46 @@
+import { expect, test } from "bun:test"
+import { parseDifferences, problemsOf } from "./released/differences.ts"
+import { releaseTree } from "./released/ReleaseTree.ts"
+import { relinked } from "./released/relink.ts"
+
+const result = (name: string, failure?: string) => ({ file: "a.test.ts", name, failure, isSkipped: false })
+const file = "packages/reefkv/test/a.test.ts"
+
+test("exactly the listed tests must fail", () => {
+  const cases = [result("put (a)", "refused"), result("put (b)")]
+  expect(problemsOf(cases, ["put (a)"])).toEqual([])
+  expect(problemsOf(cases, [])).toEqual(["put (a)\n    fails: refused"])
+  expect(problemsOf(cases, ["put *"])).toEqual(["put (b)\n    is listed, but passes"])
+  expect(problemsOf(cases, ["put (a)", "get"])).toEqual(["get\n    is listed, but there is no such test"])
+})
+
+test("no entry accepts that tests have not run", () => {
+  expect(problemsOf([], ["*"])).toEqual(["the file has run no test"])
+  expect(problemsOf([result("(unnamed)", "thrown")], ["*"])).toContain("(unnamed)\n    fails: thrown")
+})
+
+test("a difference needs a reason", () => {
+  expect(parseDifferences("# Why.\n0.4 0.5 a.test.ts: b: c\n")).toEqual(
+    ["0.4", "0.5"].map((release) => ({ release, file: "a.test.ts", name: "b: c" }))
+  )
+  expect(() => parseDifferences("# Why.\n\n0.4 a.test.ts: b")).toThrow("no reason")
+  expect(() => parseDifferences("# Why.\na.test.ts")).toThrow("RELEASE FILE: TEST")
+})
+
+test("an internal import follows its name, and a public one does not", async () => {
+  expect(await relinked(file, 'import { type A, makeDatabase as make } from "../src/old.ts"')).toMatch(
+    /^import { makeDatabase as make } from ".*\/Database.ts";$/
+  )
+  expect(await relinked(file, 'import("../src/old/DenoStore.ts")')).toContain("/kvConnect/DenoStore.ts")
+  const ofEntry = 'import { makeDatabase } from "../src/index.ts"'
+  expect(await relinked(file, ofEntry)).toBe(ofEntry)
+})
+
+test.each(["lost()", "new lost()", "lost + 1", "lost.ms = 1"])("a deleted name fails only at %s", async (use) => {
+  const load = new Function(await relinked(file, `import { lost } from "../src/old.ts"\nreturn () => ${use}`))
+  expect(load()).toThrow("the internal name lost")
+})
+
+test("a clone without the commit is told how to get it", async () => {
+  expect(await releaseTree("0".repeat(40)).catch(String)).toContain("git fetch --unshallow")
+})

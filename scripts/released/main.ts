@@ -1,0 +1,134 @@
+/**
+ * `bun run test:released [--release 0.5] [--system] [--verbose] [FILE...]`: runs the quick tests of each release against today's
+ * source, or with `--system` its system tests. FILE is a part of a path. Without one, files that CI runs unchanged are left out.
+ */
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { parseArgs } from "node:util"
+import { parseCases, type TestCase } from "../report.ts"
+import { exactly, testTimeoutMs, withoutThreads } from "../runTests.ts"
+import { root, tierOf } from "../tiers.ts"
+import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
+import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
+import { relinked } from "./relink.ts"
+import { fingerprint, publicTests, type ReleasedTest } from "./select.ts"
+
+const commits: ReadonlyMap<string, string> = new Map([
+  ["0.4", "8d504068"],
+  ["0.5", "8e2259ae"]
+])
+
+interface Options {
+  readonly filters: ReadonlyArray<string>
+  readonly system?: boolean
+  readonly verbose?: boolean
+}
+
+/** By fingerprint, so that a file that two releases share runs once. */
+const results = new Map<string, ReadonlyArray<TestCase>>()
+const problems: Array<string> = []
+
+const shortName = ({ file }: ReleasedTest): string => file.replace(`${testFolder}/`, "")
+
+const run = async (
+  { folder }: ReleaseTree,
+  tests: ReadonlyArray<ReleasedTest>,
+  { verbose }: Options
+): Promise<ReadonlyArray<TestCase>> => {
+  if (tests.length === 0) return []
+  for (const file of new Set(tests.flatMap(({ sources }) => sources))) {
+    const path = join(folder, file)
+    if (file.endsWith(".ts")) writeFileSync(path, await relinked(file, readFileSync(path, "utf8")))
+  }
+  const report = join(folder, "released.xml")
+  const flags = ["--only-failures", `--timeout=${testTimeoutMs}`, "--reporter=junit", `--reporter-outfile=${report}`]
+  const child = Bun.spawn([process.execPath, "test", ...flags, ...exactly(tests.map(({ file }) => file))], {
+    cwd: folder,
+    env: { ...process.env, ...withoutThreads, AWS_EC2_METADATA_DISABLED: "true" },
+    stdout: verbose ? "inherit" : "ignore",
+    stderr: "pipe"
+  })
+  const [output, code] = await Promise.all([child.stderr.text(), child.exited])
+  const cases = existsSync(report) ? parseCases(readFileSync(report, "utf8")) : []
+  // The report lacks the tests of a `describe` that has thrown. Only Bun's summary counts such errors.
+  const isBroken =
+    /^ *\d+ errors?$/m.test(Bun.stripANSI(output)) ||
+    code !== Number(cases.some(({ failure }) => failure !== undefined))
+  if (verbose || isBroken) console.log(output)
+  if (isBroken) problems.push(`bun test has failed outside of any test, with exit code ${code}; see its output above`)
+  return cases
+}
+
+const check = async (
+  release: string,
+  commit: string,
+  listed: ReadonlyArray<Difference>,
+  options: Options
+): Promise<void> => {
+  using tree = await releaseTree(commit)
+  const { filters, system } = options
+  const all = publicTests(tree).map((test) => ({
+    ...test,
+    print: fingerprint(tree.folder, test),
+    accepted: listed.filter(({ file }) => file === shortName(test)).map(({ name }) => name)
+  }))
+  for (const { file } of listed) {
+    if (!all.some((test) => shortName(test) === file))
+      problems.push(`${release} ${file}: is listed, but is no released test`)
+  }
+  const ofTier = all.filter(({ file }) => tree.tierOf(file) === (system ? "system" : "quick"))
+  const chosen = ofTier.filter((test) =>
+    filters.length > 0
+      ? filters.some((filter) => `./${test.file}`.includes(filter))
+      : test.accepted.length > 0 || tierOf(test.file) === "hunt" || test.print !== fingerprint(root, test)
+  )
+  const cases = await run(
+    tree,
+    chosen.filter(({ print }) => !results.has(print)),
+    options
+  )
+  for (const test of chosen) {
+    const own = results.get(test.print) ?? cases.filter(({ file }) => file === test.file)
+    results.set(test.print, own)
+    problems.push(...problemsOf(own, test.accepted).map((problem) => `${release} ${shortName(test)}: ${problem}`))
+  }
+  const ran = chosen.flatMap(({ print }) => results.get(print) ?? []).filter(({ isSkipped }) => !isSkipped)
+  const failed = ran.filter(({ failure }) => failure !== undefined)
+  const others = filters.length > 0 ? "" : "; the other files are unchanged among today's tests"
+  console.log(
+    `${release}: ${failed.length} of ${ran.length} tests differ, in ${chosen.length} of ${ofTier.length} files${others}`
+  )
+}
+
+const main = async (): Promise<void> => {
+  const { positionals: filters, values } = parseArgs({
+    allowPositionals: true,
+    options: { release: { type: "string" }, system: { type: "boolean" }, verbose: { type: "boolean" } }
+  })
+  const differences = parseDifferences(readFileSync(join(import.meta.dir, "differences.txt"), "utf8"))
+  for (const { release } of [values, ...differences]) {
+    if (release !== undefined && !commits.has(release)) {
+      throw new Error(`there is no release ${release}, only ${[...commits.keys()].join(", ")}`)
+    }
+  }
+  for (const [release, commit] of commits) {
+    const listed = differences.filter((difference) => difference.release === release)
+    if ((values.release ?? release) === release) await check(release, commit, listed, { ...values, filters })
+  }
+  const files = [...results.values()].flat().map(({ file }) => `./${file}`)
+  for (const filter of filters) {
+    if (!files.some((file) => file.includes(filter)))
+      problems.push(`no released test of this tier has run for ${filter}`)
+  }
+}
+
+await main().catch((error: unknown) => {
+  console.error(`error: ${error instanceof Error ? error.message : error}`)
+  process.exit(2)
+})
+console.log(
+  problems.length === 0
+    ? "All differences are accepted."
+    : `\nThese disagree with scripts/released/differences.txt:\n${problems.join("\n")}`
+)
+process.exit(problems.length === 0 ? 0 : 1)

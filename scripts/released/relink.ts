@@ -1,0 +1,59 @@
+/**
+ * Many files of tests also import an internal name, which may move or go. Such an import is pointed at today's place of the name.
+ * A name that is gone throws when it is used, so that only the tests that need it fail. Imports of public entries stay as they are.
+ */
+import { existsSync, readFileSync } from "node:fs"
+import { basename, dirname, join, relative } from "node:path"
+import { root } from "../tiers.ts"
+import { publicEntry } from "./select.ts"
+
+/** Today's names of internal exports that have been renamed. */
+const renamed: ReadonlyMap<string, string> = new Map([])
+
+const namedImport = /^import \{([^}]*)\} from "((?:\.\.\/)+(?:[\w-]+\/)?src\/[^"]+|@reefkv\/[\w-]+\/internal[^"]*)"/gm
+const dynamicImport = /(?<=import\(["`])(?:\.\.\/)+src\/[\w/]+\.ts/g
+
+const filesIn = (workspace: string): ReadonlyArray<string> => [
+  ...new Bun.Glob(`packages/${workspace}/src/**/*.ts`).scanSync({ cwd: root, absolute: true })
+]
+
+const theOnly = (files: ReadonlyArray<string>): string | undefined => (files.length === 1 ? files[0] : undefined)
+
+const declaring = (workspace: string, name: string): string | undefined => {
+  const declaration = new RegExp(`^export (const|class|(async )?function\\*?) ${name}\\b`, "m")
+  return theOnly(filesIn(workspace).filter((file) => declaration.test(readFileSync(file, "utf8"))))
+}
+
+const importOf = async (binding: string, specifier: string, folder: string): Promise<string> => {
+  const [released = "", local = released] = binding.split(" as ")
+  const path = specifier.startsWith(".")
+    ? join(folder, specifier)
+    : Bun.resolveSync(specifier, join(root, "packages/reefkv"))
+  if (!renamed.has(released) && existsSync(path) && released in (await import(path))) {
+    return `import { ${binding} } from "${specifier}";`
+  }
+  const name = renamed.get(released) ?? released
+  const [, workspace = ""] = relative(root, path).split("/")
+  const home = declaring(workspace, name)
+  if (home !== undefined) return `import { ${name} as ${local} } from ${JSON.stringify(home)};`
+  const refuse = `throw new Error("no single file of packages/${workspace} exports the internal name ${name}")`
+  return `const ${local} = new Proxy(function () {}, new Proxy({}, { get() { ${refuse} } }));`
+}
+
+/** `file` is the path of the text from the root. Its lines keep their numbers. */
+export const relinked = async (file: string, text: string): Promise<string> => {
+  const folder = dirname(join(root, file))
+  let result = text.replace(dynamicImport, (specifier) =>
+    publicEntry.test(specifier) || existsSync(join(folder, specifier))
+      ? specifier
+      : (theOnly(filesIn("reefkv").filter((path) => basename(path) === basename(specifier))) ?? specifier)
+  )
+  for (const [statement, list = "", specifier = ""] of text.matchAll(namedImport)) {
+    if (publicEntry.test(specifier)) continue
+    const bindings = list.split(",").map((binding) => binding.trim())
+    const values = bindings.filter((binding) => binding !== "" && !binding.startsWith("type "))
+    const imports = await Promise.all(values.map((binding) => importOf(binding, specifier, folder)))
+    result = result.replace(statement, () => imports.join(" ") + statement.replace(/[^\n]/g, ""))
+  }
+  return result
+}

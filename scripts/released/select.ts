@@ -1,0 +1,50 @@
+/** Which tests of a release use the public API. The rule reads only the release, so no later change can drop a test. */
+import { existsSync, readFileSync } from "node:fs"
+import { dirname, join } from "node:path"
+import { type ReleaseTree, testFolder } from "./ReleaseTree.ts"
+
+export const publicEntry =
+  /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|keyv|kvConnect|testing|unstorage)\.ts$/
+
+/** They test the data of releases, which today's tests open too. */
+const ofReleasedData = new Bun.Glob(`${testFolder}/{releases,life}/**`)
+
+export interface ReleasedTest {
+  readonly file: string
+  /** The file, and all files of the release that it imports or names, directly or not. */
+  readonly sources: ReadonlyArray<string>
+}
+
+const quotedPaths = (tree: ReleaseTree, file: string): ReadonlyArray<string> =>
+  /\.[cm]?[jt]s$/.test(file) ? (readFileSync(join(tree.folder, file), "utf8").match(/(?<=")[\w./-]+(?=")/g) ?? []) : []
+
+const sourcesOf = (tree: ReleaseTree, file: string): ReadonlyArray<string> => {
+  const sources = new Set([file])
+  for (const source of sources) {
+    for (const path of quotedPaths(tree, source)) {
+      // `Reader` takes the bare name of a guide.
+      for (const named of [join(dirname(source), path), join("docs/guide", path)]) {
+        if (tree.files.has(named)) sources.add(named)
+      }
+    }
+  }
+  return [...sources]
+}
+
+/** It imports a public entry, or gets a `Database` on a store of the test. */
+const usesApi = (tree: ReleaseTree, file: string): boolean =>
+  quotedPaths(tree, file).some((path) => publicEntry.test(path)) ||
+  /(\.process|\bmakeDatabase)\(/.test(readFileSync(join(tree.folder, file), "utf8"))
+
+export const publicTests = (tree: ReleaseTree): ReadonlyArray<ReleasedTest> =>
+  [...tree.files]
+    .filter((file) => file.endsWith(".test.ts") && !ofReleasedData.match(file))
+    .sort()
+    .map((file) => ({ file, sources: sourcesOf(tree, file) }))
+    .filter(({ sources }) => sources.some((source) => usesApi(tree, source)))
+
+/** Equal for two workspaces if the test and its sources have the same bytes in both. */
+export const fingerprint = (folder: string, { sources }: ReleasedTest): string =>
+  sources
+    .map((file) => `${file} ${existsSync(join(folder, file)) && Bun.hash(readFileSync(join(folder, file)))}`)
+    .join()
