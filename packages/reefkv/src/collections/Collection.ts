@@ -32,6 +32,7 @@ export interface Collection<
   readonly migrations: Migrations
   readonly keyFields?: ReadonlyArray<string>
   readonly generate?: IdKind
+  onWrite?(value: Output, stored: Output | undefined): Output
   /** The limits for values, if they differ from the default limits. */
   readonly limits?: Limits
   /** This property only carries the key's type. It does not exist at run time. */
@@ -106,6 +107,17 @@ export interface CollectionOptions<
    * such a field includes the rows that were written without it.
    */
   readonly migrations?: Migrations
+  /**
+   * Returns the value to store, such as `{ ...value, revision: (stored?.revision ?? 0) + 1 }`. `value` has passed the
+   * schema, and the result does not pass it again. `stored` is the row that the write replaces, if there is one.
+   *
+   * It runs in the transaction of each write of a value, and again after a conflict. It must be synchronous, and can throw
+   * to refuse the write. It does not run for `expire`, `copyFrom`, a restore, a migration or the filling of an index.
+   */
+  readonly onWrite?: (
+    value: StandardSchemaV1.InferOutput<Schema>,
+    stored: StandardSchemaV1.InferOutput<Schema> | undefined
+  ) => StandardSchemaV1.InferOutput<Schema>
 }
 
 /**
@@ -140,11 +152,11 @@ export const collection = <
   if (typeof options !== "object" || options === null) {
     throw wrong(`the options must be an object with key and value, this is ${shown(options)}`)
   }
-  const { generate, index = [], key, keyFields, migrations = [], unique = [], value, ...others } = options
+  const { generate, index = [], key, keyFields, migrations = [], onWrite, unique = [], value, ...others } = options
   const unknown = Object.keys(others)
   if (unknown.length > 0)
     throw wrong(
-      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, unique, index and migrations`
+      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, onWrite, unique, index and migrations`
     )
   if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
   const keyTypes = key.map((type) => {
@@ -163,6 +175,9 @@ export const collection = <
       "migrations is an array of functions, each from a stored value to that of the next version, or of { up, down, keeps, renames }"
     )
   }
+  if (onWrite !== undefined && typeof onWrite !== "function") {
+    throw wrong(`onWrite must be a function that returns the value to store, this is ${shown(onWrite)}`)
+  }
   type Input = StandardSchemaV1.InferInput<Schema>
   type Output = StandardSchemaV1.InferOutput<Schema>
   // The compiler does not see that a schema has the types that are inferred from it.
@@ -173,6 +188,7 @@ export const collection = <
     unique,
     index,
     migrations: [...migrations],
+    ...(onWrite !== undefined && { onWrite }),
     ...(keyFields !== undefined && { keyFields: [...keyFields] }),
     ...(generate !== undefined && { generate })
   }

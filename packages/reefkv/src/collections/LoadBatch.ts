@@ -4,13 +4,12 @@
  * that grows too large is given up, and each one sets the size of the next.
  */
 import { nextTurn, onePhaseBytesMax, onePhaseKeysMax } from "@reefkv/client/internal"
-import { CollectionError } from "../common/errors.ts"
+import { CollectionError, KvError } from "../common/errors.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
-import { inWrittenForm } from "./inWrittenForm.ts"
+import { areFinal, finalRows } from "./finalRows.ts"
 import { type PackedRow, PackedRows } from "./PackedRows.ts"
 import type { Body, Mode, RowWriter } from "./RowWriter.ts"
 import type { LoadOptions } from "./Table.ts"
-import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
 import { writeMany } from "./writeMany.ts"
 import type { RowStore } from "./writeRow.ts"
 
@@ -32,6 +31,14 @@ export class BadRow {
     this.cause = cause
   }
 }
+
+/** `onWrite` can throw anything. */
+const blamingRow = (error: unknown): never => {
+  throw error instanceof KvError || error instanceof CollectionError ? error : new BadRow(error)
+}
+
+const isOfRow = (error: unknown): boolean =>
+  error instanceof BadRow || (error instanceof CollectionError && error.reason !== "other-shape")
 
 /** Ends a transaction in which only the first `rows` rows fit. */
 class Overfull {
@@ -93,8 +100,8 @@ export class LoadBatch {
         this.fittingRows = this.rowsFitting(rows.length, await this.writer.write(claim, this.writing(rows)))
       } catch (error) {
         if (error instanceof Overfull) this.fittingRows = error.rows
-        else if (!(error instanceof CollectionError) || error.reason === "other-shape") throw error
-        else if (rows.length === 1) throw new BadRow(error)
+        else if (!isOfRow(error)) throw error
+        else if (rows.length === 1) throw error instanceof BadRow ? error : new BadRow(error)
         else suspects = Math.ceil(rows.length / 2)
         continue
       }
@@ -111,7 +118,9 @@ export class LoadBatch {
     const { ttlMs } = this.settings
     return async (txn, shape) => {
       const { target } = shape
-      const written = hasSeveralForms(definition, shape) ? await inWrittenForm(txn, definition, shape, rows) : rows
+      const written = areFinal(definition, shape)
+        ? rows
+        : await finalRows(this.writer, txn, shape, rows, "put").catch(blamingRow)
       const options = {
         isOwn: true,
         readsRows: target.indexes.length > 0 || rows.some(({ mode }) => mode === "insert")

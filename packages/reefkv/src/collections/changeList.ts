@@ -145,7 +145,8 @@ const changeRows = async (
       const before = toCompare && rewrite && (await valueToStore(definition, previous, join(rows, packed)))
       const encode: RowWriter["encode"] = (value, details) => {
         const encoded = writer.encode(value, details)
-        toCompare?.push({ packed, encoded, before })
+        // The result of `onWrite` is encoded last.
+        if (toCompare !== undefined) toCompare[count] = { packed, encoded, before }
         return encoded
       }
       try {

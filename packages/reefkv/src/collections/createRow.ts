@@ -1,6 +1,6 @@
 /** `create`: inserts a value under the key in its fields, and generates the last of them if it is left out. */
 import type { Claim } from "@reefkv/client/internal"
-import { packKey, type Range, shown, tuplesWith, unpackKey } from "@reefkv/format"
+import { decodeValue, packKey, type Range, shown, tuplesWith, unpackKey } from "@reefkv/format"
 import { CollectionError, errorIn } from "../common/errors.ts"
 import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
 import { copyWithStamps } from "../schemas/origins.ts"
@@ -8,8 +8,8 @@ import { isFresh } from "../schemas/passedOn.ts"
 import { transformsOf } from "../schemas/quickChecks.ts"
 import { isFields } from "../schemas/withDefaults.ts"
 import type { AnyCollection } from "./Collection.ts"
+import { areFinal, finalRows } from "./finalRows.ts"
 import { updatedValue } from "./handedOut.ts"
-import { inWrittenForm } from "./inWrittenForm.ts"
 import { type KeyedRow, keyedRow } from "./keyedRow.ts"
 import { fieldOf, keyInInput } from "./keyFields.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
@@ -17,7 +17,6 @@ import type { Body, RowWriter } from "./RowWriter.ts"
 import { ttlOf } from "./rowExpiry.ts"
 import { lockLastId, nextId, storeLastId } from "./serialIds.ts"
 import type { PutOptions } from "./Table.ts"
-import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
 import { uuidv7 } from "./uuidv7.ts"
 
 /** One call of `create`. */
@@ -108,7 +107,8 @@ const inserting =
       const problem = `the schema has changed the generated ${field} from ${shown(generated)} to ${shown(fieldOf(output, field))}`
       throw new CollectionError("invalid-value", problem, { collection: definition.name, field })
     }
-    const [written = row] = hasSeveralForms(definition, shape) ? await inWrittenForm(txn, definition, shape, [row]) : []
-    await putRow(txn, shape, "insert", written, ttlMs)
-    return updatedValue(access, definition, { encoded, version: definition.migrations.length }, packed, output)
+    const [final] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], "insert")
+    await putRow(txn, shape, "insert", final ?? row, ttlMs)
+    const stored = { encoded: final?.result ?? encoded, version: definition.migrations.length }
+    return updatedValue(access, definition, stored, packed, final?.result ? decodeValue(final.result) : output)
   }

@@ -16,8 +16,8 @@ import { updateRow, upsertRow } from "./changeRow.ts"
 import { copyRows } from "./copyRows.ts"
 import { createRow } from "./createRow.ts"
 import { encodeRows } from "./encodeRows.ts"
+import { areFinal, finalRows } from "./finalRows.ts"
 import type { IndexFields } from "./indexEntries.ts"
-import { inWrittenForm } from "./inWrittenForm.ts"
 import { checkKeyFields } from "./keyFields.ts"
 import { loadRows } from "./loadRows.ts"
 import { makeTableReader } from "./makeTableReader.ts"
@@ -30,7 +30,6 @@ import { expireRow, expiryIn, ttlOf } from "./rowExpiry.ts"
 import { checkBoundsSet, checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
 import type { LiveTable, PutOptions, Table } from "./Table.ts"
-import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
 import { withWayOut } from "./withWayOut.ts"
 import { manyRowsMax, writeMany } from "./writeMany.ts"
 import { findRow, type RowStore, type Target, writeRow } from "./writeRow.ts"
@@ -137,9 +136,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, encoded: Uint8Array): Body<void> =>
     async (txn, shape) => {
       const row = { packed, encoded }
-      const [written = row] = hasSeveralForms(definition, shape)
-        ? await inWrittenForm(txn, definition, shape, [row])
-        : []
+      const [written = row] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], mode)
       await putRow(txn, shape, mode, written, ttlMs)
     }
   const putOne = (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
@@ -163,9 +160,9 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       (writes: PackedRows): Body<void> =>
       async (txn, shape) => {
         const { target } = shape
-        const written = hasSeveralForms(definition, shape)
-          ? PackedRows.from(await inWrittenForm(txn, definition, shape, writes.slice()))
-          : writes
+        const written = areFinal(definition, shape)
+          ? writes
+          : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
         await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
           putRow(store, shape, mode, row, ttlMs)
         )

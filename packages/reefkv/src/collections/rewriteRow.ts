@@ -1,14 +1,14 @@
 /** Writes the new value of one row that was found in the transaction, for `update`, `patch` and `upsert`. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { join, type Row, unpackKey } from "@reefkv/format"
+import { decodeValue, join, type Row, unpackKey } from "@reefkv/format"
 import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { checkedPatch, patched } from "../schemas/patched.ts"
 import { updatedKeepingUnknowns } from "../schemas/rewritten.ts"
 import { refusePromise } from "../schemas/validated.ts"
 import type { AnyCollection } from "./Collection.ts"
+import { areFinal, finalRows } from "./finalRows.ts"
 import { updatedValue } from "./handedOut.ts"
-import { inWrittenForm } from "./inWrittenForm.ts"
 import type { RowWriter } from "./RowWriter.ts"
 import { valueToStore } from "./readValue.ts"
 import type { Shape } from "./shapes.ts"
@@ -58,13 +58,14 @@ export interface Rewriting {
  * rows, pass the one of `writeMany`.
  */
 export const rewriteRow = async (
-  { access, definition, encode, rows }: RowWriter,
+  writer: RowWriter,
   txn: KvTransaction,
   shape: Shape,
   { expiresMs, packed, previous }: Rewriting,
   rewrite: Rewrite,
   store: RowStore = txn
 ): Promise<unknown> => {
+  const { access, definition, encode, rows } = writer
   const { keyTypes, migrations, name: collection, schema } = definition
   const details = { collection, key: unpackKey(packed, keyTypes) }
   const alive = previous?.isExpired === true ? undefined : previous
@@ -76,11 +77,12 @@ export const rewriteRow = async (
   // Without a schema, the result is the program's own value, and `await` would call its `then`.
   const next = isUnchecked(schema) ? result : await result
   const row = { packed, encoded: encode(next, details), before }
-  const [{ encoded } = row] = hasForms ? await inWrittenForm(txn, definition, shape, [row], alive) : []
+  const [final] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], alive ?? "insert")
   await writeRow(store, shape.target, packed, previous, {
-    encoded,
+    encoded: (final ?? row).encoded,
     expiresMs: expiresMs ?? alive?.expiresMs ?? Number.POSITIVE_INFINITY,
     version: shape.version
   })
-  return updatedValue(access, definition, { encoded: row.encoded, version: migrations.length }, packed, next)
+  const stored = { encoded: final?.result ?? row.encoded, version: migrations.length }
+  return updatedValue(access, definition, stored, packed, final?.result ? decodeValue(final.result) : next)
 }
