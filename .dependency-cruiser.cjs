@@ -57,6 +57,7 @@ const roomRules = [
     ["internal"]
   ]),
   ...rooms("embedded", "packages/embedded/src", [
+    ["engines"],
     ["directory", "time"],
     ["inProcess"],
     ["host"],
@@ -126,8 +127,8 @@ module.exports = {
     only("scheduler", "packages/scheduler", ["engine", "wire"]),
     only("scheduler-group", "packages/scheduler-group", ["core", "engine", "scheduler", "wire"]),
     only("storage", "packages/storage", ["core", "engine", "wire"]),
-    only("config", "packages/config", ["core", "scheduler", "wire"]),
-    only("process", "packages/process", ["backup", "client", "config", "core", "disk", "format", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
+    only("config", "packages/config", ["core", "engine", "scheduler", "wire"]),
+    only("process", "packages/process", ["backup", "client", "config", "core", "disk", "format", "engine", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
     only("grpc", "packages/grpc", ["disk", "wire"]),
     only("pd-client", "packages/pd-client", ["grpc", "wire"]),
     only("sim-world", "packages/sim-world", ["client", "core", "engine", "engine-memory", "grpc", "pd-client", "scheduler", "scheduler-group", "server", "storage", "wire"]),
@@ -138,7 +139,7 @@ module.exports = {
     only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "disk", "format", "process", "sim-world", "wire"]),
     only("server", "packages/server", ["config", "core", "disk", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
     only("network-client", "packages/network-client", ["grpc", "pd-client", "wire"]),
-    only("embedded", "packages/embedded", ["core", "disk", "engine", "engine-memory", "engine-sqlite", "grpc", "network-client", "scheduler", "storage", "wire"]),
+    only("embedded", "packages/embedded", ["core", "disk", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "network-client", "scheduler", "storage", "wire"]),
     only("client", "packages/client", ["embedded", "network-client", "wire"]),
     {
       name: "raft-is-pure",

@@ -16,9 +16,6 @@ import { freePort, Member } from "./Member.ts"
 import { Proxy } from "./Proxy.ts"
 
 export const storeCount = 3
-/** The engines that keep their data when the process is killed. */
-export const chaosEngines = ["sqlite", "rocksdb"] as const
-export type ChaosEngine = (typeof chaosEngines)[number]
 export const schedulerName = "scheduler"
 export const clientsName = "clients"
 const elsewhere = "elsewhere"
@@ -85,7 +82,7 @@ const environment = (): Record<string, string> => {
 
 export class Cluster {
   readonly directory: string
-  private readonly engines: ReadonlyArray<ChaosEngine>
+  private readonly engines: ReadonlyArray<string>
   /** Undefined among nodes. */
   private readonly scheduler: Member | undefined
   /** The processes with a store. */
@@ -97,7 +94,7 @@ export class Cluster {
   /** `engines` are those of the stores, the first one also that of the scheduler. `nodePorts` is empty without nodes. */
   private constructor(
     seed: string,
-    engines: ReadonlyArray<ChaosEngine>,
+    engines: ReadonlyArray<string>,
     onDeath: (sentence: string) => void,
     nodePorts: ReadonlyArray<NodePorts>
   ) {
@@ -111,7 +108,7 @@ export class Cluster {
     const member = (
       app: string,
       name: string,
-      engine: ChaosEngine,
+      engine: string,
       args: (port: number, statusPort: number) => Array<string>
     ): Member => {
       const directory = join(this.directory, name)
@@ -178,14 +175,14 @@ export class Cluster {
   }
 
   /** The engine of a store, counted from 0. */
-  engineOf(store: number): ChaosEngine {
+  engineOf(store: number): string {
     return this.engines[store % this.engines.length]!
   }
 
   /** Starts all processes; rejects if one of them does not listen within `timeoutMs`. */
   static async start(
     seed: string,
-    engines: ReadonlyArray<ChaosEngine>,
+    engines: ReadonlyArray<string>,
     onDeath: (sentence: string) => void,
     timeoutMs: number,
     layout: Layout = "apart"

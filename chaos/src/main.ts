@@ -1,6 +1,6 @@
 /** `bun run chaos`: runs a cluster of real processes, adds faults, and checks the clients' histories. */
 import { parseArgs } from "node:util"
-import { type ChaosEngine, chaosEngines } from "./Cluster.ts"
+import { checkEngine } from "@reefkv/process/internal"
 import { runChaos } from "./run.ts"
 
 const usage = `bun run chaos [options]
@@ -8,7 +8,7 @@ const usage = `bun run chaos [options]
   --minutes M     how long faults are added (default 2)
   --seed S        any text; the same seed draws the same faults (default: a new one, printed)
   --clients N     how many clients read and write at the same time (default 8)
-  --engines LIST  of sqlite, rocksdb: the stores take them in turn (default sqlite)
+  --engines LIST  of sqlite, rocksdb, and paths or packages of durable engines: the stores take them in turn (default sqlite)
   --nodes         three nodes, which are killed, paused and stopped whole; no faults of links
 
 Exit code: 0 no errors, 1 errors found (logs and data of the processes are kept, the output says where), 2 invalid options.`
@@ -35,12 +35,11 @@ const positive = (name: string, text: string): number => {
   process.exit(2)
 }
 
-const engineNamed = (name: string): ChaosEngine => {
-  const engine = chaosEngines.find((one) => one === name)
-  if (engine !== undefined) return engine
-  console.error(`error: --engines: expected ${chaosEngines.join(" or ")}, found ${name}`)
-  process.exit(2)
-}
+const engineNamed = (name: string): Promise<string> =>
+  checkEngine(name, { mustBeDurable: true }).catch(({ message }: Error) => {
+    console.error(`error: --engines: ${message}`)
+    process.exit(2)
+  })
 
 if (values.help) {
   console.log(usage)
@@ -63,7 +62,7 @@ try {
     seed,
     seconds,
     clients: Math.ceil(positive("clients", values.clients)),
-    engines: values.engines.split(",").map(engineNamed),
+    engines: await Promise.all(values.engines.split(",").map(engineNamed)),
     layout: values.nodes ? "nodes" : "apart",
     print: console.log
   })

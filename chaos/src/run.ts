@@ -10,7 +10,7 @@ import { Rng } from "@reefkv/sim/rng"
 import { Effect } from "effect"
 import { administrationStrand, splitTransactional } from "./administration.ts"
 import { Bank } from "./Bank.ts"
-import { type ChaosEngine, Cluster, type Layout } from "./Cluster.ts"
+import { Cluster, type Layout } from "./Cluster.ts"
 import { type Counts, runClient } from "./clients.ts"
 import { firstSplits, Keys } from "./Keys.ts"
 import { type FaultCounts, linkStrand, processStrand } from "./nemesis.ts"
@@ -25,7 +25,7 @@ export interface ChaosOptions {
   readonly seconds: number
   readonly clients: number
   /** The engines of the stores, in turn. */
-  readonly engines: ReadonlyArray<ChaosEngine>
+  readonly engines: ReadonlyArray<string>
   /** Default: `apart`. */
   readonly layout?: Layout
   readonly print: (line: string) => void

@@ -5,7 +5,8 @@
 import { Database } from "bun:sqlite"
 import { join } from "node:path"
 import { type Kv, toText } from "@reefkv/client"
-import { makeRocksdbEngine } from "@reefkv/engine-rocksdb"
+import { Engine, rawFamilies } from "@reefkv/engine"
+import { loadEngine } from "@reefkv/process"
 import { storePending } from "@reefkv/process/testing"
 import { type History, PendingCounts } from "@reefkv/sim/checkers"
 import { Effect } from "effect"
@@ -130,14 +131,17 @@ const sqliteEntries = (directory: string): Entries => {
   }
 }
 
-const rocksdbEntries = (directory: string): Promise<Entries> => {
+const engineEntries = (name: string, directory: string): Promise<Entries> => {
   const entries: Entries = new Map()
   const everything = { start: new Uint8Array(0), end: new Uint8Array(0), limit: Number.MAX_SAFE_INTEGER }
-  const read = Effect.map(makeRocksdbEngine({ directory }), ({ latest }) => {
-    for (const family of families) latest.scan(family, everything, (key, value) => note(entries, family, key, value))
+  const read = Effect.map(Engine, ({ hasRawFamilies, latest }) => {
+    const kept = families.filter((family) => hasRawFamilies || !rawFamilies.some((raw) => raw === family))
+    for (const family of kept) latest.scan(family, everything, (key, value) => note(entries, family, key, value))
     return entries
   })
-  return Effect.runPromise(Effect.scoped(read))
+  return Effect.runPromise(
+    Effect.flatMap(loadEngine(name), (engine) => Effect.provide(read, engine.layer({ directory })))
+  )
 }
 
 /** Compares the data files of all stores after a clean stop. Returns the number of entries in each. */
@@ -145,7 +149,8 @@ export const compareFiles = async (cluster: Cluster, onBroken: (what: string) =>
   const contents: Array<{ readonly name: string; readonly entries: Entries }> = []
   for (const [i, { name }] of cluster.stores.entries()) {
     const directory = cluster.storeDirectory(name)
-    const entries = cluster.engineOf(i) === "sqlite" ? sqliteEntries(directory) : await rocksdbEntries(directory)
+    const entries =
+      cluster.engineOf(i) === "sqlite" ? sqliteEntries(directory) : await engineEntries(cluster.engineOf(i), directory)
     contents.push({ name, entries })
   }
   const [first, ...others] = contents

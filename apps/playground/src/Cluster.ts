@@ -4,7 +4,6 @@
  * concurrently.
  */
 import type { StoreEvent } from "@reefkv/core"
-import type { EngineKind } from "@reefkv/process"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import { securitySettings } from "./tls.ts"
 
@@ -15,7 +14,8 @@ export interface ClusterOptions {
   readonly stores: number
   /** More than 1: a group, on `port` and the next ones. */
   readonly schedulers: number
-  readonly engine: EngineKind
+  /** As `storage.engine`. */
+  readonly engine: string
   /** Holds one directory per store and one for the scheduler. */
   readonly directory: string
   /** The target size of a region after a split. */
@@ -29,6 +29,8 @@ export interface ClusterOptions {
   readonly onStoreEvent: (event: StoreEvent) => void
   readonly onSchedulerEvent: (event: SchedulerEvent) => void
   readonly onLine: (line: string) => void
+  /** A store or scheduler has stopped by an error, which the message has. */
+  readonly onStopped: (message: string) => void
 }
 
 type Flags = Readonly<Record<string, string>>

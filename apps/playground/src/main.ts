@@ -5,18 +5,19 @@
  */
 import { dashboardFiles } from "@reefkv/app-dashboard/assets"
 import { layerClient, RawClient, readApiVersion } from "@reefkv/client"
-import { ConfigProblems, engineKinds } from "@reefkv/config"
+import { ConfigProblems } from "@reefkv/config"
 import {
   type EventLine,
   expandHome,
   fileProblem,
+  loadEngine,
   runProcess,
   StartError,
   schedulerEventLine,
   startLocalCluster,
   storeEventLine
 } from "@reefkv/process"
-import { layerQueueControl } from "@reefkv/process/internal"
+import { engineFlag, layerQueueControl } from "@reefkv/process/internal"
 import { changeOf, makeFirstReport } from "@reefkv/server"
 import { Clock, Effect, FileSystem, Option } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -44,10 +45,7 @@ const flags = {
     Flag.withDefault("1"),
     Flag.map(Number)
   ),
-  engine: Flag.Literals("engine", engineKinds).pipe(
-    Flag.withDescription("The storage engine"),
-    Flag.withDefault("sqlite")
-  ),
+  engine: engineFlag().pipe(Flag.withDefault("sqlite")),
   data: Flag.String("data").pipe(
     Flag.withDescription("The data directory. The default is a temporary directory, which is deleted at the end"),
     Flag.map(expandHome),
@@ -101,7 +99,8 @@ const playground = Command.make("playground", flags, (input) =>
     Effect.gen(function* () {
       const problems = problemsOf(input)
       if (problems.length > 0) return yield* new ConfigProblems({ problems })
-      // Read the user's file before anything starts, so that an error in it shows first.
+      // Read the user's files before anything starts, so that an error in them shows first.
+      yield* loadEngine(input.engine)
       const named = Option.getOrUndefined(input.load)
       const ownData = named === undefined || ["cities", "none"].includes(named) ? undefined : yield* loadDataSet(named)
       const terminal = yield* openTerminal(input)
@@ -126,7 +125,8 @@ const playground = Command.make("playground", flags, (input) =>
           if (isFirstReport(changeOf(one))) event(storeEventLine(one))
         },
         onSchedulerEvent: (one) => event(schedulerEventLine(one)),
-        onLine: line
+        onLine: line,
+        onStopped: (message) => terminal.line(`error: ${message}`)
       }
       const cluster = yield* input.processes
         ? startProcesses(options)

@@ -9,7 +9,7 @@ import { type ClusterOptions, playgroundSchedulerSettings, playgroundSettings } 
 const startTimeoutMs = 15_000
 /** SIGKILL follows SIGTERM after this time. */
 const stopTimeoutMs = 10_000
-/** Output lines kept for the error text of a failed start. */
+/** The last lines of output are kept, for the error text of a process that fails. */
 const linesKept = 20
 
 const mainOf = (app: string): string => fileURLToPath(new URL(`../../${app}/src/main.ts`, import.meta.url))
@@ -66,18 +66,33 @@ const start = Effect.fnUntraced(function* (
   const said: Array<string> = []
   const announced = yield* Deferred.make<string, StartError>()
   const failed = (why: string) => new StartError({ message: `${name} ${why}: ${said.join(" / ")}` })
+  const tellEnd = (how: string): void => {
+    options.onLine(`${name} (pid ${child.pid}) ended with ${how}`)
+    // A start that fails has its own error, and a process that a signal ends prints none.
+    if (!Deferred.isDoneUnsafe(announced) || !/^exit code [1-9]/.test(how)) return
+    const errorAt = Math.max(
+      0,
+      said.findLastIndex((line) => /^\w*error: /i.test(line))
+    )
+    options.onStopped(
+      `${name} has stopped: ${said
+        .slice(errorAt)
+        .join(" / ")
+        .replace(/^error: /, "")}`
+    )
+  }
   yield* Effect.forkScoped(
     child.all.pipe(
       Stream.decodeText(),
       Stream.splitLines,
       Stream.runForEach((line) => {
-        if (said.length < linesKept) said.push(line)
+        if (said.push(line) > linesKept) said.shift()
         options.onLine(`${name} (pid ${child.pid}): ${line}`)
         // Since release 0.1, this line is how a supervisor learns the port that the system has chosen.
         return line.includes("listening on") ? Deferred.succeed(announced, line) : Effect.void
       }),
       Effect.andThen(howEnded(child)),
-      Effect.tap((how) => Effect.sync(() => options.onLine(`${name} (pid ${child.pid}) ended with ${how}`))),
+      Effect.tap((how) => Effect.sync(() => tellEnd(how))),
       Effect.ensuring(Effect.suspend(() => Deferred.fail(announced, failed("ended before it was ready"))))
     )
   )

@@ -343,8 +343,7 @@ describe("open", () => {
 
   test.each([
     ["memory engine", { engine: "memory" as const, directory: "x" }],
-    ["needs a directory", { engine: "sqlite" as const }],
-    ["unknown engine", { engine: "rocksdb" as "sqlite" }]
+    ["needs a directory", { engine: "sqlite" as const }]
   ])("bad options: %s", async (message, options) => {
     await expect(open(options)).rejects.toMatchObject({ reason: "invalid-argument" })
     await expect(open(options)).rejects.toThrow(message)

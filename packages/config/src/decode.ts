@@ -85,13 +85,10 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
       const name = keyName(section, key)
       defaults.set(name, spec.defaultText)
       const found = written.get(name)
-      const decodedKey = Schema.decodeUnknownResult(spec.schema)(found?.text ?? spec.defaultText)
+      const given = found?.text ?? spec.defaultText
+      const decodedKey = decodeKey(spec, given, found?.isInFile ? found.where : undefined)
       if (Result.isSuccess(decodedKey)) decoded[key] = decodedKey.success
-      else {
-        problems.push(
-          `${name} (${found?.where ?? "default"}): expected ${spec.expects}, found "${found?.text ?? spec.defaultText}"`
-        )
-      }
+      else problems.push(`${name} (${found?.where ?? "default"}): ${decodedKey.failure}`)
     }
   }
   const unused = unusedValues(written, defaults, sources.env?.["REEFKV_BACKUP_KEY"] !== undefined)
@@ -105,6 +102,18 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
   // Each value was decoded by its own key, so the record has the table's shape.
   return { values: values as Values<T>, adjustments }
 })
+
+const decodeKey = (key: Key<unknown>, text: string, file: string | undefined): Result.Result<unknown, string> => {
+  const problem = `expected ${key.expects}, found "${text}"`
+  return Result.flatMap(
+    Result.try({
+      try: () => key.locate?.(text.trim(), file) ?? text,
+      // A plain word is answered with the choices alone, like that of any other key.
+      catch: (error) => (/^[a-z]*$/i.test(text) ? problem : `"${text}" cannot be used: ${(error as Error).message}`)
+    }),
+    (located) => Result.mapError(Schema.decodeUnknownResult(key.schema)(located), () => problem)
+  )
+}
 
 /** Changes `values` of one section by the rules between keys. */
 const adjust = (

@@ -1,3 +1,4 @@
+export { engineKinds } from "@reefkv/engine/internal"
 export {
   type Adjustment,
   ConfigProblems,
@@ -14,5 +15,5 @@ export { choice, durationMs, flag, integer, type Key, list, ratio, sizeBytes, st
 export { nodeKeys } from "./nodeKeys.ts"
 export { schedulerKeys } from "./schedulerKeys.ts"
 export { securityKeys } from "./securityKeys.ts"
-export { engineKinds, storeKeys } from "./storeKeys.ts"
+export { storeKeys } from "./storeKeys.ts"
 export { parseTomlFile } from "./toml.ts"

@@ -16,6 +16,8 @@ export interface Key<A> {
   readonly doc: string
   /** Decodes the text of the value. */
   readonly schema: Schema.Codec<A, string>
+  /** For a value that names a file: replaces the written text. `configFile` has that text. Throws an Error if there is no such file. */
+  readonly locate?: (written: string, configFile: string | undefined) => string
   /** In TOML the value may also be a table. */
   readonly isPairs?: true
   /** On the command line, the flag without a value means true. */

@@ -12,7 +12,7 @@ import { backupKeys } from "./backupKeys.ts"
 import { choice, durationMs, flag, following, integer, list, ratio, sizeMib, storeIds, text } from "./key.ts"
 import { memoryKey } from "./memoryKeys.ts"
 import { securityKeys } from "./securityKeys.ts"
-import { engineKinds, storeKeys } from "./storeKeys.ts"
+import { engineKey, storeKeys } from "./storeKeys.ts"
 
 const completeSchedule = (given: Partial<SchedulerConfig>) => completeSchedulerConfig(withinReserveLimits(given))
 
@@ -27,7 +27,7 @@ export const schedulerKeys = {
     )
   },
   storage: {
-    engine: choice(engineKinds, "sqlite", "The storage engine for the scheduler's data."),
+    engine: engineKey("The storage engine for the scheduler's data."),
     dataDir: text("data/scheduler", "The data directory. It is created if it does not exist."),
     memory: memoryKey(
       "The memory of the process. The batches of its backup are sized for it. auto follows the limit of a small container. The short flag is --memory."

@@ -1,12 +1,21 @@
 /** The configuration keys of a store. [raftstore] has the fields of StoreConfig, with its defaults. */
 
 import { completeStoreConfig, defaultStoreConfig as d, type StoreConfig } from "@reefkv/core"
+import { engineKinds } from "@reefkv/engine/internal"
+import { findEngine } from "@reefkv/engine/internal/findEngine"
 import { usualCacheBytes } from "@reefkv/wire/internal/memory"
 import { choice, durationMs, following, type Given, integer, type Key, list, pairs, sizeBytes, text } from "./key.ts"
 import { memoryKey, planOfKeys, withinMemory } from "./memoryKeys.ts"
 import { securityKeys } from "./securityKeys.ts"
 
-export const engineKinds = ["sqlite", "rocksdb", "memory"] as const
+export const engineKey = (doc: string): Key<string> => ({
+  ...text(
+    "sqlite",
+    `${doc} For your own engine, give its package, or its module's path, which in a file is relative to that file.`
+  ),
+  expects: `one of ${engineKinds.join(", ")}`,
+  locate: findEngine
+})
 
 const cacheBytes: Key<number> = {
   ...sizeBytes(
@@ -39,7 +48,7 @@ export const storeKeys = {
     endpoints: list(["127.0.0.1:2379"], "The addresses of the schedulers.")
   },
   storage: {
-    engine: choice(engineKinds, "sqlite", "The storage engine for the data and the raft log."),
+    engine: engineKey("The storage engine for the data and the raft log."),
     dataDir: text("data/store", "The data directory. It is created if it does not exist."),
     memory: memoryKey(
       "The memory of the process, or of all processes of a node. Caches, memtables and batches are sized for it. auto follows the limit of a container that is too small for the defaults. The short flag is --memory."

@@ -1,16 +1,9 @@
 /** The Peek of a RocksDB directory. RocksDB changes no file when it is opened for reading only. */
 import { join } from "node:path"
-import {
-  allFamilies,
-  checkDirectoryMarker,
-  type EngineError,
-  emptyPeek,
-  type Peek,
-  readDirectoryMarker
-} from "@reefkv/engine"
-import { LayeredView } from "@reefkv/engine/internal"
+import { checkDirectoryMarker, type EngineError, emptyPeek, type Peek, readDirectoryMarker } from "@reefkv/engine"
+import { LayeredView, peekOfView } from "@reefkv/engine/internal"
 import { MemTable } from "@reefkv/engine/table"
-import { peekSqlite } from "@reefkv/engine-sqlite"
+import { peekSqlite } from "@reefkv/engine-sqlite/internal/embedded"
 import { Effect, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
 import { kind } from "./kind.ts"
@@ -47,17 +40,5 @@ export const peekRocksdb = Effect.fnUntraced(function* (
   const replayed = new MemTable()
   yield* attempt(() => replayJournal(directory, rows, replayed))
   const view = new LayeredView(() => [replayed.families], new RocksdbView(rows, () => state))
-  const get: Peek["get"] = (cf, key) => view.get(cf, key)
-  const isEmpty = () => {
-    let hasRow = false
-    const first = { start: new Uint8Array(), end: new Uint8Array(), limit: 1, keyOnly: true }
-    for (const cf of allFamilies) {
-      view.scan(cf, first, () => {
-        hasRow = true
-        return false
-      })
-    }
-    return !hasRow
-  }
-  return { get, getConstant: get, isEmpty }
+  return peekOfView(view, true)
 })

@@ -13,7 +13,7 @@ import {
   type Reclaim,
   reclaimSpace
 } from "@reefkv/engine"
-import { makeSqliteRaftLog } from "@reefkv/engine-sqlite"
+import { makeSqliteRaftLog } from "@reefkv/engine-sqlite/internal/embedded"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
 import { kind } from "./kind.ts"

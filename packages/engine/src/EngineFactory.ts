@@ -1,11 +1,14 @@
-/** The two forms of an engine that configuration can choose. A module exports one of them as `engineFactory`, or as its default. */
+/**
+ * The two forms of an engine that configuration can choose. A module exports one of them as `engineFactory`, or as its default. The
+ * store marks and locks the data directory for such an engine, and gives it a folder in there.
+ */
 import type { Effect, Layer, Scope } from "effect"
 import type { Engine, EngineService } from "./Engine.ts"
 import type { EngineError } from "./EngineError.ts"
 import type { Peek } from "./Peek.ts"
 import type { RaftLog } from "./RaftLog.ts"
 
-/** An engine with its own Raft log. It locks its directory itself. */
+/** An engine with its own Raft log. */
 export interface EngineFactory {
   /** The engine's name in the marker file of a data directory: up to 64 letters, digits, `-` and `_`. */
   readonly kind: string
@@ -21,8 +24,7 @@ export interface EngineFactory {
 }
 
 /**
- * An engine for the data alone. The store marks and locks the directory, and keeps the Raft log in SQLite, or in memory if the
- * engine is not durable.
+ * An engine for the data alone. The store keeps the Raft log in SQLite, or in memory if the engine is not durable.
  */
 export interface DataEngineFactory extends Pick<EngineFactory, "kind" | "durable"> {
   /**

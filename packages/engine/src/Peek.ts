@@ -2,7 +2,8 @@
  * A look into a data directory before it is opened. Opening converts old files and repeats what a crash interrupted, so a
  * program that may refuse the directory looks first. The look makes the checks of an open, and changes no byte.
  */
-import type { ColumnFamily } from "./ColumnFamily.ts"
+import { allFamilies, type ColumnFamily, columnFamilies } from "./ColumnFamily.ts"
+import type { ReadView } from "./Engine.ts"
 
 /** Its methods throw EngineError. */
 export interface Peek {
@@ -14,3 +15,19 @@ export interface Peek {
 
 /** The Peek of a directory that does not exist or has no data yet. */
 export const emptyPeek: Peek = { get: () => undefined, getConstant: () => undefined, isEmpty: () => true }
+
+export const peekOfView = (view: ReadView, hasRawFamilies: boolean): Peek => {
+  const get: Peek["get"] = (cf, key) => view.get(cf, key)
+  const isEmpty = () => {
+    let hasRow = false
+    const first = { start: new Uint8Array(), end: new Uint8Array(), limit: 1, keyOnly: true }
+    for (const cf of hasRawFamilies ? allFamilies : columnFamilies) {
+      view.scan(cf, first, () => {
+        hasRow = true
+        return false
+      })
+    }
+    return !hasRow
+  }
+  return { get, getConstant: get, isEmpty }
+}

@@ -41,9 +41,10 @@ export const readDirectoryMarker = (directory: string): string | undefined => {
 
 /**
  * Throws EngineError "other-engine" if the directory holds data of another engine, and "io" if the path is not a directory.
- * Accepts a path that does not exist.
+ * Accepts a path that does not exist, and the empty one of a store without files.
  */
 export const checkDirectoryMarker = (directory: string, kind: string): void => {
+  if (directory === "") return
   if (existsSync(directory) && !statSync(directory).isDirectory()) {
     throw new EngineError({
       reason: "io",

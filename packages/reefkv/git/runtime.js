@@ -15,6 +15,9 @@ export const refuseNode = () => {
 
 export const builtin = (name) => (process.getBuiltinModule ?? refuseNode)(name)
 
+/** Stands for `import()` of a name that is only known at run time, such as that of an engine. */
+export const importModule = (name) => import(/* webpackIgnore: true */ /* @vite-ignore */ name)
+
 /** Stands for `Promise.withResolvers`, which Node 20 lacks. A database in memory works there. */
 export const withResolvers = () => {
   const resolvers = {}

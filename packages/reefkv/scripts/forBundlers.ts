@@ -8,6 +8,7 @@ import { isBuiltin } from "node:module"
 const importStatement = /^import ([^";]+) from "([^"]+)";$/gm
 /** How Bun gives `require` to libraries in CommonJS. */
 const requireOfBun = /(?<=^var __require = .*)createRequire\d*\(import\.meta\.url\)/m
+const importOfVariable = /(?<![\w$.])import\((?=[\w$]+\))/g
 
 /** The left side of a declaration for `{ a, b as c }`, `* as a` or `a`. */
 const patternOf = (names: string): string => {
@@ -25,10 +26,11 @@ export const withRuntime = (code: string): string => {
     )
     .replace(requireOfBun, "__builtin")
     .replaceAll("process.getBuiltinModule(", "__builtin(")
+    .replace(importOfVariable, "__importModule(")
     .replaceAll("Promise.withResolvers(", "__withResolvers(")
     .replaceAll("import.meta.url", "__moduleUrl()")
   // An import takes effect before all statements, also from the last line.
   return changed === code
     ? code
-    : `${changed}\nimport { builtin as __builtin, moduleUrl as __moduleUrl, withResolvers as __withResolvers } from "./runtime.js";`
+    : `${changed}\nimport { builtin as __builtin, importModule as __importModule, moduleUrl as __moduleUrl, withResolvers as __withResolvers } from "./runtime.js";`
 }

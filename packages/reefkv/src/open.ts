@@ -36,6 +36,17 @@ export interface OpenOptions extends CommonOptions {
    */
   readonly directory?: string
   /**
+   * The storage engine: a built-in one, the path or package name of a module that exports `engineFactory`, or that factory.
+   * The default is `"sqlite"` with a directory. A directory opens only with the engine that has written it.
+   */
+  readonly engine?:
+    | "sqlite"
+    | "rocksdb"
+    | "memory"
+    | (string & {})
+    | { readonly kind: string; readonly durable: boolean }
+    | undefined
+  /**
    * How long old versions are kept for snapshots and watches, in milliseconds. The default is 10 minutes, or a longer
    * time that the directory remembers from an earlier `open`.
    */
@@ -114,7 +125,17 @@ const backupsOfCluster = (client: NetworkClientOptions, pd?: PdClient) => ({
 
 type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
 
-const openOptionNames = ["backup", "cluster", "historyMs", "isolation", "memory", "onEvent", "slowMs", "timeoutMs"]
+const openOptionNames = [
+  "backup",
+  "cluster",
+  "engine",
+  "historyMs",
+  "isolation",
+  "memory",
+  "onEvent",
+  "slowMs",
+  "timeoutMs"
+]
 
 const optionsOf = (args: OpenArguments): OpenOptions => {
   const [first, second] = args
@@ -143,7 +164,7 @@ const optionsOf = (args: OpenArguments): OpenOptions => {
 export const open = async (...args: OpenArguments): Promise<Database> => {
   checkSurplus("open", 2, args.slice(2))
   const [given] = args
-  const { backup, cluster, slowMs, ...options } = optionsOf(args)
+  const { backup, cluster, engine, slowMs, ...options } = optionsOf(args)
   checkSlowMs("open", slowMs)
   const simulated = simulatedOpenOf.get(localProcess)
   if (simulated !== undefined) {
@@ -155,7 +176,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     refuseOldNode("open")
     const { openNode } = await import("./cluster/openNode.ts")
     const plan = await runCall(planOfOption(options.memory, true))
-    const { client, store } = await openNode({ ...options, plan, backup, cluster, onEvent })
+    const { client, store } = await openNode({ ...options, plan, backup, cluster, engine, onEvent })
     return makeDatabase(store, {
       leaseMs: clusterLeaseMs,
       batchShare: plan.batchShare,
@@ -184,6 +205,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const openAlone = () =>
     openStore({
       ...storeOptions,
+      ...(engine === undefined ? {} : { engine }),
       onDamage: (message) => onEvent({ type: "damaged", message }),
       onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
       onClockWarning: (message) => onEvent({ type: "clock-set", message })
@@ -191,7 +213,14 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const { store, ...ofBackup } =
     backup === undefined
       ? await withoutBackup(await openAlone(), path, onEvent)
-      : await (await import("./backup/openWithBackup.ts")).openWithBackup(backup, path, openAlone, onEvent, plan)
+      : await (await import("./backup/openWithBackup.ts")).openWithBackup(
+          backup,
+          path,
+          openAlone,
+          onEvent,
+          plan,
+          engine
+        )
   const { newestNow } = store.txnClient
   const backups = async (closing: AbortSignal) => (await import("./backups.ts")).embeddedBackups(store, closing)
   if (hasFiles) await checkHalfRestored(store, onEvent)

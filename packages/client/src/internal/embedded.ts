@@ -1,6 +1,9 @@
 export {
+  type EngineChoice,
+  engineOfDirectory,
   gateOf,
   LoadedMemoryEngine,
+  loadEngine,
   makeToolClient,
   type Obstacle,
   type WriteGate,

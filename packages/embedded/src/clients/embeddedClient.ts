@@ -1,5 +1,6 @@
 /** The clients of an embedded store. Closing the scope fails their open calls, and then closes the store. */
 
+import { join } from "node:path"
 import {
   type ClientOptions,
   type Clients,
@@ -15,7 +16,7 @@ import {
 } from "@reefkv/network-client/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Layer, type Scope } from "effect"
-import type { EmbeddedEngine } from "../directory/engines.ts"
+import { type EngineChoice, engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
 import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOf, type StorePart } from "../inProcess/StorePart.ts"
@@ -24,7 +25,7 @@ import { historyMsDefault } from "../sharing/owner/RememberedHistory.ts"
 
 export interface EmbeddedOptions extends Partial<ClientOptions> {
   /** Default: `sqlite` if a directory is given, otherwise `memory`. */
-  readonly engine?: EmbeddedEngine
+  readonly engine?: EngineChoice
   /** The directory of the store, created if absent. Several processes of one machine can open it at the same time. */
   readonly directory?: string
   /**
@@ -80,7 +81,9 @@ export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<Embe
 
 /** For a tool that looks into the directory of a program. It deletes no old version, and the directory does not remember that. */
 export const makeToolClient = (directory: string): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
-  openClient({ directory, historyMs: Number.POSITIVE_INFINITY }, undefined)
+  Effect.flatMap(engineOfDirectory(join(directory, "store")), (engine = "sqlite") =>
+    openClient({ directory, engine, historyMs: Number.POSITIVE_INFINITY }, undefined)
+  )
 
 const openClient = Effect.fnUntraced(function* (
   options: EmbeddedOptions,
@@ -92,17 +95,18 @@ const openClient = Effect.fnUntraced(function* (
     return yield* invalidArgument(`historyMs must be a whole number from 0 on, this is ${historyMs}`)
   }
   const { timeoutMs } = yield* settingsOf(options)
+  const engine = yield* loadEngine(options.engine ?? (directory === undefined ? "memory" : "sqlite"))
   let holds = 0
   const host: HostOptions = {
-    engine: options.engine ?? (directory === undefined ? "memory" : "sqlite"),
+    engine,
     directory,
     gate: new WriteGate(),
     historyMs: () => (holds > 0 ? Number.POSITIVE_INFINITY : historyMs),
     onDamage: options.onDamage ?? (() => {}),
     onClockWarning: options.onClockWarning ?? ((message) => process.emitWarning(`reefkv: ${message}`))
   }
-  const { access, gate, onHistory, parts } = yield* directory && host.engine === "sqlite"
-    ? useDirectory({ ...host, directory, givenHistoryMs }, timeoutMs)
+  const { access, gate, onHistory, parts } = yield* directory && engine.durable
+    ? useDirectory({ ...host, directory, engine, givenHistoryMs }, timeoutMs)
     : Effect.map(openHost(host), (own) => ({ ...ownedAlone(own), gate: host.gate }))
   const changeHolds = (by: number) =>
     Effect.sync(() => {

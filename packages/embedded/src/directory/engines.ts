@@ -4,25 +4,25 @@
  *    <directory>/store/      data and raft log
  *    <directory>/scheduler/  ids, region metadata, the cluster id
  *
- * An engine is imported when it is first used, so a store in memory does not need SQLite.
+ * The chosen engine has the first. The scheduler's few records are in SQLite, or in memory if the engine is not durable.
  */
 
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { codeOf, ensureFolder, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
-import { type Engine, type EngineError, emptyPeek, type Peek, type RaftLog, runtimeProblem } from "@reefkv/engine"
+import { type Engine, type EngineError, type EngineFactory, emptyPeek, type Peek, type RaftLog } from "@reefkv/engine"
+import type { EngineKind } from "@reefkv/engine/internal"
 import { invalidArgument, KvError } from "@reefkv/network-client/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
-import { Context, Effect, Layer, type Scope } from "effect"
+import { Effect, type Layer, type Scope } from "effect"
+import { builtIn } from "../engines/builtIn.ts"
 import { cannotOpen } from "./fileErrors.ts"
-
-export type EmbeddedEngine = "memory" | "sqlite"
 
 /** Files at the top of a data directory of a store or scheduler process. An embedded store has only folders there. */
 const PROCESS_FILES = ["data.db", "raft.db", "engine"]
 export const PARTS = ["store", "scheduler"]
 /** After a crash or a full disk during its creation, a part has one of these files too, at least under its temporary name. */
-const PART_FILES = ["data.lock", "raft.lock", "data.db", "raft.db"]
+const PART_FILES = ["data.lock", "raft.lock", "store.lock", "data.db", "raft.db", "engine"]
 
 /** A file at the top of a node's directory. */
 export const nodeMark = ".node"
@@ -60,55 +60,41 @@ export interface EngineLayers {
   readonly peek: Effect.Effect<{ readonly store: Peek; readonly scheduler: Peek }, EngineError, Scope.Scope>
 }
 
-/** The simulator provides the module, because a run cannot wait for an import. */
-export const LoadedMemoryEngine = Context.Reference<typeof import("@reefkv/engine-memory") | undefined>(
-  "@reefkv/embedded/LoadedMemoryEngine",
-  { defaultValue: () => undefined }
-)
-
-export const engineLayers = (engine: EmbeddedEngine, directory?: string): Effect.Effect<EngineLayers, KvError> =>
-  Effect.gen(function* () {
-    switch (engine) {
-      case "memory": {
-        if (directory !== undefined) {
-          return yield* invalidArgument(
-            'the memory engine has no directory; leave the directory out, or use engine: "sqlite"'
-          )
-        }
-        const { MemoryEngine, MemoryRaftLog } =
-          (yield* LoadedMemoryEngine) ?? (yield* load(() => import("@reefkv/engine-memory")))
-        return {
-          store: Layer.merge(MemoryEngine.layer(), MemoryRaftLog.layer()),
-          scheduler: MemoryEngine.layer(),
-          peek: Effect.succeed({ store: emptyPeek, scheduler: emptyPeek })
-        }
-      }
-      case "sqlite": {
-        if (directory === undefined || directory === "")
-          return yield* invalidArgument("the sqlite engine needs a directory")
-        if (directory.includes("\0")) {
-          return yield* invalidArgument(`a path cannot contain a NUL character, this is ${JSON.stringify(directory)}`)
-        }
-        yield* checkRuntime
-        yield* refuseUnfinishedRestore(directory)
-        yield* checkDirectory(directory)
-        const { engineFactory, peekSqlite, SqliteEngine } = yield* load(
-          () => import("@reefkv/engine-sqlite/internal/embedded")
-        )
-        const { cacheBytes } = yield* Memory
-        return {
-          store: engineFactory.layer({ directory: join(directory, "store"), cacheBytes }),
-          scheduler: SqliteEngine.layer({ directory: join(directory, "scheduler") }),
-          peek: Effect.all({
-            store: peekSqlite(join(directory, "store"), "store"),
-            scheduler: peekSqlite(join(directory, "scheduler"), "engine")
-          })
-        }
-      }
-      default:
-        return yield* invalidArgument(`unknown engine ${JSON.stringify(engine)}; expected "memory" or "sqlite"`)
+/** A factory must be one that `loadEngine` has returned. */
+export const engineLayers = Effect.fnUntraced(function* (
+  engine: EngineKind | EngineFactory,
+  directory?: string
+): Effect.fn.Return<EngineLayers, KvError> {
+  const factory = typeof engine === "string" ? (yield* builtIn[engine]).engineFactory : engine
+  const { cacheBytes } = yield* Memory
+  if (!factory.durable) {
+    if (directory !== undefined) {
+      return yield* invalidArgument(
+        `the ${factory.kind} engine has no directory; leave the directory out, or use engine: "sqlite"`
+      )
     }
-  })
+    return {
+      store: factory.layer({ directory: "", cacheBytes }),
+      scheduler: (yield* builtIn.memory).MemoryEngine.layer(),
+      peek: Effect.succeed({ store: emptyPeek, scheduler: emptyPeek })
+    }
+  }
+  if (!directory) return yield* invalidArgument(`the ${factory.kind} engine needs a directory`)
+  if (directory.includes("\0")) {
+    return yield* invalidArgument(`a path cannot contain a NUL character, this is ${JSON.stringify(directory)}`)
+  }
+  yield* refuseUnfinishedRestore(directory)
+  yield* checkDirectory(directory)
+  const { peekSqlite, SqliteEngine } = yield* builtIn.sqlite
+  return {
+    store: factory.layer({ directory: join(directory, "store"), cacheBytes }),
+    scheduler: SqliteEngine.layer({ directory: join(directory, "scheduler") }),
+    peek: Effect.all({
+      store: factory.peek?.(join(directory, "store")) ?? Effect.succeed(emptyPeek),
+      scheduler: peekSqlite(join(directory, "scheduler"), "engine")
+    })
+  }
+})
 
 const rightsAdvice = "make the directory readable and writable for this user"
 
@@ -125,23 +111,6 @@ export const makeParts = (directory: string, isInner: boolean): Effect.Effect<vo
       return cannotOpen(directory, `${String(cause)}${advice}`, cause)
     }
   })
-
-export const load = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
-  Effect.tryPromise({
-    try: module,
-    catch: (cause) => {
-      const isAbsent = /better-sqlite3/.test(String(cause)) && /cannot find|not found/i.test(String(cause))
-      const message = isAbsent
-        ? "a store with a directory needs the package better-sqlite3: npm install better-sqlite3@13"
-        : `the engine cannot be loaded: ${String(cause)}`
-      return new KvError({ reason: "unavailable", message, cause })
-    }
-  })
-
-const checkRuntime: Effect.Effect<void, KvError> = Effect.suspend(() => {
-  const message = runtimeProblem()
-  return message === undefined ? Effect.void : Effect.fail(new KvError({ reason: "unavailable", message }))
-})
 
 /** Rejects a path that is not the directory of an embedded store, before anything is written to it. */
 export const checkDirectory = (directory: string): Effect.Effect<void, KvError> =>

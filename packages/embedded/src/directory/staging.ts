@@ -21,7 +21,8 @@ import {
 import { EngineError } from "@reefkv/engine"
 import type { KvError } from "@reefkv/network-client/internal"
 import { Effect, type Scope } from "effect"
-import { checkDirectory, load, namesInPart, PARTS, restoredFolder, restoringFolder } from "./engines.ts"
+import { load } from "../engines/builtIn.ts"
+import { checkDirectory, namesInPart, PARTS, restoredFolder, restoringFolder } from "./engines.ts"
 import { changeFiles } from "./fileErrors.ts"
 
 const lockName = ".restore.lock"

@@ -8,8 +8,8 @@
 
 import { join } from "node:path"
 import { SchedulerClient, StoreEvents, type StoreStartError, TransportError, type TransportService } from "@reefkv/core"
-import { Engine, EngineError } from "@reefkv/engine"
-import { Idleness } from "@reefkv/engine/internal"
+import { Engine, EngineError, type EngineFactory } from "@reefkv/engine"
+import { type EngineKind, Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
@@ -18,7 +18,7 @@ import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
 import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { admit, type EmbeddedVersion } from "../directory/admit.ts"
-import { type EmbeddedEngine, type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"
+import { type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"
 import { cannotOpen } from "../directory/fileErrors.ts"
 import { noticeDeletion } from "../directory/noticeDeletion.ts"
 import { codeOfEngine, Damage, embeddedMessage } from "../inProcess/Damage.ts"
@@ -34,7 +34,7 @@ import { SmallRegions } from "./SmallRegions.ts"
 import type { WriteGate } from "./WriteGate.ts"
 
 export interface HostOptions {
-  readonly engine: EmbeddedEngine
+  readonly engine: EngineKind | EngineFactory
   readonly directory: string | undefined
   /** The longest time that a user of the store wants old versions to be kept. */
   readonly historyMs: () => number
@@ -128,9 +128,10 @@ const start = Effect.fnUntraced(function* (
   const sharing = apiVersion === "V2" ? options.sharing : undefined
   if (sharing !== undefined) yield* sharing.onLocked
   const clock = makeMovedClock(yield* Clock.Clock)
+  const schedulerEngine = yield* Layer.build(engines.scheduler)
   const scheduler = yield* makeSingleStoreScheduler.pipe(
     Effect.provideService(Clock.Clock, clock),
-    Effect.provideContext(yield* Layer.build(engines.scheduler)),
+    Effect.provideContext(schedulerEngine),
     Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, options.onClockWarning))
   )
   yield* Effect.addFinalizer(() => scheduler.time.close)
@@ -173,7 +174,8 @@ const start = Effect.fnUntraced(function* (
     Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(embeddedMessage(error), codeOfEngine(error))))
   )
   if (options.directory !== undefined) {
-    yield* Effect.forkScoped(Effect.map(noticeDeletion(engine), (message) => damage.onStopped(message)))
+    const watched = engine.lostFile === undefined ? Context.get(schedulerEngine, Engine) : engine
+    yield* Effect.forkScoped(Effect.map(noticeDeletion(watched), (message) => damage.onStopped(message)))
   }
   // Otherwise the first calls after a crash would wait, against their timeouts.
   yield* scheduler.time.ready

@@ -12,8 +12,9 @@ import { LoadedRows } from "@reefkv/storage/internal"
 import type { Item, pdpb } from "@reefkv/wire"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Clock, Effect, Exit, Layer } from "effect"
-import { engineLayers, load } from "../directory/engines.ts"
+import { engineLayers } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
+import { load } from "../engines/builtIn.ts"
 import { machineTime } from "../time/machineTime.ts"
 
 /** The store must have been opened and closed. `earlierTs` is the `commitTs` of the load that this one continues. */

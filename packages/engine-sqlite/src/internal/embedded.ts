@@ -1,3 +1,6 @@
-/** What an embedded store needs. The main entry also exports the schema, and so loads drizzle. */
+/** What a running store needs. The main entry also exports the schema, and so loads drizzle. */
+
+export { takeLock } from "../lockFile.ts"
+export { sharesOf } from "../options.ts"
 export { peekSqlite } from "../peek.ts"
-export { engineFactory, SqliteEngine } from "../store.ts"
+export { engineFactory, makeSqliteRaftLog, SqliteEngine, SqliteRaftLog } from "../store.ts"

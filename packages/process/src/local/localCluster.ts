@@ -5,12 +5,11 @@ import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { containerPlan } from "@reefkv/wire/internal/memory"
-import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { Cause, Context, Effect, Exit, Layer, Scope } from "effect"
 import { attendBackup } from "../backup/attendBackup.ts"
 import { keepMemoryTarget } from "../runtime/memoryTarget.ts"
-import type { EngineKind } from "../servers/engines.ts"
 import { memberProcess, SchedulerServer, schedulerProcess } from "../servers/schedulerProcess.ts"
-import { storeProcess } from "../servers/storeProcess.ts"
+import { StoreServer, storeProcess } from "../servers/storeProcess.ts"
 import { addressOf } from "../settings/address.ts"
 import { localGroup } from "./localGroup.ts"
 
@@ -18,7 +17,8 @@ export interface LocalClusterOptions {
   readonly stores: number
   /** More than 1: a group, on `port` and the next ones. Default 1. */
   readonly schedulers?: number
-  readonly engine: EngineKind
+  /** As `storage.engine`. */
+  readonly engine: string
   /** Holds one directory per store and one for the scheduler. */
   readonly directory: string
   /** Where all of them listen; loopback if absent. */
@@ -36,6 +36,8 @@ export interface LocalClusterOptions {
   readonly dashboardFiles?: DashboardOptions["files"]
   readonly onStoreEvent: (event: StoreEvent) => void
   readonly onSchedulerEvent: (event: SchedulerEvent) => void
+  /** Gets a sentence with the error of a store that has stopped. The others go on. By default it is logged. */
+  readonly onStopped?: (message: string) => void
 }
 
 /**
@@ -135,5 +137,13 @@ const startStore = Effect.fnUntraced(function* (
     }
   })
   const events = { listening: () => true, emit: options.onStoreEvent }
-  yield* Layer.build(storeProcess(values)).pipe(Effect.provideService(StoreEvents, events))
+  const context = yield* Layer.build(storeProcess(values)).pipe(Effect.provideService(StoreEvents, events))
+  const { stopped, storeId } = Context.get(context, StoreServer)
+  const report = (cause: Cause.Cause<unknown>) => {
+    if (Cause.hasInterruptsOnly(cause)) return Effect.void
+    const message = `store ${storeId} has stopped: ${String(Cause.squash(cause))}`
+    const { onStopped } = options
+    return onStopped === undefined ? Effect.logError(message) : Effect.sync(() => onStopped(message))
+  }
+  yield* Effect.forkScoped(Effect.catchCause(stopped, report))
 })

@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { finishJoining, inspectEmbedded, joinParts } from "@reefkv/client/embedded/toNode"
 import { ConfigProblems } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
-import { Engine } from "@reefkv/engine"
+import { Engine, readDirectoryMarker } from "@reefkv/engine"
 import { automaticCommand, loadGcRecords, makeCommandLog, validateSchedulerConfig } from "@reefkv/scheduler"
 import { awaitEmptyPeers, listen } from "@reefkv/server"
 import { Effect } from "effect"
@@ -53,6 +53,12 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   const directory = expandHome(values.node.dataDir)
   yield* finishJoining(directory)
   if (!isEmbedded(directory)) return false
+  const kind = readDirectoryMarker(join(directory, "store")) ?? "sqlite"
+  if (kind !== "sqlite") {
+    return yield* problem(
+      `node.data-dir: ${directory} has an embedded database in the engine ${kind}, and only one in sqlite can become a node. Restore its backup into a new cluster`
+    )
+  }
   yield* loadEngine("sqlite")
   const found = yield* inspectEmbedded(directory)
   if (found === undefined) return false

@@ -1,6 +1,7 @@
 /** The folders of a node's stores and scheduler take the owner and the mode of the node's directory. */
 import { makeNodeFolder } from "@reefkv/client/internal/embedded"
 import { Effect } from "effect"
+import { loadEngine } from "../servers/engines.ts"
 import { StartError } from "../settings/command.ts"
 
 /** Call it just before the part starts, so that an earlier refusal leaves no folder. */
@@ -11,6 +12,6 @@ export const prepareNodeFolder = ({
   readonly dataDir: string
   readonly engine: string
 }): Effect.Effect<void, StartError> =>
-  engine === "memory"
-    ? Effect.void
-    : Effect.mapError(makeNodeFolder(dataDir), ({ message }) => new StartError({ message }))
+  Effect.flatMap(loadEngine(engine), ({ durable }) =>
+    durable ? Effect.mapError(makeNodeFolder(dataDir), ({ message }) => new StartError({ message })) : Effect.void
+  )

@@ -1,30 +1,31 @@
-/** The engines that a configuration can name. A new engine is a package and one line here. */
-
-import type { engineKinds } from "@reefkv/config"
-import { type EngineFactory, runtimeProblem } from "@reefkv/engine"
+/** The choice of an engine in a server and on a command line. */
+import { type EngineChoice, loadEngine as loadChoice } from "@reefkv/client/internal/embedded"
+import type { EngineFactory } from "@reefkv/engine"
+import { engineKinds } from "@reefkv/engine/internal"
+import { findEngine } from "@reefkv/engine/internal/findEngine"
 import { Effect } from "effect"
+import { Flag } from "effect/cli"
 import { StartError } from "../settings/command.ts"
 
-export type EngineKind = (typeof engineKinds)[number]
+export type { EngineKind } from "@reefkv/engine/internal"
 
-/** Imported when needed, so that a process with the memory engine does not load SQLite. */
-const engines: Readonly<Record<EngineKind, () => Promise<{ readonly engineFactory: EngineFactory }>>> = {
-  sqlite: () => import("@reefkv/engine-sqlite"),
-  rocksdb: () => import("@reefkv/engine-rocksdb"),
-  memory: () => import("@reefkv/engine-memory")
+/** Takes the name of a built-in engine, the path or package name of a module, or a factory. */
+export const loadEngine = (choice: EngineChoice): Effect.Effect<EngineFactory, StartError> =>
+  Effect.mapError(loadChoice(choice), ({ message }) => new StartError({ message }))
+
+/** `--engine`. Its value is a built-in name or an absolute path, so it can be passed to other processes. */
+export const engineFlag = (aboutDefault = ""): Flag.Flag<string> =>
+  Flag.String("engine").pipe(
+    Flag.withDescription(`The storage engine: ${engineKinds.join(", ")}, or a module's path or package${aboutDefault}`),
+    Flag.mapTryCatch(
+      (name) => findEngine(name),
+      (error) => `${engineKinds.map((kind) => `"${kind}"`).join(" | ")} or a module, but ${(error as Error).message}`
+    )
+  )
+
+/** For a program without Effect that starts stores. Resolves to a value like that of `engineFlag`, once the engine has been loaded. */
+export const checkEngine = async (name: string, { mustBeDurable = false } = {}): Promise<string> => {
+  const { durable } = await Effect.runPromise(loadEngine(name))
+  if (mustBeDurable && !durable) throw new Error(`expected an engine that keeps its data at a restart, found ${name}`)
+  return findEngine(name)
 }
-
-const cannotLoad = (kind: EngineKind, cause: unknown): string =>
-  /better-sqlite3/.test(String(cause)) && /cannot find|not found/i.test(String(cause))
-    ? `the engine ${kind} needs the package better-sqlite3: npm install better-sqlite3@13`
-    : `the engine ${kind} cannot be loaded: ${String(cause)}`
-
-export const loadEngine = Effect.fnUntraced(function* (kind: EngineKind): Effect.fn.Return<EngineFactory, StartError> {
-  const problem = kind === "memory" ? undefined : runtimeProblem()
-  if (problem !== undefined) return yield* new StartError({ message: problem })
-  const { engineFactory } = yield* Effect.tryPromise({
-    try: engines[kind],
-    catch: (cause) => new StartError({ message: cannotLoad(kind, cause) })
-  })
-  return engineFactory
-})

@@ -1,11 +1,8 @@
 /** Opens the data directory of a stopped store, to look into its files. No store is started. */
-import { engineKinds } from "@reefkv/config"
-import { readDirectoryMarker } from "@reefkv/engine"
+import { engineOfDirectory } from "@reefkv/client/internal/embedded"
 import { Effect, Layer } from "effect"
 import { StartError } from "../settings/command.ts"
-import { type EngineKind, loadEngine } from "./engines.ts"
-
-const isKind = (name: string): name is EngineKind => engineKinds.some((kind) => kind === name)
+import { loadEngine } from "./engines.ts"
 
 /**
  * The engine and the raft log in `directory`. The engine is the one that wrote them. Fails if a store has the directory
@@ -14,16 +11,11 @@ const isKind = (name: string): name is EngineKind => engineKinds.some((kind) => 
 export const layerStoppedStore = (directory: string) =>
   Layer.unwrap(
     Effect.gen(function* () {
-      const kind = readDirectoryMarker(directory)
-      if (kind === undefined) {
+      const name = yield* Effect.mapError(engineOfDirectory(directory), ({ message }) => new StartError({ message }))
+      if (name === undefined) {
         return yield* new StartError({ message: `${directory}: this is not the data directory of a store` })
       }
-      if (!isKind(kind)) {
-        return yield* new StartError({
-          message: `${directory}: written by the engine ${kind}, which is not known here`
-        })
-      }
-      const engine = yield* loadEngine(kind)
+      const engine = yield* loadEngine(name)
       return engine.layer({ directory })
     })
   )

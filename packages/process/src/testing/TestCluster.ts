@@ -8,7 +8,6 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import type { EngineKind } from "../servers/engines.ts"
 import { freeAddresses } from "./freeAddresses.ts"
 import { awaitReplicated } from "./observe.ts"
 import { type Ended, type RealProcess, type SpawnOptions, spawnProcess } from "./RealProcess.ts"
@@ -84,7 +83,8 @@ export interface TestCluster extends AsyncDisposable {
 
 export interface TestClusterOptions {
   readonly stores: number
-  readonly engine: EngineKind
+  /** As `storage.engine`. */
+  readonly engine: string
   readonly storeFlags?: Flags
   readonly schedulerFlags?: Flags
 }

@@ -14,7 +14,7 @@ import {
 import type { open } from "@reefkv/client"
 import { hold } from "@reefkv/client"
 import { openClients } from "@reefkv/client/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { type EngineChoice, gateOf } from "@reefkv/client/internal/embedded"
 import { runCall } from "@reefkv/client/parts"
 import { terminalLine } from "@reefkv/wire"
 import { Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
@@ -58,7 +58,8 @@ export const openWithBackup = async (
   directory: string | undefined,
   openStore: () => Promise<Store>,
   onEvent: OnEvent,
-  plan: MemoryPlan
+  plan: MemoryPlan,
+  engine: EngineChoice = "sqlite"
 ): Promise<{
   readonly store: Store
   readonly backupStatus: () => Promise<BackupStatus>
@@ -80,7 +81,8 @@ export const openWithBackup = async (
     (message) => tell({ type: "backup-restoring", message: terminalLine(message) }),
     () => performance.now()
   )
-  if (mayRestore && directory !== undefined) {
+  // This writes the files of SQLite directly. Any other engine is filled through its open store, below.
+  if (mayRestore && directory !== undefined && engine === "sqlite") {
     tellRestored(await run(withPlan(restoreDirectoryIfEmpty(directory, archive, { onProgress }))))
   }
   const store = await openStore()

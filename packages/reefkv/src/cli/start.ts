@@ -10,9 +10,9 @@ import { txnFirstLabel } from "@reefkv/ctl"
 import {
   addressOf,
   type EventLine,
-  engineKinds,
   expandHome,
   isLoopback,
+  loadEngine,
   Shell,
   StartError,
   schedulerEventLine,
@@ -20,6 +20,7 @@ import {
   storeDirectory,
   storeEventLine
 } from "@reefkv/process"
+import { engineFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -64,10 +65,7 @@ const flags = {
     Flag.map(expandHome),
     Flag.optional
   ),
-  engine: Flag.Literals("engine", engineKinds).pipe(
-    Flag.withDescription("The storage engine. The default is sqlite with --data, and memory without it"),
-    Flag.optional
-  ),
+  engine: engineFlag(". The default is sqlite with --data, and memory without it").pipe(Flag.optional),
   apiVersion: Flag.Literals("api-version", ["auto", "dual", "v1", "v1ttl", "v2"]).pipe(
     Flag.withDescription(
       "dual serves transactions and raw keys with TTLs. v1, v1ttl and v2 are TiKV's API versions. auto uses the version of existing data, or dual for new data"
@@ -157,9 +155,10 @@ export const start = Command.make("start", flags, (input) =>
         (path) => path !== "" || process.env["REEFKV_BACKUP_KEY"] === undefined
       )
       const engine = Option.getOrUndefined(input.engine) ?? (Option.isSome(data) ? "sqlite" : "memory")
-      if (engine === "memory" && Option.isSome(data)) {
+      const { durable, kind } = yield* loadEngine(engine)
+      if (!durable && Option.isSome(data)) {
         return yield* new StartError({
-          message: "--engine memory keeps no files: leave out --data, or choose another engine"
+          message: `--engine ${kind} keeps no files: leave out --data, or choose another engine`
         })
       }
       const print = (event: EventLine | undefined) => {
@@ -174,7 +173,7 @@ export const start = Command.make("start", flags, (input) =>
         storePort,
         engine,
         // The engine in memory uses no directory.
-        directory: Option.isSome(data) ? data.value : engine === "memory" ? "memory" : yield* temporaryDirectory,
+        directory: Option.isSome(data) ? data.value : durable ? yield* temporaryDirectory : "memory",
         schedulerFlags: {
           // These stores share one thread, so spreading a hot region over them would only cost time.
           "schedule.hot-region-schedule-limit": "0",
@@ -206,8 +205,7 @@ export const start = Command.make("start", flags, (input) =>
       )
       if (files !== undefined)
         yield* Console.log(`The dashboard is at http://${terminalLine(schedulerAddress)}/dashboard/`)
-      const place =
-        engine === "memory" ? "memory" : Option.getOrElse(data, () => "a directory that is deleted at the end")
+      const place = durable ? Option.getOrElse(data, () => "a directory that is deleted at the end") : "memory"
       yield* Console.log(`The data is in ${terminalLine(place)}.`)
       yield* Effect.never
     })

@@ -74,6 +74,18 @@ export const withMemory = (flags: NodeFlags, memory: string | number | undefined
   return { ...flags, "storage.memory": String(memory) }
 }
 
+/** Adds the option `engine` of `open`. Throws KvError. */
+export const withEngine = (flags: NodeFlags, engine: unknown): NodeFlags => {
+  if (engine === undefined) return flags
+  if ("storage.engine" in flags) throw invalid("settings: storage.engine comes from the option engine")
+  if (!isText(engine)) {
+    throw invalid(
+      "a node runs in its own thread, which cannot be given a factory: engine must be a name, a path or a package"
+    )
+  }
+  return { ...flags, "storage.engine": engine.startsWith(".") ? resolve(engine) : engine }
+}
+
 /** Throws KvError. */
 export const nodeFlags = (
   directory: string | undefined,

@@ -10,7 +10,7 @@ import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
 import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
-import { nodeFlags, withMemory } from "./nodeFlags.ts"
+import { nodeFlags, withEngine, withMemory } from "./nodeFlags.ts"
 import { replicasWaitMs, type SharedNode } from "./SharedNode.ts"
 import { useNode } from "./useNode.ts"
 
@@ -24,6 +24,7 @@ interface NodeOptions {
   readonly cluster: ClusterOptions
   readonly backup?: BackupOptions | undefined
   readonly directory?: string
+  readonly engine?: unknown
   readonly historyMs?: number
   /** As it was given, and what follows from it. */
   readonly memory?: string | number | undefined
@@ -43,7 +44,7 @@ export const openNode = async (
     options.backup === undefined
       ? undefined
       : (await import("../backup/checkBackup.ts")).checkBackup(options.backup, directory)
-  const flags = withMemory(nodeFlags(directory, cluster, historyMs, backup), options.memory)
+  const flags = withEngine(withMemory(nodeFlags(directory, cluster, historyMs, backup), options.memory), options.engine)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
   if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {
     throw errorIn("open: cluster", `startTimeoutMs must be a number above 0, this is ${shown(startTimeoutMs)}`)

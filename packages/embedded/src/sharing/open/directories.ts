@@ -6,8 +6,10 @@
 import { realpathSync } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
 import { fileIdentity } from "@reefkv/disk/internal"
+import { checkDirectoryMarker, type EngineFactory } from "@reefkv/engine"
 import { type KvError, monotonicMs } from "@reefkv/network-client/internal"
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
+import { cannotOpen } from "../../directory/fileErrors.ts"
 import type { HostedPart, HostOptions } from "../../host/Host.ts"
 import { InFlight } from "../guest/InFlight.ts"
 import type { DirectoryOptions, SharedDirectory } from "../protocol/SharedDirectory.ts"
@@ -45,9 +47,11 @@ const realPath = (path: string): string => {
 }
 
 /** The owner keeps the lock file open. `data.db` cannot identify a store, because the engine replaces it to give disk space back. */
-const storeIdentity = (directory: string) => fileIdentity(join(directory, "store", "data.lock"))
+const storeIdentity = (directory: string) =>
+  ["data.lock", "store.lock"].map((name) => fileIdentity(join(directory, "store", name))).join()
 
-type Options = HostOptions & Pick<User, "givenHistoryMs"> & { readonly directory: string }
+type Options = HostOptions &
+  Pick<User, "givenHistoryMs"> & { readonly directory: string; readonly engine: EngineFactory }
 
 /** An owner stays the owner, so its clients call the store directly. */
 export const ownedAlone = (parts: ReadonlyArray<HostedPart>): SharedDirectory => ({
@@ -130,6 +134,11 @@ export const useDirectory = (
       })
     const { gate, opened } = yield* Effect.acquireRelease(enter, leave)
     const shared = yield* opened
+    // Another call may have opened the store, with its own engine.
+    yield* Effect.try({
+      try: () => checkDirectoryMarker(join(options.directory, "store"), options.engine.kind),
+      catch: (cause) => cannotOpen(options.directory, (cause as Error).message, cause)
+    })
     shared.onHistory(options.givenHistoryMs !== undefined)
     return { ...shared, gate }
   })

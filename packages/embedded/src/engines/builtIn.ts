@@ -1,0 +1,38 @@
+/** The one table of engines. Each is imported when it is first used, so a store in memory does not need SQLite. */
+import { type EngineFactory, runtimeProblem } from "@reefkv/engine"
+import type { EngineKind } from "@reefkv/engine/internal"
+import { KvError } from "@reefkv/network-client/internal"
+import { Context, Effect } from "effect"
+
+/** The simulator provides the module, because a run cannot wait for an import. */
+export const LoadedMemoryEngine = Context.Reference<typeof import("@reefkv/engine-memory") | undefined>(
+  "@reefkv/embedded/LoadedMemoryEngine",
+  { defaultValue: () => undefined }
+)
+
+export const load = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
+  Effect.tryPromise({
+    try: module,
+    catch: (cause) => {
+      const isAbsent = /better-sqlite3/.test(String(cause)) && /cannot find|not found/i.test(String(cause))
+      const message = isAbsent
+        ? "a store with a directory needs the package better-sqlite3: npm install better-sqlite3@13"
+        : `the engine cannot be loaded: ${String(cause)}`
+      return new KvError({ reason: "unavailable", message, cause })
+    }
+  })
+
+/** For a module that imports SQLite's library. */
+export const loadNative = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
+  Effect.suspend(() => {
+    const message = runtimeProblem()
+    return message === undefined ? load(module) : Effect.fail(new KvError({ reason: "unavailable", message }))
+  })
+
+export const builtIn = {
+  sqlite: loadNative(() => import("@reefkv/engine-sqlite/internal/embedded")),
+  rocksdb: loadNative(() => import("@reefkv/engine-rocksdb")),
+  memory: Effect.gen(function* () {
+    return (yield* LoadedMemoryEngine) ?? (yield* load(() => import("@reefkv/engine-memory")))
+  })
+} satisfies Record<EngineKind, Effect.Effect<{ readonly engineFactory: EngineFactory }, KvError>>

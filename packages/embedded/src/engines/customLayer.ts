@@ -1,0 +1,48 @@
+/** The layer of an engine that is not built in. Whatever its code throws while it opens becomes an EngineError. */
+import {
+  checkDirectoryMarker,
+  type DataEngineFactory,
+  Engine,
+  EngineError,
+  type EngineFactory,
+  type RaftLog,
+  type StoreFiles
+} from "@reefkv/engine"
+import { Context, Effect, Layer, Predicate, type Scope } from "effect"
+
+export type CustomFactory = EngineFactory | DataEngineFactory
+
+export const messageOf = (cause: unknown): string =>
+  String(Predicate.hasProperty(cause, "message") ? cause.message : cause)
+
+export const asEngineErrors =
+  (kind: string, directory: string) =>
+  <A, R>(opening: Effect.Effect<A, unknown, R>): Effect.Effect<A, EngineError, R> =>
+    Effect.mapError(Effect.catchDefect(opening, Effect.fail), (cause) => {
+      if (cause instanceof EngineError) return cause
+      const message = `the engine ${kind} cannot be opened: ${messageOf(cause)}`
+      return new EngineError({ reason: "io", message, path: directory || undefined, cause })
+    })
+
+/** `raftLog` is built only for a factory that has none. Throws if the factory has plain functions. */
+export const openCustom = <Log extends RaftLog>(
+  factory: CustomFactory,
+  files: StoreFiles,
+  raftLog: Layer.Layer<Log, EngineError>
+): Effect.Effect<Context.Context<Engine | Log>, EngineError, Scope.Scope> => {
+  if ("layer" in factory) return Layer.build(factory.layer(files))
+  const opening = factory.open(files)
+  if (!Effect.isEffect(opening)) throw new Error("pass its definition to defineEngine of reefkv/engine")
+  return Effect.flatMap(opening, (engine) => Effect.map(Layer.build(raftLog), Context.add(Engine, engine)))
+}
+
+/** It refuses the directory of another engine, because an empty store in its place would look as if all data were lost. */
+export const inMemory = (factory: CustomFactory, raftLog: () => Layer.Layer<RaftLog, EngineError>): EngineFactory => ({
+  kind: factory.kind,
+  durable: false,
+  layer: (files) =>
+    Effect.suspend(() => {
+      checkDirectoryMarker(files.directory, factory.kind)
+      return openCustom(factory, files, raftLog())
+    }).pipe(asEngineErrors(factory.kind, files.directory), Layer.effectContext)
+})

@@ -1,0 +1,37 @@
+/**
+ * Turns the choice of an engine into its factory, for every program that starts a store. Loading a module runs its code, so a choice
+ * comes only from local configuration. The `kind` in a directory's marker is compared, and never imported.
+ */
+import { type EngineFactory, readDirectoryMarker } from "@reefkv/engine"
+import { type EngineKind, isEngineKind } from "@reefkv/engine/internal"
+import { KvError } from "@reefkv/network-client/internal"
+import { Effect } from "effect"
+import { builtIn, load } from "./builtIn.ts"
+
+/** The name of a built-in engine, the path or package name of a module that exports a factory, or a factory of either form. */
+export type EngineChoice = EngineKind | (string & {}) | Pick<EngineFactory, "kind" | "durable">
+
+export const loadEngine = Effect.fnUntraced(function* (choice: EngineChoice): Effect.fn.Return<EngineFactory, KvError> {
+  if (isEngineKind(choice)) return (yield* builtIn[choice]).engineFactory
+  const { loadCustomEngine } = yield* load(() => import("./loadCustomEngine.ts"))
+  return yield* loadCustomEngine(choice)
+})
+
+/** That of `storage.engine`. */
+const engineVariable = "REEFKV_STORAGE_ENGINE"
+
+/** For a tool, which has no configuration: the engine that has written the directory of a store, if any has. */
+export const engineOfDirectory = Effect.fnUntraced(function* (
+  directory: string
+): Effect.fn.Return<string | undefined, KvError> {
+  const refused = (why: string) => new KvError({ reason: "refused", message: `${directory}: ${why}` })
+  const kind = yield* Effect.try({
+    try: () => readDirectoryMarker(directory),
+    catch: (cause) => refused(String(cause))
+  })
+  if (kind === undefined || isEngineKind(kind)) return kind
+  const advice = `set ${engineVariable} to the path or package of its module`
+  return (
+    process.env[engineVariable] || (yield* refused(`written by the engine ${kind}, which is not known here; ${advice}`))
+  )
+})

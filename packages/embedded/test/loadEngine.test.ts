@@ -1,0 +1,129 @@
+/** Engines that are not built in: how they are found, what the store does for them, and what is refused. */
+import { afterAll, expect, test } from "bun:test"
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync
+} from "node:fs"
+import { tmpdir } from "node:os"
+import { dirname, join } from "node:path"
+import type { DataEngineFactory, EngineFactory } from "@reefkv/engine"
+import { findEngine } from "@reefkv/engine/internal/findEngine"
+import { makeMemoryEngine } from "@reefkv/engine-memory"
+import { makeSqliteEngine, engineFactory as sqlite } from "@reefkv/engine-sqlite"
+import { Effect, Layer, type Scope } from "effect"
+import { makeEmbeddedClient, makeToolClient } from "../src/clients/embeddedClient.ts"
+import { type EngineChoice, loadEngine } from "../src/engines/loadEngine.ts"
+
+const root = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-engines-")))
+afterAll(() => rmSync(root, { recursive: true }))
+
+const file = (name: string, text: string): string => {
+  const path = join(root, name)
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text)
+  return path
+}
+const bytesOf = (directory: string) =>
+  readdirSync(directory, { recursive: true, withFileTypes: true })
+    .map((one) => [
+      join(one.parentPath, one.name),
+      one.isFile() && Bun.hash(readFileSync(join(one.parentPath, one.name)))
+    ])
+    .sort()
+const run = <A, E>(work: Effect.Effect<A, E, Scope.Scope>) => Effect.runPromise(Effect.scoped(work))
+const refusal = async (work: Effect.Effect<unknown, Error, Scope.Scope>) => (await run(Effect.flip(work))).message
+
+const one = new Uint8Array([1])
+const dataOnly: DataEngineFactory = {
+  kind: "data",
+  durable: true,
+  open: ({ directory }) => makeSqliteEngine({ directory })
+}
+const whole: EngineFactory = { ...sqlite, kind: "whole" }
+
+test.each<[string, EngineChoice]>([
+  ["data", dataOnly],
+  ["whole", whole],
+  ["rocksdb", "rocksdb"]
+])("the engine %s keeps its data, and other engines leave its directory as it is", async (kind, engine) => {
+  const directory = join(root, kind)
+  const opened = makeEmbeddedClient({ directory, engine })
+  const ofOther = `written by engine "${kind}"`
+  await run(Effect.flatMap(opened, ({ raw }) => raw.put("a", one)))
+  const before = bytesOf(directory)
+  for (const other of ["sqlite", { ...dataOnly, kind: "other" }]) {
+    expect(await refusal(makeEmbeddedClient({ directory, engine: other }))).toContain(ofOther)
+  }
+  expect(bytesOf(directory)).toEqual(before)
+  expect(await run(Effect.flatMap(opened, ({ raw }) => raw.get("a")))).toEqual(one)
+  expect(await refusal(Effect.andThen(opened, makeEmbeddedClient({ directory })))).toContain(ofOther)
+})
+
+test("an engine that is not durable has no directory", async () => {
+  const engine: DataEngineFactory = { kind: "heap", durable: false, open: () => Effect.sync(() => makeMemoryEngine()) }
+  const read = Effect.flatMap(makeEmbeddedClient({ engine }), ({ raw }) =>
+    Effect.andThen(raw.put("a", one), raw.get("a"))
+  )
+  expect(await run(read)).toEqual(one)
+  expect(await refusal(makeEmbeddedClient({ engine, directory: root }))).toContain("the heap engine has no directory")
+})
+
+test("the store locks the directory for the engine, and does not replace a lost Raft log", async () => {
+  const directory = join(root, "locked")
+  let opens = 0
+  const counted: DataEngineFactory = {
+    ...dataOnly,
+    open: () =>
+      Effect.map(
+        Effect.sync(() => opens++),
+        () => makeMemoryEngine()
+      )
+  }
+  const opened = Effect.flatMap(loadEngine(counted), ({ layer }) => Layer.build(layer({ directory })))
+  expect(await refusal(Effect.andThen(opened, opened))).toContain("has this directory open")
+  rmSync(join(directory, "raft"), { recursive: true })
+  expect(await refusal(opened)).toContain("raft/raft.db is missing")
+  expect(opens).toBe(1)
+})
+
+test.each<[string, EngineChoice]>([
+  ["there is no file", join(root, "absent.js")],
+  ["no package of this name is installed", "@reefkv/absent"],
+  ["cannot be loaded: no licence", file("throws.mjs", 'throw new Error("no licence")')],
+  ["exports neither engineFactory nor a default", file("none.mjs", "export const a = 1")],
+  ["expected a factory", file("number.mjs", "export default 1")],
+  ["durable must be true or false", file("common.cjs", 'module.exports = { kind: "a", open() {} }')],
+  ["its kind must be", { ...dataOnly, kind: "./a.js" }],
+  ["of a built-in engine", { ...dataOnly, kind: "sqlite" }]
+])("refused before a directory is created: %s", async (message, engine) => {
+  const directory = join(root, "never")
+  expect(await refusal(makeEmbeddedClient({ directory, engine }))).toContain(message)
+  expect(existsSync(directory)).toBe(false)
+})
+
+test("a tool does not import what a marker names", async () => {
+  file("marked/store/engine", file("named.mjs", 'throw new Error("imported")'))
+  expect(await refusal(makeToolClient(join(root, "marked")))).toContain("set REEFKV_STORAGE_ENGINE")
+})
+
+test("paths and packages are found from the configuration file", () => {
+  const config = join(root, "project/config/reefkv.toml")
+  file("project/node_modules/@a/b/package.json", JSON.stringify({ exports: { "./c": { import: "./d.js" } } }))
+  const places = {
+    "./a.js": "config/a.js",
+    "b/a.js": "config/b/a.js",
+    "@a/b/c": "node_modules/@a/b/d.js",
+    plain: "node_modules/plain/index.js"
+  }
+  for (const [name, place] of Object.entries(places)) {
+    const path = file(`project/${place}`, "")
+    expect(findEngine(name, config)).toBe(path)
+  }
+  expect(findEngine("RocksDB", config)).toBe("rocksdb")
+})
