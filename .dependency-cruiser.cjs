@@ -136,7 +136,7 @@ module.exports = {
     only("ctl", "packages/ctl", ["backup", "client", "config", "core", "disk", "engine", "format", "grpc", "process", "storage", "wire"]),
     only("backup", "packages/backup", ["archive", "checksum", "client", "disk", "wire"]),
     only("format", "packages/format", ["wire"]),
-    only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "disk", "format", "process", "sim-world", "wire"]),
+    only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "disk", "engine", "format", "process", "sim-world", "wire"]),
     only("server", "packages/server", ["config", "core", "disk", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
     only("network-client", "packages/network-client", ["grpc", "pd-client", "wire"]),
     only("embedded", "packages/embedded", ["core", "disk", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "network-client", "scheduler", "storage", "wire"]),

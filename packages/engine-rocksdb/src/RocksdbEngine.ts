@@ -28,14 +28,13 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { closedError, type FlushFailure, fittingVolume, LayeredView } from "@reefkv/engine/internal"
+import { closedError, type FlushFailure, fittingVolume, LayeredView, sizeSource } from "@reefkv/engine/internal"
 import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
 import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
 import { Flusher } from "./Flusher.ts"
 import { kind } from "./kind.ts"
 import { MemTableCommit } from "./MemTableCommit.ts"
-import { sizeSource } from "./measure.ts"
 import { lowerMergePriority } from "./mergePriority.ts"
 import { defaults, memtableShare, type RocksdbOptions } from "./options.ts"
 import { Reclaimer } from "./Reclaimer.ts"
@@ -50,6 +49,7 @@ import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
 
 export interface RocksdbEngineHandle extends EngineService {
+  checkpoint(path: string): Effect.Effect<void, EngineError>
   /** One step of giving disk space back. */
   readonly reclaim: Reclaim
   /** Waits for a running write and sync, and closes the files. A second close does nothing. */

@@ -2,7 +2,8 @@
  * The interface of an ordered key-value engine: bytes to bytes in column families, on one store.
  *
  * Reads are synchronous: the store loop and the readers share one thread, and a read never waits. Writes are Effects,
- * because a disk may stall or fail. An engine does not depend on Raft, regions or transactions.
+ * because a disk may stall or fail. An engine does not depend on Raft, regions or transactions. It must store keys and values of
+ * the sizes in `engineLimits`. plain/PlainEngine.ts has those, and a smaller contract from which this one is derived.
  */
 import { Context, type Effect, type Scope } from "effect"
 import type { ColumnFamily } from "./ColumnFamily.ts"
@@ -155,8 +156,8 @@ export interface EngineService {
    * too small. Estimated from samples or an index, without a full scan.
    */
   splitKeys(range: KeyRange, pieceBytes: number, maxKeys: number): Array<Uint8Array>
-  /** Writes a complete copy, which can be opened, into the new directory `path`; fails if `path` exists. */
-  checkpoint(path: string): Effect.Effect<void, EngineError>
+  /** Writes a complete copy, which can be opened, into the new directory `path`; fails if `path` exists. A store does not call it. */
+  checkpoint?(path: string): Effect.Effect<void, EngineError>
   readonly stats: () => EngineStats
 }
 

@@ -43,6 +43,8 @@ const buildDeclarations = (): void => {
 
   const packagePaths = new Map([
     ["@reefkv/client/facade", "client/src/facade/index.ts"],
+    ["@reefkv/engine/internal/plain", "engine/src/internal/plain.ts"],
+    ["@reefkv/engine/internal/testEngine", "engine/src/internal/testEngine.ts"],
     ["@reefkv/network-client/internal/types", "network-client/src/internal/types.ts"],
     ["@reefkv/wire/internal", "wire/src/internal/index.ts"],
     ["@reefkv/format/internal", "format/src/internal/index.ts"],

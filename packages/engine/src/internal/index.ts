@@ -4,6 +4,8 @@ export { closedError } from "../EngineError.ts"
 export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"
 export { peekOfView } from "../Peek.ts"
+export { openPlainEngine } from "../plain/openPlainEngine.ts"
+export { sizeSource } from "../sizeSource.ts"
 export { newBytes } from "../slab.ts"
 export {
   type FileRow,

@@ -127,6 +127,7 @@ export const cachedReads = (
         const first = () => firstOf(engine.latest, name, counted)
         yield* write(...row(5, 1))
         expect(scanned(engine.latest, versioned(name, 0), versioned(name, 255), 1)).toEqual(show([row(5, 1)]))
+        if (engine.latest.firstVersion === undefined) return
         expect([first(), first(), derived]).toEqual([...show([row(5, 1), row(5, 1)]), 1])
         yield* write(...row(5, 2))
         expect([first(), first(), derived]).toEqual([...show([row(5, 2), row(5, 2)]), 2])

@@ -8,6 +8,7 @@ import fc from "fast-check"
 import { allFamilies, type ColumnFamily, columnFamilies, rawFamilies } from "../ColumnFamily.ts"
 import type { EngineService, ReadView, ScanOptions } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
+import { engineLimits } from "../plain/PlainEngine.ts"
 import { WriteBatch } from "../WriteBatch.ts"
 import { batchArbitrary, batchOf, keyArbitrary, rangeArbitrary, scanArbitrary } from "./arbitraries.ts"
 import { cachedReads } from "./cachedReads.ts"
@@ -115,6 +116,18 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         const sorted = ["", "00", "0000", "7f", "7f00", "80", "ff", "ffff"].map((text) => `${text}=`)
         expect(collect(engine.latest, "write")).toEqual(sorted)
         expect(collect(engine.latest, "write", { reverse: true })).toEqual(sorted.toReversed())
+      }))
+
+    it("the longest keys and the largest value of a store", (engine) =>
+      Effect.gen(function* () {
+        // The limit includes a byte for the column family.
+        const long = (last: number) => new Uint8Array(engineLimits.keyBytesMax - 1).fill(last, -1)
+        const large = Buffer.alloc(engineLimits.valueBytesMax, "abc")
+        const batch = new WriteBatch().put("default", long(1), large)
+        for (const last of [3, 1, 2]) batch.put("write", long(last), bytes(last))
+        yield* engine.write(batch.deleteRange("write", long(2), long(3)), { sync: true })
+        expect(collect(engine.latest, "write")).toEqual([`${hex(long(1))}=01`, `${hex(long(3))}=03`])
+        expect(large.equals(engine.latest.get("default", long(1))!)).toBe(true)
       }))
 
     it("column families are separate", (engine) =>
@@ -316,7 +329,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
           for (const call of [
             engine.write(new WriteBatch().put("default", a, a), noSync),
             engine.sync,
-            engine.checkpoint("/nowhere"),
+            ...(engine.checkpoint === undefined ? [] : [engine.checkpoint("/nowhere")]),
             Effect.scoped(Effect.asVoid(engine.snapshot))
           ]) {
             expect(yield* failureReason(call)).toBe("closed")
@@ -416,6 +429,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
           yield* engine.write(batch, noSync)
           const before = dumpView(engine.latest)
           const path = yield* checkpoints.newPath
+          if (engine.checkpoint === undefined) throw new Error("the harness has checkpoints, but the engine has none")
           yield* engine.checkpoint(path)
           yield* engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync)
           const copy = yield* checkpoints.open(path)

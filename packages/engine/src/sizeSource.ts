@@ -1,7 +1,8 @@
-/** Reads entries to measure them, for SizeEstimate. The files have no sizes of ranges that count what is compressed. */
-import type { ReadView, SizeSource } from "@reefkv/engine"
+/** Reads entries to measure them, for SizeEstimate. */
+import type { ReadView } from "./Engine.ts"
+import type { SizeSource } from "./SizeEstimate.ts"
 
-/** A step stops after this many bytes of values, which RocksDB must read to know their length. */
+/** A step stops after this many bytes of values, which a scan must read to know their length. */
 const stepBytesMax = 1024 * 1024
 /** Reading this many bytes of values costs as much as an entry. */
 const bytesPerEntry = 4096

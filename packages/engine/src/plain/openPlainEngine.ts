@@ -1,0 +1,193 @@
+/** Makes an `EngineService` of a plain engine, and keeps the promises that PlainEngine.ts makes about the order of calls. */
+import { readdirSync, statfsSync, statSync } from "node:fs"
+import { join } from "node:path"
+import { codeOf } from "@reefkv/disk"
+import { Effect, type Scope, Semaphore } from "effect"
+import { allFamilies } from "../ColumnFamily.ts"
+import type { EngineService, EngineStats, KeyRange, RangeEstimate, ReadView } from "../Engine.ts"
+import { closedError, EngineError, type EngineErrorReason } from "../EngineError.ts"
+import type { StoreFiles } from "../EngineFactory.ts"
+import { SizeEstimate } from "../SizeEstimate.ts"
+import { sizeSource } from "../sizeSource.ts"
+import type { WriteBatch } from "../WriteBatch.ts"
+import { changesOf } from "./families.ts"
+import { type DefinedEngine, type EngineSnapshot, type PlainEngine, writeNow } from "./PlainEngine.ts"
+import { type Guard, PlainView } from "./PlainView.ts"
+
+const noKey = new Uint8Array(0)
+const reasons: Readonly<Record<string, EngineErrorReason>> = {
+  ENOSPC: "disk-full",
+  EDQUOT: "disk-full",
+  EROFS: "read-only",
+  EACCES: "read-only"
+}
+
+const errorOf = (kind: string, path: string, what: string, cause: unknown): EngineError => {
+  if (cause instanceof EngineError) return cause
+  const message = `${what} of the engine "${kind}" failed: ${cause instanceof Error ? cause.message : String(cause)}`
+  return new EngineError({ reason: reasons[String(codeOf(cause))] ?? "io", message, path, cause })
+}
+
+/** Threads of the engine can delete files and folders meanwhile. */
+const bytesIn = (path: string): number => {
+  try {
+    const stats = statSync(path)
+    if (stats.isDirectory()) return readdirSync(path).reduce((sum, name) => sum + bytesIn(join(path, name)), 0)
+    // A mapped file can be sparse.
+    return Math.min(stats.size, stats.blocks * 512 || stats.size)
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return 0
+    throw error
+  }
+}
+
+class PlainService implements EngineService {
+  readonly kind: string
+  readonly hasRawFamilies = true
+  readonly latest: PlainView
+  private readonly engine: PlainEngine
+  private readonly durable: boolean
+  private readonly directory: string
+  private readonly sizes: SizeEstimate
+  private readonly snapshots = new Map<ReadView, EngineSnapshot>()
+  private readonly oneSync = Semaphore.makeUnsafe(1)
+  /** Begins at 1: what a killed process has written can be visible and still not be synced. */
+  private writes = 1
+  private syncedWrites = 0
+  private isClosed = false
+  /** A failed write may be half applied, and a second fsync can succeed although the first has lost data. So both are final. */
+  private failure: EngineError | undefined
+
+  constructor({ durable, kind }: DefinedEngine, engine: PlainEngine, directory: string) {
+    this.kind = kind
+    this.durable = durable
+    this.engine = engine
+    this.directory = directory
+    this.latest = new PlainView(engine, this.guard)
+    const source = sizeSource(this.latest)
+    this.sizes = new SizeEstimate(source, Math.max(1, durable ? bytesIn(directory) : 0), { hasRawFamilies: true })
+    const empty = allFamilies.filter((cf) => cf !== "raft" && source.firstKey(cf, noKey) === undefined)
+    this.sizes.note(empty.map((cf) => ({ type: "deleteFrom", cf, start: noKey })))
+  }
+
+  private readonly guard: Guard = (what, call) => {
+    if (this.isClosed) throw closedError("engine", this.directory)
+    if (this.failure !== undefined) throw this.failure
+    try {
+      return call()
+    } catch (cause) {
+      throw errorOf(this.kind, this.directory, what, cause)
+    }
+  }
+
+  private fail(what: string, cause: unknown): EngineError {
+    const error = errorOf(this.kind, this.directory, what, cause)
+    if (error.reason !== "closed") this.failure ??= error
+    return error
+  }
+
+  readonly snapshot: EngineService["snapshot"] = Effect.acquireRelease(
+    Effect.try({
+      try: () => {
+        const snapshot = this.guard("snapshot", () => this.engine.snapshot())
+        const view: ReadView = new PlainView(snapshot, (what, call) => {
+          if (!this.snapshots.has(view)) throw closedError("snapshot", this.directory)
+          return this.guard(what, call)
+        })
+        this.snapshots.set(view, snapshot)
+        return view
+      },
+      catch: (cause) => errorOf(this.kind, this.directory, "snapshot", cause)
+    }),
+    (view) => Effect.sync(() => this.release(view))
+  )
+
+  private release(view: ReadView): void {
+    const snapshot = this.snapshots.get(view)
+    this.snapshots.delete(view)
+    snapshot?.close?.()
+  }
+
+  readonly write = (batch: WriteBatch, options: { readonly sync: boolean }): Effect.Effect<void, EngineError> =>
+    Effect.suspend(() => {
+      if (this.latest.openScans > 0) throw new Error("write during a scan of the latest state")
+      const ops = batch.takeOps()
+      const changes = changesOf(ops)
+      try {
+        this.guard("write", () => {
+          if (changes.length === 0) return
+          writeNow(this.engine, changes)
+          this.writes++
+        })
+      } catch (cause) {
+        return Effect.fail(this.fail("write", cause))
+      }
+      this.sizes.note(ops)
+      return options.sync ? this.sync : Effect.void
+    })
+
+  readonly sync: EngineService["sync"] = Effect.suspend(() =>
+    this.isClosed ? Effect.fail(closedError("engine", this.directory)) : this.syncUpTo(this.writes)
+  )
+
+  /** Callers that wait together share the next sync. An interrupt cannot stop the engine's promise, so it waits too. */
+  private syncUpTo(wanted: number): Effect.Effect<void, EngineError> {
+    const sync = Effect.tryPromise({
+      try: async () => {
+        if (this.failure !== undefined) throw this.failure
+        if (this.syncedWrites >= wanted) return
+        const { writes } = this
+        await this.engine.sync()
+        this.syncedWrites = writes
+      },
+      catch: (cause) => this.fail("sync", cause)
+    })
+    return this.oneSync.withPermit(Effect.uninterruptible(sync))
+  }
+
+  readonly approximateSize = (range: KeyRange): RangeEstimate => this.guard("scan", () => this.sizes.estimate(range))
+
+  readonly splitKeys = (range: KeyRange, pieceBytes: number, maxKeys: number): Array<Uint8Array> =>
+    this.guard("scan", () => this.sizes.splitKeys(range, pieceBytes, maxKeys))
+
+  readonly stats = (): EngineStats =>
+    this.guard("measuring the files", () => {
+      const device = this.durable ? statfsSync(this.directory) : undefined
+      return {
+        kind: this.kind,
+        sizeBytes: this.durable ? bytesIn(this.directory) : this.sizes.estimate({ start: noKey, end: noKey }).bytes,
+        capacityBytes: device && device.blocks * device.bsize,
+        availableBytes: device && device.bavail * device.bsize,
+        openSnapshots: this.snapshots.size
+      }
+    })
+
+  /** After this, no call of the engine is under way or will be made. */
+  readonly finish: Effect.Effect<void> = Effect.suspend(() => {
+    this.isClosed = true
+    for (const view of this.snapshots.keys()) this.release(view)
+    // A look at the directory, which writes nothing, must change no byte.
+    const hasWritten = this.writes > 1 && this.failure === undefined
+    const last = hasWritten ? Effect.orDie(this.syncUpTo(this.writes)) : this.oneSync.withPermit(Effect.void)
+    return Effect.map(last, () => {
+      this.failure ??= closedError("engine", this.directory)
+    })
+  })
+}
+
+export const openPlainEngine = (
+  defined: DefinedEngine,
+  files: StoreFiles
+): Effect.Effect<EngineService, EngineError, Scope.Scope> => {
+  const failed = (what: string) => (cause: unknown) => errorOf(defined.kind, files.directory, what, cause)
+  const opened = Effect.acquireRelease(
+    Effect.tryPromise({ try: () => defined.openPlain(files), catch: failed("open") }),
+    (engine) => Effect.orDie(Effect.tryPromise({ try: async () => engine.close(), catch: failed("close") }))
+  )
+  return Effect.flatMap(opened, (engine) =>
+    Effect.acquireRelease(
+      Effect.try({ try: () => new PlainService(defined, engine, files.directory), catch: failed("open") }),
+      (service) => service.finish
+    )
+  )
+}
