@@ -36,7 +36,7 @@ const faults: ReadonlyArray<
   [
     "cuts long keys",
     "keys can have",
-    "found absent",
+    "4626 bytes",
     changing((one) => (one.type === "put" ? { ...one, key: one.key.subarray(0, 4625) } : one))
   ],
   [

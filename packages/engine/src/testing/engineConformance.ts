@@ -375,6 +375,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         yield* engine.write(new WriteBatch().deleteFrom("default", bytes()).deleteFrom("lock", bytes()), noSync)
         yield* engine.write(new WriteBatch().deleteFrom("write", bytes()), noSync)
         expect(engine.approximateSize(everything).bytes).toBeLessThan(expected * 0.1)
+        yield* engine.sync
         expect(engine.stats().sizeBytes).toBeGreaterThan(0)
         expect(engine.stats().kind).toBe(engine.kind)
       }))

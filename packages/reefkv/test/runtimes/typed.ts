@@ -1,5 +1,7 @@
 /** Checked by the compiler with the installed package alone. */
-import { type Collection, CollectionError, collection, type Database, KvError, unchecked } from "reefkv"
+import { type Collection, CollectionError, collection, type Database, KvError, open, unchecked } from "reefkv"
+import { defineEngine, type PlainEngine } from "reefkv/engine"
+import { testEngine } from "reefkv/engine/testing"
 import { keyvStore } from "reefkv/keyv"
 import { serveKvConnect } from "reefkv/kv-connect"
 import { databaseForEachTest, simulate } from "reefkv/testing"
@@ -76,3 +78,11 @@ export const simulated = () =>
     state: () => ({ mails: [] as Array<string> }),
     processes: { ada: (db, { name, state }) => db.add(["mails"], BigInt(state.mails.push(name))) }
   })
+
+export const onOwnEngine = (plain: PlainEngine): Promise<Database> => {
+  // @ts-expect-error: reads are synchronous
+  defineEngine({ kind: "own", durable: true, open: () => ({ ...plain, get: async () => undefined }) })
+  const engine = defineEngine({ kind: "own", durable: true, open: async () => plain })
+  testEngine(engine, { test: (_name, body) => body() })
+  return open("data", { engine })
+}

@@ -1,0 +1,5 @@
+// Written by `bun run generate`.
+import { load } from "../built.js"
+
+const built = load("./src/engineTesting.ts")
+export const testEngine = built.testEngine
