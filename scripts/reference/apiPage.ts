@@ -101,7 +101,10 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
   // GitHub's anchors ignore case, and `db.raw` has options with the same names as those of collections.
   const headingOf = (declaration: Declaration): string => {
     const { name, source } = declaration
-    if (!isType(declaration) && !resolve(source, name).some(isType)) return `function ${name}`
+    if (!isType(declaration) && !resolve(source, name).some(isType))
+      return declaration.node.type === "VariableDeclarator" && declaration.node.init?.type === "ObjectExpression"
+        ? name
+        : `function ${name}`
     const isAmbiguous = all.some((one) => one.name === name && one.source !== source)
     return isAmbiguous && /\/packages\/(client|network-client|embedded)\//.test(source.path)
       ? `${name} of db.raw`

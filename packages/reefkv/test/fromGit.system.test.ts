@@ -26,6 +26,9 @@ const program = `
   import { open } from "reefkv"
   import { keyvStore } from "reefkv/keyv"
   import driver from "reefkv/unstorage"
+  import { defineEngine } from "reefkv/engine"
+  import { testEngine } from "reefkv/engine/testing"
+  testEngine(defineEngine({ kind: "own", durable: false, open() {} }), { test() {} })
   const db = await open(process.argv[2])
   const before = await db.total(["runs"])
   await db.add(["runs"], 1n)

@@ -246,6 +246,73 @@ test("the command line has the processes of a cluster, the dashboard, and the co
   }
 })
 
+/** As JavaScript, which every Node can import. */
+const copyExampleEngine = (): void => {
+  const source = readFileSync(join(import.meta.dir, "../../../examples/engine/logEngine.ts"), "utf8")
+  writeFileSync(join(user, "logEngine.mjs"), new Bun.Transpiler({ loader: "ts" }).transformSync(source))
+}
+
+test(
+  "the example engine passes the contract in the test runners of Bun and Node",
+  () => {
+    copyExampleEngine()
+    const outputIn = (runner: string, ...command: ReadonlyArray<string>): string => {
+      const program = `
+      import { test } from "${runner}"
+      import { testEngine } from "reefkv/engine/testing"
+      import { engineFactory } from "./logEngine.mjs"
+      testEngine(engineFactory, { test })`
+      writeFileSync(join(user, "engine.test.mjs"), program)
+      const { stderr, stdout } = Bun.spawnSync([...command, "./engine.test.mjs"], { cwd: user })
+      return Bun.stripANSI(`${stdout}${stderr}`)
+    }
+    expect(outputIn("bun:test", process.execPath, "test", `--timeout=${answerTimeoutMs}`)).toMatch(
+      / \d\d pass\s+0 fail/
+    )
+    for (const { path } of nodes.slice(-1))
+      expect(outputIn("node:test", path, "--test", "--test-reporter=tap")).toMatch(/# pass \d\d\s+# fail 0/)
+  },
+  installTimeoutMs
+)
+
+test(
+  "a cluster on the example engine splits regions by size, and keeps its data when the store is killed",
+  async () => {
+    copyExampleEngine()
+    const bun: Runtime = [process.execPath]
+    const reefkv = "node_modules/.bin/reefkv"
+    const [pd = "", storeAddress = ""] = freeAddresses(2)
+    const servers: Array<ReturnType<typeof start>> = []
+    const serve = async (role: string, address: string, ...flags: ReadonlyArray<string>) => {
+      const storage = ["--storage.engine", "./logEngine.mjs", "--storage.data-dir", join(root, `log-${role}`)]
+      const server = start(bun, reefkv, role, "--server.addr", address, ...storage, ...flags)
+      servers.push(server)
+      expect(await firstOutputOf(server)).toContain(address)
+      return server
+    }
+    const small = ["--raftstore.region-max-size", "96KiB", "--raftstore.region-split-size", "64KiB"]
+    const serveStore = () => serve("store", storeAddress, "--pd.endpoints", pd, ...small)
+    const regions = async (): Promise<number> => (await (await fetch(`http://${pd}/pd/api/v1/regions`)).json()).count
+    try {
+      await serve("scheduler", pd)
+      const store = await serveStore()
+      const before = await regions()
+      expect(await outputOf(bun, "splits.mjs", "write", pd)).toBe("300\n")
+      // Without splits this fails when `start` ends the scheduler.
+      while (!((await regions()) >= before + 4)) await Bun.sleep(100)
+      store.kill("SIGKILL")
+      await store.exited
+      await serveStore()
+      expect(await outputOf(bun, "splits.mjs", "read", pd)).toBe("300\n")
+      expect(existsSync(join(root, "log-store/data/data.log"))).toBe(true)
+    } finally {
+      for (const server of servers) server.kill("SIGKILL")
+      await Promise.all(servers.map(({ exited }) => exited))
+    }
+  },
+  installTimeoutMs
+)
+
 test.skipIf(nodes.length === 0)("a new store opens without the parts of Node that take long to load", async () => {
   const program = `
     import { collection, open, unchecked } from "reefkv"

@@ -1,8 +1,9 @@
 /** Imports and checks an engine that is not built in. It may have its own copy of this package, so only its shape is checked. */
 import { pathToFileURL } from "node:url"
-import type { EngineFactory } from "@reefkv/engine"
-import { engineKinds, isEngineKind } from "@reefkv/engine/internal"
+import type { EngineFactory, StoreFiles } from "@reefkv/engine"
+import { engineKinds, isEngineKind, openPlainEngine } from "@reefkv/engine/internal"
 import { findEngine } from "@reefkv/engine/internal/findEngine"
+import { isDefinedEngine } from "@reefkv/engine/internal/plain"
 import { invalidArgument, KvError } from "@reefkv/network-client/internal"
 import { Effect, Predicate } from "effect"
 import { builtIn, loadNative } from "./builtIn.ts"
@@ -49,7 +50,10 @@ const isFactory = (value: unknown): value is CustomFactory => problemOf(value) =
 export const loadCustomEngine = Effect.fnUntraced(function* (
   choice: unknown
 ): Effect.fn.Return<EngineFactory, KvError> {
-  const factory = typeof choice === "string" ? yield* importFactory(choice) : choice
+  const given = typeof choice === "string" ? yield* importFactory(choice) : choice
+  const factory: unknown = isDefinedEngine(given)
+    ? { ...given, open: (files: StoreFiles) => openPlainEngine(given, files) }
+    : given
   const name = typeof choice === "string" ? choice : "the option engine"
   if (!isFactory(factory)) return yield* invalidArgument(`${name} is no engine: ${problemOf(factory)}`)
   const { kind } = factory
