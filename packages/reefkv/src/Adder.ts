@@ -6,7 +6,7 @@ import { KvError } from "./common/errors.ts"
 import { type AddOptions, checkedChange } from "./counters.ts"
 import { type Change, changeCounter } from "./storedCounter.ts"
 
-type Key = ReadonlyArray<KeyPart>
+type Key = ReadonlyArray<KeyPart> | KeyPart
 
 interface Addition {
   readonly change: Change

@@ -13,8 +13,8 @@ export interface CommonOptions {
   /** Receives the events of background work. By default, failures are reported as process warnings. */
   readonly onEvent?: OnEvent
   /**
-   * A call of a collection or queue, or a transaction, that takes so many milliseconds gives the event `slow-call`. By
-   * default no call is timed.
+   * A call that takes so many milliseconds gives the event `slow-call`, except `consume`, `live`, `load`, `lock` and `watch`,
+   * which last as long as the program wants. By default no call is timed.
    */
   readonly slowMs?: number | undefined
 }

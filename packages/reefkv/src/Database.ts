@@ -1,7 +1,7 @@
 /** A database: collections and counters, in transactions or without, and the bytes below them. */
 
 import { hold } from "@reefkv/client"
-import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
+import type { ByteStore, KvSnapshot, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
 import {
   answersOf,
   callingTransaction,
@@ -20,6 +20,7 @@ import type { Collection } from "./collections/Collection.ts"
 import { deleteAtIntervals } from "./collections/deleteExpired.ts"
 import { Indexer } from "./collections/Indexer.ts"
 import type { IndexFields } from "./collections/indexEntries.ts"
+import { orderOfRows } from "./collections/ListWrite.ts"
 import { makeTable, type WriteAccess } from "./collections/makeTable.ts"
 import { makeTableReader } from "./collections/makeTableReader.ts"
 import { type GetNow, readInView } from "./collections/ReadAccess.ts"
@@ -36,7 +37,7 @@ import { guarded, type OnEvent } from "./common/events.ts"
 import { forceCommit, recheckingDuplicates, takeArchive } from "./common/forceCommit.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
 import { withSnapshotIsolation } from "./common/snapshotIsolation.ts"
-import { storedKey } from "./common/storedKey.ts"
+import { partsOf, storedKey } from "./common/storedKey.ts"
 import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
 import { type AddOptions, add, expiresIn, total } from "./counters.ts"
 import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
@@ -60,14 +61,14 @@ interface Counters {
    * Adds `amount` to the counter and returns the new total. A counter begins at 0. Other transactions that add to the
    * same counter wait until this transaction ends.
    */
-  add(key: Key, amount: bigint, options?: AddOptions): Promise<bigint>
+  add(key: Key | KeyPart, amount: bigint, options?: AddOptions): Promise<bigint>
   /** Returns the value of the counter, or 0 if it does not exist or has expired. */
-  total(key: Key): Promise<bigint>
+  total(key: Key | KeyPart): Promise<bigint>
   /**
    * Returns the milliseconds until the counter expires, by the database's clock. Returns undefined if the counter has
    * no TTL or does not exist.
    */
-  expiresIn(key: Key): Promise<number | undefined>
+  expiresIn(key: Key | KeyPart): Promise<number | undefined>
 }
 
 /**
@@ -104,7 +105,7 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
    * `body` writes depends on rows that it only reads.
    */
   transaction<A>(body: (tx: DatabaseTransaction) => A | Promise<A>, options?: TransactionOptions): Promise<A>
-  /** Returns a read-only view of the data as of this moment, or as of an earlier timestamp. */
+  /** Returns a read-only view of the data as of this call, or as of an earlier timestamp. It sees no later write of this `db`. */
   snapshot(options?: SnapshotOptions): DatabaseSnapshot
   /**
    * Yields the result of `query`, and then a new result whenever the data that it has read changes. Each result is
@@ -119,7 +120,7 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
    *
    * Use a lock for work that takes longer than a transaction. Counters and updates of rows need no lock.
    */
-  lock<A>(key: Key, options: LockOptions, body: (lease: Lease) => A | Promise<A>): Promise<A>
+  lock<A>(key: Key | KeyPart, options: LockOptions, body: (lease: Lease) => A | Promise<A>): Promise<A>
   /**
    * Reads and writes keys and values as bytes. Raw keys are separate from collections, but `raw.transaction` and
    * `raw.snapshot` use the same key space as collections.
@@ -187,6 +188,7 @@ export const makeDatabase = (
     background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime, isStandby))
   )
   const writes = new WriteQueue(clock, timeoutMs)
+  const inRowOrder = orderOfRows(writes)
   const observed = new ObservedCalls(slowMs, clock, guarded(onEvent))
   const adder = new Adder(store, writes)
   const checkCaller = checkOfCaller()
@@ -208,8 +210,8 @@ export const makeDatabase = (
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write of db")
       const meter = startingMeter()
-      if (meter === undefined) return writes.run(space, claim, start)
-      return writes.run(space, claim, (turn) => {
+      if (meter === undefined) return inRowOrder(space, claim, start)
+      return inRowOrder(space, claim, (turn) => {
         const own = { begin: () => turn.begin() }
         attachMeter(own, meter)
         return start(own)
@@ -286,6 +288,7 @@ export const makeDatabase = (
         // Otherwise the commit would have only some of the writes that the function has not awaited.
         const settling = access.calls.settled()
         if (settling !== undefined) await settling
+        if (writes.snapshots !== undefined) await writes.snapshots
         if (given === forApplication) writes.checkNotGivenUp()
         return result
       }, options)
@@ -293,8 +296,7 @@ export const makeDatabase = (
   const transaction = transactionIn(store)
   const applicationTransaction = transactionIn(forApplication)
 
-  const snapshotOf: Database["snapshot"] = (options) => {
-    const snapshot = store.snapshot(options)
+  const snapshotOf = (snapshot: KvSnapshot): DatabaseSnapshot => {
     const view: DatabaseSnapshot = {
       in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
       total: (key) => total(() => snapshot, snapshot.getNow, key),
@@ -305,7 +307,7 @@ export const makeDatabase = (
   }
   const write = transactionIn({ ...store, transaction: isStandby === undefined ? store.transaction : writeAsStandby })
   const queues: Queues = new Queues(
-    { store, shapes, background, onEvent, transaction, write, snapshot: snapshotOf },
+    { store, shapes, background, onEvent, transaction, write, snapshot: () => snapshotOf(store.snapshot()) },
     writes
   )
 
@@ -333,7 +335,8 @@ export const makeDatabase = (
       if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
       return write(applicationTransaction)
     })
-  const orderedRaw = { ...withCallers(throughQueue(raw, writes)), [compoundWrite]: { run } }
+  const queued = throughQueue(raw, writes)
+  const orderedRaw = { ...observed.table("raw", { ...queued }), [compoundWrite]: { run } }
   const embedded = embeddedOf.get(raw)
   if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
 
@@ -366,7 +369,7 @@ export const makeDatabase = (
       )
     },
     snapshot: (options) => {
-      const view = snapshotOf(options)
+      const view = snapshotOf(queued.snapshot(options))
       const within: DatabaseSnapshot["in"] = (collection, ...surplus) => {
         const table = view.in(collection, ...surplus)
         return observed.table(collection.name, table)
@@ -378,7 +381,7 @@ export const makeDatabase = (
     lock: async (key, options, body) => {
       queries.checkOutside("db.lock")
       const packed = storedKey(key, "lock")
-      const locking = withLock(store, packed, describeKey(key), options, background, body)
+      const locking = withLock(store, packed, describeKey(partsOf(key)), options, background, body)
       // Closing waits a moment for the release. Otherwise the next process would wait until the lease has ended.
       background.run(async () => {
         await Promise.allSettled([locking])
@@ -392,7 +395,7 @@ export const makeDatabase = (
     close,
     [Symbol.asyncDispose]: close
   }
-  return withCallers(checkingSurplus(database, argumentCounts.database))
+  return observed.database(checkingSurplus(database, argumentCounts.database))
 }
 
 const notInSimulation = (): Promise<Backups> => {

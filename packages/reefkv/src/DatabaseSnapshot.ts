@@ -11,8 +11,8 @@ export interface DatabaseSnapshot {
   in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
     collection: Collection<K, I, O, F, U>
   ): TableReader<K, O, F, U>
-  total(key: Key): Promise<bigint>
-  expiresIn(key: Key): Promise<number | undefined>
+  total(key: Key | KeyPart): Promise<bigint>
+  expiresIn(key: Key | KeyPart): Promise<number | undefined>
   /**
    * Returns the timestamp of the snapshot. Any process can pass it to `snapshot({ timestamp })` to read the same data.
    */

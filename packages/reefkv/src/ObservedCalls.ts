@@ -11,7 +11,7 @@ type Method = (...args: ReadonlyArray<unknown>) => unknown
 /** These run a function of the program. */
 const passOn: ReadonlySet<string> = new Set(["lock", "transaction"])
 /** These end only when the program says so, or report their own progress. */
-const untimed: ReadonlySet<string> = new Set(["consume", "load", "watch"])
+const untimed: ReadonlySet<string> = new Set(["consume", "live", "load", "lock", "watch"])
 /** The most names in the event of a transaction. */
 const collectionsMax = 8
 
@@ -52,9 +52,15 @@ export class ObservedCalls {
     this.onEvent = onEvent
   }
 
-  /** A table or a queue outside a transaction. */
+  /** A table, a queue or the raw keys outside a transaction. */
   table<A extends object>(collection: string, calls: A): A {
     return withCallers(this.slowMs === undefined ? calls : this.timedAll(collection, "", calls))
+  }
+
+  /** The calls of `db` itself. Its transactions have meters of their own. */
+  database<A extends { readonly transaction: unknown }>(calls: A): A {
+    const { transaction } = calls
+    return withCallers(this.slowMs === undefined ? calls : { ...this.timedAll("db", "", calls), transaction })
   }
 
   /** Its calls are part of the transaction that has the meter. */
@@ -77,6 +83,7 @@ export class ObservedCalls {
         const [meter, startMs] = [meterFor(collection), this.clock.nowMs()]
         const result = startWith(meter, () => method(...args))
         if (result instanceof Promise) return this.timed(prefix + name, meter, startMs, result)
+        if (name === "snapshot") return this.timedAll(collection, "snapshot.", result as object)
         return isList(result) ? this.timedLoop(collection, name, this.timedAll(collection, `${name}.`, result)) : result
       }
     })

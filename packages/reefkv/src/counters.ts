@@ -5,10 +5,10 @@ import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/
 import type { GetNow } from "./collections/ReadAccess.ts"
 import { type Duration, millisOf } from "./common/duration.ts"
 import { CollectionError, tooLong } from "./common/errors.ts"
-import { storedKey } from "./common/storedKey.ts"
+import { partsOf, storedKey } from "./common/storedKey.ts"
 import { type Change, canExpire, changeCounter, plainTotalNow, readCounter } from "./storedCounter.ts"
 
-type Key = ReadonlyArray<KeyPart>
+type Key = ReadonlyArray<KeyPart> | KeyPart
 
 export interface AddOptions {
   /**
@@ -23,7 +23,7 @@ export const checkedChange = (key: Key, amount: bigint, options: AddOptions | un
   const packed = storedKey(key, "counter")
   if (typeof amount !== "bigint") {
     const problem = `an amount is a bigint, this is ${typeof amount}`
-    throw new CollectionError("invalid-value", problem, { collection: "counter", key })
+    throw new CollectionError("invalid-value", problem, { collection: "counter", key: partsOf(key) })
   }
   if (options !== undefined) checkOptions("add", options, ["ttl"])
   const ttlMs = options?.ttl === undefined ? undefined : millisOf("add: ttl", options.ttl)

@@ -20,6 +20,9 @@ export {
   type Collection,
   type CollectionOptions,
   collection,
+  type InputOf,
+  type RowKeyOf,
+  type RowOf,
   unchecked
 } from "./collections/Collection.ts"
 export type { DowngradeOptions } from "./collections/changeVersion.ts"

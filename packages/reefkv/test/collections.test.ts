@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
-import { CollectionError, collection, type Database, KvError, unchecked } from "../src/index.ts"
+import { CollectionError, collection, type Database, unchecked } from "../src/index.ts"
 import { openTarget } from "./tikv/openTarget.ts"
 
 const users = collection("users", {
@@ -111,8 +111,6 @@ describe("rows", () => {
     expect(error.message).toBe('users["7"]: part 1: expected a number, this is string')
     // @ts-expect-error: the key has two parts
     expect((await failure(db.in(accounts).get(1))).message).toBe("accounts[1]: a key has the parts [number, string]")
-    // @ts-expect-error: a key is an array
-    expect((await failure(db.in(users).put(7, ada))).reason).toBe("invalid-key")
   })
 })
 
@@ -157,7 +155,6 @@ describe("lists", () => {
     expect(() => db.in(accounts).list({ cursor: "zzz" })).toThrow("the cursor belongs to another list")
     // @ts-expect-error: there is no such option
     expect(() => db.in(accounts).list({ start: [1] })).toThrow("unknown option start")
-    expect(() => db.in(accounts).list({ prefix: [1], from: [1] })).toThrow(KvError)
   })
 })
 

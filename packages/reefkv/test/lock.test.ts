@@ -143,7 +143,6 @@ test("closing the database frees a lock whose function ends at its signal", asyn
 test("wrong arguments are named", async () => {
   const lock = (key: unknown, options: unknown, body: unknown) =>
     failure(one.lock(key as [], options as never, body as never)).then(String)
-  expect(await lock("report", { ttl: "30s" }, () => 1)).toContain('a key is an array, like ["visits"]')
   expect(await lock(["report"], () => 1, undefined)).toContain("lock: the options must be an object with ttl, wait")
   expect(await lock(["report"], { ttl: 30 }, () => 1)).toContain("ttl must be a time")
   expect(await lock(["report"], { ttl: "30s", timeout: 1 }, () => 1)).toContain("unknown option timeout")

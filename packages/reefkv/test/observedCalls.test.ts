@@ -117,6 +117,18 @@ test("a transaction is one call, with its collections and attempts", async () =>
   expect(reported()).toEqual(["users, notes transaction 4 2"])
 })
 
+test("counters, raw keys and snapshots are timed too", async () => {
+  await db.add("visits", 1n)
+  await db.total("visits")
+  await db.snapshot().total("visits")
+  await db.raw.put("a", "b")
+  await db.raw.scan().toArray()
+  await db.raw.snapshot().get("a")
+  expect(events.map(({ call, collection }) => `${collection}.${call}`).join(" ")).toBe(
+    "db.add db.total db.snapshot.total raw.put raw.scan.toArray raw.snapshot.get"
+  )
+})
+
 test("an update reports its second attempt", async () => {
   const writer = world.process()
   await writer.in(users).update([2], (row) => row)

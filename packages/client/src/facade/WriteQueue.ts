@@ -66,6 +66,8 @@ class Write implements Turn {
 
 export class WriteQueue {
   readonly clock: QueueClock
+  /** Set while a snapshot waits for its timestamp. A transaction awaits it before the commit. */
+  snapshots: Promise<void> | undefined
   private readonly timeoutMs: number
   private readonly spaces = new ChurnMap<Space, KeyQueue>()
   /** The first one stays here until its calls have continued, so that no new call overtakes them. */
@@ -110,6 +112,14 @@ export class WriteQueue {
       this[kind]--
       this.onEnded?.()
     })
+  }
+
+  /** Later writes wait for the timestamp, because their requests could overtake it. The snapshot's reads report a failure. */
+  onSnapshot(timestamp: Promise<bigint>): void {
+    const all: Promise<void> = Promise.allSettled([this.snapshots, timestamp]).then(() => {
+      if (this.snapshots === all) this.snapshots = undefined
+    })
+    this.snapshots = all
   }
 
   /** Refuses further calls, and waits for the accepted ones. `answers` (answersOf.ts) can end the wait. */
@@ -226,7 +236,7 @@ export class WriteQueue {
     let running: Promise<A>
     try {
       this.checkNotGivenUp()
-      running = start(write)
+      running = this.snapshots?.then(() => start(write)) ?? start(write)
     } catch (error) {
       running = Promise.reject(error)
     }

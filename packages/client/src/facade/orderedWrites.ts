@@ -1,8 +1,9 @@
-/** Sends the raw writes, the transactions and the close of a store through a WriteQueue. */
+/** Sends the raw writes, the transactions, the snapshots and the close of a store through a WriteQueue. */
 import {
   boundsOf,
   type Claim,
   keyItems,
+  ofThisMoment,
   pairItems,
   realTimers,
   timeoutOf,
@@ -128,14 +129,28 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
     if (typeof body !== "function") return store.transaction(body, options)
     const untilClosed = async (txn: KvTransaction) => {
       const result = await body(txn)
+      if (queue.snapshots !== undefined) await queue.snapshots
       queue.checkNotGivenUp()
       return result
     }
     return queue.track("transactions", () => store.transaction(untilClosed, options))
   }
+  const snapshot: ByteStore["snapshot"] = (options) => {
+    const marked = { ...copied("snapshot", options, names.snapshot), [ofThisMoment]: true }
+    const view = store.snapshot(marked)
+    if (marked.timestamp === undefined) queue.onSnapshot(view.timestamp())
+    return view
+  }
   let closing: Promise<void> | undefined
   const close = (): Promise<void> => (closing ??= hold(queue.close(answersOf(store)).then(() => store.close())))
-  const queued = { ...store, ...orderedWrites(store, queue), transaction, close, [Symbol.asyncDispose]: close }
+  const queued = {
+    ...store,
+    ...orderedWrites(store, queue),
+    snapshot,
+    transaction,
+    close,
+    [Symbol.asyncDispose]: close
+  }
   checkingSurplus<ByteStore>(queued, argumentCounts)
   return queued
 }

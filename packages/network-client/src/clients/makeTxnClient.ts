@@ -25,7 +25,7 @@ import { HistoryStart } from "../txn/HistoryStart.ts"
 import { makeCollector } from "../txn/makeCollector.ts"
 import { Nesting } from "../txn/Nesting.ts"
 import { OpenTransaction } from "../txn/OpenTransaction.ts"
-import { GivenTimestamp, ReadTimestamp } from "../txn/ReadTimestamp.ts"
+import { GivenTimestamp, MomentTimestamp, ofThisMoment, ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { RecordedReads, readSetOf } from "../txn/RecordedReads.ts"
 import { Reruns } from "../txn/Reruns.ts"
 import {
@@ -212,7 +212,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       const { fromReplicas: isReplicaRead = false, timestamp } = options
       const ts =
         timestamp === undefined
-          ? new ReadTimestamp(parts, deadlineMs)
+          ? new (ofThisMoment in options ? MomentTimestamp : ReadTimestamp)(parts, deadlineMs)
           : new GivenTimestamp(parts, deadlineMs, timestamp, () => checkGiven(timestamp, deadlineMs()))
       const how = { isReplicaRead, isStale: timestamp !== undefined }
       const readSet = readSetOf(options)

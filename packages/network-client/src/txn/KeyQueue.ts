@@ -9,8 +9,11 @@ import { ChurnMap } from "@reefkv/wire/internal"
 import type { Range } from "../contract/keys.ts"
 import { endId } from "./RangeSet.ts"
 
-/** One key, a function that lists several, or a range. A string is compared with the `mapKey` of bytes. */
-export type Claim = Uint8Array | string | (() => Iterable<Uint8Array>) | Range
+/**
+ * One key, a function that lists several, or a range. A string is compared with the `mapKey` of bytes. A range with
+ * `holdsNoKeys` waits for the earlier places, but no later place waits for it.
+ */
+export type Claim = Uint8Array | string | (() => Iterable<Uint8Array>) | (Range & { readonly holdsNoKeys?: boolean })
 
 export class Place {
   readonly claim: Claim
@@ -94,7 +97,7 @@ export class KeyQueue {
     const { claim } = place
     if (typeof claim === "string") this.registerKeys(place, [claim])
     else if (typeof claim === "function") this.registerKeys(place, Array.from(claim(), idOf))
-    else if ("start" in claim) this.registerRange(place, mapKey(claim.start), endId(claim))
+    else if ("start" in claim) this.registerRange(place, mapKey(claim.start), endId(claim), claim.holdsNoKeys !== true)
     else this.registerKeys(place, [mapKey(claim)])
   }
 
@@ -111,19 +114,19 @@ export class KeyQueue {
   }
 
   /** The range replaces the keys and ranges inside it, because what waits for this place waits for those too. */
-  private registerRange(place: Place, start: string, end: string): void {
+  private registerRange(place: Place, start: string, end: string, holdsKeys: boolean): void {
     for (const id of this.lastOfKey.keys()) {
       if (id < start || id >= end) continue
       follow(place, this.lastOfKey.get(id))
-      this.lastOfKey.delete(id)
+      if (holdsKeys) this.lastOfKey.delete(id)
     }
     this.ranges ??= new Map()
     for (const [other, range] of this.ranges) {
       if (range.end <= start || end <= range.start) continue
       follow(place, other)
-      if (start <= range.start && range.end <= end) this.ranges.delete(other)
+      if (holdsKeys && start <= range.start && range.end <= end) this.ranges.delete(other)
     }
-    this.ranges.set(place, { start, end })
+    if (holdsKeys) this.ranges.set(place, { start, end })
   }
 }
 

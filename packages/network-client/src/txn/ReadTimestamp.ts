@@ -9,7 +9,7 @@ import type { TxnParts } from "./TxnParts.ts"
 
 export class ReadTimestamp {
   protected readonly parts: TxnParts
-  private readonly deadlineMs: () => number
+  protected readonly deadlineMs: () => number
   private ts: bigint | undefined
   private setMs: number
 
@@ -53,6 +53,35 @@ export class ReadTimestamp {
   /** `take` without a fiber. `onFail`: use `take`, which waits or says what is wrong. */
   takeAtOnce(onTaken: () => void, onFail: () => void): void {
     this.parts.routing.pd.timestampAtOnce((ts) => {
+      this.set(ts)
+      onTaken()
+    }, onFail)
+  }
+}
+
+/** Marks the options of a snapshot whose caller asks for the timestamp at once. */
+export const ofThisMoment = Symbol("of this moment")
+
+/** The timestamp of such a snapshot. A failure is final, because a later timestamp would show later writes. */
+export class MomentTimestamp extends ReadTimestamp {
+  private failure: KvError | undefined
+
+  override get take(): Effect.Effect<bigint, KvError> {
+    return Effect.suspend(() => {
+      if (this.known !== undefined) return Effect.succeed(this.known)
+      if (this.failure !== undefined) return Effect.fail(this.failure)
+      return Effect.matchEffect(this.parts.timestamp(this.deadlineMs()), {
+        onSuccess: (ts) => (this.failure === undefined ? Effect.succeed(this.set(ts)) : this.take),
+        onFailure: (error) => {
+          this.failure = error
+          return this.take
+        }
+      })
+    })
+  }
+  override takeAtOnce(onTaken: () => void, onFail: () => void): void {
+    this.parts.routing.pd.timestampAtOnce((ts) => {
+      if (this.failure !== undefined) return onFail()
       this.set(ts)
       onTaken()
     }, onFail)

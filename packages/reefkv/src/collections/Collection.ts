@@ -44,6 +44,13 @@ export interface Collection<
 // biome-ignore lint/suspicious/noExplicitAny: only the stored shape matters here, not the types of the rows
 export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFields>
 
+/** The value that a read returns: `RowOf<typeof users>`. */
+export type RowOf<Of extends { readonly schema: StandardSchemaV1 }> = StandardSchemaV1.InferOutput<Of["schema"]>
+/** The value that `put` takes: `InputOf<typeof users>`. */
+export type InputOf<Of extends { readonly schema: StandardSchemaV1 }> = StandardSchemaV1.InferInput<Of["schema"]>
+/** The key of a row, as a tuple: `RowKeyOf<typeof users>`. */
+export type RowKeyOf<Of extends { readonly "~key"?: unknown }> = NonNullable<Of["~key"]>
+
 export interface CollectionOptions<
   Types extends ReadonlyArray<KeyPartType>,
   Schema extends StandardSchemaV1,

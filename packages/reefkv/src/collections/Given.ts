@@ -21,7 +21,18 @@ type Frozen<Value> = Value extends Opaque | string | number | bigint | boolean
 /** A write does not change its argument, so the value can be read-only, such as one written `as const`. */
 export type Given<Input> = Input | Frozen<Input>
 
+/** The only part of a key that has one. */
+type BareKey<Key extends ReadonlyArray<KeyPart>> = Key[0] & (Key["length"] extends 1 ? unknown : never)
+
+/** A key, which needs no array if it has one part. */
+export type GivenKey<Key extends ReadonlyArray<KeyPart>> = Readonly<Key> | BareKey<Key>
+
+/** A string is iterable too, but no list of keys. */
+export type GivenKeys<Key extends ReadonlyArray<KeyPart>> = Iterable<GivenKey<Key>> & object
+
 type FrozenParts<Parts> = Parts extends ReadonlyArray<KeyPart> ? readonly [...Parts] : never
 
 /** A key or its first parts, which can be read-only. */
 export type GivenPrefix<Key extends ReadonlyArray<KeyPart>> = PrefixOf<Key> | FrozenParts<PrefixOf<Key>>
+
+export type GivenBound<Key extends ReadonlyArray<KeyPart>> = GivenPrefix<Key> | BareKey<Key>

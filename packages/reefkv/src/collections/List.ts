@@ -3,13 +3,13 @@ import type { KeyPart, PrefixOf } from "@reefkv/format"
 import type { Given } from "./Given.ts"
 
 /** The methods of a table also take a read-only `Prefix`. */
-export interface KeyRange<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>> {
-  /** Selects the rows whose keys begin with these parts. It cannot be combined with `from` or `to`. */
+export interface KeyRange<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>, Bound = Prefix> {
+  /** Selects the rows whose keys begin with these parts. `from` and `to` must then begin with them too. */
   readonly prefix?: Prefix
   /** The start of the range, inclusive. You can leave out the last parts of the key. */
-  readonly from?: Prefix
+  readonly from?: Bound
   /** The end of the range, exclusive. You can leave out the last parts of the key. */
-  readonly to?: Prefix
+  readonly to?: Bound
 }
 
 export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
@@ -29,8 +29,12 @@ export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
   readonly cursor?: string | null | undefined
 }
 
-export interface ListOptions<Key extends ReadonlyArray<KeyPart>, Value = unknown, Prefix = PrefixOf<Key>>
-  extends KeyRange<Key, Prefix>,
+export interface ListOptions<
+  Key extends ReadonlyArray<KeyPart>,
+  Value = unknown,
+  Prefix = PrefixOf<Key>,
+  Bound = Prefix
+> extends KeyRange<Key, Prefix, Bound>,
     FindOptions<Key, Value> {
   /** Selects the rows whose first key part, or the one after `prefix`, begins with this text. */
   readonly startsWith?: string | undefined
@@ -89,7 +93,10 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
 /**
  * A list of a table that can write. Its writes change each row once, and return the number of rows. In a transaction they change
  * all rows or none, up to 100,000. Outside they go page by page, and leave out a row that no longer matches. An error then says
- * how many rows were changed before it. Like `clear`, they refuse a `prefix`, `from`, `to` or `startsWith` that is undefined.
+ * how many rows were changed before it. `where` can run more than once for a row.
+ *
+ * They refuse a bound or a `where` that is undefined, and a `from` or `to` that is outside the prefix or has
+ * another type than the stored values.
  */
 export interface WritableList<Key, Input, Output> extends List<Key, Output> {
   /** Works like the table's `update` for each row. */

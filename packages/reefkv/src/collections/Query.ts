@@ -1,6 +1,7 @@
 /** What `list`, `by`, `listBy` and `byAny` have in common. listOf.ts makes a list of it, and changeList.ts the writes of that list. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { Range, Row } from "@reefkv/format"
+import type { Search } from "./Search.ts"
 
 /** `key` is the stored one. `place` is what a cursor holds, if that is not the row's own key. */
 export type Keyed = readonly [key: Uint8Array, row?: Row | undefined, place?: Uint8Array]
@@ -16,7 +17,7 @@ export interface Finder {
   count(limit: number): Promise<number | undefined>
   /** Passes as many of the first `count` rows as it can without reading values. */
   skip(count: number): Promise<{ readonly skipped: number; readonly rest: Finder } | undefined>
-  /** Whether a newer value of a row still belongs to the query. */
+  /** Whether a row with this value belongs to the query. */
   has(listed: Listed): boolean | Promise<boolean>
 }
 
@@ -27,6 +28,7 @@ export interface Query {
   readonly after: Uint8Array | undefined
   /** The stored keys of all rows that the query can find are in this range. */
   readonly rowRange: Range
+  readonly searches: ReadonlyArray<Search>
   open(view: KvSnapshot, after: Uint8Array | undefined): Finder | Promise<Finder>
 }
 

@@ -7,6 +7,8 @@ import type { AnyCollection, Shapes } from "./shapes.ts"
 type View = KvSnapshot & { release?(): void }
 
 export interface ReadAccess {
+  /** Whether another database may hold the archive. A transaction does not need it, because it runs again. */
+  readonly isStandby?: (() => boolean) | undefined
   readonly shapes: Shapes
   /** The transaction, or a new snapshot for each call. */
   readonly reader: () => KvSnapshot

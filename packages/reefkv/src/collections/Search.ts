@@ -11,6 +11,10 @@ export interface Search {
   readonly all: Range
   /** What is left of it after the cursor. */
   readonly range: Range
+  /** The parts of `all` that `to` leaves out, because their rows lack a field. */
+  readonly holes: ReadonlyArray<Range>
+  /** Those of `value`, `prefix`, `from` and `to` that are given, each with its values for the first fields. */
+  readonly bounds: Readonly<Record<string, ReadonlyArray<unknown>>>
   readonly reverse: boolean
   readonly isByValue: boolean
   /** It has a value for each field, so a unique index has at most one entry for it: `all.start`. */

@@ -2,7 +2,7 @@
 import type { SignalOptions } from "@reefkv/client/facade"
 import type { KeyPart, PrefixOf } from "@reefkv/format"
 import type { Duration } from "../common/duration.ts"
-import type { Given, GivenPrefix } from "./Given.ts"
+import type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./Given.ts"
 import type { IndexName, NullIn, ValueAt } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import type { FindOptions, IndexListOptions, KeyRange, List, ListOptions, WritableList } from "./List.ts"
@@ -23,14 +23,20 @@ export interface LoadOptions extends PutOptions, SignalOptions {
   readonly onProgress?: ((written: number) => unknown) | undefined
 }
 
-export interface CopyOptions<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>> extends KeyRange<Key, Prefix> {
+export interface CopyOptions<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>, Bound = Prefix>
+  extends KeyRange<Key, Prefix, Bound> {
   /** Also replaces the rows that this collection has. By default they are kept. */
   readonly overwrite?: boolean
 }
 
 /** The values of all fields, or of the first fields: `[] | [string] | [string, Date]`. */
-export type ValuesOf<Value, Fields, Null = never> = Fields extends readonly [infer First, ...infer Rest]
-  ? readonly [] | readonly [Exclude<ValueAt<Value, First>, undefined> | Null, ...ValuesOf<Value, Rest, Null>]
+export type ValuesOf<Value, Fields, Null = never, Absent = never> = Fields extends readonly [infer First, ...infer Rest]
+  ?
+      | readonly []
+      | readonly [
+          Exclude<ValueAt<Value, First>, undefined> | Null | (undefined extends ValueAt<Value, First> ? Absent : never),
+          ...ValuesOf<Value, Rest, Null, null>
+        ]
   : readonly []
 
 /** A value for each of the fields. */
@@ -87,19 +93,19 @@ export interface TableReader<
    * same.
    */
   get(...key: Key): Promise<Output | undefined>
-  get(key: Readonly<Key>): Promise<Output | undefined>
+  get(key: GivenKey<Key>): Promise<Output | undefined>
   /**
    * Returns the milliseconds until the row expires, by the database's clock. Returns undefined if the row has no TTL or
    * does not exist. A live query runs again when the row changes or expires, and not while the time counts down.
    */
   expiresIn(...key: Key): Promise<number | undefined>
-  expiresIn(key: Readonly<Key>): Promise<number | undefined>
+  expiresIn(key: GivenKey<Key>): Promise<number | undefined>
   /** Returns a value or undefined for each key, in the order of `keys`. */
-  getMany(keys: Iterable<Readonly<Key>>): Promise<Array<Output | undefined>>
+  getMany(keys: GivenKeys<Key>): Promise<Array<Output | undefined>>
   /** Lists the rows in the order of their keys. */
-  list(options?: ListOptions<Key, Output, GivenPrefix<Key>>): List<Key, Output>
+  list(options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>>): List<Key, Output>
   /** Counts the rows in the range, like `list(range).count()`. */
-  count(range?: KeyRange<Key, GivenPrefix<Key>>): Promise<number>
+  count(range?: KeyRange<Key, GivenPrefix<Key>, GivenBound<Key>>): Promise<number>
   /**
    * Returns the key and value of the row that has this value in a unique index: `getBy("email", "ada@x.org")`. For an
    * index on several fields, give a value for each field: `getBy(["team", "name"], [7, "Ada"])`.
@@ -175,7 +181,7 @@ export interface Table<
   Unique extends IndexFields = Field,
   New = never
 > extends TableReader<Key, Output, Field, Unique> {
-  list(options?: ListOptions<Key, Output, GivenPrefix<Key>>): WritableList<Key, Input, Output>
+  list(options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>>): WritableList<Key, Input, Output>
   by<const F extends IndexName<Field>>(
     field: F,
     value: SearchValue<Output, Field, F>,
@@ -194,9 +200,9 @@ export interface Table<
    * Creates the row, or replaces its value and its expiry time. The parts of the value that come unchanged from a read of
    * the row are neither stripped nor transformed again.
    */
-  put(key: Readonly<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
+  put(key: GivenKey<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
   /** Works like `put`, but rejects with `exists` if a row with this key exists. */
-  insert(key: Readonly<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
+  insert(key: GivenKey<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
   /**
    * Replaces the row's value with the result of `change`, and returns the new value. Returns undefined if there is no
    * such row. The row keeps its expiry time. `change` cannot wait for other calls of the transaction, because a
@@ -205,7 +211,7 @@ export interface Table<
    * The schema validates the whole value, but transforms only the parts that `change` has changed. A part that equals
    * the stored part is not transformed again. If you want it to be transformed, use `put` with `fresh`.
    */
-  update(key: Readonly<Key>, change: (value: Output) => Given<Input>): Promise<Output | undefined>
+  update(key: GivenKey<Key>, change: (value: Output) => Given<Input>): Promise<Output | undefined>
   /**
    * Inserts a row whose key is in its `keyFields`, and returns the stored value. With `generate`, you can leave out the
    * last of these fields. Rejects with `exists` if the key is taken. Without `keyFields`, use `insert`.
@@ -215,7 +221,7 @@ export interface Table<
    * Works like `update`, but creates a missing row, for which `change` gets undefined. The row keeps its expiry time,
    * unless you pass `ttl`.
    */
-  upsert(key: Readonly<Key>, change: (value: Output | undefined) => Given<Input>, options?: PutOptions): Promise<Output>
+  upsert(key: GivenKey<Key>, change: (value: Output | undefined) => Given<Input>, options?: PutOptions): Promise<Output>
   /**
    * Replaces these fields, and returns the new value. Returns undefined if there is no such row. A field is new
    * input for the schema, unless it holds an object that a read has returned. The rest of the row stays as in an
@@ -224,29 +230,29 @@ export interface Table<
    * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`.
    * A copy of the stored row, or of an object in it, is refused too if the schema would transform its values again.
    */
-  patch(key: Readonly<Key>, fields: Given<Partial<Input>>): Promise<Output | undefined>
+  patch(key: GivenKey<Key>, fields: Given<Partial<Input>>): Promise<Output | undefined>
   /**
    * Lets the row expire after `ttl` from now, or never if `ttl` is null. The value stays as it is stored. Returns false
    * if there is no such row.
    */
-  expire(key: Readonly<Key>, ttl: Duration | null): Promise<boolean>
+  expire(key: GivenKey<Key>, ttl: Duration | null): Promise<boolean>
   /** Deletes the row. Returns false if there was no such row. */
   delete(...key: Key): Promise<boolean>
-  delete(key: Readonly<Key>): Promise<boolean>
+  delete(key: GivenKey<Key>): Promise<boolean>
   /**
    * Writes all rows or none, in one transaction that must end within `timeoutMs`. The limits are 100,000 rows and 64
    * MiB.
    */
-  putMany(rows: Iterable<readonly [key: Readonly<Key>, value: Given<Input>]>, options?: PutOptions): Promise<void>
+  putMany(rows: Iterable<readonly [key: GivenKey<Key>, value: Given<Input>]>, options?: PutOptions): Promise<void>
   /** Works like `putMany`, but rejects with `exists` if a row with one of the keys exists. */
-  insertMany(rows: Iterable<readonly [key: Readonly<Key>, value: Given<Input>]>, options?: PutOptions): Promise<void>
+  insertMany(rows: Iterable<readonly [key: GivenKey<Key>, value: Given<Input>]>, options?: PutOptions): Promise<void>
   /** Deletes all of these rows or none, up to 100,000. Returns the number of rows that existed. */
-  deleteMany(keys: Iterable<Readonly<Key>>): Promise<number>
+  deleteMany(keys: GivenKeys<Key>): Promise<number>
   /**
    * Deletes the rows in the range, or all rows, and returns their number. Outside a transaction it deletes page by
    * page, so an error can leave a part of the rows deleted.
    */
-  clear(range?: KeyRange<Key, GivenPrefix<Key>>): Promise<number>
+  clear(range?: KeyRange<Key, GivenPrefix<Key>, GivenBound<Key>>): Promise<number>
   /**
    * Copies the rows of a table of any database or snapshot as they are stored, with their expiry times, and returns the
    * number of copied rows. Migrations and indexes apply, but the schema does not check or transform the rows. Rows of
@@ -255,12 +261,14 @@ export interface Table<
    */
   copyFrom(
     source: Pick<TableReader<Key, unknown, never>, "getMany">,
-    options?: CopyOptions<Key, GivenPrefix<Key>>
+    options?: CopyOptions<Key, GivenPrefix<Key>, GivenBound<Key>>
   ): Promise<number>
 }
 
 /** `New` is `never` without `keyFields`, and then only the pair is left. */
-type LoadedRow<Key, Input, New> = readonly [key: Readonly<Key>, value: Given<Input>] | Given<New>
+type LoadedRow<Key extends ReadonlyArray<KeyPart>, Input, New> =
+  | readonly [key: GivenKey<Key>, value: Given<Input>]
+  | Given<New>
 
 /** Reads, writes and watches the rows of a collection outside a transaction. */
 export interface LiveTable<

@@ -2,14 +2,16 @@
  * `update`, `patch` and `delete` of a list. They find the rows in one view that has none of their own writes, so a row that a change
  * moves within the index is not found again.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkSurplus, frozenView } from "@reefkv/client/internal"
-import { join, type Range, unpackKey } from "@reefkv/format"
+import { join, unpackKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
 import { afterPart, CollectionError, errorIn, KvError, messageOfThrown } from "../common/errors.ts"
 import { held } from "../common/storedRows.ts"
+import { checkBounds } from "./checkBounds.ts"
+import { ListWrite, type RowClaim } from "./ListWrite.ts"
 import { PackedRows } from "./PackedRows.ts"
-import type { Listed, Query } from "./Query.ts"
+import type { Finder, Listed, Query } from "./Query.ts"
 import type { Body, RowWriter } from "./RowWriter.ts"
 import { valueToStore } from "./readValue.ts"
 import { changing, patching, type Rewrite, rewriteRow } from "./rewriteRow.ts"
@@ -23,8 +25,8 @@ import { type Found, findRow, writeRow } from "./writeRow.ts"
 /** The most rows of one transaction, outside of the program's own. The pages of a list bound their bytes. */
 const pageRowsMax = 128
 
-/** Calls `work` after the earlier writes of the range, and before the later ones. Each `step` is a transaction, or a part of the open one. */
-export type InSteps = <A>(range: Range, work: (step: <B>(body: Body<B>) => Promise<B>) => Promise<A>) => Promise<A>
+/** Calls `work` after the earlier writes of the rows, and before the later ones. Each `step` is a transaction, or a part of the open one. */
+export type InSteps = <A>(claim: RowClaim, work: (step: <B>(body: Body<B>) => Promise<B>) => Promise<A>) => Promise<A>
 
 interface Change {
   readonly writer: RowWriter
@@ -46,8 +48,11 @@ export const writesOfList = (
   const run = (call: string, rewrite: Rewrite | undefined): Promise<number> => {
     checkBoundsSet(definition.name, call, options)
     const change = { writer, call, query, selection, rewrite }
-    return inSteps(query.rowRange, (step) =>
-      access.calls === undefined ? changeInPages(change, step) : step((txn, shape) => changeAtOnce(change, txn, shape))
+    const order = new ListWrite(writer, query, selection.where)
+    return inSteps(order, (step) =>
+      access.calls === undefined
+        ? changeInPages(change, order, step)
+        : step((txn, shape) => changeAtOnce(change, txn, shape))
     )
   }
   return {
@@ -68,12 +73,17 @@ export const writesOfList = (
   }
 }
 
+const openChecked = async ({ call, query, writer }: Change, view: KvSnapshot): Promise<Finder> => {
+  for (const search of query.searches) await checkBounds(writer.access.shapes, view, call, search)
+  return query.open(view, query.after)
+}
+
 const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): Promise<number> => {
-  const { call, query, selection, writer } = change
+  const { call, selection, writer } = change
   const keys: Array<Uint8Array> = []
   const view = frozenView(txn)
   try {
-    for await (const page of await selectKeys(...(await skipping(await query.open(view, query.after), selection)))) {
+    for await (const page of await selectKeys(...(await skipping(await openChecked(change, view), selection)))) {
       // A key can be a part of a buffer with the values of its page.
       for (const [key] of page) keys.push(new Uint8Array(key.subarray(writer.rows.length)))
       if (keys.length <= manyRowsMax) continue
@@ -86,17 +96,23 @@ const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): P
   return changeRows(change, txn, shape, keys, () => true)
 }
 
-const changeInPages = async (change: Change, step: <B>(body: Body<B>) => Promise<B>): Promise<number> => {
-  const { call, query, selection, writer } = change
+const changeInPages = async (
+  change: Change,
+  order: ListWrite,
+  step: <B>(body: Body<B>) => Promise<B>
+): Promise<number> => {
+  const { call, selection, writer } = change
   const { limit, where } = selection
   // A write that cannot begin fails also if the list is empty, and a standby has all rows only after this.
   await step(async () => {})
   const view = writer.access.reader()
   let count = 0
   const changeAll = async (): Promise<void> => {
-    const finder = await query.open(view, query.after)
+    const finder = await openChecked(change, view)
+    await view.timestamp()
     // A row that no longer matches does not count, so a later one takes its place.
-    for await (const page of selectRows(...(await skipping(finder, { ...selection, limit: unlimited })))) {
+    const all = { ...selection, limit: unlimited, where: order.onOpened(view, finder) }
+    for await (const page of selectRows(...(await skipping(finder, all)))) {
       for (let at = 0; at < page.length && count < limit; ) {
         const found = page.slice(at, at + Math.min(pageRowsMax, limit - count))
         at += found.length

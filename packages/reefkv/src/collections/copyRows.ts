@@ -14,13 +14,14 @@ import { encoded } from "../schemas/validated.ts"
 import { PackedRows } from "./PackedRows.ts"
 import { type CopySource, copySource } from "./ReadAccess.ts"
 import { readValue } from "./readValue.ts"
-import { packedKey, rangeOf } from "./rowKeys.ts"
+import { checkBoundsSet, claimOf, type KeyBounds, packedKey, rangeOf } from "./rowKeys.ts"
 import type { AnyCollection, Shape } from "./shapes.ts"
 import type { CopyOptions } from "./Table.ts"
 import { checkUniqueAcrossVersions, hasSeveralForms } from "./uniqueAcrossVersions.ts"
 import { writeMany } from "./writeMany.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 
+type Options = KeyBounds & Pick<CopyOptions<never>, "overwrite">
 type Write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>) => Promise<A>
 
 interface Destination {
@@ -45,11 +46,7 @@ const copiedRowsMax = 512
 /** The most rows that one call copies in a transaction of the program. They are in memory until it commits. */
 const heldRowsMax = 100_000
 
-export const copyRows = async (
-  to: Destination,
-  table: unknown,
-  options: CopyOptions<ReadonlyArray<KeyPart>> = {}
-): Promise<number> => {
+export const copyRows = async (to: Destination, table: unknown, options: Options = {}): Promise<number> => {
   const { definition } = to
   const source = checkedSource(definition, table, options)
   const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
@@ -83,28 +80,21 @@ export const copyRows = async (
     }
   }
   try {
-    return await to.inOrder(range, copy)
+    return await to.inOrder(claimOf(rowsOf(definition.name), range), copy)
   } finally {
     const view = await viewing
     view?.release?.()
   }
 }
 
-const checkedSource = (
-  { keyTypes, name }: AnyCollection,
-  table: unknown,
-  options: CopyOptions<ReadonlyArray<KeyPart>>
-): CopySource => {
+const checkedSource = ({ keyTypes, name }: AnyCollection, table: unknown, options: Options): CopySource => {
   const source = (table as { readonly [copySource]?: () => CopySource } | undefined)?.[copySource]?.()
   if (source === undefined) throw errorIn(name, "copyFrom needs the table to copy from, such as before.in(orders)")
   checkOptions(name, options, ["from", "overwrite", "prefix", "to"])
-  const { overwrite = false, ...bounds } = options
+  const { overwrite = false } = options
   if (typeof overwrite !== "boolean")
     throw errorIn(name, `copyFrom: overwrite must be true or false, this is ${shown(overwrite)}`)
-  for (const [bound, value] of Object.entries(bounds)) {
-    // A variable that was never set must not copy everything.
-    if (value === undefined) throw errorIn(name, `copyFrom: ${bound} is undefined`)
-  }
+  checkBoundsSet(name, "copyFrom", options)
   const [own, others] = [keyTypes.join(", "), source.definition.keyTypes.join(", ")]
   if (own !== others)
     throw errorIn(

@@ -56,7 +56,7 @@ export const createRow = async (
   // The schema can run only when the id is known, and the program may change its value until then.
   const given = copyWithStamps({ ...value })
   // The id will lie in this range, so the call keeps its order with the writes of keys that it can get.
-  const claim = { start: packKey([(lastIds.get(writer) ?? 0) + 1]), end: allKeys.end }
+  const claim = { start: packKey([(lastIds.get(writer) ?? 0) + 1]), end: allKeys.end, isNewRow: true }
   const [id, output] = await writer.write(claim, async (txn, shape) => {
     const id = await nextId(txn, collection, await lockLastId(txn, collection))
     // A transform may change its input in place, and the transaction may run again.

@@ -2,8 +2,9 @@
  * Checks and encodes the rows of `putMany` and `insertMany`. Unless the schema is asynchronous, this happens within the
  * call, because the program may change its values afterwards. It holds the event loop, so a row gets no promise.
  */
-import { type KeyPart, rowsOf } from "@reefkv/format"
+import { rowsOf } from "@reefkv/format"
 import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { partsOf } from "../common/storedKey.ts"
 import { PackedRows } from "./PackedRows.ts"
 import { putValue } from "./putValue.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
@@ -39,7 +40,7 @@ export const encodeRows = (
     for (let index = 0; index < pairs.length; index++) {
       const pair = pairs[index]
       if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row is [key, value]`)
-      const key: ReadonlyArray<KeyPart> = pair[0]
+      const key = partsOf(pair[0])
       const packed = packedKey(prefix, definition, key)
       if (wrongValue !== undefined) continue
       const details = { collection, key }

@@ -1,8 +1,9 @@
 /** Reads the rows of a `load` from their source and checks them. LoadBatch.ts writes them. */
 import { checkOptions } from "@reefkv/client/internal"
-import { type KeyPart, shown, textOf } from "@reefkv/format/internal"
+import { shown, textOf } from "@reefkv/format/internal"
 import { millisOf } from "../common/duration.ts"
 import { afterPart, CollectionError, errorIn } from "../common/errors.ts"
+import { partsOf } from "../common/storedKey.ts"
 import { isFresh } from "../schemas/passedOn.ts"
 import { keyedRow } from "./keyedRow.ts"
 import { BadRow, LoadBatch } from "./LoadBatch.ts"
@@ -91,7 +92,7 @@ const encoderOf = (writer: RowWriter, reads: ReadAccess | undefined) => {
     if (!Array.isArray(row) || row.length !== 2) {
       throw new CollectionError("invalid-value", `a row is ${forms}`, { collection })
     }
-    const key: ReadonlyArray<KeyPart> = row[0]
+    const key = partsOf(row[0])
     const packed = packedKey(rows, definition, key)
     const details = { collection, key }
     const use = (output: unknown) => ({ packed, encoded: encode(output, details) })

@@ -6,6 +6,7 @@ import { partOfBytes } from "@reefkv/wire"
 import { metered } from "../common/CallMeter.ts"
 import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
+import { partsOf } from "../common/storedKey.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { isFresh } from "../schemas/passedOn.ts"
@@ -19,6 +20,7 @@ import { encodeRows } from "./encodeRows.ts"
 import { areFinal, finalRows } from "./finalRows.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { checkKeyFields } from "./keyFields.ts"
+import type { RowClaim } from "./ListWrite.ts"
 import { loadRows } from "./loadRows.ts"
 import { makeTableReader } from "./makeTableReader.ts"
 import { PackedRows } from "./PackedRows.ts"
@@ -27,7 +29,7 @@ import type { ReadAccess } from "./ReadAccess.ts"
 import type { Body, Mode, RowWriter } from "./RowWriter.ts"
 import { changing, patching } from "./rewriteRow.ts"
 import { expireRow, expiryIn, ttlOf } from "./rowExpiry.ts"
-import { checkBoundsSet, checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
+import { checkBoundsSet, checkIterable, claimOf, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
 import type { LiveTable, PutOptions, Table } from "./Table.ts"
 import { withWayOut } from "./withWayOut.ts"
@@ -38,9 +40,7 @@ export interface WriteAccess extends ReadAccess {
   /** Runs `body` in the open transaction, or in one of its own. */
   readonly write: <A>(body: (txn: KvTransaction) => Promise<A>) => Promise<A>
   /** Calls `start` after the earlier writes of the claimed keys. A write calls it before its first `await`. */
-  readonly inOrder: <A>(space: Space, claim: Claim, start: Start<A>) => Promise<A>
-  /** Whether another database may hold the archive. A transaction does not need it, because it runs again. */
-  readonly isStandby?: (() => boolean) | undefined
+  readonly inOrder: <A>(space: Space, claim: RowClaim, start: Start<A>) => Promise<A>
 }
 
 type Key = ReadonlyArray<KeyPart>
@@ -172,8 +172,6 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const keys = pairs.map((pair) => packedKey(rows, definition, (pair as [Key, unknown])[0]))
     return writeChecked(() => keys, wait(encoding, pairs.length).then(puttingAll))
   }
-  const inRange = <A>({ end, start }: Range, work: Start<A>): Promise<A> =>
-    access.inOrder(collection, { start: start.subarray(rows.length), end: end.subarray(rows.length) }, work)
   const clear = async (turn: Turn, all: Range): Promise<number> => {
     const size = new PageSize(clearedRowsMax)
     let count = 0
@@ -191,17 +189,18 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     return count
   }
   const writer: RowWriter = { access, definition, encode, putRow, rows, wait, withSchema, write, writeChecked }
-  const inSteps: InSteps = (range, work) => inRange(range, (turn) => work((body) => begin(turn, body)))
+  const inSteps: InSteps = (claim, work) =>
+    access.inOrder(collection, claim, (turn) => work((body) => begin(turn, body)))
 
   return {
     ...makeTableReader(access, definition, (...list) => writesOfList(writer, inSteps, ...list)),
     put: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("put", 3, surplus)
-      return putOne("put", key, value, options)
+      return putOne("put", partsOf(key), value, options)
     },
     insert: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("insert", 3, surplus)
-      return putOne("insert", key, value, options)
+      return putOne("insert", partsOf(key), value, options)
     },
     putMany: (given, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("putMany", 2, surplus)
@@ -217,15 +216,15 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     },
     update: async (key, change, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("update", 2, surplus, "To change a TTL, use expire or upsert")
-      return updateRow(writer, key, changing(definition, "update", change)) as Promise<O | undefined>
+      return updateRow(writer, partsOf(key), changing(definition, "update", change)) as Promise<O | undefined>
     },
     patch: async (key, fields, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("patch", 2, surplus, "To change a TTL, use expire")
-      return updateRow(writer, key, patching(definition, fields)) as Promise<O | undefined>
+      return updateRow(writer, partsOf(key), patching(definition, fields)) as Promise<O | undefined>
     },
     upsert: (key, change, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("upsert", 3, surplus)
-      return upsertRow(writer, key, change, options) as Promise<O>
+      return upsertRow(writer, partsOf(key), change, options) as Promise<O>
     },
     create: (value, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("create", 2, surplus)
@@ -233,7 +232,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     },
     expire: (key, ttl, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("expire", 2, surplus)
-      return expireRow(writer, key, ttl)
+      return expireRow(writer, partsOf(key), ttl)
     },
     delete: async (...args: ReadonlyArray<unknown>) => {
       const packed = packedKey(rows, definition, keyIn(args))
@@ -258,7 +257,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       checkOptions(collection, keys, ["from", "prefix", "to"])
       checkBoundsSet(collection, "clear", keys)
       const range = rangeOf(definition, keys)
-      return inRange(range, (turn) => clear(turn, range))
+      return access.inOrder(collection, claimOf(rows, range), (turn) => clear(turn, range))
     },
     copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("copyFrom", 2, surplus)

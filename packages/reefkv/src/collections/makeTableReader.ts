@@ -7,7 +7,7 @@ import { valuesOf } from "../common/quickReads.ts"
 import { hasExpired, rowIn } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
 import type { Collection } from "./Collection.ts"
-import type { GivenPrefix } from "./Given.ts"
+import type { GivenBound, GivenPrefix } from "./Given.ts"
 import { handedOut } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import type { FindOptions, IndexListOptions, List, ListOptions } from "./List.ts"
@@ -32,7 +32,7 @@ const prefixOptions = [...rangeOptions, "prefix"].sort()
 type Listing = keyof Lists<Key, unknown, unknown>
 
 interface Lists<K extends Key, O, Result> {
-  list(options?: ListOptions<K, O, GivenPrefix<K>>): Result
+  list(options?: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>>): Result
   by(fields: IndexFields, value: unknown, options?: FindOptions<K, O>): Result
   byAny(fields: IndexFields, values: Iterable<unknown>, options?: FindOptions<K, O>): Result
   listBy(fields: IndexFields, options?: IndexListOptions<unknown, K, O>): Result
@@ -64,7 +64,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       const row = await rowIn(key, await view.get(key), view)
       return row && (handedOut(access, definition, row, key) as O)
     })
-  const list = (options: ListOptions<K, O, GivenPrefix<K>> = {}, ...surplus: ReadonlyArray<unknown>) => {
+  const list = (options: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>> = {}, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("list", 1, surplus)
     checkOptions(name, options, prefixOptions)
     return listed(queryByKeys(definition, options), options)

@@ -66,6 +66,7 @@ export const queryByAny = (
     scope,
     after: placeOfCursor(collection, scope, cursor, (packed) => isKeyOf(definition, packed)),
     rowRange,
+    searches,
     open: async (view, after) => {
       const { hasPaths, index, isLiteral } = await storedIndexOf(shapes, view, whole)
       const has = async ([key, row]: Listed): Promise<boolean> => {

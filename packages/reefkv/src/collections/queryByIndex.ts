@@ -2,6 +2,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { indexOf, join, placesOf, type Range, rowsOf, tupleLength, tuplesWith } from "@reefkv/format/internal"
 import { partOfBytes } from "@reefkv/wire"
+import { firstEntries } from "../common/quickReads.ts"
 import { countKeys, type KeysToCount } from "./countKeys.ts"
 import { placeOfCursor, rangeAfter } from "./cursors.ts"
 import { fieldsOf } from "./indexEntries.ts"
@@ -10,7 +11,7 @@ import type { Finder, Keyed, Query, Scope } from "./Query.ts"
 import { valueToStore } from "./readValue.ts"
 import type { Search } from "./Search.ts"
 import { noGaps } from "./searchGaps.ts"
-import { hitsOf, type Plan, planOf, searchIndex } from "./searchIndex.ts"
+import { hasPlace, hitsOf, type Plan, planOf, searchIndex } from "./searchIndex.ts"
 import type { Shapes } from "./shapes.ts"
 import { aliveKeys, skipKeys } from "./storedKeys.ts"
 
@@ -24,6 +25,7 @@ export const queryByIndex = (shapes: Shapes, whole: Search, cursor: unknown): Qu
   return {
     scope,
     after: placeOfCursor(collection, scope, cursor, fits),
+    searches: [whole],
     rowRange: tuplesWith(rowsOf(collection)),
     open: async (view, after) => {
       const asked = after === undefined ? whole : { ...whole, range: rangeAfter(all, join(head(), after), reverse) }
@@ -44,6 +46,7 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
     const { index } = ready
     // A cursor is a place, and the entries of a unique index are not.
     if (index.isUnique && hasCursor) return undefined
+    for (const hole of search.holes) if ((await firstEntries(view, hole, 1, false)).length > 0) return undefined
     const using = use({ collection, range, index, limit, reverse })
     return (await Promise.all([using, shapes.checkVersion(definition, index, view)]))[0]
   }
@@ -69,7 +72,7 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
       const value = await valueToStore(definition, row, key)
       const places = placesOf(collection, { field: asked.name, isLiteral }, value, key.subarray(rows.length))
       const lowest = places.find((place) => isIn(asked.all, place))
-      return lowest !== undefined && isIn(asked.range, lowest)
+      return lowest !== undefined && hasPlace(asked, lowest)
     }
   }
 }

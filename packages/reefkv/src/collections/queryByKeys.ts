@@ -31,12 +31,13 @@ export const queryByKeys = (
       const passed = await skipKeys(view, { collection, range, limit, reverse })
       return passed && { skipped: passed.skipped, rest: finderOf(view, passed.rest) }
     },
-    has: () => true
+    has: ([key]) => isIn(range, key)
   })
   return {
     scope,
     after: placeOfCursor(collection, scope, cursor, fits),
     rowRange: all,
+    searches: [],
     open: (view, after) => finderOf(view, after === undefined ? all : rangeAfter(all, join(rows, after), reverse))
   }
 }

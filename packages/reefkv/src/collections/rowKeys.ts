@@ -13,8 +13,10 @@ import {
   unpackKey
 } from "@reefkv/format"
 import { CollectionError, errorIn, tooLong } from "../common/errors.ts"
+import { partsOf } from "../common/storedKey.ts"
 import type { Collection } from "./Collection.ts"
 import { within } from "./cursors.ts"
+import { isIn } from "./LowestPlaces.ts"
 
 type Key = ReadonlyArray<KeyPart>
 type Definition = Pick<Collection<Key, never, unknown, string>, "keyTypes" | "name">
@@ -29,12 +31,12 @@ export const isKeyOf = (definition: Definition, packed: Uint8Array): boolean => 
   }
 }
 
-export const rowKey = (rows: Uint8Array, definition: Definition, key: Key): Uint8Array =>
+export const rowKey = (rows: Uint8Array, definition: Definition, key: Key | KeyPart): Uint8Array =>
   join(rows, packedKey(rows, definition, key))
 
 /** The bytes of a key, which belong behind those of `rows`. */
-export const packedKey = (rows: Uint8Array, definition: Definition, key: Key): Uint8Array => {
-  const packed = packKey(checkedKey(definition, key))
+export const packedKey = (rows: Uint8Array, definition: Definition, key: Key | KeyPart): Uint8Array => {
+  const packed = packKey(checkedKey(definition, partsOf(key)))
   const bytes = rows.length + packed.length
   if (bytes <= keyBytesMax) return packed
   throw new CollectionError("invalid-key", tooLong("the key", bytes, keyBytesMax), { collection: definition.name })
@@ -48,7 +50,9 @@ export const checkedKey = (
 ): Key => {
   const shape = () => `[${keyTypes.join(", ")}]`
   if (!Array.isArray(key)) {
-    throw new CollectionError("invalid-key", `a key is an array of ${shape()}, this is ${typeof key}`, { collection })
+    throw new CollectionError("invalid-key", `a ${form} is an array of ${shape()}, this is ${typeof key}`, {
+      collection
+    })
   }
   if (key.length > keyTypes.length || (form === "key" && key.length < keyTypes.length)) {
     throw new CollectionError("invalid-key", `a key has the parts ${shape()}`, { collection, key })
@@ -65,13 +69,14 @@ export const checkedKey = (
 export const keyIn = (args: ReadonlyArray<unknown>): Key =>
   (args.length === 1 && Array.isArray(args[0]) ? args[0] : args) as Key
 
-export interface KeyBounds extends Partial<Record<"from" | "prefix" | "to", Key>> {
+export interface KeyBounds extends Partial<Record<"from" | "to", Key | KeyPart>> {
+  readonly prefix?: Key
   readonly startsWith?: string | undefined
 }
 
 /** A variable that was never set must not widen a write to all rows. */
 export const checkBoundsSet = (collection: string, call: string, options: object): void => {
-  for (const bound of ["from", "prefix", "startsWith", "to"]) {
+  for (const bound of ["from", "prefix", "startsWith", "to", "where"]) {
     if (bound in options && Reflect.get(options, bound) === undefined)
       throw errorIn(collection, `${call}: ${bound} is undefined`)
   }
@@ -104,6 +109,17 @@ export const prefixRangeOf = (definition: Definition, { prefix = [], startsWith 
   )
 }
 
+export const checkInPrefix = (collection: string, bound: string, stored: Uint8Array, prefixed: Range): void => {
+  if (isIn(prefixed, stored)) return
+  throw errorIn(collection, `${bound} must begin with the prefix, as in { prefix: ["ada"], ${bound}: ["ada", 7] }`)
+}
+
+/** A range of stored keys, as the order of writes names it. */
+export const claimOf = (rows: Uint8Array, { end, start }: Range): Range => ({
+  start: start.subarray(rows.length),
+  end: end.subarray(rows.length)
+})
+
 export const rangeOf = (
   definition: Definition,
   bounds: KeyBounds,
@@ -111,10 +127,13 @@ export const rangeOf = (
 ): Range => {
   const { from, prefix, to } = bounds
   if (from === undefined && to === undefined) return prefixed
-  if (prefix !== undefined) throw errorIn(definition.name, "a list has a prefix, or from and to")
-  const boundOf = (parts: Key) => join(rowsOf(definition.name), packKey(checkedKey(definition, parts, "prefix")))
-  const start = from === undefined ? prefixed.start : boundOf(from)
-  return within(prefixed, { start, end: to === undefined ? prefixed.end : boundOf(to) })
+  const boundOf = (bound: string, key: Key | KeyPart): Uint8Array => {
+    const stored = join(rowsOf(definition.name), packKey(checkedKey(definition, partsOf(key), "prefix")))
+    if (prefix !== undefined) checkInPrefix(definition.name, bound, stored, prefixRangeOf(definition, { prefix }))
+    return stored
+  }
+  const start = from === undefined ? prefixed.start : boundOf("from", from)
+  return within(prefixed, { start, end: to === undefined ? prefixed.end : boundOf("to", to) })
 }
 
 export const checkIterable = (collection: string, call: string, given: unknown, what: string): void => {

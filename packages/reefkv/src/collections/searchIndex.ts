@@ -63,8 +63,17 @@ export const inIndex = (search: Search, name: string): Search => {
   const { length } = indexOf(search.definition.name, search.name)
   const moved = (key: Uint8Array) => join(indexOf(search.definition.name, name), key.subarray(length))
   const movedRange = ({ end, start }: Range): Range => ({ start: moved(start), end: moved(end) })
-  return { ...search, name, all: movedRange(search.all), range: movedRange(search.range) }
+  return {
+    ...search,
+    name,
+    all: movedRange(search.all),
+    range: movedRange(search.range),
+    holes: search.holes.map(movedRange)
+  }
 }
+
+export const hasPlace = ({ holes, range }: Search, place: Uint8Array): boolean =>
+  isIn(range, place) && !holes.some((hole) => isIn(hole, place))
 
 /** How a search finds its rows. Without `ready` it reads them all. */
 export interface Plan {
@@ -124,7 +133,9 @@ export const searchIndex = async function* (
         : reading
     const placed = gaps?.merged(page, page.length < size) ?? page
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
-    for (const left = placed.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
+    const left = placed.filter(({ place }) => hasPlace(search, place))
+    skipped += placed.length - left.length
+    while (left.length > 0) {
       const next = left.splice(0, atOnce.rows)
       const hits = mayRepeat ? next.filter((hit) => !lowest.isKnownElsewhere(hit)) : next
       skipped += next.length - hits.length

@@ -27,10 +27,10 @@ export const searchOf = (
 ): Search => {
   const { name: collection } = definition
   const name = nameAmong(definition, [...definition.unique, ...definition.index], fields, "index")
-  const { all, prefixed } = rangesOf(collection, name, wanted)
+  const { all, bounds, holes, prefixed } = rangesOf(collection, name, wanted)
   const isByValue = "value" in wanted
   const isOneValue = isByValue && hasEachField(name, wanted.value)
-  return { definition, name, prefixed, all, range: all, reverse, isByValue, isOneValue }
+  return { definition, name, prefixed, all, range: all, holes, bounds, reverse, isByValue, isOneValue }
 }
 
 /** Checks the arguments of `getBy`. */
@@ -65,17 +65,14 @@ const nameAmong = (
   throw errorIn(collection, `${name} has no ${kind}; there are ${names.map(plainNameOf).join(", ") || "none"}`)
 }
 
-/** The values of a checked bound, for an index on `length` fields. */
-const valuesIn = (bound: unknown, length: number): ReadonlyArray<unknown> =>
-  bound === undefined ? [] : length === 1 ? [bound] : (bound as ReadonlyArray<unknown>)
-
 const rangesOf = (
   collection: string,
   name: string,
   wanted: { readonly value: unknown } | Bounds
-): Pick<Search, "all" | "prefixed"> => {
+): Pick<Search, "all" | "bounds" | "holes" | "prefixed"> => {
   const { length } = fieldsOf(name)
-  const startOf = (given: unknown): Uint8Array => {
+  const bounds: Record<string, ReadonlyArray<unknown>> = {}
+  const startOf = (given: unknown, bound?: string): Uint8Array => {
     const values = length === 1 ? [given] : given
     if (!Array.isArray(values) || values.length > length) {
       throw errorIn(collection, `the index of ${plainNameOf(name)} takes an array of up to ${length} values`)
@@ -86,11 +83,12 @@ const rangesOf = (
       // A variable that was never set must not find these rows.
       if (values[0] === undefined) throw errorIn(collection, `the value is undefined; search for null to find ${rows}`)
     }
+    if (bound !== undefined) bounds[bound] = [...values]
     return indexing({ collection }, () => entryStart(collection, name, values))
   }
   if ("value" in wanted) {
-    const all = tuplesWith(startOf(wanted.value))
-    return { all, prefixed: all }
+    const all = tuplesWith(startOf(wanted.value, "value"))
+    return { all, bounds, holes: [], prefixed: all }
   }
   const { from, prefix, startsWith, to } = wanted
   const textRange = (): Range => {
@@ -99,20 +97,21 @@ const rangesOf = (
     if (before.length < length) return textsWith(startOf(length === 1 ? text : [...before, text]))
     throw errorIn(collection, `startsWith needs a field after the prefix, and ${plainNameOf(name)} has no more`)
   }
-  const head = prefix === undefined ? indexOf(collection, name) : startOf(prefix)
+  const head = prefix === undefined ? indexOf(collection, name) : startOf(prefix, "prefix")
   const prefixed = startsWith === undefined ? tuplesWith(head) : textRange()
   let all = within(prefixed, {
-    start: from === undefined ? prefixed.start : startOf(from),
-    end: to === undefined ? prefixed.end : startOf(to)
+    start: from === undefined ? prefixed.start : startOf(from, "from"),
+    end: to === undefined ? prefixed.end : startOf(to, "to")
   })
   // As in SQL, null is not below any value. Otherwise the deletion of all rows before a date would include those without one.
-  const upper = optionsOfIndex(name).nulls ? valuesIn(to, length) : []
-  for (let at = valuesIn(from, length).length; at < upper.length; at++) {
-    const before = upper.slice(0, at)
-    const { end } = tuplesWith(startOf(length === 1 ? null : [...before, null]))
+  const holes: Array<Range> = []
+  const { from: lower = [], to: upper = [] } = bounds
+  for (let at = optionsOfIndex(name).nulls ? 0 : 1; at < upper.length; at++) {
+    if (lower[at] === null || upper[at] === null || upper[at] === undefined) continue
+    const nulls = tuplesWith(entryStart(collection, name, [...upper.slice(0, at), null]))
     // A range that begins at lower values of the earlier fields has these nulls in its middle.
-    const isAtStart = Buffer.compare(all.start, entryStart(collection, name, before)) >= 0
-    if (isAtStart && upper[at] !== null) all = within(all, { start: end, end: all.end })
+    if (Buffer.compare(all.start, entryStart(collection, name, upper.slice(0, at))) < 0) holes.push(nulls)
+    else all = within(all, { start: nulls.end, end: all.end })
   }
-  return { prefixed, all }
+  return { all, bounds, holes, prefixed }
 }

@@ -79,8 +79,9 @@ export type DatabaseEvent =
    */
   | { readonly type: "watch-waits"; readonly message: string }
   /**
-   * A call of a collection or queue, or a transaction, has taken `slowMs` or longer. `call` is the method, such as `update`,
+   * A call has taken `slowMs` or longer. `call` is the method, such as `update`,
    * `by.toArray` or `transaction`. For a transaction, `collection` has the names that it has used, separated by commas.
+   * It is `db` for the other calls of the database, such as `add`, and `raw` for those of `db.raw`.
    * `rowsRead` leaves out the rows that were only counted, and `attempts` is above 1 after a conflict.
    */
   | {

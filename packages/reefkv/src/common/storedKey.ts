@@ -3,10 +3,15 @@
 import { counterKey, type KeyPart, keyBytesMax, lockKey, problemOf } from "@reefkv/format"
 import { CollectionError, tooLong } from "./errors.ts"
 
+/** A key of one part needs no array. */
+export const partsOf = (key: ReadonlyArray<KeyPart> | KeyPart): ReadonlyArray<KeyPart> =>
+  Array.isArray(key) ? key : [key as KeyPart]
+
 /** Checks the key and returns its stored form. `kind` says what it is the key of. */
-export const storedKey = (key: ReadonlyArray<KeyPart>, kind: "counter" | "lock"): Uint8Array => {
+export const storedKey = (given: ReadonlyArray<KeyPart> | KeyPart, kind: "counter" | "lock"): Uint8Array => {
   const details = { collection: kind }
-  if (!Array.isArray(key) || key.length === 0) {
+  const key = partsOf(given)
+  if (key.length === 0) {
     throw new CollectionError("invalid-key", 'a key is an array, like ["visits"]', details)
   }
   for (const part of key) {

@@ -6,7 +6,7 @@ import type { CountReader } from "../collections/countKeys.ts"
 import { makeTableReader } from "../collections/makeTableReader.ts"
 import type { ShapeReader, Shapes } from "../collections/shapes.ts"
 import { errorIn } from "../common/errors.ts"
-import { storedKey } from "../common/storedKey.ts"
+import { partsOf, storedKey } from "../common/storedKey.ts"
 import type { DatabaseSnapshot } from "../DatabaseSnapshot.ts"
 import { isQueue } from "../queues/queue.ts"
 import { type Counter, readCounter } from "../storedCounter.ts"
@@ -71,8 +71,8 @@ export class QuerySnapshot {
         )
         return Object.assign(table, refusals)
       },
-      total: async (key) => (await this.counter(key)).total,
-      expiresIn: async (key) => (await this.counter(key)).leftMs,
+      total: async (key) => (await this.counter(partsOf(key))).total,
+      expiresIn: async (key) => (await this.counter(partsOf(key))).leftMs,
       timestamp: reader.timestamp
     }
     return Object.assign(view, { add: refusalOf("add") })

@@ -1,0 +1,51 @@
+/** A write to a list refuses the bounds that would give it other rows than they seem to say. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { entryStart, type Range, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
+import { isBytes } from "@reefkv/wire"
+import { errorIn } from "../common/errors.ts"
+import { within } from "./cursors.ts"
+import { fieldsOf } from "./indexEntries.ts"
+import { valueToStore } from "./readValue.ts"
+import { checkInPrefix } from "./rowKeys.ts"
+import type { Search } from "./Search.ts"
+import { searchIndex } from "./searchIndex.ts"
+import type { Shapes } from "./shapes.ts"
+
+const typeOf = (value: unknown): string =>
+  isBytes(value) ? "bytes" : typeof value === "object" ? "Date" : typeof value
+
+export const checkBounds = async (shapes: Shapes, view: KvSnapshot, call: string, search: Search): Promise<void> => {
+  const { all, bounds, definition, name } = search
+  const { prefix = [] } = bounds
+  const rangeWith = (values: ReadonlyArray<unknown>) => tuplesWith(entryStart(definition.name, name, values))
+  /** A schema need not tell its types. An index sorts by type first, so the rows at the ends of a range show if it has several. */
+  const typesIn = async (range: Range, field: string): Promise<ReadonlyArray<string>> => {
+    const types = new Set<string>()
+    for (const reverse of [false, true]) {
+      for await (const [first] of searchIndex(shapes, view, { ...search, all: range, range, reverse }, 1)) {
+        const value = first && (await valueToStore(definition, first[1], first[0]))
+        for (const one of valuesAt(value, field, stepsOf(field))) types.add(typeOf(one))
+      }
+    }
+    return [...types]
+  }
+  for (const [bound, values] of Object.entries(bounds)) {
+    const unset = fieldsOf(name)[values.indexOf(undefined)]
+    if (unset !== undefined)
+      throw errorIn(definition.name, `${call}: ${bound} is undefined for ${unset}; give a value or null`)
+    if (bound !== "from" && bound !== "to") continue
+    checkInPrefix(definition.name, bound, rangeWith(values).start, rangeWith(prefix))
+    for (const [at, field] of fieldsOf(name).slice(0, values.length).entries()) {
+      if (at < prefix.length || values[at] === null) continue
+      const [before, type] = [values.slice(0, at), typeOf(values[at])]
+      const compared = { start: rangeWith([...before, null]).end, end: rangeWith(before).end }
+      const selected = await typesIn(within(compared, all), field)
+      const types = selected.length > 0 ? selected : await typesIn(compared, field)
+      const other = types.find((one) => one !== type)
+      // A field can have several types, and then an empty list is no sign of a mistake.
+      if (other === undefined || (selected.length === 0 && types.length > 1)) continue
+      const problem = `${bound} has the type ${type}, but a row's ${field} has the type ${other}`
+      throw errorIn(definition.name, `${call}: ${problem}. Convert the bound, or select the rows with where`)
+    }
+  }
+}
