@@ -132,6 +132,19 @@ const listOf = <T extends string>(
   allowed: ReadonlyArray<T>
 ): ReadonlyArray<T> => (text === undefined ? allowed : text.split(",").map((one) => oneOf(name, one, allowed)))
 
+const durable = { mustBeDurable: true }
+
+/** A built-in engine is not loaded here, because its code would count in what this process measures. */
+const engineOf = async (name: string, text: string, needs?: typeof durable): Promise<string> => {
+  const known: ReadonlyArray<string> = name === "systems" ? systemNames : engineKinds
+  if (needs === undefined && known.includes(text)) return text
+  const { checkEngine } = await import("@reefkv/process/internal")
+  return checkEngine(text, needs).catch(({ message }: Error) => Promise.reject(new Error(`--${name}: ${message}`)))
+}
+
+const enginesOf = (name: "engine" | "engines" | "systems", usual: ReadonlyArray<string>, needs?: typeof durable) =>
+  Promise.all(values[name]?.split(",").map((one) => engineOf(name, one, needs)) ?? usual)
+
 const operations: ReadonlyArray<OperationKind> = ["put", "get", "batchPut", "batchGet"]
 
 /** Orders are drawn from 32-bit numbers, and the rows that write need further ones. */
@@ -159,17 +172,17 @@ const benches = {
     }),
   micro: (json: string | undefined) =>
     benchMicro({ only: values.only, timeMs: number("time", values.time, 400), directory: values.directory, json }),
-  growth: (json: string | undefined) =>
+  growth: async (json: string | undefined) =>
     benchGrowth({
-      engines: listOf("engine", values.engine, engineKinds),
+      engines: await enginesOf("engine", engineKinds),
       keys: number("keys", values.keys, growthDefaults.keys),
       directory: values.directory,
       json
     }),
-  cluster: (json: string | undefined) =>
+  cluster: async (json: string | undefined) =>
     benchCluster({
       ...clusterDefaults,
-      systems: listOf("systems", values.systems, systemNames),
+      systems: await enginesOf("systems", systemNames),
       operations: listOf("operations", values.operations, operations),
       concurrencies:
         values.concurrency === undefined
@@ -183,9 +196,9 @@ const benches = {
       directory: values.directory,
       json
     }),
-  path: (json: string | undefined) =>
+  path: async (json: string | undefined) =>
     benchPath({
-      engine: oneOf("engine", values.engine ?? pathDefaults.engine, engineKinds),
+      engine: await engineOf("engine", values.engine ?? pathDefaults.engine),
       keys: number("keys", values.keys, pathDefaults.keys),
       against: values.against,
       directory: values.directory,
@@ -213,9 +226,9 @@ const benches = {
       directory: values.directory,
       json
     }),
-  ycsb: (json: string | undefined) =>
+  ycsb: async (json: string | undefined) =>
     benchYcsb({
-      systems: values.systems === undefined ? ycsbDefaults.systems : listOf("systems", values.systems, systemNames),
+      systems: await enginesOf("systems", ycsbDefaults.systems),
       workloads: listOf("workloads", values.workloads, workloadNames),
       records: number("records", values.records, ycsbDefaults.records),
       concurrency: number("concurrency", values.concurrency, ycsbDefaults.concurrency),
@@ -248,19 +261,19 @@ const benches = {
       directory: values.directory,
       json
     }),
-  idle: (json: string | undefined) =>
+  idle: async (json: string | undefined) =>
     benchIdle({
       regions: number("regions", values.regions, idleDefaults.regions),
       spread: number("spread", values.spread, idleDefaults.spread),
-      engine: oneOf("engine", values.engine ?? idleDefaults.engine, engineKinds),
+      engine: await engineOf("engine", values.engine ?? idleDefaults.engine),
       windowSeconds: number("window", values.window, idleDefaults.windowSeconds),
       against: values.against,
       directory: values.directory,
       json
     }),
-  memory: (json: string | undefined) =>
+  memory: async (json: string | undefined) =>
     benchMemory({
-      engine: oneOf("engine", values.engine ?? memoryDefaults.engine, engineKinds),
+      engine: await engineOf("engine", values.engine ?? memoryDefaults.engine),
       keys: number("keys", values.keys, memoryDefaults.keys),
       parts: listOf("only", values.only, memoryParts),
       rows: number("rows", values.rows, memoryDefaults.rows),
@@ -268,9 +281,9 @@ const benches = {
       directory: values.directory,
       json
     }),
-  restart: (json: string | undefined) =>
+  restart: async (json: string | undefined) =>
     benchRestart({
-      engines: listOf("engine", values.engine, restartDefaults.engines),
+      engines: await enginesOf("engine", restartDefaults.engines, durable),
       keys: number("keys", values.keys, restartDefaults.keys),
       directory: values.directory,
       json
@@ -282,9 +295,9 @@ const benches = {
       directory: values.directory,
       json
     }),
-  split: (json: string | undefined) =>
+  split: async (json: string | undefined) =>
     benchSplits({
-      engines: values.engine === undefined ? engineKinds : [oneOf("engine", values.engine, engineKinds)],
+      engines: await enginesOf("engine", engineKinds),
       keys: number("keys", values.keys, splitDefaults.keys),
       directory: values.directory,
       json
@@ -309,18 +322,18 @@ const benches = {
       directory: values.directory,
       json
     }),
-  pressure: (json: string | undefined) =>
+  pressure: async (json: string | undefined) =>
     benchPressure({
-      engines: listOf("engines", values.engines, engineKinds),
+      engines: await enginesOf("engines", engineKinds),
       seconds: number("seconds", values.seconds, pressureDefaults.seconds),
       only: values.only,
       against: values.against,
       directory: values.directory,
       json
     }),
-  txn: (json: string | undefined) =>
+  txn: async (json: string | undefined) =>
     benchTxn({
-      engines: values.engine === undefined ? engineKinds : [oneOf("engine", values.engine, engineKinds)],
+      engines: await enginesOf("engine", engineKinds),
       concurrency: number("concurrency", values.concurrency, txnDefaults.concurrency),
       rounds: number("rounds", values.rounds, txnDefaults.rounds),
       seconds: number("seconds", values.seconds, txnDefaults.seconds),
@@ -331,29 +344,29 @@ const benches = {
       json
     }),
   scaling: (json: string | undefined) => benchScaling({ only: values.only, directory: values.directory, json }),
-  watch: (json: string | undefined) =>
+  watch: async (json: string | undefined) =>
     benchWatch({
-      engine: oneOf("engine", values.engine ?? watchDefaults.engine, engineKinds),
+      engine: await engineOf("engine", values.engine ?? watchDefaults.engine),
       concurrency: number("concurrency", values.concurrency, watchDefaults.concurrency),
       rounds: number("rounds", values.rounds, watchDefaults.rounds),
       seconds: number("seconds", values.seconds, watchDefaults.seconds),
       directory: values.directory,
       json
     }),
-  failover: (json: string | undefined) =>
+  failover: async (json: string | undefined) =>
     values.faults !== undefined
       ? benchFaults({
           faults: listOf("faults", values.faults, faultNames),
           systems: listOf("systems", values.systems, faultSystems),
           role: oneOf("leads", values.leads ?? "all", roleNames),
-          engine: oneOf("engine", values.engine ?? failoverDefaults.engine, ["sqlite", "rocksdb"]),
+          engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
           regions: number("regions", values.regions, faultsDefaults.regions),
           seconds: number("seconds", values.seconds, faultsDefaults.seconds),
           directory: values.directory,
           json
         })
       : benchFailover({
-          engine: oneOf("engine", values.engine ?? failoverDefaults.engine, ["sqlite", "rocksdb"]),
+          engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
           kills: number("kills", values.kills, failoverDefaults.kills),
           stops: number("stops", values.stops, failoverDefaults.stops),
           freezes: number("freezes", values.freezes, failoverDefaults.freezes),
@@ -364,9 +377,9 @@ const benches = {
           directory: values.directory,
           json
         }),
-  aging: (json: string | undefined) =>
+  aging: async (json: string | undefined) =>
     benchAging({
-      engines: listOf("engine", values.engine, agingEngines),
+      engines: await enginesOf("engine", agingEngines, durable),
       systems: listOf("systems", values.systems, agingSystems),
       loads: listOf("workloads", values.workloads, agingLoads),
       lifeSeconds: number("life", values.life, agingDefaults.lifeSeconds),
@@ -384,7 +397,7 @@ const benches = {
     const only = listOf("only", values.only, ["manual", "continuous", ...continuousParts])
     const parts = only.includes("continuous") ? continuousParts : only.filter((part) => part !== "manual")
     const options = {
-      engine: oneOf("engine", values.engine ?? backupDefaults.engine, engineKinds),
+      engine: await engineOf("engine", values.engine ?? backupDefaults.engine),
       megabytes: number("megabytes", values.megabytes, backupDefaults.megabytes),
       concurrency: number("concurrency", values.concurrency, backupDefaults.concurrency),
       rounds: number("rounds", values.rounds, backupDefaults.rounds),

@@ -41,6 +41,8 @@ export const usage = `bun run bench [app|micro|growth|cluster|path|fill|mixed|yc
   --against DIR          another checkout of the project, to compare two versions in one run; for app, cluster, path, fill,
                          mixed, embedded, burst, idle, memory, pressure, spread, txn
 
+Where an option takes an engine's name, it also takes the path or package of your own engine.
+
 app
   --suites LIST          of ${suiteNames.join(", ")} (default all)
   --systems LIST         of ${appSystems.join(", ")}

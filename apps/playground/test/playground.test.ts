@@ -246,3 +246,26 @@ describe("errors", () => {
     testTimeoutMs
   )
 })
+
+test.each([[[]], [["--processes"]]])(
+  "a store whose engine fails shows its error, also with --quiet %j",
+  async (args) => {
+    await using workplace = preparedWorkplace()
+    const engine = join(import.meta.dir, "failingEngine.ts")
+    const playground = play(
+      workplace,
+      "--engine",
+      engine,
+      "--stores",
+      "1",
+      "--load",
+      workplace.data,
+      "--quiet",
+      ...args
+    )
+    const [line] = await playground.waitForLine(/.*has stopped.*/)
+    expect(line).toMatch(/^error: store.\d+ has stopped: .*this batch does not fit/)
+    await playground.stop()
+  },
+  testTimeoutMs
+)

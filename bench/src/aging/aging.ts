@@ -12,7 +12,7 @@ import { etcdVersion } from "../cluster/etcd.ts"
 import { plotSvg } from "../plot.ts"
 import { environment, environmentLine, table, withPrefix, writeJson } from "../report.ts"
 import { type Deleted, type DeletedSizes, diskShareMax, measureDeleted, regionsLeftMax } from "./deleted.ts"
-import { type AgingEngine, clusterSubject, etcdSubject, type Place } from "./subjects.ts"
+import { clusterSubject, etcdSubject, type Place } from "./subjects.ts"
 import { type LoadName, loadNames, measureTenths, type Sizes, type Tenth } from "./tenths.ts"
 
 export { agingEngines } from "./subjects.ts"
@@ -20,7 +20,7 @@ export const agingLoads = [...loadNames, "deleted"] as const
 export const agingSystems = ["embedded", "cluster", "etcd"] as const
 
 export interface AgingOptions extends Sizes, DeletedSizes {
-  readonly engines: ReadonlyArray<AgingEngine>
+  readonly engines: ReadonlyArray<string>
   readonly systems: ReadonlyArray<(typeof agingSystems)[number]>
   readonly loads: ReadonlyArray<(typeof agingLoads)[number]>
   readonly lifeSeconds: number
@@ -78,7 +78,7 @@ const runEmbedded = async (load: LoadName, place: Place, sizes: Sizes): Promise<
   return JSON.parse(output)
 }
 
-const age = (options: AgingOptions, load: LoadName, system: AgingOptions["systems"][number], engine: AgingEngine) =>
+const age = (options: AgingOptions, load: LoadName, system: AgingOptions["systems"][number], engine: string) =>
   inDirectory(options.directory, async (directory) => {
     const place = { directory, engine, lifeMs: options.lifeSeconds * 1_000 }
     if (system === "embedded") return runEmbedded(load, place, options)

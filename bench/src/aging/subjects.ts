@@ -8,10 +8,9 @@ import { keyOf } from "../process/seeded.ts"
 import { inParallel, type Queue, type Subject } from "./Subject.ts"
 
 export const agingEngines = ["sqlite", "rocksdb"] as const
-export type AgingEngine = (typeof agingEngines)[number]
 
 export interface Place {
-  readonly engine: AgingEngine
+  readonly engine: string
   readonly directory: string
   readonly lifeMs: number
 }

@@ -1,11 +1,11 @@
 /** A scheduler and stores of ReefKV as real processes, started with the normal commands. */
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import type { engineKinds } from "@reefkv/config"
 import { type Child, spawnChild, until } from "../process/child.ts"
 import { type Control, openControl, type Route, settleTimeoutMs } from "./control.ts"
 
-export type Engine = (typeof engineKinds)[number]
+/** The name of a built-in engine, or the absolute path of a module. */
+export type Engine = string
 
 export interface ReefOptions {
   readonly engine: Engine

@@ -15,7 +15,7 @@ import type { Target } from "./Target.ts"
 
 export const etcdName = "etcd"
 export const systemNames = [etcdName, ...engineKinds] as const
-export type SystemName = (typeof systemNames)[number]
+export type SystemName = typeof etcdName | Engine
 
 export interface Entrant {
   /** As in the results. */

@@ -5,12 +5,9 @@
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { engineKinds } from "@reefkv/config"
-import { type EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
-import { makeMemoryEngine } from "@reefkv/engine-memory"
-import { makeRocksdbEngine } from "@reefkv/engine-rocksdb"
-import { makeSqliteEngine } from "@reefkv/engine-sqlite"
-import { Effect, type Scope } from "effect"
+import { type EngineService, Engine as EngineTag, WriteBatch } from "@reefkv/engine"
+import { loadEngine } from "@reefkv/process"
+import { Effect } from "effect"
 import type { Engine } from "../cluster/reefkv.ts"
 import { drive } from "../micro/run.ts"
 import { randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
@@ -48,10 +45,11 @@ export const benchGrowth = async (options: GrowthOptions): Promise<void> => {
   const rows: Array<GrowthRow> = []
   try {
     // Memory last: what it leaves in the heap would slow the others down.
-    for (const engine of engineKinds.filter((one) => options.engines.includes(one))) {
-      const opened = open(engine, join(directory, engine))
+    for (const engine of options.engines.toSorted((a, b) => Number(a === "memory") - Number(b === "memory"))) {
+      const { kind, layer } = await Effect.runPromise(loadEngine(engine))
+      const measuring = Effect.flatMap(EngineTag, (one) => measured(kind, one, options.keys))
       rows.push(
-        await Effect.runPromise(Effect.scoped(Effect.flatMap(opened, (one) => measured(engine, one, options.keys))))
+        await Effect.runPromise(Effect.provide(measuring, layer({ directory: join(directory, `${rows.length}`) })))
       )
     }
   } finally {
@@ -72,17 +70,6 @@ export const benchGrowth = async (options: GrowthOptions): Promise<void> => {
     )}`
   )
   await writeJson(options.json, { environment: env, rows })
-}
-
-const open = (engine: Engine, directory: string): Effect.Effect<EngineService, EngineError, Scope.Scope> => {
-  switch (engine) {
-    case "sqlite":
-      return makeSqliteEngine({ directory })
-    case "rocksdb":
-      return makeRocksdbEngine({ directory })
-    case "memory":
-      return Effect.sync(() => makeMemoryEngine())
-  }
 }
 
 const measured = (name: Engine, engine: EngineService, keys: number) =>

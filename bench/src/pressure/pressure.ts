@@ -47,7 +47,7 @@ export const benchPressure = async (options: PressureOptions): Promise<void> => 
 
 const measure = async (entrant: Entrant, options: PressureOptions): Promise<ReadonlyArray<PressureRow>> => {
   const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-bench-pressure-"))
-  const engine = entrant.system as Engine
+  const engine = entrant.system
   const clients = new Map<number, Kv>()
   let cluster: ReefCluster | undefined
   try {
