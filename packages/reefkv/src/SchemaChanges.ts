@@ -27,7 +27,7 @@ export interface SchemaChanges {
   indexed<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): Promise<void>
   /**
    * Compares the indexes and expiry entries of the collection with its rows, as the definition reads them. With `repair`,
-   * it corrects the entries, and stores indexed and generated defaults in the rows that lack them. Storing a row is a
+   * it corrects the entries, and stores each row with the values of its defaults and migrations. Storing a row is a
    * write by the definition, so it also stores new migrations.
    */
   checkIndexes<K extends Key, I, O, F extends IndexFields>(

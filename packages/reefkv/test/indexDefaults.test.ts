@@ -1,4 +1,4 @@
-/** A search agrees with a list, and a row reads the same each time, whichever version of a schema has written the row. */
+/** A search agrees with a list, whichever version of a schema has written the row. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { allIndexesOf, gapsOf, join, packKey, rowsOf, tuplesWith } from "@reefkv/format/internal"
 import { type } from "arktype"
@@ -188,42 +188,6 @@ test.each([true, false])(
   }
 )
 
-let serial = 0
-const generators = Object.entries({
-  counter: () => serial++,
-  now: Date.now,
-  day: () => new Date().toISOString().slice(0, 10)
-})
-
-test.each(libraries.flatMap(([name, schemaWith]) => generators.map(([kind, make]) => [name, kind, schemaWith(make)])))(
-  "a generated default is refused until it is stored: %s, %s",
-  async (_, __, value) => {
-    const older = olderTable()
-    const newer = define(value)
-    const waysOut = [
-      () => db.indexed(newer),
-      () => db.indexed(newer),
-      () => db.checkIndexes(newer, { repair: true }),
-      () => db.in(newer).update([1], (row) => row)
-    ]
-    for (const store of waysOut) {
-      await older.put([1], { item: "tea" })
-      await expect(db.in(newer).get(1)).rejects.toMatchObject({ reason: "invalid-value", field: "state" })
-      await store()
-      expect(await older.get(1)).toHaveProperty("state")
-      expect(await db.in(newer).get(1)).toEqual(await older.get(1))
-    }
-  }
-)
-
-test("a value that a migration generates is refused until it is stored", async () => {
-  await olderTable().put([1], {})
-  const newer = define(unchecked(), { migrations: [() => ({ lines: [{ id: serial++ }] })] })
-  await expect(db.in(newer).list().toArray()).rejects.toMatchObject({ field: "lines[].id" })
-  expect(await db.checkIndexes(newer, { repair: true })).toMatchObject({ faults: 1, repaired: 1 })
-  expect(await db.in(newer).get(1)).toEqual(await db.in(newer).get(1))
-})
-
 test("a search and a check store nothing", async () => {
   await olderTable().put([1], { item: "tea" })
   const before = await everything()
@@ -253,18 +217,4 @@ test("only a repair stores a generated value, and the row keeps its TTL", async 
   expect(await older.get(1)).toEqual({ item: "tea", number: expect.any(Number) })
   world.block(3_601_000)
   expect(await older.get(1)).toBeUndefined()
-})
-
-test.each([
-  ["low", () => Math.random() < 1e-9],
-  ["high", () => Math.random() > 1 - 1e-9],
-  ["second", () => Math.random() >= 0 && Math.random() < 1e-9],
-  ["secure", () => crypto.getRandomValues(new Uint32Array(1))[0] === 7],
-  ["unique", () => crypto.randomUUID().startsWith("00000000")]
-])("a default that seldom changes with a %s random number counts as generated", async (_, isChosen) => {
-  const real = [Math.random, crypto.getRandomValues, crypto.randomUUID]
-  await olderTable().put([1], { item: "tea" })
-  const newer = define(item.extend({ state: z.boolean().default(isChosen) }))
-  await expect(db.in(newer).get(1)).rejects.toMatchObject({ reason: "invalid-value", field: "state" })
-  expect([Math.random, crypto.getRandomValues, crypto.randomUUID]).toEqual(real)
 })

@@ -137,7 +137,8 @@ export class Indexer {
       // Before the filling, because a row may fit an added index only after its migrations.
       await refreshIndexes(work, definition)
       const needs = await needsOf(definition)
-      for (const { error, field, unique } of await fillIndexes(work, collection)) {
+      const onAbsent = (field: string) => work.shapes.unstored.onUnindexed(definition, field)
+      for (const { error, field, unique } of await fillIndexes(work, collection, onAbsent)) {
         if (needs.some((need) => isSameKind(need, { field: declaredNameOf(field), unique }))) throw error
       }
     })

@@ -4,8 +4,11 @@ import type { AnyCollection } from "./Collection.ts"
 
 /** How a read can give a field a value that is not stored. */
 export interface FieldDefault extends Pick<DefaultedField, "constants" | "field" | "sources"> {
-  /** A `conditional` field has a default in some rows, or behind a transform. A `transformed` one has only a transform above it. */
-  readonly kind: "constant" | "generated" | "conditional" | "transformed"
+  /**
+   * A `timed` default gives a time near the present, so it may change. A `conditional` field has a default in some rows, or behind
+   * a transform. A `transformed` one has only a transform above it.
+   */
+  readonly kind: "constant" | "generated" | "timed" | "conditional" | "transformed"
 }
 
 /** What must be known of a collection to write its rows. */

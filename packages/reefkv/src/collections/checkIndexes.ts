@@ -11,9 +11,9 @@ import {
   stepsOf
 } from "@reefkv/format/internal"
 import { errorIn } from "../common/errors.ts"
-import type { Schema } from "../schemas/parts.ts"
+import { partOf } from "../schemas/libraries.ts"
+import { outputOfField, outputPartOf, type Schema } from "../schemas/parts.ts"
 import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
-import { outlineOf } from "./schemaOutline.ts"
 
 interface Definition {
   readonly name: string
@@ -50,7 +50,8 @@ export const checkIndexes = (
     throw refusal(name, "a field has one index at most")
   const withPaths = indexes.map(nameOf).filter((one) => fieldsOf(one).some((field) => stepsOf(field)?.length !== 1))
   // If the schema does not show its fields, each text can be the name of one, and the store can have an index on it.
-  if (withPaths.length > 0 && outlineOf(schema).type === "object") checkAddedIndexes({ name, schema }, withPaths)
+  if (withPaths.length > 0 && outputPartOf(partOf(schema)).output === "object")
+    checkAddedIndexes({ name, schema }, withPaths)
 }
 
 const checkIndexOptions = (
@@ -102,16 +103,13 @@ export const noteProperties = ({ index, schema, unique }: Indexed, value: unknow
 
 /** As `checkAddedIndexes`, for a read. It has no value that could show a name to be a property, so the first write decides. */
 export const checkSearchedIndexes = (definition: Definition, added: ReadonlyArray<string>): void => {
-  const showsFields = outlineOf(definition.schema).type === "object"
+  const showsFields = outputPartOf(partOf(definition.schema)).output === "object"
   const isPath = (field: string) => stepsOf(field) !== undefined
   checkAddedIndexes(definition, showsFields ? added : added.filter((name) => fieldsOf(name).every(isPath)))
 }
 
-const isProperty = (schema: Schema, field: string): boolean => {
-  if (seenProperties.get(schema)?.has(field) === true) return true
-  const outline = outlineOf(schema)
-  return outline.type === "object" && outline.fields.has(field)
-}
+const isProperty = (schema: Schema, field: string): boolean =>
+  seenProperties.get(schema)?.has(field) === true || outputOfField(outputPartOf(partOf(schema)), field) !== undefined
 
 const problemOfField = (schema: Schema, field: string): string | undefined => {
   const steps = isProperty(schema, field) ? [field] : stepsOf(field)
@@ -119,24 +117,24 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
     return 'a path has names with dots between them, and [] after the name of an array, like "address.city" or "items[].sku"'
   }
   if (steps.includes("__proto__")) return "a stored value cannot have a property __proto__"
-  let outline = outlineOf(schema)
+  let part = outputPartOf(partOf(schema))
   for (const [at, step] of steps.entries()) {
     // A row that is no object can have fields that its schema does not list, such as `length`.
-    if (outline.type === "unknown" || (at === 0 && outline.type !== "object")) return undefined
+    if (part.output === undefined || (at === 0 && part.output !== "object")) return undefined
     const parent = at === 0 ? "the schema" : pathOf(steps, at)
-    if (outline.type === "array") {
+    if (part.output === "array") {
       if (step !== eachElement) return `${parent} is an array; its elements are ${parent}[]`
-      outline = outlineOf(outline.element)
+      part = outputPartOf((part.element ?? part.rest)?.())
     } else if (step === eachElement) return `${parent} is no array`
-    else if (outline.type === "ordered") return `${parent} has no fields`
+    else if (part.output === "ordered") return `${parent} has no fields`
     else {
-      const next = outline.fields.get(step)
-      if (next === undefined && outline.isOpen) return undefined
+      const next = outputOfField(part, step)
+      if (next === undefined && (part.others ?? part.rest) !== undefined) return undefined
       if (next === undefined)
-        return `${parent} has no field ${step}; there are ${[...outline.fields.keys()].join(", ") || "none"}`
-      outline = outlineOf(next)
+        return `${parent} has no field ${step}; there are ${part.fields?.map(({ name }) => name).join(", ") || "none"}`
+      part = next
     }
   }
-  if (outline.type === "array") return `it is an array; an index on its elements is ${shown(field + eachElement)}`
-  return outline.type === "object" ? "it is an object, which has no order; name one of its fields" : undefined
+  if (part.output === "array") return `it is an array; an index on its elements is ${shown(field + eachElement)}`
+  return part.output === "object" ? "it is an object, which has no order; name one of its fields" : undefined
 }

@@ -6,11 +6,11 @@
  * conflict and runs again.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { decodeValue, isLiteralInShape, unpackKey } from "@reefkv/format/internal"
+import { decodeValue, isLiteralInShape, lacksField, unpackKey } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { CollectionError } from "../common/errors.ts"
 import { forEachRow, type Others, pageKeysMax, type Visit } from "./forEachRow.ts"
-import { entriesOf } from "./indexEntries.ts"
+import { entriesOf, fieldsOf } from "./indexEntries.ts"
 import { removeIndexes } from "./removeIndexes.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 import {
@@ -24,6 +24,9 @@ import {
 } from "./storedShape.ts"
 import { claimEntries, writeRow } from "./writeRow.ts"
 
+/** Called for each indexed field that some row lacks. */
+type OnAbsent = (field: string) => void
+
 export interface RefusedIndex extends AddedIndex {
   readonly error: CollectionError
 }
@@ -32,7 +35,11 @@ export interface RefusedIndex extends AddedIndex {
  * Returns the indexes that the rows do not fit, for example because two of them have the same value in a unique field. Such an index is
  * removed with its entries, so no write is refused because of it.
  */
-export const fillIndexes = async (work: ShapeWork, collection: string): Promise<ReadonlyArray<RefusedIndex>> => {
+export const fillIndexes = async (
+  work: ShapeWork,
+  collection: string,
+  onAbsent?: OnAbsent
+): Promise<ReadonlyArray<RefusedIndex>> => {
   const { signal, store } = work
   const refused = new Map<string, RefusedIndex>()
   for (;;) {
@@ -41,7 +48,7 @@ export const fillIndexes = async (work: ShapeWork, collection: string): Promise<
     if (shape === undefined || added === undefined) return [...refused.values()]
     await outlastLease(work)
     try {
-      if (added.state === "writes") await fill(store, collection, shape, added, signal)
+      if (added.state === "writes") await fill(store, collection, shape, added, signal, onAbsent)
     } catch (error) {
       if (!(error instanceof CollectionError)) throw error
       refused.set(added.field, { ...added, error })
@@ -60,7 +67,8 @@ const fill = async (
   collection: string,
   shape: StoredShape,
   { field, unique: isUnique }: AddedIndex,
-  signal: AbortSignal
+  signal: AbortSignal,
+  onAbsent: OnAbsent | undefined
 ): Promise<void> => {
   const target = targetOf(collection, shape)
   const index = { field, isUnique, isLiteral: isLiteralInShape(shape, field) }
@@ -75,8 +83,11 @@ const fill = async (
     const holders = await txn.getMany(entries)
     free = new Set(entries.filter((_, i) => holders[i] === undefined).map(mapKey))
   }
+  const inAllRows = new Set(fieldsOf(field))
   const addEntries: Visit = async (txn, packed, row) => {
-    const entries = entriesOf(collection, index, decodeValue(row.encoded), packed, () => unpackKey(packed, shape.key))
+    const value = decodeValue(row.encoded)
+    for (const name of inAllRows) if (lacksField(value, name) && inAllRows.delete(name)) onAbsent?.(name)
+    const entries = entriesOf(collection, index, value, packed, () => unpackKey(packed, shape.key))
     const mayBeTaken = isUnique && entries.filter((entry) => !free.delete(mapKey(entry))).length > 0
     if (mayBeTaken) await claimEntries(txn, target, index, entries, packed)
     for (const entry of entries) txn.put(entry, packed)

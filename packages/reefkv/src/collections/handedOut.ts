@@ -66,7 +66,7 @@ const entryIn = <K, V>(
 
 /** Works like `readValue`. */
 export const handedOut = (scope: ReadScope, definition: AnyCollection, row: Row, key: Uint8Array): unknown => {
-  const value = readValue(definition, row, key)
+  const value = readValue(definition, row, key, scope.shapes)
   return value instanceof Promise
     ? value.then((ready) => remembered(scope, definition, row, key, ready))
     : remembered(scope, definition, row, key, value)

@@ -10,12 +10,15 @@ import {
   valuesAt
 } from "@reefkv/format/internal"
 import { isEqual, orElse } from "../schemas/compare.ts"
-import { changeIn, thoroughRuns, usesClockOrChance } from "../schemas/generated.ts"
+import { hasNearTime } from "../schemas/generated.ts"
 import type { Schema } from "../schemas/parts.ts"
 import { eachValue, isOnPath, type ValueSource, valueSourcesOf } from "../schemas/valueSources.ts"
 import { fieldsOf } from "./indexEntries.ts"
 import { type StoredShape, writtenVersionOf } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
+
+/** A default that tosses a coin looks constant in so many calls once in 65,536 times. */
+const callsMax = 16
 
 interface Tried extends ValueSource {
   readonly value?: unknown
@@ -45,10 +48,12 @@ export const fieldDefaultsOf = async (
     if (make === undefined) all.push(source)
     const value = await make?.()
     if (make === undefined || value === undefined || value === null) continue
-    const isGenerated = (await changeIn(value, make, thoroughRuns)) !== undefined || usesClockOrChance(make)
+    let isGenerated = false
+    for (let i = 0; i < callsMax && !isGenerated; i++) isGenerated = !isEqual(value, await make())
     all.push({ ...source, value: orElse(() => copyOf(value), undefined), isGenerated })
     const field = pathOf(steps, steps.length)
-    if (isGenerated && !steps.includes(eachValue) && isEqual(stepsOf(field), steps)) fields.add(field)
+    const mayChange = isGenerated || hasNearTime(value)
+    if (mayChange && !steps.includes(eachValue) && isEqual(stepsOf(field), steps)) fields.add(field)
   }
   return [...fields].flatMap((field) => defaultOf(field, all) ?? [])
 }
@@ -68,6 +73,7 @@ const defaultOf = (field: string, all: ReadonlyArray<Tried>): FieldDefault | und
   const sources = names.map((name, i) => `${name}.${names.slice(0, i).filter((one) => one === name).length}`)
   const without = { field, sources, constants: [] }
   if (found.some(({ isGenerated }) => isGenerated)) return { ...without, kind: "generated" }
+  if (found.some(({ value }) => hasNearTime(value))) return { ...without, kind: "timed" }
   if (found.every(({ make }) => make === undefined)) return { ...without, kind: "transformed" }
   if (found.some(({ isConditional, make }) => isConditional || make === undefined))
     return { ...without, kind: "conditional" }

@@ -1,13 +1,13 @@
-/** Stores a row as a definition reads it, if an index or a generated value needs that. */
+/** Stores a row as a definition reads it, if an index, a generated default or a repair needs that. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { decodeValue, join, lacksField, type Row, rowsOf, unpackKey } from "@reefkv/format/internal"
 import { isEqual } from "../schemas/compare.ts"
 import { olderForm } from "../schemas/olderForm.ts"
 import { encoded } from "../schemas/validated.ts"
-import { type Added, withAbsent } from "../schemas/withDefaults.ts"
+import { withAbsent } from "../schemas/withDefaults.ts"
 import { valuesOf } from "./indexDefaults.ts"
 import { areSameEntries, entriesOf } from "./indexEntries.ts"
-import { generatedIn, valueToStore } from "./readValue.ts"
+import { valueToStore } from "./readValue.ts"
 import type { AnyCollection, Shapes } from "./shapes.ts"
 import { gapKeyOf, gapsIn } from "./writeGaps.ts"
 import { writeRow } from "./writeRow.ts"
@@ -18,16 +18,15 @@ export const refreshRow = async (
   shapes: Shapes,
   definition: AnyCollection,
   packed: Uint8Array,
-  row: Row
+  row: Row,
+  isRepair = false
 ): Promise<ReadonlyArray<string>> => {
   const { keyTypes, migrations, name: collection } = definition
   const { limit, target, version } = await shapes.forWrite(definition)
   const details = { collection, key: unpackKey(packed, keyTypes) }
   const key = join(rowsOf(collection), packed)
   const stored = decodeValue(row.encoded)
-  const added: Added = []
-  let value = await valueToStore(definition, row, key, added)
-  const isGenerated = (await generatedIn(definition, row, key, value, added)) !== undefined
+  let value = await valueToStore(definition, row, key, undefined, isRepair)
   if (version < migrations.length) {
     value = await olderForm(definition, value, version, details)
     // The row may hold what only the older program uses, so it only gains the defaults.
@@ -40,7 +39,8 @@ export const refreshRow = async (
   const isSame = target.indexes.every((index) =>
     areSameEntries(entriesOf(collection, index, stored, packed), entriesOf(collection, index, value, packed))
   )
-  if (isGenerated || !isSame || filled.length > 0) {
+  const isRepaired = isRepair && (row.version !== version || !isEqual(stored, value))
+  if (isRepaired || !isSame || filled.length > 0) {
     txn.limitCommit(limit)
     await writeRow(txn, target, packed, row, { ...row, encoded: encoded(value, details), version })
   } else if (lacking.length > 0) {

@@ -67,7 +67,7 @@ const overlap = (a: Range, b: Range): boolean =>
 const mayMatch = ({ all, definition, isByValue, name }: Search, { constants, field, kind }: FieldDefault): boolean => {
   if (fieldsOf(name)[0] !== field) return true
   if (optionsOfIndex(name).nulls && overlap(all, tuplesWith(entryStart(definition.name, name, [null])))) return true
-  // No program has seen a generated value that is not stored, so none can ask for it.
+  // A generated value that is not stored differs at the next read, so no search can find its row by it.
   if (kind !== "constant") return kind !== "generated" || !isByValue
   return constants
     .flatMap((constant) => valuesFrom(constant, field))

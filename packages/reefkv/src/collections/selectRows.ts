@@ -2,7 +2,7 @@
 import { rowsOf, shown, unpackKey } from "@reefkv/format"
 import { CollectionError, errorIn, messageOfThrown } from "../common/errors.ts"
 import { Turns } from "../common/Turns.ts"
-import { andThen } from "../schemas/generated.ts"
+import { andThen } from "../schemas/Part.ts"
 import type { AnyCollection } from "./Collection.ts"
 import type { FindOptions } from "./List.ts"
 import type { Finder, Keyed, Listed, Pages } from "./Query.ts"

@@ -47,6 +47,7 @@ import {
   writtenVersionOf
 } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
+import { UnstoredValues } from "./UnstoredValues.ts"
 import type { Target } from "./writeRow.ts"
 
 export type { AnyCollection }
@@ -96,6 +97,7 @@ interface Writer {
 const closeGapsEveryMs = 10_000
 
 export class Shapes {
+  readonly unstored: UnstoredValues
   private readonly store: ByteStore
   private readonly clock: Clock
   private readonly leaseMs: number
@@ -122,6 +124,7 @@ export class Shapes {
     onIncomplete: (definition: AnyCollection) => void,
     onEvent: OnEvent
   ) {
+    this.unstored = new UnstoredValues(onEvent)
     this.store = store
     this.clock = clock
     this.leaseMs = leaseMs

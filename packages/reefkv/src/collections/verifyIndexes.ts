@@ -2,6 +2,7 @@
 import type { KvTransaction } from "@reefkv/client/facade"
 import {
   decodeValue,
+  eachElement,
   gapsOf,
   isLiteralInShape,
   join,
@@ -15,29 +16,35 @@ import { compareIndexes, type IndexFault, type IndexReport } from "@reefkv/forma
 import { equalBytes } from "@reefkv/wire"
 import { CollectionError } from "../common/errors.ts"
 import { refuseWhileRestoring } from "../common/isRestoring.ts"
+import { hasNearTime } from "../schemas/generated.ts"
+import { differenceOf } from "../schemas/olderForm.ts"
 import type { Added } from "../schemas/withDefaults.ts"
 import { type AnyCollection, needsOf, searchedIn } from "./fitShape.ts"
 import { areSameEntries, entriesOf } from "./indexEntries.ts"
-import { generatedIn, valueToStore } from "./readValue.ts"
+import { valueToStore } from "./readValue.ts"
 import { refreshRow } from "./refreshRow.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 import { readShape, type StoredShape } from "./storedShape.ts"
 
 type Finding = Pick<IndexFault, "field" | "type">
 
+/** Undefined if the row is stored as it is read. */
 const findingsIn = async (
   txn: KvTransaction,
   definition: AnyCollection,
   shape: StoredShape,
   packed: Uint8Array,
   row: Row
-): Promise<ReadonlyArray<Finding>> => {
+): Promise<ReadonlyArray<Finding> | undefined> => {
   const { migrations, name: collection } = definition
   const key = join(rowsOf(collection), packed)
   const added: Added = []
-  const value = await valueToStore(definition, row, key, added)
-  if (added.length === 0 && row.version === migrations.length) return []
-  const path = await generatedIn(definition, row, key, value, added)
+  const value = await valueToStore(definition, row, key, added, true)
+  if (added.length === 0 && row.version === migrations.length) return undefined
+  const again = await valueToStore(definition, row, key, undefined, true)
+  const path =
+    added.find(([, part]) => hasNearTime(part))?.[0] ??
+    differenceOf(value, again)?.map((step) => (/^\d+$/.test(String(step)) ? eachElement : String(step)))
   if (path !== undefined) return [{ type: "generated", field: pathOf(path, path.length) }]
   const stored = decodeValue(row.encoded)
   const findings: Array<Finding> = []
@@ -71,7 +78,9 @@ export const verifyIndexes = async (
     shapesByPage.set(txn, shape)
     try {
       const findings = await findingsIn(txn, definition, shape, packed, row)
-      if (repair && findings.length > 0) await refreshRow(txn, shapes, definition, packed, row)
+      if (findings === undefined) return []
+      // A value that was the same twice can still differ tomorrow, so a repair stores all of them.
+      if (repair) await refreshRow(txn, shapes, definition, packed, row, true)
       return findings.map((finding) => ({ ...finding, key: unpackKey(packed, keyTypes), isRepaired: repair }))
     } catch (error) {
       if (!(error instanceof CollectionError) || error.reason === "other-shape") throw error

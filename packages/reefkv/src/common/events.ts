@@ -20,6 +20,8 @@ export type DatabaseEvent =
   | { readonly type: "index-refused"; readonly collection: string; readonly error: CollectionError }
   /** A declared index was dropped, or waits for a write or for `upgrade`, so searches may read all rows. */
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
+  /** Old rows lack a value that a default, a transform or a migration makes. `field` is empty for a migration. */
+  | { readonly type: "value-not-stored"; readonly collection: string; readonly field: string; readonly message: string }
   /** Files of an embedded database are damaged. Calls that need these files fail. */
   | { readonly type: "damaged"; readonly message: string }
   /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
@@ -119,6 +121,7 @@ export const warn: OnEvent = (event) => {
   }
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
+  if (event.type === "value-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)
   if (event.type === "certificate-ends" || event.type === "half-restored") print(event.message)
   if (event.type === "backup-stalled" || event.type === "backup-incomplete") print(event.message)

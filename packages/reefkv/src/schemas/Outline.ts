@@ -1,5 +1,6 @@
 /** Which fields and values a schema knows, in the same terms for all libraries. inputOutlineOf.ts reads it from their schemas. */
 
+import type { Part } from "./Part.ts"
 import { isFields } from "./withDefaults.ts"
 
 /** Parts are read when they are needed, because a recursive schema has no end. */
@@ -9,6 +10,8 @@ export type Outline = () => ReadonlyArray<Option>
 export type Option = Kind & {
   /** A transform makes the stored value from this input, and may change it again in a second run. */
   readonly isMade?: boolean
+  /** The outermost part of the schema at this place. */
+  readonly part?: Part
 }
 
 type Kind =

@@ -90,7 +90,7 @@ const withChanges = (stored: unknown, base: unknown, next: unknown, path: Path, 
 }
 
 /** The path of the first part that differs. A field that is undefined equals one that is absent. */
-const differenceOf = (a: unknown, b: unknown): Array<unknown> | undefined => {
+export const differenceOf = (a: unknown, b: unknown): Array<unknown> | undefined => {
   if (isEqual(a, b)) return undefined
   const areArrays = Array.isArray(a) && Array.isArray(b) && a.length === b.length
   if (!areArrays && !(isFields(a) && isFields(b))) return []

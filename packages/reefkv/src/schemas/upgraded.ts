@@ -69,7 +69,12 @@ export const upgraded = (
   added?: Added
 ): unknown => {
   if (version > migrations.length) throw newerVersion(version, migrations.length, details())
-  return withDefaults(schema, migrated(migrations, stored, version, migrations.length, details), added)
+  return withDefaults(
+    schema,
+    migrated(migrations, stored, version, migrations.length, details),
+    added,
+    version < migrations.length
+  )
 }
 
 /** Takes a value from one version to another, in either direction. May change `given`. */

@@ -4,8 +4,11 @@
  */
 
 import { copyOf, eachElement, kindOf } from "@reefkv/format/internal"
-import type { StandardSchemaV1 } from "@standard-schema/spec"
-import { type Schema, structureOf } from "./parts.ts"
+import { partOf } from "./libraries.ts"
+import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
+import { isUnchecked, mayHaveDefaults } from "./parts.ts"
+
+export { tried } from "./Part.ts"
 
 export type Fields = Record<string, unknown>
 
@@ -20,54 +23,104 @@ type Trail = { readonly step: string; readonly parent: Trail } | undefined
 
 const stepsTo = (trail: Trail): Array<string> => (trail === undefined ? [] : [...stepsTo(trail.parent), trail.step])
 
-/** Changes the value in place and returns it; a promise of it only if the schema is asynchronous. */
-export const withDefaults = (schema: Schema, value: unknown, added?: Added): unknown => {
-  const pending: Array<Promise<void>> = []
-  fill(schema, value, pending, added, undefined)
-  return pending.length === 0 ? value : Promise.all(pending).then(() => value)
-}
-
-const fill = (
-  schema: Schema,
-  value: unknown,
-  pending: Array<Promise<void>>,
-  added: Added | undefined,
-  parent: Trail
-): void => {
-  if (typeof value !== "object" || value === null) return
-  const structure = structureOf(schema)
-  if (structure.type === "wrapper") fill(structure.inner, value, pending, added, parent)
-  else if (structure.type === "array" && Array.isArray(value)) {
-    for (const element of value) fill(structure.element, element, pending, added, { step: eachElement, parent })
-  } else if (structure.type === "object" && isFields(value)) {
-    for (const [name, field] of structure.fields) {
-      if (value[name] !== undefined) fill(field, value[name], pending, added, { step: name, parent })
-      else probe(field, undefined, pending, (output) => addAbsent(value, { [name]: output }, added, parent))
+/**
+ * Changes the value in place and returns it; a promise of it only if the schema is asynchronous. A complete value runs no
+ * transform. With `computes`, the transforms of objects run anyway, for the fields that they add.
+ */
+export const withDefaults = (schema: Schema, row: unknown, added?: Added, computes = false): unknown => {
+  if (isUnchecked(schema) || !mayHaveDefaults(partOf(schema))) return row
+  const pending: Array<unknown> = []
+  let needsWhole = false
+  const add = (value: unknown, output: unknown, parent: Trail): void => {
+    const adding = andThen(output, (ready) => addAbsent(value, ready, added, parent))
+    if (adding instanceof Promise) pending.push(adding)
+  }
+  const fill = (part: Part, value: unknown, parent: Trail): void => {
+    if (typeof value !== "object" || value === null || !mayHaveDefaults(part)) return
+    if (runsAsWhole(part)) {
+      if (!isIncomplete(part, value, computes, true)) return
+      if (part.schema === undefined) needsWhole = true
+      else add(value, outputFor(part.schema, copyOf(value)), parent)
+      return
     }
-  } else if (structure.type === "opaque") {
-    probe(schema, copyOf(value), pending, (output) => addAbsent(value, output, added, parent))
+    for (const inner of part.inner ?? []) fill(inner(), value, parent)
+    for (const [step, inner, child] of childrenOf(part, value)) fill(inner(), child, { step, parent })
+    if (!isFields(value)) return
+    for (const { make, name } of defaultedFieldsOf(part)) {
+      if (value[name] !== undefined) continue
+      const output = andThen(make?.(), (made) => ({ [name]: made }))
+      add(value, output, parent)
+    }
   }
+  fill(partOf(schema), row, undefined)
+  if (needsWhole) add(row, outputFor(schema, copyOf(row)), undefined)
+  return pending.length === 0 ? row : Promise.all(pending).then(() => row)
 }
 
-const probe = (schema: Schema, input: unknown, pending: Array<Promise<void>>, use: (output: unknown) => void): void => {
-  const onResult = (result: Result): void => {
-    if (result !== undefined && result.issues === undefined) use(result.value)
+/** Only the library can choose the member of a union, or tell what a transform makes of a default. */
+const runsAsWhole = ({ fields, isIndivisible, isMade, isOpaque, keys, members }: Part): boolean =>
+  isIndivisible || isOpaque || (isMade && fields === undefined) || (members ?? keys) !== undefined
+
+const defaultedFieldsOf = memoized(({ fields = [] }: Part) =>
+  fields.filter(({ make, part }) => make && mayHaveDefaults(part()))
+)
+
+/** The objects in a value, each with its part of the schema. */
+const childrenOf = ({ element, fields, items, rest }: Part, value: object) => {
+  const children: Array<readonly [step: string, part: LazyPart, child: object]> = []
+  const add = (step: string, part: LazyPart | undefined, child: unknown): void => {
+    if (part !== undefined && typeof child === "object" && child !== null) children.push([step, part, child])
   }
-  const result = tried(schema, input)
-  if (result instanceof Promise) pending.push(result.then(onResult))
-  else onResult(result)
+  if (Array.isArray(value) || value instanceof Map) {
+    for (const [i, child] of value.entries()) add(eachElement, items?.[i] ?? element ?? rest, child)
+  } else if (isFields(value) && items === undefined) {
+    for (const { name, part } of fields ?? []) add(name, part, value[name])
+    for (const key in rest && value) if (!fields?.some(({ name }) => name === key)) add(key, rest, value[key])
+  }
+  return children
 }
 
-type Result = StandardSchemaV1.Result<unknown> | undefined
+const requiredKinds = new Set<unknown>(["string", "number", "boolean", "bigint", "date", "object", "array"])
+const isRequired = ({ isOptional, part }: Field): boolean => isOptional !== true && requiredKinds.has(part().kind)
 
-/** Undefined if the schema throws. A transform may do so when it gets its own output, and that is no error of the program. */
-export const tried = (schema: Schema, input: unknown): Result | Promise<Result> => {
-  try {
-    const result = schema["~standard"].validate(input)
-    return "then" in result ? Promise.resolve(result).catch(() => undefined) : result
-  } catch {
-    return undefined
-  }
+/** A suspended schema of Effect has no `make`, and its default looks like any transform. */
+const hasDefault = ({ make, part }: Field): boolean =>
+  make === undefined ? part().input?.[0]?.().isMade === true : part().isDefault || make() !== undefined
+
+/** Whether a field rules out this member of a union, by another tag or by its absence. */
+const isOtherMember = ({ fields = [], input, isMade }: Part, value: Fields): boolean =>
+  (!isMade && input?.some((inner) => isOtherMember(inner(), value))) ||
+  fields.some((field) => {
+    const { input, literals, mayAdd } = field.part()
+    if (mayAdd || input !== undefined) return false
+    return value[field.name] === undefined ? isRequired(field) : literals?.includes(value[field.name]) === false
+  })
+
+/** Whether the value has just the fields that the part takes, so that it may never have passed through its transform. */
+const isLikeInput = ({ fields, input, members }: Part, value: Fields): boolean =>
+  fields === undefined
+    ? (input ?? members ?? []).some((inner) => isLikeInput(inner(), value))
+    : !isOtherMember({ fields }, value) && Object.keys(value).every((key) => fields.some(({ name }) => name === key))
+
+/** Whether a run of the part can add to the value. `isOutput`: no transform follows, which could have removed a required field. */
+const isIncomplete = (part: Part, value: object, computes: boolean, isOutput: boolean): boolean => {
+  const { fields = [], inner = part.input ?? [], isMade, keys, members = [] } = part
+  if (part.isOpaque || (computes && isMade)) return true
+  // Programs rely on the fields that such a transform adds to old rows, except with zod 4, where only a default leads here.
+  const hidesOutput = isMade && part.fields === undefined && part.isDefault === undefined
+  if (hidesOutput && isFields(value) && isLikeInput(part, value)) return true
+  const isAbsent = (name: unknown) => isFields(value) && value[String(name)] === undefined
+  const isExpected = (field: Field) => (isOutput && isRequired(field)) || hasDefault(field)
+  const isLast = (i: number) => !isMade || (i > 0 && i === inner.length - 1)
+  return (
+    fields.some((field) => isAbsent(field.name) && isExpected(field)) ||
+    keys?.().literals?.some(isAbsent) ||
+    inner.some((step, i) => isIncomplete(step(), value, computes, isOutput && isLast(i))) ||
+    members.some(
+      (one) => !(isFields(value) && isOtherMember(one(), value)) && isIncomplete(one(), value, computes, false)
+    ) ||
+    childrenOf(part, value).some(([, own, child]) => isIncomplete(own(), child, computes, isOutput))
+  )
 }
 
 /** Gives `value` the fields of `other` that it lacks, at any depth, and returns it. */

@@ -1,9 +1,9 @@
 /** Decides from the header, the schema and the flags what each column of a CSV file is. The cells have no say in that. */
 import type { CellType, ImportOptions } from "@reefkv/ctl/internal"
 import { shown } from "@reefkv/format"
-import { outlineOf as outputOutlineOf } from "../collections/schemaOutline.ts"
+import { partOf } from "../schemas/libraries.ts"
 import { anything, isMade, type Outline } from "../schemas/Outline.ts"
-import type { Schema } from "../schemas/parts.ts"
+import { outputOfField, outputPartOf, type Schema } from "../schemas/parts.ts"
 import { pathOf } from "../schemas/validated.ts"
 import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"
@@ -136,11 +136,8 @@ const unknownColumn = (name: string, outline: Outline): BadInput => {
 }
 
 /** As for `z.string().trim()`. */
-const keepsType = (schema: Schema | undefined, field: string | undefined): boolean => {
-  const whole = schema && outputOutlineOf(schema)
-  const part = whole?.type === "object" && field !== undefined ? whole.fields.get(field) : undefined
-  return part !== undefined && outputOutlineOf(part).type === "ordered"
-}
+const keepsType = (schema: Schema | undefined, field: string | undefined): boolean =>
+  outputOfField(outputPartOf(schema && partOf(schema)), field)?.output === "ordered"
 
 /** The outlines of arktype and Effect do not show optional fields, so the schema is asked what an empty object lacks. */
 const requiredFieldsOf = async (schema: Schema): Promise<ReadonlySet<unknown> | undefined> => {

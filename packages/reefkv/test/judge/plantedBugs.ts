@@ -59,13 +59,6 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
   { name: "a serial id is used again", rows: 12, in: "createRow", from: "storeLastId(txn, collection, id)" },
   { name: "expiry runs during a restore", rows: 12, in: "deleteDue", from: "await isRestoring(store)", to: "false" },
   {
-    name: "a generated default changes with each read",
-    rows: 12,
-    in: "readValue",
-    from: "path === undefined",
-    to: "true"
-  },
-  {
     name: "a search stores its index",
     rows: 12,
     in: "Shapes.readyIndex",

@@ -124,14 +124,9 @@ export const steps: Readonly<Record<string, (draw: Draw) => Step>> = {
     }
     return { text: "", on }
   },
-  "two reads with a generated default agree, or are refused": (draw) => {
+  "a row that lacks a generated default can be read": (draw) => {
     const id = draw.id()
-    const get = (side: Side) =>
-      side
-        .items("generating")
-        .get([id])
-        .then(JSON.stringify, (error) => (error.field === "token" ? "refused" : Promise.reject(error)))
-    return { text: `${id}`, on: async (side) => new Set([await get(side), await get(side)]).size }
+    return { text: `${id}`, on: async (side) => (await side.items("generating").get([id])) !== undefined }
   },
   "an element that resembles the one that it replaces inherits nothing, or is refused": (draw) => {
     const item = { ...draw.item("newer", -1, 0), members: [{ teamId: 1, name: "ada", admin: true }] }
