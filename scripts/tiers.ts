@@ -5,7 +5,9 @@ import { join } from "node:path"
 export type Tier = "quick" | "system" | "hunt"
 
 /** Tests of the tier `quick` that mostly wait for real timers. They get a process of their own, so that no worker's core is idle. */
-const waiting: ReadonlyArray<string> = ["packages/reefkv/test/{backup/option,releases/continuous}.test.ts"]
+const waiting: ReadonlyArray<string> = [
+  "packages/reefkv/test/{backup/option,releases/continuous,releases/handover}.test.ts"
+]
 
 /** Patient tests that share no build with others. If the real clients run too, these use the time that the clients spend waiting. */
 const besideClients: ReadonlyArray<string> = [

@@ -1,4 +1,4 @@
-/** Four lives, one from each release's data, which share the episodes among them. See README.md. */
+/** One life from each release's data. They share the episodes among them. See README.md. */
 import { expect, test } from "bun:test"
 import { live } from "./live.ts"
 import { episodeNames } from "./plan.ts"
@@ -7,7 +7,8 @@ const lives = [
   { seed: 1, origin: "306224a8/embedded-killed", episodes: ["collect", "killGuest", "expire", "backup", "restart"] },
   { seed: 2, origin: "646aee5a/embedded-killed", episodes: ["copy", "audit", "killOwner", "poison"] },
   { seed: 3, origin: "4f46eaab/aged-killed", episodes: ["deploys", "jobs", "closeOwner", "timeout"] },
-  { seed: 4, origin: "8d504068/aged-killed", episodes: ["backup", "closeOwner"] }
+  { seed: 4, origin: "8d504068/aged-killed", episodes: ["backup"] },
+  { seed: 5, origin: "8e2259ae/aged-killed", episodes: ["closeOwner"] }
 ]
 
 test("the lives have all episodes", () => {

@@ -10,6 +10,7 @@ import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { writeAged } from "./agedSample.ts"
 import { archiveKey, writeContinuous } from "./continuousSample.ts"
+import { writeHandover } from "./handoverSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
 
@@ -228,6 +229,13 @@ for (const kind of has("packages/archive") ? ["plain", "encrypted"] : []) {
     const backup = { to: join(directory, "archive"), ...(kind === "encrypted" && { key: archiveKey }) }
     const between = await writeContinuous(await load("reefkv/src/index.ts"), join(directory, "store"), backup)
     writeFileSync(join(directory, "between"), between.toISOString())
+    pack(directory)
+  })
+}
+
+if (has("packages/backup/src/handover")) {
+  await archive("handover", async (directory, pack) => {
+    await writeHandover(await load("reefkv/src/index.ts"), directory)
     pack(directory)
   })
 }

@@ -1,0 +1,52 @@
+/** After a handover in a release, each container goes on with all data, and so does a fresh one. make.ts wrote the files. */
+import { describe, expect, test } from "bun:test"
+import { join } from "node:path"
+import * as reefkv from "../../src/index.ts"
+import { archivesOf, unpack } from "./archives.ts"
+import { handoverDefinitions, tickCount } from "./handoverSample.ts"
+
+const { imports, members, ticks } = handoverDefinitions(reefkv)
+const ids = async (list) => (await list.toArray()).map(([[id]]) => id)
+
+const expectRows = async (db) => {
+  const table = db.in(members)
+  expect(await table.getBy("name", "ADA")).toEqual([[1], { name: "Ada", plan: "free" }])
+  expect(await ids(table.by("leftAt", null))).toEqual([1, 3])
+  expect(await ids(table.by("plan", "free"))).toEqual([1, 3])
+  expect(await table.put([9], { name: "bOB" }).catch((error) => error)).toMatchObject({ reason: "taken" })
+  expect(await db.checkIndexes(members)).toMatchObject({ faults: 0 })
+  expect(await db.in(ticks).list().toArray()).toEqual(
+    Array.from({ length: tickCount + 1 }, (_, tick) => [[tick], tick])
+  )
+  expect(await db.raw.getString("token")).toBe("raw")
+}
+
+const expectJobs = async (db) => {
+  const jobs = db.in(imports)
+  expect(await jobs.status()).toMatchObject({ waiting: 6, paused: true })
+  await jobs.resume()
+  const order: Array<string> = []
+  await new Promise((resolve) => jobs.consume(({ value }) => order.push(value) === 6 && resolve(order)))
+  expect(order.join(" ")).toBeOneOf(["urgent a1 b1 a2 b2 low", "urgent b1 a1 b2 a2 low"])
+}
+
+describe.each(archivesOf("handover"))("%s", (archive) => {
+  test.concurrent.each(["old", "new", "fresh"])("goes on from the directory %s", async (name) => {
+    using files = await unpack(archive)
+    const to = join(files.directory, "archive")
+    const events: Array<string> = []
+    {
+      await using db = await reefkv.open(join(files.directory, name), {
+        backup: { to, keep: "36500d", restoreIfEmpty: true },
+        onEvent: ({ type }) => events.push(type)
+      })
+      await db.in(ticks).put([tickCount], tickCount)
+      await expectRows(db)
+    }
+    expect(events.filter((type) => ["backup-stalled", "backup-incomplete", "failed"].includes(type))).toEqual([])
+    await using restored = await reefkv.open()
+    await restored.restore(to)
+    await expectRows(restored)
+    await expectJobs(restored)
+  })
+})
