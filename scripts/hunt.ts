@@ -45,6 +45,7 @@ const jobs = ["--jobs", String(availableParallelism())]
 console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
 finish([
   await runTests(["--parallel", "--only-failures", ...exactly(files)], { env: { REEFKV_SEED: seed } }),
+  await run("test:released", "--system"),
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
   await run("packages/reefkv/test/life/main.ts", "--minutes", minutes, "--seed", seed),

@@ -7,7 +7,15 @@ import { root, type Tier } from "../tiers.ts"
 export const testFolder = "packages/reefkv/test"
 
 /** Some tests run the programs of the manual. */
-const fromRelease: ReadonlyArray<string> = [testFolder, "examples", "docs", "README.md", "scripts/tiers.ts"]
+const fromRelease: ReadonlyArray<string> = [
+  testFolder,
+  "examples",
+  "docs",
+  "README.md",
+  "packages/reefkv/README.md",
+  "scripts/publicNames",
+  "scripts/tiers.ts"
+]
 
 /** These put a database together from internal parts and have no test, so they must be of the same age as the source. */
 export const wiring: ReadonlyArray<string> = [`${testFolder}/virtualStore.ts`]

@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { parseCases, type TestCase } from "../report.ts"
 import { exactly, testTimeoutMs, withoutThreads } from "../runTests.ts"
+import { buildTestExecutable } from "../testExecutable.ts"
 import { root, tierOf } from "../tiers.ts"
 import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
 import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
@@ -33,7 +34,7 @@ const shortName = ({ file }: ReleasedTest): string => file.replace(`${testFolder
 const run = async (
   { folder }: ReleaseTree,
   tests: ReadonlyArray<ReleasedTest>,
-  { verbose }: Options
+  { system, verbose }: Options
 ): Promise<ReadonlyArray<TestCase>> => {
   if (tests.length === 0) return []
   for (const file of new Set(tests.flatMap(({ sources }) => sources))) {
@@ -44,7 +45,11 @@ const run = async (
   const flags = ["--only-failures", `--timeout=${testTimeoutMs}`, "--reporter=junit", `--reporter-outfile=${report}`]
   const child = Bun.spawn([process.execPath, "test", ...flags, ...exactly(tests.map(({ file }) => file))], {
     cwd: folder,
-    env: { ...process.env, ...withoutThreads, AWS_EC2_METADATA_DISABLED: "true" },
+    env: {
+      ...process.env,
+      ...(system ? await buildTestExecutable() : withoutThreads),
+      AWS_EC2_METADATA_DISABLED: "true"
+    },
     stdout: verbose ? "inherit" : "ignore",
     stderr: "pipe"
   })
@@ -59,6 +64,19 @@ const run = async (
   return cases
 }
 
+/** `bun run check` compares the code with today's lists, so these must have all names of the release. */
+const lostNames = ({ files, folder }: ReleaseTree): ReadonlyArray<string> =>
+  [...files]
+    .filter((file) => file.startsWith("scripts/publicNames/"))
+    .flatMap((file) => {
+      const namesIn = (workspace: string): Set<string> =>
+        new Set(readFileSync(join(workspace, file), "utf8").split("\n"))
+      return Array.from(
+        namesIn(folder).difference(namesIn(root)),
+        (name) => `has offered "${name}", which ${file} lacks`
+      )
+    })
+
 const check = async (
   release: string,
   commit: string,
@@ -66,6 +84,7 @@ const check = async (
   options: Options
 ): Promise<void> => {
   using tree = await releaseTree(commit)
+  problems.push(...lostNames(tree).map((problem) => `${release} ${problem}`))
   const { filters, system } = options
   const all = publicTests(tree).map((test) => ({
     ...test,

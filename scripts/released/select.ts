@@ -9,20 +9,26 @@ export const publicEntry =
 /** They test the data of releases, which today's tests open too. */
 const ofReleasedData = new Bun.Glob(`${testFolder}/{releases,life}/**`)
 
+/** Tests that name one of these build the package or the executable, which needs a real checkout. */
+const builder = /\/(installable\.ts|scripts\/executable\.ts|house\.sh)$/
+
 export interface ReleasedTest {
   readonly file: string
   /** The file, and all files of the release that it imports or names, directly or not. */
   readonly sources: ReadonlyArray<string>
 }
 
+const textOf = (tree: ReleaseTree, file: string): string => readFileSync(join(tree.folder, file), "utf8")
+
 const quotedPaths = (tree: ReleaseTree, file: string): ReadonlyArray<string> =>
-  /\.[cm]?[jt]s$/.test(file) ? (readFileSync(join(tree.folder, file), "utf8").match(/(?<=")[\w./-]+(?=")/g) ?? []) : []
+  /\.[cm]?[jt]s$/.test(file) ? (textOf(tree, file).match(/(?<=")[\w./-]+(?=")/g) ?? []) : []
 
 const sourcesOf = (tree: ReleaseTree, file: string): ReadonlyArray<string> => {
   const sources = new Set([file])
   for (const source of sources) {
-    for (const path of quotedPaths(tree, source)) {
-      // `Reader` takes the bare name of a guide.
+    const guides = textOf(tree, source).match(/(?<=\bguide\(")[\w-]+/g) ?? []
+    for (const path of [...quotedPaths(tree, source), ...guides.map((name) => `${name}.md`)]) {
+      // Tests name a guide without its folder.
       for (const named of [join(dirname(source), path), join("docs/guide", path)]) {
         if (tree.files.has(named)) sources.add(named)
       }
@@ -34,7 +40,7 @@ const sourcesOf = (tree: ReleaseTree, file: string): ReadonlyArray<string> => {
 /** It imports a public entry, or gets a `Database` on a store of the test. */
 const usesApi = (tree: ReleaseTree, file: string): boolean =>
   quotedPaths(tree, file).some((path) => publicEntry.test(path)) ||
-  /(\.process|\bmakeDatabase)\(/.test(readFileSync(join(tree.folder, file), "utf8"))
+  /from "reefkv"|(\.process|\bmakeDatabase)\(/.test(textOf(tree, file))
 
 export const publicTests = (tree: ReleaseTree): ReadonlyArray<ReleasedTest> =>
   [...tree.files]
@@ -42,6 +48,7 @@ export const publicTests = (tree: ReleaseTree): ReadonlyArray<ReleasedTest> =>
     .sort()
     .map((file) => ({ file, sources: sourcesOf(tree, file) }))
     .filter(({ sources }) => sources.some((source) => usesApi(tree, source)))
+    .filter(({ sources }) => !sources.flatMap((source) => quotedPaths(tree, source)).some((path) => builder.test(path)))
 
 /** Equal for two workspaces if the test and its sources have the same bytes in both. */
 export const fingerprint = (folder: string, { sources }: ReleasedTest): string =>
