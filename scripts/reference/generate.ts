@@ -1,11 +1,12 @@
 /**
- * Writes docs/reference, and adds new names to the lists in scripts/publicNames. With --check it only says whether both are current.
- * Either way it fails if a recorded name is gone.
+ * Writes docs/reference and the indexes of the manual, and adds new names to the lists in scripts/publicNames. With --check it only
+ * says whether they are current. Either way it fails if a recorded name is gone.
  */
 import { join } from "node:path"
 import { keyName } from "../../packages/config/src/index.ts"
 import { apiPage } from "./apiPage.ts"
 import { entriesOf } from "./declarations.ts"
+import { manualIndexes } from "./manualIndex.ts"
 import { metricsOf } from "./metrics.ts"
 import { observe } from "./observe.ts"
 import {
@@ -56,7 +57,9 @@ const pages = new Map([
   ["metrics.md", metricsPage(metrics)],
   ["http.md", httpPage(routes)]
 ])
+const documents = new Map(manualIndexes(await Bun.file(join(root, "README.md")).text(), pages))
 pages.set("README.md", indexPage(pages))
+for (const [name, text] of pages) documents.set(`docs/reference/${name}`, text)
 
 const names = {
   exports: exportNames(entries),
@@ -71,8 +74,7 @@ const names = {
   metrics: metrics.map(({ name, port }) => `${port} ${name}`)
 }
 
-for (const [name, text] of pages) {
-  const path = `docs/reference/${name}`
+for (const [path, text] of documents) {
   const file = Bun.file(join(root, path))
   if (!isCheck) await Bun.write(file, text)
   else if (!(await file.exists()) || (await file.text()) !== text)

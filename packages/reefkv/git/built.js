@@ -1,5 +1,5 @@
 /**
- * Builds the package where a package manager has put this repository. The result in `dist` is what the tarball holds.
+ * Builds the package where a package manager has put this repository. The result in `dist` is the code of the tarball.
  *
  * npm builds it during the installation, through `prepare.js`. Bun runs no script of a dependency unless it is added with
  * `--trust`; without that, the first import builds it. These files are JavaScript, since they run before anything is built.

@@ -1,6 +1,6 @@
 /**
  * Builds the package for npm: `bun packages/reefkv/scripts/build.ts [directory] [version]`. The result holds JavaScript modules with all
- * dependencies but the native ones, declarations, a README and the licence. `npm pack` in the directory makes the tarball.
+ * dependencies but the native ones, declarations, the manual and the licence. `npm pack` in the directory makes the tarball.
  * The entries are the `exports` of package.json.
  */
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -10,6 +10,7 @@ import diskManifest from "../../disk/package.json" with { type: "json" }
 import manifest from "../package.json" with { type: "json" }
 import { bundle } from "./bundle.ts"
 import { writeCommonJs } from "./commonJs.ts"
+import { writeManual } from "./manual.ts"
 
 const home = resolve(import.meta.dir, "..")
 const workspace = resolve(home, "../..")
@@ -125,7 +126,6 @@ const writeManifest = (): void => {
     peerDependenciesMeta: { [rocksdb]: { optional: true }, [betterAuth]: { optional: true } }
   }
   writeFileSync(join(target, "package.json"), `${JSON.stringify(published, null, 2)}\n`)
-  cpSync(join(home, "README.md"), join(target, "README.md"))
   cpSync(join(workspace, "LICENSE"), join(target, "LICENSE"))
 }
 
@@ -145,3 +145,5 @@ await writeCommonJs(
 buildDeclarations()
 buildDashboard()
 writeManifest()
+// An install from git has the manual beside `dist`.
+if (target !== join(workspace, "dist")) writeManual(target)

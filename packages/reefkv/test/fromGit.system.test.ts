@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { build } from "esbuild"
+import { deadLinks } from "../../../scripts/deadLinks.ts"
 import { writeRepository } from "./installable.ts"
 
 const installTimeoutMs = 900_000
@@ -74,6 +75,8 @@ const installAndUse = async (name, hasSqlite, ...install) => {
   expect(existsSync(join(installed, "dist/types/reefkv/src/index.d.ts"))).toBe(true)
   expect(readdirSync(join(user, "node_modules"))).not.toContain("effect")
   expect(readdirSync(installed).filter((one) => /^(node_modules|dist-)/.test(one))).toEqual([])
+  const pages = new Bun.Glob("docs/{guide,reference}/*.md").scanSync(installed)
+  expect(deadLinks(installed, ["README.md", "llms.txt", "docs/README.md", ...pages])).toEqual([])
   return first.err
 }
 

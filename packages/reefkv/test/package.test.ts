@@ -24,6 +24,7 @@ import { delimiter, join } from "node:path"
 import { decode } from "@jridgewell/sourcemap-codec"
 import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
+import { deadLinks } from "../../../scripts/deadLinks.ts"
 import { makeRealCluster } from "../../client/test/RealCluster.ts"
 import { backUpWithRoles } from "./backup/withRole.ts"
 import { run, writeTarball } from "./installable.ts"
@@ -34,6 +35,7 @@ const installTimeoutMs = 180_000
 const packageBytesMax = 8_500_000
 /** In addition to the rest of the package. */
 const awsSdkBytesMax = 350_000
+const manualBytesMax = 1_200_000
 const startBytesMax = 1_500_000
 const installedBytesMax = 40_000_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-package-"))
@@ -537,6 +539,16 @@ test("the package is small, with all that npm installs", () => {
   expect(bytesOf(built)).toBeGreaterThan(1_000_000)
   const sdkBytes = statSync(join(built, "awsSdk.cjs")).size
   expect(sdkBytes).toBeLessThan(awsSdkBytesMax)
-  expect(bytesOf(built) - sdkBytes).toBeLessThan(packageBytesMax)
+  const manual = ["apps", "conformance", "deploy", "docs", "examples", "packages"]
+  const manualBytes = manual.reduce((sum, folder) => sum + bytesOf(join(built, folder)), 0)
+  expect(manualBytes).toBeLessThan(manualBytesMax)
+  expect(bytesOf(built) - sdkBytes - manualBytes).toBeLessThan(packageBytesMax)
   expect(bytesOf(join(user, "node_modules"))).toBeLessThan(installedBytesMax)
+})
+
+test("the package has the manual, and all of its links work", () => {
+  expect(deadLinks(built, ["llms.txt", ...new Bun.Glob("**/*.md").scanSync(built)])).toEqual([])
+  const read = (page: string) => readFileSync(join(built, page), "utf8")
+  expect(read("README.md")).toContain("[manual](docs/README.md)")
+  for (const index of ["docs/README.md", "llms.txt"]) expect(read(index)).not.toContain("` in the repository)")
 })

@@ -1,0 +1,33 @@
+/** Puts the manual into the package. The `files` of the root's package.json name its parts, also for an install from git. */
+import { cpSync, readFileSync, writeFileSync } from "node:fs"
+import { join, posix } from "node:path"
+import workspaceManifest from "../../../package.json" with { type: "json" }
+
+const workspace = join(import.meta.dir, "../../..")
+const code: ReadonlyArray<string> = ["dist", "packages/reefkv/git"]
+const relativeLink = /!?\[([^[\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)\s]*)?\)/g
+
+const placeOf = (file: string): string => (file === "packages/reefkv/README.md" ? "README.md" : file)
+
+/** A link to a file that only the repository has becomes text with its path. */
+const withLinksTo = (files: ReadonlyArray<string>, page: string): string =>
+  readFileSync(join(workspace, page), "utf8").replace(relativeLink, (link, label: string, path: string) => {
+    const linked = posix.join(posix.dirname(page), path).replace(/\/$/, "")
+    if (!files.some((file) => `${file}/`.startsWith(`${linked}/`))) return `${label} (\`${linked}\` in the repository)`
+    return link.replace(
+      `](${path}`,
+      `](${posix.relative(posix.dirname(`/${placeOf(page)}`), `/${placeOf(linked)}`) || "."}`
+    )
+  })
+
+export const writeManual = (target: string): void => {
+  const files = workspaceManifest.files
+    .filter((pattern) => !code.includes(pattern))
+    .flatMap((pattern) => [...new Bun.Glob(pattern).scanSync(workspace)])
+    .map((file) => file.replaceAll("\\", "/"))
+  for (const file of files) {
+    const to = join(target, placeOf(file))
+    cpSync(join(workspace, file), to)
+    if (file.endsWith(".md") || file === "llms.txt") writeFileSync(to, withLinksTo(files, file))
+  }
+}
