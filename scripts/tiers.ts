@@ -33,7 +33,7 @@ const patient: ReadonlyArray<string> = [
  */
 const offline: ReadonlyArray<string> = [
   "apps/{playground,scheduler,store}/test/**",
-  "chaos/test/**",
+  "{bench,chaos}/test/**",
   "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{kubernetes,life}/**",
   "packages/reefkv/test/{appNode,releases/cluster,sharedNode}.system.test.ts"
@@ -54,6 +54,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/{executable,guides,package,readme,secureGuide,start}.test.ts"
   ],
   hunt: [
+    "bench/test/ycsb.test.ts",
     "packages/client/test/tikv/variants.test.ts",
     "packages/reefkv/test/backup/{guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",

@@ -33,6 +33,7 @@ import { benchScheduler, schedulerDefaults } from "./scheduler/scheduler.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
 import { benchSpread, spreadDefaults, spreadParts } from "./spread/spread.ts"
 import { benchStores, storesDefaults } from "./stores/stores.ts"
+import { type BenchName, benchNames, tinyOptions } from "./tiny.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { usage } from "./usage.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
@@ -43,6 +44,7 @@ const flags = {
   allowPositionals: true,
   options: {
     help: { type: "boolean", default: false },
+    tiny: { type: "boolean", default: false },
     json: { type: "string" },
     directory: { type: "string" },
     against: { type: "string" },
@@ -96,7 +98,14 @@ const parseOrExit = () => {
   }
 }
 
-const { positionals, values } = parseOrExit()
+const { positionals, values: given } = parseOrExit()
+
+/** The last value of an option counts, so the given ones win over those of `--tiny`. */
+const valuesFor = (name: BenchName): typeof given =>
+  given.tiny ? parseArgs({ ...flags, args: [...(tinyOptions[name].match(/\S+/g) ?? []), ...flags.args] }).values : given
+
+/** The options of the benchmark that is running. */
+let values = given
 
 const number = (name: string, text: string | undefined, otherwise: number): number => {
   if (text === undefined) return otherwise
@@ -170,8 +179,14 @@ const benches = {
       directory: values.directory,
       json
     }),
-  micro: (json: string | undefined) =>
-    benchMicro({ only: values.only, timeMs: number("time", values.time, 400), directory: values.directory, json }),
+  micro: async (json: string | undefined) =>
+    benchMicro({
+      engines: await enginesOf(values.engine === undefined ? "engines" : "engine", engineKinds),
+      only: values.only,
+      timeMs: number("time", values.time, 400),
+      directory: values.directory,
+      json
+    }),
   growth: async (json: string | undefined) =>
     benchGrowth({
       engines: await enginesOf("engine", engineKinds),
@@ -409,43 +424,16 @@ const benches = {
     const ownJson = json !== undefined && only.includes("manual") ? withPrefix("continuous", json) : json
     if (parts.length > 0) await benchContinuous({ ...options, json: ownJson }, parts)
   }
-} as const
-
-const names = [
-  "micro",
-  "growth",
-  "cluster",
-  "path",
-  "fill",
-  "mixed",
-  "ycsb",
-  "embedded",
-  "burst",
-  "owners",
-  "newest",
-  "idle",
-  "memory",
-  "restart",
-  "scaling",
-  "scheduler",
-  "split",
-  "spread",
-  "stores",
-  "pressure",
-  "txn",
-  "watch",
-  "aging",
-  "failover",
-  "backup",
-  "app"
-] as const
+} satisfies Record<BenchName, (json: string | undefined) => Promise<void>>
 
 if (values.help) console.log(usage)
 else {
   try {
-    const chosen = positionals.length === 0 ? names : positionals.map((name) => oneOf("bench", name, names))
+    const chosen = positionals.length === 0 ? benchNames : positionals.map((name) => oneOf("bench", name, benchNames))
     if (values.faults !== undefined && chosen.join() !== "failover") throw new Error("--faults is for failover alone")
     for (const name of chosen) {
+      if (chosen.length > 1) console.log(`\nbench ${name}`)
+      values = valuesFor(name)
       const { json } = values
       await benches[name](json === undefined || chosen.length === 1 ? json : withPrefix(name, json))
     }

@@ -26,6 +26,7 @@ import { schedulerDefaults } from "./scheduler/scheduler.ts"
 import { splitDefaults } from "./split/split.ts"
 import { spreadDefaults, spreadParts } from "./spread/spread.ts"
 import { storesDefaults } from "./stores/stores.ts"
+import { benchNames } from "./tiny.ts"
 import { txnDefaults } from "./txn/txn.ts"
 import { watchDefaults } from "./watch/watch.ts"
 import { ycsbDefaults } from "./ycsb/ycsb.ts"
@@ -34,9 +35,10 @@ const appRowLines = Array.from({ length: Math.ceil(appRows.length / 8) }, (_, li
   appRows.slice(line * 8, line * 8 + 8).join(", ")
 ).join(`,\n${" ".repeat(25)}`)
 
-export const usage = `bun run bench [app|micro|growth|cluster|path|fill|mixed|ycsb|embedded|burst|owners|newest|idle|memory|restart|scaling|scheduler|split|spread|stores|pressure|txn|watch|backup|aging|failover] [options]
+export const usage = `bun run bench [${benchNames.join("|")}] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
+  --tiny                 runs a benchmark within seconds, to see that it works; its figures then mean nothing
   --directory DIR        parent of the data directories (default: the system's temporary directory)
   --against DIR          another checkout of the project, to compare two versions in one run; for app, cluster, path, fill,
                          mixed, embedded, burst, idle, memory, pressure, spread, txn
@@ -57,6 +59,7 @@ app
   --node FILE            the Node to measure (default: the one on PATH)
 
 micro
+  --engines LIST         names, paths of modules or packages, side by side (default ${engineKinds.join(",")})
   --only TEXT            only benchmarks whose name contains TEXT
   --time MS              time for each benchmark (default 400)
 

@@ -6,6 +6,7 @@ import { join, resolve } from "node:path"
 import { buildPackage, buildProgram } from "../embedded/buildPackage.ts"
 import { nodeOnPath, runtimeName } from "../embedded/firstWrites.ts"
 import { environment, environmentLine, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 import { installLibrariesFor, missingFor, serverVersionsFor } from "./peers.ts"
 import { failuresOfOther, problemsOf } from "./problems.ts"
 import { type PlanRun, runPlan, type Setup } from "./runPlan.ts"
@@ -29,7 +30,7 @@ export interface AppOptions extends Choice {
   readonly json: string | undefined
 }
 
-export const buildAppProgram = (directory: string): Promise<string> =>
+const buildAppProgram = (directory: string): Promise<string> =>
   buildProgram("runPhase", directory, join(import.meta.dir, "program"))
 
 const withoutMissing = (plans: ReadonlyArray<Plan>): ReadonlyArray<Plan> => {
@@ -43,7 +44,7 @@ const withoutMissing = (plans: ReadonlyArray<Plan>): ReadonlyArray<Plan> => {
 }
 
 const findNode = (given: string | undefined): string => {
-  const node = given === undefined ? nodeOnPath()[0] : Bun.which(given)
+  const node = given === undefined ? sized(nodeOnPath()[0], process.execPath) : Bun.which(given)
   if (typeof node === "string") return node
   throw new Error(given === undefined ? "app needs Node 22.18 or later on the PATH" : `--node: ${given} is no program`)
 }

@@ -51,7 +51,8 @@ export const closedLoop = (
     }
     const next = (): void => {
       const sentMs = performance.now()
-      if (sentMs >= endMs) {
+      // Even the shortest round has a result.
+      if (sentMs >= endMs && latencies.length + errors > 0) {
         running--
         if (running === 0) finish()
         return

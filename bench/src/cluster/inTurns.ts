@@ -2,6 +2,8 @@
  * Measures the same operation on several systems, whose rounds alternate (A B C A B C …), so that other load on the machine affects
  * all of them equally.
  */
+
+import { sized } from "../tiny.ts"
 import { type LoadResult, median } from "./closedLoop.ts"
 import { etcdName } from "./systems.ts"
 
@@ -25,7 +27,7 @@ export interface ClusterRow extends LoadResult {
   readonly rounds: ReadonlyArray<LoadResult>
 }
 
-const warmUpSeconds = 1
+const warmUpSeconds = sized(1, 0.02)
 
 export const inTurns = async (
   contestants: ReadonlyArray<Contestant>,

@@ -2,10 +2,13 @@
 import { mkdir, symlink } from "node:fs/promises"
 import { dirname, join } from "node:path"
 import { ownRoot } from "../cluster/reefkv.ts"
+import { isTiny } from "../tiny.ts"
 
 /** Returns the path of the package's main module. */
 export const buildPackage = async (target: string, root = ownRoot): Promise<string> => {
   const packages = join(root, "packages")
+  // The build would take longer than the whole benchmark.
+  if (isTiny) return join(packages, "reefkv/src/index.ts")
   const build = Bun.spawn([process.execPath, join(packages, "reefkv/scripts/build.ts"), target], {
     stdout: "inherit",
     stderr: "inherit"

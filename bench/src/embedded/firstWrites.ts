@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
 import { otherName } from "../cluster/systems.ts"
 import { table } from "../report.ts"
+import { isTiny, sized } from "../tiny.ts"
 import { buildProgram } from "./buildPackage.ts"
 import type { FirstWriteTimes } from "./firstWrite.ts"
 import { type LibraryName, libraryNames } from "./libraries.ts"
@@ -39,7 +40,8 @@ const versionOf = (path: string): string => Bun.spawnSync([path, "--version"]).s
 /** The Node on PATH, if it can run the program. */
 export const nodeOnPath = (): ReadonlyArray<string> => {
   const path = Bun.which("node")
-  if (path === null) return []
+  // A tiny run imports the sources, on Bun.
+  if (path === null || isTiny) return []
   const [major = 0, minor = 0] = versionOf(path).slice(1).split(".").map(Number)
   return major > oldestNode[0] || (major === oldestNode[0] && minor >= oldestNode[1]) ? [path] : []
 }
@@ -66,7 +68,7 @@ export const measureFirstWrites = async (
     subjectsOn(path, options).map((subject) => ({ ...subject, path, runs: [] as Array<FirstWriteTimes> }))
   )
   const parent = join(options.directory, "first")
-  for (let run = 0; run <= runs; run++) {
+  for (let run = sized(0, 1); run <= runs; run++) {
     for (const { cache, library, module, name, path, runs: times } of results) {
       await mkdir(parent)
       const env = { ...process.env, NODE_COMPILE_CACHE: cache }

@@ -3,13 +3,14 @@ import { mkdtemp } from "node:fs/promises"
 import { join } from "node:path"
 import { spawnChild } from "../process/child.ts"
 import { table } from "../report.ts"
+import { sized } from "../tiny.ts"
 import { buildProgram } from "./buildPackage.ts"
 import { type ProcessOptions, runtimeName } from "./firstWrites.ts"
 import type { IdleRun } from "./idleStore.ts"
 
 /** A store counts as idle 15 s after its last write. */
-const settleMs = 20_000
-const measureMs = 60_000
+const settleMs = sized(20_000, 0)
+const measureMs = sized(60_000, 50)
 
 export interface IdleResult {
   readonly runtime: string

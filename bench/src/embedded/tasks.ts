@@ -1,9 +1,12 @@
 /** What `bench embedded` does with each store. Every task checks what it reads, so that a fast wrong answer is not a result. */
+
+import { sized } from "../tiny.ts"
 import type { EmbeddedStore, Row } from "./libraries.ts"
 
 /** Rows in each store before the first task; no task changes their number. */
-export const rowsInStore = 10_000
+export const rowsInStore = sized(10_000, 1_000)
 const fillAtOnce = 500
+const gets = sized(10_000, 10)
 const listed = 1_000
 
 export interface Task {
@@ -20,7 +23,7 @@ export const fill = async (store: EmbeddedStore): Promise<void> => {
 }
 
 const inARow = async (count: number, call: () => Promise<unknown>): Promise<void> => {
-  for (let i = 0; i < count; i++) await call()
+  for (let i = 0; i < sized(count, 2); i++) await call()
 }
 
 const raise = (store: EmbeddedStore, id: number): Promise<unknown> =>
@@ -30,7 +33,7 @@ export const tasks: ReadonlyArray<Task> = [
   {
     name: "10,000 gets in a row",
     run: async (store, id) => {
-      for (let i = 0; i < 10_000; i++) {
+      for (let i = 0; i < gets; i++) {
         const found = store.get(id())
         // Waiting for a row that is already there would cost lmdb more than the read.
         const row = found instanceof Promise ? await found : found

@@ -15,6 +15,7 @@ import { etcdName } from "../cluster/systems.ts"
 import { buildPackage } from "../embedded/buildPackage.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
 import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
+import { isTiny } from "../tiny.ts"
 import { loop } from "../txn/loop.ts"
 import { startEtcdTrio } from "./etcdTrio.ts"
 import { commandSources, startNodes } from "./nodes.ts"
@@ -73,7 +74,7 @@ export const benchFailover = async (options: FailoverOptions): Promise<void> => 
     ...(version === undefined ? [] : [startEtcdTrio])
   ]
   // The sources take several times as long to start. The built package has no RocksDB beside it.
-  const isBuilt = options.starts > 0 && options.engine === "sqlite"
+  const isBuilt = !isTiny && options.starts > 0 && options.engine === "sqlite"
   const systems = systemsWith(isBuilt ? await buildCommand(join(parent, "package")) : commandSources)
   const firstWrites = await measureFirstWrites(systems, options.starts, newDirectory)
   const pauses = await measurePauses(systems, options, newDirectory)

@@ -1,4 +1,6 @@
 /** Signals one server under a light load, measures how long writes stand still, and brings the server back. */
+
+import { sized } from "../tiny.ts"
 import type { Trio } from "./Trio.ts"
 
 export type Signal = "SIGKILL" | "SIGTERM" | "SIGSTOP"
@@ -16,7 +18,7 @@ export interface Pause {
 const callers = 4
 const thinkMs = 2
 /** Before the signal, and after the writes go on. A server that has just started refuses votes for an election timeout. */
-const calmMs = 1_200
+const calmMs = sized(1_200, 100)
 const pauseMsMax = 60_000
 
 export const measurePause = async (trio: Trio, signal: Signal, leadsAll: boolean): Promise<Pause> => {

@@ -4,18 +4,19 @@ import { type ClusterRow, inTurns, ratioToEtcd } from "../cluster/inTurns.ts"
 import type { Target } from "../cluster/Target.ts"
 import { keyOf, scattered, seedDefault, seededRandom } from "../process/seeded.ts"
 import { table } from "../report.ts"
+import { sized } from "../tiny.ts"
 
 /** As many as `bench cluster` has. */
 const hotKeys = 20_000
 const concurrencies = [64, 256]
 const rounds = 3
 /** Splits and merges of files go on for some time after the last write. */
-const settleMs = 20_000
+const settleMs = sized(20_000, 0)
 /**
  * Before each set of keys, for every system. Caches are empty, and on two cores Bun needs about 15 s to compile the code of a get. Until
  * then its compiler takes most of a core.
  */
-const warmUpSeconds = 20
+const warmUpSeconds = sized(20, 0.02)
 /** What the gets of one system take besides their rounds. */
 export const readsPreparationSeconds = settleMs / 1000 + 2 * warmUpSeconds
 

@@ -15,6 +15,7 @@ import { type Child, until } from "../process/child.ts"
 import { cpuSeconds, memoryOf } from "../process/procfs.ts"
 import { keyOf } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 
 export interface IdleOptions {
   /** Number of regions on a single store. */
@@ -37,7 +38,7 @@ export const idleDefaults = {
 } as const
 
 /** Time to wait before the measurement, until regions without traffic hibernate (by default after ten seconds). */
-const settleSeconds = 25
+const settleSeconds = sized(25, 0)
 
 interface IdleRow {
   readonly what: string

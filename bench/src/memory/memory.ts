@@ -15,6 +15,7 @@ import { spawnChild, until } from "../process/child.ts"
 import { memoryOf } from "../process/procfs.ts"
 import { keyOf, scattered, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 import { containerParts, measureContainer } from "./container.ts"
 
 export interface MemoryOptions {
@@ -35,9 +36,9 @@ export const memoryParts = ["store", "playground", ...containerParts] as const
 const valueBytes = 256
 const batchSize = 64
 const callers = 16
-const reads = 200_000
+const reads = sized(200_000, 1_000)
 /** Without traffic the runtime returns free memory to the system after some time. */
-const settleSeconds = 30
+const settleSeconds = sized(30, 0)
 
 interface Row {
   readonly what: string

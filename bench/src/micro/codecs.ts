@@ -1,4 +1,6 @@
 /** Benchmarks of encoding and decoding the messages of requests and of the store loop. */
+
+import assert from "node:assert/strict"
 import { WriteBatch } from "@reefkv/engine"
 import {
   decode,
@@ -68,50 +70,62 @@ export const codecSuite = (): Suite => {
   const commands = indexes.map((i) => ({ type: "put", cf: "default", key: keyOf(i), value }) as const)
   const entry = encodeWrite(header, commands)
   const keys = indexes.map((i) => keyOf(i))
-  const comparable = keys.map((key) => encodeMemcomparable(key))
-  const both = (name: string, unit: string, write: () => unknown, read: () => unknown): ReadonlyArray<Micro> => [
-    { name: `${name}, encode`, variant: "", items: batch, unit, run: () => keep(write()) },
-    { name: `${name}, decode`, variant: "", items: batch, unit, run: () => keep(read()) }
-  ]
-  const requestBytes = encode(tikvpb.BatchCommandsRequest, request)
-  const responseBytes = encode(tikvpb.BatchCommandsResponse, response)
-  const raftBytes = encode(tikvpb.BatchRaftMessage, raft)
+  const both = <A, B>(
+    name: string,
+    unit: string,
+    input: A,
+    write: (input: A) => B,
+    read: (encoded: B) => A
+  ): ReadonlyArray<Micro> => {
+    const encoded = write(input)
+    const row = (step: string, call: () => unknown, expected: unknown): Micro => ({
+      name: `codec: ${name}, ${step}`,
+      items: batch,
+      unit,
+      run: () => keep(call()),
+      check: (kept) => assert.ok(Bun.deepEquals(kept, expected))
+    })
+    return [row("encode", () => write(input), encoded), row("decode", () => read(encoded), input)]
+  }
   return {
     benches: [
       ...both(
-        "codec: BatchCommands request of 64 puts",
+        "BatchCommands request of 64 puts",
         "command",
-        () => encode(tikvpb.BatchCommandsRequest, request),
-        () => decode(tikvpb.BatchCommandsRequest, requestBytes)
+        request,
+        (one) => encode(tikvpb.BatchCommandsRequest, one),
+        (bytes) => decode(tikvpb.BatchCommandsRequest, bytes)
       ),
       ...both(
-        "codec: BatchCommands response of 64 gets",
+        "BatchCommands response of 64 gets",
         "command",
-        () => encode(tikvpb.BatchCommandsResponse, response),
-        () => decode(tikvpb.BatchCommandsResponse, responseBytes)
+        response,
+        (one) => encode(tikvpb.BatchCommandsResponse, one),
+        (bytes) => decode(tikvpb.BatchCommandsResponse, bytes)
       ),
       ...both(
-        "codec: 64 raft messages",
+        "64 raft messages",
         "message",
-        () => encode(tikvpb.BatchRaftMessage, raft),
-        () => decode(tikvpb.BatchRaftMessage, raftBytes)
+        raft,
+        (one) => encode(tikvpb.BatchRaftMessage, one),
+        (bytes) => decode(tikvpb.BatchRaftMessage, bytes)
       ),
       ...both(
-        "codec: memcomparable keys of 16 bytes",
+        "memcomparable keys of 16 bytes",
         "key",
-        () => keys.map((key) => encodeMemcomparable(key)),
-        () => comparable.map((key) => decodeMemcomparable(key))
+        keys,
+        (all) => all.map((key) => encodeMemcomparable(key)),
+        (all) => all.map((key) => decodeMemcomparable(key))
       ),
       {
         name: "entry of 64 puts, encode",
-        variant: "",
         items: batch,
         unit: "put",
-        run: () => keep(encodeWrite(header, commands))
+        run: () => keep(encodeWrite(header, commands)),
+        check: (kept) => assert.deepEqual(kept, entry)
       },
       {
         name: "apply: entry of 64 puts into a batch",
-        variant: "",
         items: batch,
         unit: "put",
         run: () => {
@@ -120,8 +134,9 @@ export const codecSuite = (): Suite => {
           const write = new WriteBatch()
           for (const one of command.commands) if (one.type === "put") write.put(one.cf, one.key, one.value)
           putApplyState(write, 2, { appliedIndex: 1_000, appliedTerm: 6, truncatedIndex: 5, truncatedTerm: 5 })
-          keep(write)
-        }
+          keep(write.length)
+        },
+        check: (length) => assert.equal(length, batch + 1)
       }
     ],
     close: () => Promise.resolve()

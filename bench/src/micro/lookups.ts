@@ -1,4 +1,6 @@
 /** Finds the region of a key among 10,000 regions, as client, scheduler and store do for every request or heartbeat. */
+
+import assert from "node:assert/strict"
 import { makeKeyCodec, metapb } from "@reefkv/wire"
 import { RegionMap } from "../../../packages/core/src/raftstore/state/regionMap.ts"
 import { RegionCache } from "../../../packages/network-client/src/routing/RegionCache.ts"
@@ -33,21 +35,22 @@ export const lookupSuite = (): Suite => {
     tree.put(unreportedRegion(meta))
   }
   map.replace([], metas)
-  const keys = Array.from({ length: lookups }, () => keyOf(Math.floor(random() * regions * 100)))
-  const lookup = (name: string, find: (key: Uint8Array) => unknown): Micro => ({
+  const numbers = Array.from({ length: lookups }, () => Math.floor(random() * regions * 100))
+  const keys = numbers.map(keyOf)
+  const lookup = (name: string, find: (key: Uint8Array) => number | undefined): Micro => ({
     name: `lookup in 10,000 regions: ${name}`,
-    variant: "",
     items: lookups,
     unit: "lookup",
     run: () => {
       for (let i = 0; i < lookups; i++) keep(find(keys[i]!))
-    }
+    },
+    check: (id) => assert.equal(id, Math.floor(numbers.at(-1)! / 100) + 1)
   })
   return {
     benches: [
-      lookup("client's cache", (key) => cache.locate(key)),
-      lookup("scheduler's tree", (key) => tree.find(key)),
-      lookup("store's map", (key) => map.byKey(key))
+      lookup("client's cache", (key) => cache.locate(key)?.id),
+      lookup("scheduler's tree", (key) => tree.find(key)?.meta.id),
+      lookup("store's map", (key) => map.byKey(key)?.id)
     ],
     close: () => Promise.resolve()
   }

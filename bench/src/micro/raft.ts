@@ -1,4 +1,6 @@
 /** Raft without a store: three peers that exchange their messages directly, and many peers that only tick. */
+
+import assert from "node:assert/strict"
 import {
   type ConfState,
   type Entry,
@@ -9,10 +11,11 @@ import {
   type Storage
 } from "@reefkv/core/raft"
 import { randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
+import { sized } from "../tiny.ts"
 import { keep, type Micro, type Suite } from "./Suite.ts"
 
 const voters = [1, 2, 3]
-const idleNodes = 10_000
+const idleNodes = sized(10_000, 10)
 const valueBytes = 256
 const electionTicks = 15
 
@@ -129,9 +132,9 @@ export const raftSuite = (): Suite => {
   const random = seededRandom(seedDefault)
   const data = randomBytes(random, valueBytes)
   const trio = new Trio(random)
+  let proposed = 0
   const replicate = (count: number): Micro => ({
     name: `raft: three peers, ${count} ${count === 1 ? "entry" : "entries"} a round`,
-    variant: "",
     items: count,
     unit: "entry",
     run: () => {
@@ -140,6 +143,12 @@ export const raftSuite = (): Suite => {
         if (!result.ok) throw new Error(`a proposal was refused: ${result.reason}`)
       }
       trio.settle()
+      proposed += count
+    },
+    check: () => {
+      // The leader's first entry is empty.
+      for (const { storage } of trio.members) assert.equal(storage.lastIndex(), proposed + 1)
+      assert.equal(trio.leader.storage.hardState.commit, proposed + 1)
     }
   })
   // Followers that receive a leader's heartbeat from time to time, as in regions without traffic.
@@ -151,7 +160,6 @@ export const raftSuite = (): Suite => {
       replicate(64),
       {
         name: `raft: tick of ${idleNodes} idle peers`,
-        variant: "",
         items: idleNodes,
         unit: "tick",
         run: () => {
@@ -160,7 +168,8 @@ export const raftSuite = (): Suite => {
           // Send a heartbeat before the first election timeout.
           if (tick % (electionTicks - 1) === 0) for (const node of idle) node.step(heartbeat)
           for (const node of idle) if (node.hasReady()) node.advanceAppend(node.ready())
-        }
+        },
+        check: () => assert.ok(idle.every((node) => !node.isLeader && !node.hasReady()))
       }
     ],
     close: () => Promise.resolve()

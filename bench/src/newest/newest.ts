@@ -6,6 +6,7 @@ import { collection, type Database, open, unchecked } from "reefkv"
 import { median } from "../cluster/closedLoop.ts"
 import { seedDefault, seededRandom } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 
 export interface NewestOptions {
   readonly keys: number
@@ -14,10 +15,10 @@ export interface NewestOptions {
 }
 export const newestDefaults = { keys: 1_000_000 } as const
 
-const fewRows = 1_000
+const fewRows = sized(1_000, 20)
 const rowsPerWrite = 1_000
-const rounds = 15
-const listsPerRound = 200
+const rounds = sized(15, 1)
+const listsPerRound = sized(200, 1)
 const yearMs = 365 * 86_400_000
 
 const posts = collection("posts", { key: [Number], value: unchecked<{ at: Date; title: string }>(), index: ["at"] })

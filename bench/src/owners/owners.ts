@@ -46,7 +46,7 @@ const isOwner = ({ pid }: RealProcess): boolean =>
     }
   })
 
-export const killOwners = async (directory: string, kills: number): Promise<OwnersResult> => {
+const killOwners = async (directory: string, kills: number): Promise<OwnersResult> => {
   const all: Array<RealProcess> = []
   const start = (): void => {
     const name = `writer-${all.length + 1}`

@@ -17,6 +17,7 @@ import type { Target } from "../cluster/Target.ts"
 import { cpuSeconds, threadWaits, writtenBytes } from "../process/procfs.ts"
 import { keyOf } from "../process/seeded.ts"
 import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 
 export interface PathOptions {
   readonly engine: Engine
@@ -31,7 +32,7 @@ export const pathDefaults = { engine: "sqlite" as Engine, keys: 2_000 } as const
 
 const valueBytes = 256
 /** Puts before the measurement, many at the same time, so that the runtime has compiled the code. */
-const warmUp = { puts: 20_000, callers: 64 } as const
+const warmUp = { puts: sized(20_000, 64), callers: 64 } as const
 
 /** Counters of a store, for one put. */
 const counted = [

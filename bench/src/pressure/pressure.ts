@@ -12,6 +12,7 @@ import { type Entrant, versionsOf } from "../cluster/systems.ts"
 import { memoryOf } from "../process/procfs.ts"
 import { keyOf, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { environment, environmentLine, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 import { loadWith } from "./load.ts"
 import { keyIn, keySpace, type Phase, phasesOf, regions, warmUp } from "./phases.ts"
 import { type PressureRow, pressureTable, remarksOn, retriesSince } from "./rows.ts"
@@ -30,7 +31,7 @@ export interface PressureOptions {
 export const pressureDefaults = { seconds: 4 } as const
 
 /** Between two phases, so that work which the stores have put off does not count for the next one. */
-const restMs = 1_500
+const restMs = sized(1_500, 0)
 const memorySampleMs = 100
 
 export const benchPressure = async (options: PressureOptions): Promise<void> => {

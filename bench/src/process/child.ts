@@ -1,5 +1,6 @@
 /** Starts the processes of a benchmark, waits until they are ready, and stops all of them at the end. */
 import { createServer } from "node:net"
+import { commandOf } from "../../../packages/process/src/testing/commandOf.ts"
 
 const startTimeoutMs = 120_000
 const stopTimeoutMs = 8_000
@@ -31,7 +32,9 @@ export const spawnChild = (
   place: { readonly cwd?: string; readonly uid?: number; readonly gid?: number } = {}
 ): Child => {
   const startedMs = performance.now()
-  const child = Bun.spawn([...command], {
+  const [runtime, main = "", ...args] = command
+  const isSource = runtime === process.execPath && main.endsWith(".ts")
+  const child = Bun.spawn(isSource ? [...commandOf(main), ...args] : [...command], {
     ...place,
     stdin: "ignore",
     stdout: "pipe",

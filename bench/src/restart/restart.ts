@@ -12,6 +12,7 @@ import { writeAll } from "../cluster/writeAll.ts"
 import { until } from "../process/child.ts"
 import { keyOf, scattered, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 
 export interface RestartOptions {
   readonly engines: ReadonlyArray<Engine>
@@ -23,7 +24,7 @@ export const restartDefaults = { engines: ["sqlite", "rocksdb"], keys: 2_000_000
 
 const valueBytes = 256
 /** Written between two restarts. */
-const moreKeys = 100_000
+const moreKeys = sized(100_000, 100)
 
 interface Restart {
   readonly engine: Engine

@@ -6,6 +6,7 @@ import { settleTimeoutMs } from "../cluster/control.ts"
 import { startReef } from "../cluster/reefkv.ts"
 import { until } from "../process/child.ts"
 import { cpuSeconds } from "../process/procfs.ts"
+import { sized } from "../tiny.ts"
 import { type Comparison, ownCpuMs } from "./Comparison.ts"
 
 const timeoutMs = 120_000
@@ -41,8 +42,8 @@ const measure = async (directory: string, regions: number) => {
 }
 
 export const manyRegions = async (directory: string): Promise<Array<Comparison>> => {
-  const large = await measure(join(directory, "large"), 10_000)
-  const small = await measure(join(directory, "small"), 1_000)
+  const large = await measure(join(directory, "large"), sized(10_000, 4))
+  const small = await measure(join(directory, "small"), sized(1_000, 2))
   return [
     { what: "scan over 10,000 regions, and over 1,000", largeMs: large.scan, smallMs: small.scan },
     { what: "getMany of a key in each of them", largeMs: large.getMany, smallMs: small.getMany }

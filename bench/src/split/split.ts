@@ -13,6 +13,7 @@ import { SchedulerServer, schedulerProcess, storeProcess } from "@reefkv/process
 import { SchedulerEvents } from "@reefkv/scheduler"
 import { Context, Effect, Layer } from "effect"
 import type { Engine } from "../cluster/reefkv.ts"
+import { until } from "../process/child.ts"
 
 export interface SplitOptions {
   readonly engines: ReadonlyArray<Engine>
@@ -33,6 +34,7 @@ export interface SplitResult {
 }
 
 const stores = 3
+const splitTimeoutMs = 30_000
 const callsOpen = 64
 const valueBytes = 256
 
@@ -118,6 +120,8 @@ const measure = async (engine: Engine, options: SplitOptions): Promise<SplitResu
         ),
       { concurrency: callsOpen, discard: true }
     )
+    // A short load can end before the first split does.
+    yield* Effect.promise(() => until("a split, which needs 2,000 keys", splitTimeoutMs, async () => watch.delaysMs[0]))
     return { calls: options.keys, failedCalls }
   })
   const { calls, failedCalls } = await Effect.runPromise(Effect.scoped(program))

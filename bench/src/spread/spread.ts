@@ -22,6 +22,7 @@ import { writeAll } from "../cluster/writeAll.ts"
 import { cpuSeconds } from "../process/procfs.ts"
 import { keyOf, scattered, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 import { whileFrozen, whileThawed } from "./frozen.ts"
 
 export const spreadParts = ["default", "regions", "fill"] as const
@@ -51,7 +52,7 @@ const fillCallers = 16
  * The runtime compiles the hot code during the first seconds of a load, on threads that compete with the nodes. One region gets
  * as long as many regions, because a shorter time would lower its rate and so raise the ratios.
  */
-const warmUpSeconds = 15
+const warmUpSeconds = sized(15, 0.05)
 
 interface Table {
   readonly title: string

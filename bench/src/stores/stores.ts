@@ -15,6 +15,7 @@ import { writeAll } from "../cluster/writeAll.ts"
 import { freePort, spawnChild, until } from "../process/child.ts"
 import { keyOf, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
+import { sized } from "../tiny.ts"
 
 export interface StoresOptions {
   readonly concurrency: number
@@ -25,9 +26,9 @@ export interface StoresOptions {
 }
 export const storesDefaults = { concurrency: 256, rounds: 5, seconds: 2 } as const
 
-const keys = 20_000
+const keys = sized(20_000, 160)
 const valueBytes = 256
-const regions = 8
+const regions = sized(8, 4)
 const cores = 16
 
 const startNode = async (stores: number, directory: string): Promise<Target> => {

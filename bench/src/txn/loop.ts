@@ -22,10 +22,10 @@ export const loop = async (
   let done = 0
   await Promise.all(
     Array.from({ length: callers }, async () => {
-      while (performance.now() < endMs) {
+      do {
         await call()
         done++
-      }
+      } while (performance.now() < endMs)
     })
   )
   const used = process.cpuUsage(client)

@@ -2,9 +2,10 @@
 import { collection, type Database, open, unchecked } from "reefkv"
 import { median } from "../cluster/closedLoop.ts"
 import { table } from "../report.ts"
+import { sized } from "../tiny.ts"
 
 const scores = collection("scores", { key: [Number], value: unchecked<{ points: number }>(), index: ["points"] })
-const readers = 1_000
+const readers = sized(1_000, 3)
 
 interface Case {
   readonly name: string
@@ -55,7 +56,7 @@ const measure = async ({ notified, readers, start }: Case, rounds: number): Prom
     }
   })
   // Cheap puts need many repetitions, or the time of the JIT compiler hides theirs.
-  const putsPerRound = notified === 1 ? 400 : 10
+  const putsPerRound = sized(notified === 1 ? 400 : 10, 2)
   const times: Array<number> = []
   for (let round = 0; round <= rounds; round++) {
     const before = process.cpuUsage()

@@ -1,0 +1,11 @@
+/** The engine in memory, except that `getMany` finds nothing. */
+import { makeMemoryEngine } from "@reefkv/engine-memory"
+import { Effect } from "effect"
+
+const open = () => {
+  const engine = makeMemoryEngine()
+  engine.latest.getMany = (_, keys) => keys.map(() => undefined)
+  return Effect.succeed(engine)
+}
+
+export const engineFactory = { kind: "forgetful", durable: false, open }

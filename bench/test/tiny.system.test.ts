@@ -1,0 +1,107 @@
+/**
+ * Each benchmark runs once at a tiny size. Most fail by themselves on a wrong answer; here their counts are checked too, but
+ * never their times. They share one process, because its imports take longer than many of them.
+ */
+import { beforeAll, describe, expect, test } from "bun:test"
+import { resultOf } from "../src/app/runPlan.ts"
+import { benchNames } from "../src/tiny.ts"
+import { runTiny, timeoutMs } from "./runTiny.ts"
+
+const expectRows = (rows, count: number, isRight): void => {
+  expect(rows).toHaveLength(count)
+  expect(rows.filter((row) => !isRight(row))).toEqual([])
+}
+
+const checks = {
+  growth: ({ rows }) => expectRows(rows, 3, (row) => row.getsPerSecond > 0 && row.rowsPerSecond > 0),
+  cluster: ({ results }) => expectRows(results, 4, (row) => row.errors === 0 && row.keysPerSecond > 0),
+  path: ({ columns, results: [{ rows }] }) => {
+    expect(rows.map(({ store }) => store).sort()).toEqual(["follower", "follower", "leader"])
+    expect(rows.find(({ store }) => store === "leader").each[columns.indexOf("log appends")]).toBeGreaterThanOrEqual(1)
+  },
+  fill: (rows, output) => {
+    expect(rows.map(({ keys }) => keys)).toEqual(Array.from({ length: 10 }, (_, i) => 64 * (i + 1)))
+    expect(output.match(/^sqlite +all keys .* 0$/gm), "gets without errors").toHaveLength(2)
+  },
+  mixed: ({ results }) => expectRows(results, 6, (row) => row.errors === 0 && row.opsPerSecond > 0),
+  embedded: ({ firstWrites, idle, results }) => {
+    expectRows(firstWrites, 4, ({ runs }) => runs.length === 1)
+    expect(idle).toHaveLength(1)
+    expectRows(results, 24, ({ roundsMs }) => roundsMs.length === 1)
+  },
+  burst: ({ results }) => expectRows(results, 1, ({ versions }) => versions[0][0].peakMb > 0),
+  owners: ({ result }) => {
+    expect(result.acknowledged).toBeGreaterThan(16)
+    expect(result).toMatchObject({ lost: 0, failures: [], counter: result.rows })
+  },
+  newest: ({ largeMs, smallMs }) => expectRows([largeMs, smallMs], 2, Number.isFinite),
+  idle: ({ results }) => expectRows(results, 4, (row) => row.process === "scheduler" || row.heapBytes > 0),
+  memory: ({ results }) => expectRows(results, 3, (row) => row.residentBytes > 0),
+  restart: ({ results }) => expect(results.map(({ signal }) => signal)).toEqual(["SIGKILL", "SIGTERM"]),
+  scaling: ({ results }) => expectRows(results, 8, (row) => Number.isFinite(row.largeMs)),
+  scheduler: ({ results }) => expectRows(Object.values(results.large), 9, Number.isFinite),
+  split: ({ split }) => expectRows(split, 1, (row) => row.splits > 0 && row.failedCalls === 0),
+  spread: ({ results }) => expectRows(results[0].rows, 2, ([, regions, puts]) => regions === "1" && puts > 0),
+  stores: ({ results }) => expectRows(results, 4, (row) => row.perSecond > 0),
+  pressure: ({ rows }) => expectRows(rows, 2, (row) => row.failed === 0 && Number.isFinite(row.p50Ms)),
+  txn: ({ results }) =>
+    expectRows(
+      results[0].rows.filter(([name, system]) => !`${name}${system}`.includes("etcd")),
+      18,
+      ([, , rate]) => rate > 0
+    ),
+  watch: ({ manyWatches, messages, rows }) => {
+    expect(manyWatches).toHaveLength(6)
+    expect(messages).toBeGreaterThan(0)
+    expectRows(rows, 2, ([, alone, watched]) => alone > 0 && watched > 0)
+  },
+  aging: ({ aged }) => expectRows(aged, 1, ({ tenths }) => tenths[9].done === 500),
+  failover: ({ results }) =>
+    expect(results.pauses[0]).toMatchObject({ system: "ReefKV", signal: "SIGKILL", errors: [] }),
+  backup: ({ rows }) => expectRows(rows, 2, ([, figure]) => figure > 0),
+  app: ({ results: [{ plan, systems }] }, output) => {
+    expect(systems.map(({ name }) => name)).toEqual(["reefkv", "sqlite"])
+    const answers = { count: 100, "count-index": 25, update: 1, clear: 20, "count-cleared": 0 }
+    for (const system of systems) {
+      expect(system.results.map(({ row }) => row).sort()).toEqual(plan.rows.toSorted())
+      for (const [row, answer] of Object.entries(answers)) expect(resultOf(system, row)).toMatchObject({ answer })
+    }
+    for (const line of [/^row +reefkv +sqlite +reefkv ÷ sqlite$/m, /^clear \(20\) +\d/m, /^memory-load +\d/m])
+      expect(output).toMatch(line)
+  }
+}
+
+test("each benchmark has a check", () => {
+  // All of micro runs as a command of the README, and ycsb has a file of its own.
+  expect([...Object.keys(checks), "micro", "ycsb"].sort()).toEqual(benchNames.toSorted())
+})
+
+describe.skipIf(process.platform !== "linux")("--tiny", () => {
+  let run: Awaited<ReturnType<typeof runTiny>>
+  beforeAll(async () => {
+    run = await runTiny(Object.keys(checks))
+  }, timeoutMs)
+  test.each(Object.keys(checks))("%s", (name) => checks[name](run.json[name], run.output))
+})
+
+describe("micro with a module", () => {
+  const run = (only: string) => runTiny(["micro"], "--engines", "memory,./forgetfulEngine.ts", "--only", only)
+
+  test(
+    "its engine stands beside the others",
+    async () => {
+      expect((await run("put")).output).toMatch(/^benchmark .* memory µs .* \.\/forgetfulEngine\.ts µs/m)
+    },
+    timeoutMs
+  )
+
+  test(
+    "a wrong answer ends the run",
+    async () => {
+      expect(await run("getMany").catch(String)).toContain(
+        "error: ./forgetfulEngine.ts: engine getMany of 64: a value is not the written one"
+      )
+    },
+    timeoutMs
+  )
+})
