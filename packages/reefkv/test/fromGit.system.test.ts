@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { build } from "esbuild"
 import { deadLinks } from "../../../scripts/deadLinks.ts"
 import { writeRepository } from "./installable.ts"
+import { gitInstalls, wordsOf } from "./readmeCommands.ts"
 
 const installTimeoutMs = 900_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-git-"))
@@ -52,12 +53,12 @@ const bundleAndRun = async (user, platform) => {
 }
 
 /** Returns what the first program wrote to its standard error. */
-const installAndUse = async (name, hasSqlite, ...install) => {
+const installAndUse = async (name, hasSqlite, command) => {
   const user = join(root, name)
   mkdirSync(user)
   writeFileSync(join(user, "package.json"), '{ "type": "module" }')
   writeFileSync(join(user, "app.js"), program)
-  await run(user, ...install, url)
+  await run(user, ...wordsOf(command).map((word) => (word.startsWith("git+") ? url : word)))
   const app = [process.execPath, "app.js", hasSqlite ? "app.db" : ":memory:"]
   expect(await bundleAndRun(user, "browser")).toContain("error: reefkv runs on a server")
   if (name === "bun")
@@ -88,13 +89,22 @@ test.concurrent.skipIf(Bun.which("npm") === null)(
       (await run(root, "node", "-p", "process.versions.node")).out.trim(),
       ">=22.14"
     )
-    expect(await installAndUse("npm", hasSqlite, "npm", "install", "--no-audit", "--no-fund")).toBe("")
+    expect(await installAndUse("npm", hasSqlite, `${gitInstalls.npm} --no-audit --no-fund`)).toBe("")
   },
   installTimeoutMs
 )
 
 test.concurrent(
+  "with --trust, Bun builds the package while it installs it",
+  async () => expect(await installAndUse("trusted", true, gitInstalls.bun)).toBe(""),
+  installTimeoutMs
+)
+
+test.concurrent(
   "Bun runs no script of a dependency, so the first import builds the package and says so",
-  async () => expect(await installAndUse("bun", true, process.execPath, "add")).toContain("building the package, once"),
+  async () =>
+    expect(await installAndUse("bun", true, gitInstalls.bun.replace(" --trust", ""))).toContain(
+      "building the package, once"
+    ),
   installTimeoutMs
 )
