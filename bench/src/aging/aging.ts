@@ -170,8 +170,7 @@ export const benchAging = async (options: AgingOptions): Promise<void> => {
     for (const system of systems) {
       if (system === "etcd" && (!hasEtcd || load === "queue")) continue
       // An embedded store has SQLite only.
-      const own = { cluster: engines, embedded: engines.filter((one) => one === "sqlite"), etcd: engines.slice(0, 1) }
-      for (const engine of own[system]) {
+      for (const engine of system === "etcd" ? engines.slice(0, 1) : engines) {
         const name = system === "etcd" ? system : `${engine} ${system}`
         const one = { load, system: name, tenths: await age(options, load, system, engine) }
         aged.push(one)

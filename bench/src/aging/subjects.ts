@@ -92,8 +92,8 @@ export const clusterSubject = async (place: Place): Promise<Subject> => {
   return subjectOf(db, { pids: pidsOf(cluster), regions: () => regionsOf(cluster), close })
 }
 
-export const embeddedSubject = async ({ directory, lifeMs: historyMs }: Place): Promise<Subject> => {
-  const db = await open({ directory, historyMs })
+export const embeddedSubject = async ({ directory, engine, lifeMs: historyMs }: Place): Promise<Subject> => {
+  const db = await open({ directory, engine, historyMs })
   return subjectOf(db, { pids: [process.pid], regions: async () => undefined, close: db.close })
 }
 
