@@ -6,7 +6,7 @@ import { Effect } from "effect"
 export const engineFactory: DataEngineFactory = {
   kind: "failing",
   durable: false,
-  open: () =>
+  openEngine: () =>
     Effect.map(
       Effect.sync(() => makeMemoryEngine()),
       (engine) => ({

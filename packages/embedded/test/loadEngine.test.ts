@@ -43,7 +43,7 @@ const one = new Uint8Array([1])
 const dataOnly: DataEngineFactory = {
   kind: "data",
   durable: true,
-  open: ({ directory }) => makeSqliteEngine({ directory })
+  openEngine: ({ directory }) => makeSqliteEngine({ directory })
 }
 const whole: EngineFactory = { ...sqlite, kind: "whole" }
 
@@ -66,7 +66,11 @@ test.each<[string, EngineChoice]>([
 })
 
 test("an engine that is not durable has no directory", async () => {
-  const engine: DataEngineFactory = { kind: "heap", durable: false, open: () => Effect.sync(() => makeMemoryEngine()) }
+  const engine: DataEngineFactory = {
+    kind: "heap",
+    durable: false,
+    openEngine: () => Effect.sync(() => makeMemoryEngine())
+  }
   const read = Effect.flatMap(makeEmbeddedClient({ engine }), ({ raw }) =>
     Effect.andThen(raw.put("a", one), raw.get("a"))
   )
@@ -79,7 +83,7 @@ test("the store locks the directory for the engine, and does not replace a lost 
   let opens = 0
   const counted: DataEngineFactory = {
     ...dataOnly,
-    open: () =>
+    openEngine: () =>
       Effect.map(
         Effect.sync(() => opens++),
         () => makeMemoryEngine()
@@ -98,7 +102,8 @@ test.each<[string, EngineChoice]>([
   ["cannot be loaded: no licence", file("throws.mjs", 'throw new Error("no licence")')],
   ["exports neither engineFactory nor a default", file("none.mjs", "export const a = 1")],
   ["expected a factory", file("number.mjs", "export default 1")],
-  ["durable must be true or false", file("common.cjs", 'module.exports = { kind: "a", open() {} }')],
+  ["durable must be true or false", file("common.cjs", 'module.exports = { kind: "a", layer() {} }')],
+  ["as defineEngine", file("plain.mjs", 'export default { kind: "a", durable: true, open() {} }')],
   ["its kind must be", { ...dataOnly, kind: "./a.js" }],
   ["of a built-in engine", { ...dataOnly, kind: "sqlite" }]
 ])("refused before a directory is created: %s", async (message, engine) => {

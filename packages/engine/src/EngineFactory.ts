@@ -31,7 +31,7 @@ export interface DataEngineFactory extends Pick<EngineFactory, "kind" | "durable
    * Opens the engine, which the scope closes. A durable engine gets a directory that exists and is its own; any other must ignore
    * the directory. A start can open and close the engine once before, to check whose data it has.
    */
-  readonly open: (files: StoreFiles) => Effect.Effect<EngineService, EngineError, Scope.Scope>
+  readonly openEngine: (files: StoreFiles) => Effect.Effect<EngineService, EngineError, Scope.Scope>
 }
 
 export interface StoreFiles {

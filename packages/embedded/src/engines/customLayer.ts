@@ -24,16 +24,16 @@ export const asEngineErrors =
       return new EngineError({ reason: "io", message, path: directory || undefined, cause })
     })
 
-/** `raftLog` is built only for a factory that has none. Throws if the factory has plain functions. */
+/** `raftLog` is built only for a factory that has none. */
 export const openCustom = <Log extends RaftLog>(
   factory: CustomFactory,
   files: StoreFiles,
   raftLog: Layer.Layer<Log, EngineError>
 ): Effect.Effect<Context.Context<Engine | Log>, EngineError, Scope.Scope> => {
   if ("layer" in factory) return Layer.build(factory.layer(files))
-  const opening = factory.open(files)
-  if (!Effect.isEffect(opening)) throw new Error("pass its definition to defineEngine of reefkv/engine")
-  return Effect.flatMap(opening, (engine) => Effect.map(Layer.build(raftLog), Context.add(Engine, engine)))
+  return Effect.flatMap(factory.openEngine(files), (engine) =>
+    Effect.map(Layer.build(raftLog), Context.add(Engine, engine))
+  )
 }
 
 /** It refuses the directory of another engine, because an empty store in its place would look as if all data were lost. */

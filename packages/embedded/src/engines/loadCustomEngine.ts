@@ -40,7 +40,7 @@ const importFactory = Effect.fnUntraced(function* (name: string): Effect.fn.Retu
 const problemOf = (factory: unknown): string | undefined => {
   const has = (name: string) => typeof fieldOf(factory, name) === "function"
   const kind = fieldOf(factory, "kind")
-  if (!has("open") && !has("layer")) return "expected a factory, as defineEngine of reefkv/engine returns it"
+  if (!has("openEngine") && !has("layer")) return "expected a factory, as defineEngine of reefkv/engine returns it"
   if (typeof kind !== "string" || !/^[\w-]{1,64}$/.test(kind)) return "its kind must be 1 to 64 letters, digits, - or _"
   return typeof fieldOf(factory, "durable") === "boolean" ? undefined : "its field durable must be true or false"
 }
@@ -52,7 +52,7 @@ export const loadCustomEngine = Effect.fnUntraced(function* (
 ): Effect.fn.Return<EngineFactory, KvError> {
   const given = typeof choice === "string" ? yield* importFactory(choice) : choice
   const factory: unknown = isDefinedEngine(given)
-    ? { ...given, open: (files: StoreFiles) => openPlainEngine(given, files) }
+    ? { ...given, openEngine: (files: StoreFiles) => openPlainEngine(given, files) }
     : given
   const name = typeof choice === "string" ? choice : "the option engine"
   if (!isFactory(factory)) return yield* invalidArgument(`${name} is no engine: ${problemOf(factory)}`)
