@@ -75,6 +75,13 @@ describe("bounds", () => {
     for (const count of [2, 0]) expect(await table.listBy("at", { from: 0, to: 5 }).delete()).toBe(count)
   })
 
+  test("can delete rows whose migration fails", async () => {
+    await fill({ index: ["at"] })
+    const migration = { up: (note) => ({ ...note, title: note.text.trim() }), down: (note) => note, keeps: ["at"] }
+    const table = db.in(collection("notes", { ...shape, index: ["at"], migrations: [migration] }))
+    expect(await table.listBy("at", { to: 5 }).delete()).toBe(2)
+  })
+
   test("of keys can have a prefix", async () => {
     const table = db.in(collection("pairs", { key: [String, Number], value: unchecked() }))
     await table.putMany(rows.map(({ user }, id) => [[user, id], id]))

@@ -1,10 +1,11 @@
 /** A write to a list refuses the bounds that would give it other rows than they seem to say. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { entryStart, type Range, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
+import { decodeValue, entryStart, type Range, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
-import { errorIn } from "../common/errors.ts"
+import { CollectionError, errorIn } from "../common/errors.ts"
 import { within } from "./cursors.ts"
 import { fieldsOf } from "./indexEntries.ts"
+import type { Listed } from "./Query.ts"
 import { valueToStore } from "./readValue.ts"
 import { checkInPrefix } from "./rowKeys.ts"
 import type { Search } from "./Search.ts"
@@ -13,6 +14,16 @@ import type { Shapes } from "./shapes.ts"
 
 const typeOf = (value: unknown): string =>
   isBytes(value) ? "bytes" : typeof value === "object" ? "Date" : typeof value
+
+const valueOf = async ({ definition }: Search, [key, row]: Listed): Promise<unknown> => {
+  try {
+    return await valueToStore(definition, row, key)
+  } catch (error) {
+    // A row whose migration fails can still be deleted.
+    if (error instanceof CollectionError) return decodeValue(row.encoded)
+    throw error
+  }
+}
 
 export const checkBounds = async (shapes: Shapes, view: KvSnapshot, call: string, search: Search): Promise<void> => {
   const { all, bounds, definition, name } = search
@@ -23,7 +34,7 @@ export const checkBounds = async (shapes: Shapes, view: KvSnapshot, call: string
     const types = new Set<string>()
     for (const reverse of [false, true]) {
       for await (const [first] of searchIndex(shapes, view, { ...search, all: range, range, reverse }, 1)) {
-        const value = first && (await valueToStore(definition, first[1], first[0]))
+        const value = first && (await valueOf(search, first))
         for (const one of valuesAt(value, field, stepsOf(field))) types.add(typeOf(one))
       }
     }
