@@ -42,7 +42,7 @@ export const refreshRow = async (
   const isRepaired = isRepair && (row.version !== version || !isEqual(stored, value))
   if (isRepaired || !isSame || filled.length > 0) {
     txn.limitCommit(limit)
-    await writeRow(txn, target, packed, row, { ...row, encoded: encoded(value, details), version })
+    await writeRow(txn, target, packed, row, { ...row, encoded: encoded(value, details, definition.limits), version })
   } else if (lacking.length > 0) {
     txn.limitCommit(limit)
     for (const gap of await gapsIn(target, packed, row, stored)) txn.put(gapKeyOf(target, gap, packed), packed)
