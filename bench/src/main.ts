@@ -219,9 +219,9 @@ const benches = {
       directory: values.directory,
       json
     }),
-  fill: (json: string | undefined) =>
+  fill: async (json: string | undefined) =>
     benchFill({
-      systems: listOf("systems", values.systems, fillDefaults.systems),
+      systems: await enginesOf("systems", fillDefaults.systems),
       keys: number("keys", values.keys, fillDefaults.keys),
       readSeconds: number("seconds", values.seconds, 0),
       against: values.against,
@@ -229,9 +229,9 @@ const benches = {
       json,
       svg: values.svg
     }),
-  mixed: (json: string | undefined) =>
+  mixed: async (json: string | undefined) =>
     benchMixed({
-      systems: listOf("systems", values.systems, mixedDefaults.systems),
+      systems: await enginesOf("systems", mixedDefaults.systems),
       workloads: listOf("workloads", values.workloads, workloadNames),
       records: number("records", values.records, mixedDefaults.records),
       concurrency: number("concurrency", values.concurrency, mixedDefaults.concurrency),

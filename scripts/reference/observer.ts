@@ -73,7 +73,8 @@ const parameterOf = ({ aliases = [], name, required, type }: Help, params: Reado
     name,
     aliases,
     type,
-    choices: primitiveType?.choiceKeys ?? [],
+    // A flag that takes other values too lists its choices in place of a type.
+    choices: primitiveType?.choiceKeys ?? (type.includes("|") ? type.split("|") : []),
     description: description?.value ?? "",
     // The help also calls a repeatable flag required, although it may be left out.
     isRequired: required && value === undefined,

@@ -8,6 +8,8 @@ const build = async (entrypoint: string, naming: string): Promise<ReadonlyArray<
   const built = await Bun.build({
     entrypoints: [`${import.meta.dir}/${entrypoint}`],
     target: "browser",
+    // The page has only the memory engine, so this is never imported. It needs parts of Node that a browser lacks.
+    external: ["@reefkv/engine-rocksdb"],
     minify: true,
     naming: { entry: naming },
     define: { "process.env.NODE_ENV": '"production"' }

@@ -129,7 +129,7 @@ const plotOf = (entrants: ReadonlyArray<Entrant>, rows: ReadonlyArray<Tenth>): s
     yLabel: "keys written per second",
     series: entrants.map(({ name, root, system }) => ({
       name,
-      colour: systemNames.indexOf(system),
+      colour: [...systemNames, system].indexOf(system),
       dashed: root !== undefined,
       points: rows.filter((row) => row.system === name).map((row) => ({ x: row.keys, y: row.keysPerSecond }))
     }))

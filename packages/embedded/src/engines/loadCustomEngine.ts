@@ -1,5 +1,4 @@
 /** Imports and checks an engine that is not built in. It may have its own copy of this package, so only its shape is checked. */
-import { pathToFileURL } from "node:url"
 import type { EngineFactory, StoreFiles } from "@reefkv/engine"
 import { engineKinds, isEngineKind, openPlainEngine } from "@reefkv/engine/internal"
 import { findEngine } from "@reefkv/engine/internal/findEngine"
@@ -21,7 +20,7 @@ const importFactory = Effect.fnUntraced(function* (name: string): Effect.fn.Retu
       )
   })
   if (isEngineKind(found)) return (yield* builtIn[found]).engineFactory
-  const url = pathToFileURL(found).href
+  const url = process.getBuiltinModule("node:url").pathToFileURL(found).href
   const module: unknown = yield* Effect.tryPromise({
     try: () => import(url),
     catch: (cause) =>

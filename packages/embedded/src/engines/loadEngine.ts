@@ -3,13 +3,13 @@
  * comes only from local configuration. The `kind` in a directory's marker is compared, and never imported.
  */
 import { type EngineFactory, readDirectoryMarker } from "@reefkv/engine"
-import { type EngineKind, isEngineKind } from "@reefkv/engine/internal"
+import { isEngineKind } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { Effect } from "effect"
 import { builtIn, load } from "./builtIn.ts"
 
 /** The name of a built-in engine, the path or package name of a module that exports a factory, or a factory of either form. */
-export type EngineChoice = EngineKind | (string & {}) | Pick<EngineFactory, "kind" | "durable">
+export type EngineChoice = "sqlite" | "rocksdb" | "memory" | (string & {}) | Pick<EngineFactory, "kind" | "durable">
 
 export const loadEngine = Effect.fnUntraced(function* (choice: EngineChoice): Effect.fn.Return<EngineFactory, KvError> {
   if (isEngineKind(choice)) return (yield* builtIn[choice]).engineFactory

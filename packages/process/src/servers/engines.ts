@@ -16,7 +16,8 @@ export const loadEngine = (choice: EngineChoice): Effect.Effect<EngineFactory, S
 /** `--engine`. Its value is a built-in name or an absolute path, so it can be passed to other processes. */
 export const engineFlag = (aboutDefault = ""): Flag.Flag<string> =>
   Flag.String("engine").pipe(
-    Flag.withDescription(`The storage engine: ${engineKinds.join(", ")}, or a module's path or package${aboutDefault}`),
+    Flag.withMetavar([...engineKinds, "MODULE"].join("|")),
+    Flag.withDescription(`The storage engine. MODULE is the path or package of your own${aboutDefault}`),
     Flag.mapTryCatch(
       (name) => findEngine(name),
       (error) => `${engineKinds.map((kind) => `"${kind}"`).join(" | ")} or a module, but ${(error as Error).message}`
