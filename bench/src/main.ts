@@ -179,9 +179,9 @@ const benches = {
       directory: values.directory,
       json
     }),
-  micro: async (json: string | undefined) =>
+  micro: (json: string | undefined) =>
     benchMicro({
-      engines: await enginesOf(values.engine === undefined ? "engines" : "engine", engineKinds),
+      engines: (values.engines ?? values.engine)?.split(",") ?? engineKinds,
       only: values.only,
       timeMs: number("time", values.time, 400),
       directory: values.directory,
