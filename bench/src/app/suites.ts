@@ -3,9 +3,13 @@
 export const suiteNames = ["embedded", "server", "jobs", "hot-row"] as const
 export type SuiteName = (typeof suiteNames)[number]
 
-/** `reefkv` opens the directory itself. `reefkv-guest` opens a directory that another process owns. */
+/**
+ * `reefkv` opens the directory itself, and `reefkv-trim` does so with a `trim()` in its schema. `reefkv-guest` opens a directory
+ * that another process owns.
+ */
 export const appSystems = [
   "reefkv",
+  "reefkv-trim",
   "reefkv-node",
   "reefkv-guest",
   "sqlite",
@@ -15,6 +19,8 @@ export const appSystems = [
   "pg-boss"
 ] as const
 export type SystemName = (typeof appSystems)[number]
+
+const onRequest: ReadonlyArray<SystemName> = ["reefkv-trim", "sqlite-unprepared"]
 
 export const isReefkv = (system: SystemName): boolean => system.startsWith("reefkv")
 
@@ -33,7 +39,7 @@ const writes = ["insert", "insert-32", "update", "update-32", "checkout", "check
 const suites = {
   embedded: {
     size: 30_000,
-    systems: ["reefkv", "sqlite", "sqlite-unprepared"],
+    systems: ["reefkv", "reefkv-trim", "sqlite", "sqlite-unprepared"],
     rows: [
       "load",
       "stream",
@@ -41,6 +47,7 @@ const suites = {
       ...reads,
       "scan-all",
       ...writes,
+      "get-put-32",
       "add-index",
       "clear",
       "count-cleared",
@@ -109,7 +116,7 @@ export const clearSizeMax = 30_000
 export const plansOf = (choice: Choice): ReadonlyArray<Plan> => {
   const plans = choice.suites.flatMap((suite) => {
     const all: Pick<Plan, "rows" | "size" | "systems"> = suites[suite]
-    const systems = all.systems.filter((system) => choice.systems?.includes(system) ?? system !== "sqlite-unprepared")
+    const systems = all.systems.filter((system) => choice.systems?.includes(system) ?? !onRequest.includes(system))
     const rows = all.rows.filter((row) => choice.rows?.includes(row) ?? true)
     if (systems.length === 0 || rows.length === 0) return []
     const sizes = suite === "hot-row" ? [all.size] : (choice.sizes ?? [all.size])

@@ -36,8 +36,11 @@ const ratio = (figure: Figure, [above, below]: Pair, row: RowName): string =>
 
 const ownOf = ({ systems }: PlanRun) => systems.filter(({ isOther, system }) => isReefkv(system) && !isOther)
 
+const isPeerOf = (own: SystemRun, { isOther, system }: SystemRun): boolean =>
+  own.system === "reefkv-trim" ? system === "reefkv" && !isOther : !isReefkv(system)
+
 const withPeers = (run: PlanRun): ReadonlyArray<Pair> =>
-  ownOf(run).flatMap((own) => run.systems.filter(({ system }) => !isReefkv(system)).map((peer) => [own, peer] as const))
+  ownOf(run).flatMap((own) => run.systems.filter((peer) => isPeerOf(own, peer)).map((peer) => [own, peer] as const))
 
 const withOthers = (run: PlanRun): ReadonlyArray<Pair> =>
   ownOf(run).flatMap((own) =>

@@ -129,6 +129,16 @@ const measureWrites = async (meter: Meter, shop: Shop, { scale, size, suite }: T
     async (i) => (await totalOf(i)) + (await shop.stock(productOf(i)))
   )
   await meter.repeat("hot-row-32", { calls, callers: 32, call: () => shop.restock(0), readBack: () => shop.stock(0) })
+  await meter.repeat("get-put-32", {
+    calls: 2 * calls,
+    callers: 32,
+    call: async (i) => {
+      const id = changedId(i)
+      const order = present(await shop.get(id))
+      await (shop.put === undefined ? shop.setStatus(id, "done") : shop.put(id, { ...order, status: "done" }))
+    },
+    readBack: async (i) => Number(present(await shop.get(changedId(i))).status === "done")
+  })
   await meter.row("add-index", async () => {
     const timing = await meter.time("add-index", 1, () => shop.addCityIndex())
     return { ...timing, answer: await shop.countByCity(cityOf(0)) }

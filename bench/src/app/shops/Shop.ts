@@ -28,6 +28,8 @@ export interface Shop {
   /** The same, but the program reads all orders. */
   filterInProgram(totalMin: number): Answer<ReadonlyArray<Order>>
   insert(id: string, order: Order): Answer<unknown>
+  /** Replaces the whole order, if the store's users would save a change in that way. */
+  put?(id: string, order: Order): Answer<unknown>
   setStatus(id: string, status: Status): Answer<unknown>
   /** A serializable transaction: reads an account, a price and a stock, changes two of them, inserts the order and sends a job. */
   checkout(id: string, order: Order, user: number, product: number): Answer<unknown>

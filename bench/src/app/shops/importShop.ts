@@ -5,6 +5,7 @@ import type { OpenShop } from "./Shop.ts"
 export const importShop = async (task: Task): Promise<OpenShop> => {
   switch (task.system) {
     case "reefkv":
+    case "reefkv-trim":
     case "reefkv-node":
     case "reefkv-guest":
       return (await import("./reefkvShop.ts")).reefkvShop(task)

@@ -8,7 +8,8 @@ import { type OpenShop, present, type Shop } from "./Shop.ts"
 export const reefkvShop = async (task: Task): Promise<OpenShop> => {
   const { collection, openDatabase, queue } = await importReefkv(task)
   const byCustomer = ["customer", "createdAt"] as const
-  const shape = { key: [String], value: orderSchema, unique: ["number"] } as const
+  const value = task.system === "reefkv-trim" ? orderSchema.extend({ city: z.string().trim() }) : orderSchema
+  const shape = { key: [String], value, unique: ["number"] } as const
   const orders = collection("orders", { ...shape, index: [byCustomer, "status"] })
   const ordersWithCity = collection("orders", { ...shape, index: [byCustomer, "status", "city"] })
   const amounts = (name: string) => collection(name, { key: [Number], value: z.object({ amount: z.number() }) })
@@ -62,6 +63,7 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
       filter,
       filterInProgram: filter,
       insert: (id, order) => db.in(orders).insert([id], order),
+      put: (id, order) => db.in(orders).put([id], order),
       setStatus: (id, status) => db.in(orders).update([id], (order) => ({ ...present(order), status })),
       checkout: (id, order, user, product) =>
         db.transaction(async (tx) => {
