@@ -12,6 +12,8 @@ export type Option = Kind & {
   readonly isMade?: boolean
   /** The outermost part of the schema at this place. */
   readonly part?: Part
+  /** Its only transforms are those of the library that trim a text or change its case. */
+  readonly isTidied?: boolean
 }
 
 type Kind =

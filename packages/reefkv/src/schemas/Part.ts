@@ -44,6 +44,8 @@ export interface Part {
 
   /** A transform makes the output, and may change it again in a second run. */
   readonly isMade?: boolean
+  /** That transform only trims a text or changes its case. */
+  readonly isTidied?: boolean
   /** This very part can add fields, by a transform or a fallback. Stored shapes count such parts; see indexDefaults.ts. */
   readonly mayAdd?: boolean
   /** Only zod 4 tells this. */

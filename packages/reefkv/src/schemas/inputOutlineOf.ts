@@ -18,7 +18,11 @@ const outlineOf = memoized((part: Part): Outline => {
     if (options !== undefined) return options
     // A union that has itself as an option adds nothing to itself.
     options = []
-    options = optionsOf(part).map((option) => ({ ...option, part, ...(part.isMade && { isMade: true }) }))
+    options = optionsOf(part).map((option) => ({
+      ...option,
+      part,
+      ...(part.isMade && { isMade: true, isTidied: part.isTidied === true })
+    }))
     return options
   }
 })

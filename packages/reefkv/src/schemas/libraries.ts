@@ -97,19 +97,26 @@ const zodStructure = (kind: string, def: Node, values: unknown): Part => {
   return inner.length === 0 ? { kind } : around(inner)
 }
 
+/** Only its source tells zod's own `trim` from an `overwrite` of the program. */
+const tidying = /^\(?(\w+)\)? ?=> ?\1\.(trim|toLowerCase|toUpperCase|normalize)\(\w*\)$/
+
 /** Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
 const zod: Reader = readerWith((node) => {
   const def = nodeAt(nodeAt(node, "_zod")["def"] ?? node["_def"])
   const kind = zodKindOf(node)
   const structure = zodStructure(kind, def, nodeAt(node, "_zod")["values"])
+  const overwrites = listOf(def["checks"])
+    .map((check) => nodeAt(check, "_zod", "def"))
+    .filter(({ check }) => check === "overwrite")
   const transforms =
     kind === "transform" ||
     (kind === "effects" && nodeAt(def, "effect")["type"] !== "refinement") ||
-    listOf(def["checks"]).some((check) => nodeAt(check, "_zod", "def")["check"] === "overwrite")
+    overwrites.length > 0
   const part: Part = {
     ...structure,
     schema: Object(node),
     isMade: transforms || def["out"] !== undefined,
+    isTidied: kind === "string" && overwrites.every(({ tx }) => tidying.test(String(tx))),
     mayAdd: transforms || kind === "catch" || def["transform"] !== undefined
   }
   if (node["_zod"] === undefined) return { ...part, output: undefined }

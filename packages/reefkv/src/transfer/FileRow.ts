@@ -24,6 +24,10 @@ export interface FileRow {
   readonly source?: string
   /** The stored shape of that collection, in the first row of an export. */
   readonly shape?: unknown
+  /** The highest serial id that the collection has had. */
+  readonly lastId?: unknown
+  /** See convertedParts.ts. */
+  readonly digests?: unknown
 }
 
 export interface Entry {

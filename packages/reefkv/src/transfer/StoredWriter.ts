@@ -111,9 +111,9 @@ export class StoredWriter {
   }
 
   private async check(definition: AnyCollection, rows: ReadonlyArray<FileRow>): Promise<void> {
-    for (const { value, version } of rows) {
-      this.to.shapes.onValue(definition, value)
-      if (version === definition.migrations.length) await checkExported(definition, value)
+    for (const row of rows) {
+      this.to.shapes.onValue(definition, row.value)
+      if (row.version === definition.migrations.length) await checkExported(definition, row)
     }
     await this.to.shapes.beforeWrite(definition)
   }

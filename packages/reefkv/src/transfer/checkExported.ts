@@ -1,20 +1,26 @@
 /**
  * Checks an exported value, which may have been edited, against the schema. The value is already the schema's output, so the
- * result of the check is discarded, and complaints about what a transform or a newer program has made do not count.
+ * result of the check is not stored. Complaints about what a newer program has made do not count, and neither do those about
+ * what a transform has made, unless it was edited.
  */
-import { copyOf, shownPath } from "@reefkv/format"
+import { copyOf, shown, shownPath } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import type { AnyCollection } from "../collections/Collection.ts"
+import { isEqual } from "../schemas/compare.ts"
 import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
-import { elementIn, fieldIn, isMade, type Outline } from "../schemas/Outline.ts"
+import { elementIn, fieldIn, type Outline } from "../schemas/Outline.ts"
 import { pathOf } from "../schemas/validated.ts"
-import { BadInput } from "./FileRow.ts"
+import { isFields } from "../schemas/withDefaults.ts"
+import { editedFieldsOf, hasConvertedPart, isConverted } from "./convertedParts.ts"
+import { BadInput, type FileRow } from "./FileRow.ts"
+
+type Path = ReadonlyArray<PropertyKey>
 
 /** Whether the schema describes the stored part at the path, and not only the input that it was made from. */
-const describes = (outline: Outline, [name, ...rest]: ReadonlyArray<PropertyKey>): boolean => {
-  if (isMade(outline)) return false
+const describes = (outline: Outline, [name, ...rest]: Path): boolean => {
+  if (isConverted(outline)) return false
   // A union or a check of a whole object complains at its own path about a part.
-  if (name === undefined) return !hasMadePart(outline)
+  if (name === undefined) return !hasConvertedPart(outline)
   const objects = outline().filter((option) => option.type === "object")
   if (objects.length === 0) {
     const type = outline().find((option) => option.type === "map" || option.type === "set")?.type
@@ -24,36 +30,54 @@ const describes = (outline: Outline, [name, ...rest]: ReadonlyArray<PropertyKey>
   return field !== undefined && describes(field, rest)
 }
 
-const hasMadePart = (outline: Outline, seen = new Set<Outline>()): boolean => {
-  if (seen.has(outline)) return false
-  seen.add(outline)
-  return outline().some(
-    (option) =>
-      option.isMade === true ||
-      [
-        ...(option.type === "object" ? option.fields.values() : option.type === "array" ? option.first : []),
-        ...("rest" in option && option.rest !== undefined ? [option.rest] : [])
-      ].some((part) => seen.size > partsMax || hasMadePart(part, seen))
-  )
-}
-/** A lazy schema can make new parts without end. */
-const partsMax = 10_000
+const folded = (text: string): string => text.trim().toUpperCase().normalize("NFKC")
 
-export const checkExported = async ({ schema }: AnyCollection, value: unknown): Promise<void> => {
+/** The texts whose spaces or case the schema would change. Such a text would slip past a unique index. */
+function* untidyTexts(given: unknown, output: unknown, path: Path = []): Generator<readonly [Path, string]> {
+  if (typeof given === "string" && typeof output === "string") {
+    if (given !== output && folded(given) === folded(output)) yield [path, output]
+  } else if ((isFields(given) && isFields(output)) || (Array.isArray(given) && Array.isArray(output))) {
+    for (const [name, part] of Object.entries(given))
+      yield* untidyTexts(part, Reflect.get(output, name), [...path, name])
+  }
+}
+
+const refusal = (path: Path, problem: string): BadInput =>
+  new BadInput(
+    `${shownPath(path) || "the value"}: ${problem}. Without --definition, an exported row is stored unchecked`
+  )
+
+const asInput = "To import the row as new input, give only the schema's input, without a version"
+
+export const checkExported = async ({ schema }: AnyCollection, { digests, value }: FileRow): Promise<void> => {
   const outline = inputOutlineOf(schema)
   if (outline === undefined) return
-  let issues: ReadonlyArray<StandardSchemaV1.Issue>
+  const edited = editedFieldsOf(outline, value, digests)
+  // A transform of the whole value can compute any field from an edited one.
+  const isByField = isFields(value) && !isConverted(outline)
+  const counts = (path: Path): boolean =>
+    describes(outline, path) || (path.length > 0 && isByField ? edited.includes(String(path[0])) : edited.length > 0)
+  let result: StandardSchemaV1.Result<unknown>
   try {
-    issues = (await schema["~standard"].validate(copyOf(value))).issues ?? []
+    result = await schema["~standard"].validate(copyOf(value))
   } catch (error) {
     // A transform need not be able to take its own output.
-    if (hasMadePart(outline)) return
-    throw error
+    if (counts([])) throw error
+    return
   }
-  const issue = Array.from(issues).find(
-    (one) => !("code" in one && one.code === "unrecognized_keys") && describes(outline, pathOf(one))
-  )
-  if (issue === undefined) return
-  const problem = `${shownPath(pathOf(issue)) || "the value"}: ${issue.message}`
-  throw new BadInput(`${problem}. Without --definition, an exported row is stored unchecked`)
+  if (result.issues !== undefined) {
+    const issue = Array.from(result.issues).find(
+      (one) => !("code" in one && one.code === "unrecognized_keys") && counts(pathOf(one))
+    )
+    if (issue === undefined) return
+    throw refusal(pathOf(issue), describes(outline, pathOf(issue)) ? issue.message : `${issue.message}. ${asInput}`)
+  }
+  const output = result.value
+  for (const [path, text] of untidyTexts(value, output)) {
+    if (counts(path)) throw refusal(path, `the schema stores this text as ${shown(text)}, so write it that way`)
+  }
+  if (edited.length === 0 || isByField || !isFields(value) || !isFields(output)) return
+  const stale = Object.keys(output).find((name) => !isEqual(output[name], value[name]))
+  if (stale !== undefined)
+    throw refusal([stale], `the row was edited, and the schema computes another value. ${asInput}`)
 }

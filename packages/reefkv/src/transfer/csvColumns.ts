@@ -2,12 +2,13 @@
 import type { CellType, ImportOptions } from "@reefkv/ctl/internal"
 import { shown } from "@reefkv/format"
 import { partOf } from "../schemas/libraries.ts"
-import { anything, isMade, type Outline } from "../schemas/Outline.ts"
+import { anything, type Outline } from "../schemas/Outline.ts"
 import { outputOfField, outputPartOf, type Schema } from "../schemas/parts.ts"
 import { pathOf } from "../schemas/validated.ts"
+import { isConverted } from "./convertedParts.ts"
 import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"
-import { allows, fieldOf, outlineIn, typesOf } from "./fieldTypes.ts"
+import { allows, fieldOf, outlineIn, typeIn } from "./fieldTypes.ts"
 
 export interface ValueColumn {
   readonly at: number
@@ -20,6 +21,8 @@ export interface ValueColumn {
   readonly isStated: boolean
   /** A transform may store another type than it takes. */
   readonly isTransformed: boolean
+  /** The schema takes no such field, so only a row whose export names its type can have it. */
+  readonly isUnknown: boolean
   /** What an empty cell means. Undefined leaves the field out. */
   readonly empty: "" | null | undefined
 }
@@ -54,20 +57,24 @@ export const columnsOf = async (
   const keyNames = keyFields ?? keyColumnsOf(to.keyTypes.length)
   const keyTypes = checkKeyFields(to, keyNames) as ReadonlyArray<CellType>
   const required = definition && (await requiredFieldsOf(definition.schema))
+  const hasTypes = names.includes(own.export)
   const values = names.flatMap((name, at): Array<ValueColumn> => {
     const field = fieldOfColumn(name)
     const keyType = keyTypes[keyNames.indexOf(name)]
-    if (name === "" || name === own.version || name === own.expires || name === own.empty) return []
+    if (name === "" || name === own.version || name === own.expires || name === own.empty || name === own.export)
+      return []
     const part = field !== undefined ? fieldOf(outline, field) : name === own.value ? outline : undefined
     if (part === undefined && keyType !== undefined) return []
-    if (part === undefined && (field === undefined || !types.has(name))) {
+    const isUnknown = part === undefined && !types.has(name)
+    if (part === undefined && (field === undefined || (isUnknown && !hasTypes))) {
       if (ignoreUnknown) return []
       throw unknownColumn(name, outline)
     }
     const known = part ?? anything
     const keyFieldType = keyType ?? keyTypes[definition?.keyFields?.indexOf(name) ?? -1]
     const type = types.get(name) ?? typeIn(known) ?? keyFieldType ?? types.get("*")
-    if (type === undefined && ignoreUnknown && field !== undefined && isUnlisted(outline, field)) return []
+    const isIgnored = type === undefined && ignoreUnknown && field !== undefined && isUnlisted(outline, field)
+    if (isIgnored && !hasTypes) return []
     const isGenerated = definition?.generate !== undefined && definition.keyFields?.at(-1) === field
     const isOptional =
       isGenerated ||
@@ -80,7 +87,8 @@ export const columnsOf = async (
         outline: known,
         type,
         isStated: types.has(name) || typeIn(known) === undefined,
-        isTransformed: isMade(outline) || (isMade(known) && !keepsType(definition?.schema, field)),
+        isTransformed: isConverted(outline) || (isConverted(known) && !keepsType(definition?.schema, field)),
+        isUnknown: isUnknown || isIgnored,
         empty: isOptional ? undefined : allows(known, null) ? null : type === "string" ? "" : undefined
       }
     ]
@@ -101,13 +109,6 @@ export const columnsOf = async (
   if (keyFields !== undefined) throw new BadInput(`--key-fields names ${shown(missing)}, and there is no such column`)
   if (definition?.keyFields === undefined) throw missingKey()
   return { names, textOf, values, key: undefined }
-}
-
-/** JSON can tell numbers, booleans and containers apart. Text beside any other type is in doubt. */
-const typeIn = (outline: Outline): CellType | undefined => {
-  const [first, ...others] = typesOf(outline)
-  if (first === "unknown" || others.includes("unknown")) return undefined
-  return others.length === 0 ? first : first === "string" || others.includes("string") ? undefined : "json"
 }
 
 const fieldsIn = (outline: Outline): ReadonlyArray<string> => [
@@ -135,7 +136,7 @@ const unknownColumn = (name: string, outline: Outline): BadInput => {
   )
 }
 
-/** As for `z.string().trim()`. */
+/** As for `overwrite` of zod. */
 const keepsType = (schema: Schema | undefined, field: string | undefined): boolean =>
   outputOfField(outputPartOf(schema && partOf(schema)), field)?.output === "ordered"
 

@@ -8,6 +8,8 @@ export interface CsvRecord {
   readonly line: number
   readonly lastLine: number
   readonly cells: ReadonlyArray<string>
+  /** The positions of the cells that are `""`. Postgres writes an empty text so, and NULL without quotes. */
+  readonly emptyTexts: ReadonlyArray<number>
   readonly delimiter: string
 }
 
@@ -65,7 +67,7 @@ interface Start {
 /** Undefined if the header may go on in the next chunk. */
 const startOf = (head: string, isAll: boolean): Start | undefined => {
   const text = head.replace(/^\ufeff+/, "")
-  const outsideQuotes = text.replace(/"[^"]*("|$)/g, "q")
+  const outsideQuotes = text.replace(/(?<=^|[,;|\s])(?:"[^"]*(?:"|$))+/g, "q")
   const [, header = "", end] = /^(?:[,;\t ]*[\r\n])*([^\r\n]*)([\r\n][\s\S])?/.exec(outsideQuotes) ?? []
   if (end === undefined && !isAll && head.length <= headerCharsMax) return undefined
   const [stating, stated] = /^"?sep=([^\r\n"])"?[,;\t]*(?:\r\n|\r|\n)/i.exec(text) ?? []
@@ -80,30 +82,58 @@ const startOf = (head: string, isAll: boolean): Start | undefined => {
   throw new BadInput(`the header has ${both}, so the delimiter is in doubt. State it in a first line such as sep=;`, 1)
 }
 
-const strayQuote = 'a cell with a quote must be in quotes as a whole, with its own quotes doubled: "a 5"" disk"'
+const strayQuote =
+  'a cell that begins with a quote must be in quotes as a whole, with its own quotes doubled: "a 5"" disk"'
 const problems = new Map([
   ["CSV_QUOTE_NOT_CLOSED", "a quote is opened and never closed"],
-  ["CSV_MAX_RECORD_SIZE", `the row is longer than ${recordBytesMax / 2 ** 20} MiB, or a quote is never closed`],
-  ["INVALID_OPENING_QUOTE", strayQuote],
-  ["CSV_INVALID_CLOSING_QUOTE", strayQuote]
+  ["CSV_MAX_RECORD_SIZE", `the row is longer than ${recordBytesMax / 2 ** 20} MiB, or a quote is never closed`]
 ])
+
+/**
+ * The positions of the cells that are in quotes in `raw`, the text of their record. A quote within a cell is text, as in `5" disk`.
+ * Undefined if a cell only begins like a quoted one: the parser lets that pass too, but a lost quote would join two rows.
+ */
+const quotedIn = (raw: string, cells: ReadonlyArray<string>, isSpaced: boolean): Array<number> | undefined => {
+  const quoted: Array<number> = []
+  let rest = raw
+  for (const [at, cell] of raw.includes('"') ? cells.entries() : []) {
+    if (isSpaced) rest = rest.trimStart()
+    const isQuoted = rest.startsWith('"')
+    const written = isQuoted ? `"${cell.replaceAll('"', '""')}"` : cell
+    if (isQuoted ? !rest.startsWith(written) : /^(\s+|=)"/.test(cell)) return undefined
+    if (isQuoted) quoted.push(at)
+    rest = rest.slice(written.length + 1)
+  }
+  return quoted
+}
 
 /** Returns a function that takes the next text, or undefined at the end. It throws after the last good record. */
 const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
   let line = first
+  // A program that puts the whole header in quotes does so with each text, also with a missing one.
+  let quotesAll: boolean | undefined
   const records: Array<CsvRecord> = []
   const parser = new Parser({
     delimiter,
     record_delimiter: ["\r\n", "\n", "\r"],
     ltrim: isSpaced,
+    raw: true,
+    relax_quotes: true,
     relax_column_count: true,
     max_record_size: recordBytesMax,
     // The stream drops the records in its buffer at an error, so they are taken here.
-    on_record: (cells: Array<string>) => {
+    on_record: (parsed: unknown) => {
+      // The library's types do not follow the option `raw`.
+      const { raw, record: cells } = parsed as { raw: string; record: Array<string> }
+      const quoted = quotedIn(raw, cells, isSpaced)
+      if (quoted === undefined) throw new BadInput(strayQuote, line)
       const lastLine = cells.reduce((sum, cell) => sum + (cell.match(lineBreak)?.length ?? 0), line)
       // Ctrl-Z ends the files of some programs for Windows.
-      if (cells.some((cell) => cell.trim() !== "" && cell !== "\x1a"))
-        records.push({ line, lastLine, cells, delimiter })
+      if (cells.some((cell) => cell.trim() !== "" && cell !== "\x1a")) {
+        quotesAll ??= quoted.length === cells.length
+        const emptyTexts = quotesAll ? [] : quoted.filter((at) => cells[at] === "")
+        records.push({ line, lastLine, cells, emptyTexts, delimiter })
+      }
       line = lastLine + 1
       return null
     }

@@ -1,12 +1,18 @@
 /** What the writer and the reader of CSV agree on: the names of our own columns, and the guard against formulas. */
 
 /** The columns that are no fields of the value. */
-export const own = { value: "$value", version: "$version", expires: "$expires", empty: "$empty" } as const
+export const own = {
+  value: "$value",
+  version: "$version",
+  expires: "$expires",
+  empty: "$empty",
+  export: "$export"
+} as const
 
 export const keyColumnsOf = (parts: number): ReadonlyArray<string> =>
   parts === 1 ? ["$key"] : Array.from({ length: parts }, (_, i) => `$key${i + 1}`)
 
-const reserved = /^\$+(key\d*|value|version|expires|empty)$/
+const reserved = /^\$+(key\d*|value|version|expires|empty|export)$/
 
 /** A field with the name of one of our columns gets another dollar sign. */
 export const columnOfField = (field: string): string => (reserved.test(field) ? `$${field}` : field)

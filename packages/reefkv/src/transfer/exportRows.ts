@@ -1,14 +1,26 @@
 /** The rows of a collection as text, from one snapshot: as they are stored, or as a definition reads them. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { ExportOptions, RowStore } from "@reefkv/ctl/internal"
-import { decodeValue, describeKey, type Range, rowsOf, shown, textOf, tuplesWith, unpackKey } from "@reefkv/format"
+import {
+  decodeValue,
+  describeKey,
+  type Range,
+  rowsOf,
+  serialKey,
+  shown,
+  textOf,
+  tuplesWith,
+  unpackKey
+} from "@reefkv/format/internal"
 import type { AnyCollection } from "../collections/Collection.ts"
 import { checkFit } from "../collections/fitShape.ts"
 import { readValue } from "../collections/readValue.ts"
 import { readShape } from "../collections/storedShape.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
+import { digestsOf, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
+import { outlineIn } from "./fieldTypes.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { refuseQueue } from "./refuseQueue.ts"
 import { toTagged } from "./taggedJson.ts"
@@ -24,6 +36,8 @@ const pagesOf = async function* (
   definition: AnyCollection | undefined
 ): AsyncGenerator<ReadonlyArray<ExportedRow>> {
   const size = new PageSize(pageRowsMax)
+  const outline = outlineIn(definition)
+  const hasDigests = hasConvertedPart(outline)
   const prefix = rowsOf(name)
   for (let range: Range | undefined = tuplesWith(prefix); range !== undefined; ) {
     const { rest, rows } = await readPage(snapshot, range, size)
@@ -33,7 +47,14 @@ const pagesOf = async function* (
       const key = unpackKey(stored, keyTypes, prefix.length)
       try {
         const value = definition === undefined ? decodeValue(row.encoded) : await readValue(definition, row, stored)
-        page.push({ key, value, expiresMs: row.expiresMs, version: definition?.migrations.length ?? row.version })
+        const digests = hasDigests ? digestsOf(outline, value) : undefined
+        page.push({
+          key,
+          value,
+          digests,
+          expiresMs: row.expiresMs,
+          version: definition?.migrations.length ?? row.version
+        })
       } catch (error) {
         throw new BadInput(`the row ${describeKey(key)} cannot be read, so the export is incomplete: ${textOf(error)}`)
       }
@@ -55,16 +76,20 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
     await refuseQueue(snapshot, name, shape)
     if (definition !== undefined) checkFit(shape, definition)
     const pages = () => pagesOf(snapshot, name, shape.key, definition)
+    const serial = await snapshot.get(serialKey(name))
+    const lastId = serial === undefined ? undefined : Number(decodeValue(serial))
     let count = 0
     if (options.format === "jsonl") {
       for await (const page of pages()) {
-        const lines = page.map(({ expiresMs, key, value, version }, i) =>
+        const lines = page.map(({ digests, expiresMs, key, value, version }, i) =>
           JSON.stringify({
             $row: name,
             key: toTagged(key),
             value: toTagged(value),
             version,
             expires: Number.isFinite(expiresMs) ? new Date(expiresMs) : undefined,
+            digests,
+            lastId: count + i === 0 ? lastId : undefined,
             // On a line of its own, every filter of jq would have to skip it.
             shape: count + i === 0 ? toTagged({ ...shape, changes: 0 }) : undefined
           })
@@ -76,7 +101,7 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
       return
     }
     const { CsvWriter } = await import("./writeCsv.ts")
-    const writer = new CsvWriter(shape.key.length, definition, options.delimiter)
+    const writer = new CsvWriter(shape.key.length, definition, options.delimiter, lastId)
     let total = 0
     for await (const page of pages()) {
       for (const row of page) writer.survey(row)

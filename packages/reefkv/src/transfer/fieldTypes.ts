@@ -6,6 +6,7 @@ import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
 import { anything, elementIn, fieldIn, type Option, type Outline, variantsOf } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"
 import { BadInput } from "./FileRow.ts"
+import { fromMongo } from "./mongoJson.ts"
 import { LongInteger, timeOf } from "./scalars.ts"
 import { fromTagged, isTag, mapFields } from "./taggedJson.ts"
 
@@ -38,6 +39,13 @@ export const typesOf = (outline: Outline): ReadonlyArray<CellType | "unknown"> =
   )
 ]
 
+/** JSON can tell numbers, booleans and containers apart. Text beside any other type is in doubt. */
+export const typeIn = (outline: Outline): CellType | undefined => {
+  const [first, ...others] = typesOf(outline)
+  if (first === "unknown" || others.includes("unknown")) return undefined
+  return others.length === 0 ? first : first === "string" || others.includes("string") ? undefined : "json"
+}
+
 export interface JsonStyle {
   /** Tags count everywhere. Otherwise they count only where the schema wants something that JSON lacks. */
   readonly hasTags: boolean
@@ -60,6 +68,8 @@ export const typedJson = (
     if (only === "bigint" && (Number.isSafeInteger(json) || (typeof json === "string" && /^-?\d+$/.test(json)))) {
       return BigInt(String(json))
     }
+    const unwrapped = has("object") ? undefined : fromMongo(json, types)
+    if (unwrapped !== undefined) return unwrapped
     if (isTag(json) && (style.hasTags || !(has("object") || types.includes("unknown")))) return fromTagged(json)
   } catch (error) {
     throw error instanceof BadInput && path.length > 0 ? new BadInput(`${shownPath(path)}: ${error.message}`) : error

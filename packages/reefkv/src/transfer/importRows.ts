@@ -5,7 +5,6 @@ import { TextError } from "@reefkv/wire"
 import type { AnyCollection } from "../collections/Collection.ts"
 import { checkFit, demandsOf, isComplete } from "../collections/fitShape.ts"
 import { fieldOf } from "../collections/keyFields.ts"
-import { keepIds, lockLastId } from "../collections/serialIds.ts"
 import { Shapes } from "../collections/shapes.ts"
 import { realClock } from "../common/Clock.ts"
 import { CollectionError, KvError } from "../common/errors.ts"
@@ -16,6 +15,7 @@ import { BadInput, type Entry, type FileRow } from "./FileRow.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { readJsonLines } from "./readJsonLines.ts"
 import { refuseQueue } from "./refuseQueue.ts"
+import { SerialIds } from "./SerialIds.ts"
 import { StoredWriter } from "./StoredWriter.ts"
 import { checkTimeZone } from "./scalars.ts"
 
@@ -51,10 +51,7 @@ export const importRows = async (
     const writer = new StoredWriter({ store, shapes, name, definition, overwrite })
     const lacksIndexes =
       shape !== undefined && definition !== undefined && !isComplete(shape, await demandsOf(definition))
-    await new Import(db, definition, writer, options, lacksIndexes).run(entries)
-    // Exported rows are stored without `create` or `load`.
-    if (definition?.generate === "serial")
-      await store.transaction(async (txn) => keepIds(txn, name, await lockLastId(txn, name)))
+    await new Import(db, definition, writer, new SerialIds(store, name, definition), options, lacksIndexes).run(entries)
   } finally {
     await db.close()
   }
@@ -64,6 +61,7 @@ class Import {
   private readonly db: Database
   private readonly definition: AnyCollection | undefined
   private readonly writer: StoredWriter
+  private readonly ids: SerialIds
   private readonly options: ImportOptions
   /** Uniqueness is checked only by a whole index. */
   private lacksIndexes: boolean
@@ -76,12 +74,14 @@ class Import {
     db: Database,
     definition: AnyCollection | undefined,
     writer: StoredWriter,
+    ids: SerialIds,
     options: ImportOptions,
     lacksIndexes: boolean
   ) {
     this.db = db
     this.definition = definition
     this.writer = writer
+    this.ids = ids
     this.options = options
     this.lacksIndexes = lacksIndexes
   }
@@ -91,7 +91,7 @@ class Import {
     try {
       for await (const entry of entries) {
         if (entry.line >= this.options.fromLine) await this.add(entry)
-        else if (isFirst) this.noteShapeIn(entry)
+        else if (isFirst) this.noteSkipped(entry)
         isFirst = false
       }
     } catch (error) {
@@ -100,12 +100,17 @@ class Import {
       throw error instanceof TextError ? new BadInput(error.message) : error
     }
     await this.flush()
+    await this.ids.keep()
   }
 
-  private noteShapeIn(skipped: Entry): void {
+  private noteSource(row: FileRow): void {
+    if (row.shape !== undefined) this.writer.noteShape(row.shape)
+    this.ids.noteExported(row)
+  }
+
+  private noteSkipped(skipped: Entry): void {
     try {
-      const { shape } = skipped.read()
-      if (shape !== undefined) this.writer.noteShape(shape)
+      this.noteSource(skipped.read())
     } catch (error) {
       // The line may be skipped because it is bad.
       if (!(error instanceof BadInput)) throw error
@@ -116,17 +121,26 @@ class Import {
     let row: FileRow
     try {
       row = read()
-      if (row.shape !== undefined) this.writer.noteShape(row.shape)
+      this.noteSource(row)
     } catch (error) {
-      await this.flush()
-      this.report(line)
-      throw atLine(error, line)
+      return this.stopAt(line, error)
     }
     const first = this.batch[0]?.row
     const isFull = this.batch.length === batchRowsMax || this.batchChars >= batchCharsMax
     if (first !== undefined && (isFull || this.wayOf(first) !== this.wayOf(row))) await this.flush(line)
+    try {
+      this.ids.check(row)
+    } catch (error) {
+      return this.stopAt(line, error)
+    }
     this.batch.push({ line, row })
     this.batchChars += chars
+  }
+
+  private async stopAt(line: number, error: unknown): Promise<never> {
+    await this.flush()
+    this.report(line)
+    throw atLine(error, line)
   }
 
   /** Rows with the same result can share a write. `load` has one TTL for all its rows. */
@@ -173,16 +187,22 @@ class Import {
     }
   }
 
-  private create(definition: AnyCollection, rows: ReadonlyArray<FileRow>): Promise<number> {
-    return this.db.transaction(async (tx) => {
+  private async create(definition: AnyCollection, rows: ReadonlyArray<FileRow>): Promise<number> {
+    if (this.ids.lastExported > 0) await this.ids.keep()
+    const created = await this.db.transaction(async (tx) => {
+      const values: Array<unknown> = []
       const nowMs = msOf(await tx.timestamp())
       const alive = rows.filter(({ expiresMs }) => expiresMs > nowMs)
       for (const { expiresMs, value } of alive) {
         // A transform may change its input, and this can run again.
-        await tx.in(definition).create(copyOf(value) as never, { fresh: true, ...ttlOf(expiresMs - nowMs) })
+        values.push(
+          await tx.in(definition).create(copyOf(value) as never, { fresh: true, ...ttlOf(expiresMs - nowMs) })
+        )
       }
-      return rows.length - alive.length
+      return values
     })
+    for (const value of created) this.ids.noteCreated(value)
+    return rows.length - created.length
   }
 
   private async load(definition: AnyCollection, rows: ReadonlyArray<FileRow>, expiresMs: number, advance: Advance) {

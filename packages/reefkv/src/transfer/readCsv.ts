@@ -1,5 +1,5 @@
 /** Reads the rows of a CSV file. A row with a `$version` is an exported one, and any other row is new input. */
-import type { CellType, ImportOptions } from "@reefkv/ctl/internal"
+import { type CellType, cellTypes, type ImportOptions } from "@reefkv/ctl/internal"
 import { type KeyPart, shown } from "@reefkv/format"
 import { anything, type Outline } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"
@@ -33,13 +33,21 @@ export const readCsv = async function* (
 
 const checkLength = ({ cells }: CsvRecord, { names }: Columns, { ignoreUnknown }: ImportOptions): void => {
   const isLonger = cells.slice(names.length).some((cell) => cell.trim() !== "")
-  if (cells.length < names.length || isLonger) {
+  // A row that was added to an export has nothing to say in the last column.
+  const cellsMin = names.at(-1) === own.export ? names.length - 1 : names.length
+  if (cells.length < cellsMin || isLonger) {
     const advice = isLonger ? "Put a cell that contains the delimiter in quotes" : "Add the missing cells"
     throw new BadInput(`the header has ${names.length} columns, and this row has ${cells.length}. ${advice}`)
   }
   const unnamed = names.findIndex((name, at) => name === "" && cells[at]?.trim() !== "")
   if (unnamed < 0 || ignoreUnknown) return
   throw new BadInput(`column ${unnamed + 1} has a value and no name. Name it, or add --ignore-unknown`)
+}
+
+const notesOf = (text: string): Record<string, unknown> => {
+  const notes = parseJson(text)
+  if (isFields(notes)) return notes
+  throw new BadInput("this is not as `export` has written it")
 }
 
 const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: ImportOptions): FileRow => {
@@ -78,15 +86,25 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
 
   const version = ownCell(own.version, (text) => numberOf(text, style))
   const empties = ownCell(own.empty, (text) => fromTagged(parseJson(text)))
+  const { digests, lastId, types } = ownCell(own.export, notesOf) ?? {}
+  const exportedType = (at: number): CellType | undefined =>
+    version !== undefined && isFields(types) ? cellTypes.find((one) => one === types[names[at] ?? ""]) : undefined
+  const isEmptyText = (at: number): boolean => version === undefined && record.emptyTexts.includes(at)
   const isOtherForm = version !== undefined && version !== (to.definition?.migrations.length ?? version)
   const partOf = (column: ValueColumn): ReadonlyArray<unknown> =>
     inColumn(column.at, (text) => {
-      const { at, empty, field, isStated, isTransformed, outline, type } = column
+      const { at, empty, field, isStated, isTransformed, isUnknown, outline } = column
+      const exported = exportedType(at)
+      const type = exported ?? column.type
+      if (type === "string" && !isUnknown && isEmptyText(at)) return [""]
       if (type === "string" ? text === "" : text.trim() === "") {
         if (field !== undefined && isFields(empties) && Object.hasOwn(empties, field)) return [empties[field]]
         // An export names its empty texts, so a column without a schema lacks this field.
         return empty === undefined || (version !== undefined && outline === anything) ? [] : [empty]
       }
+      if (exported !== undefined) return [converted(text, exported, anything)]
+      if (isUnknown && options.ignoreUnknown) return []
+      if (isUnknown) throw new BadInput("the schema takes no such field. Empty the cell, or add --ignore-unknown")
       const state = `State it with --type ${shown(`${names[at]}=TYPE`)}, where TYPE is string, number, boolean, bigint, date, bytes or json`
       if (type === undefined) {
         throw new BadInput(
@@ -108,7 +126,7 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
   return {
     key: columns.key?.map(({ at, type }) =>
       inColumn(at, (text) => {
-        const mayBeEmpty = version !== undefined && (type === "string" || type === "bytes")
+        const mayBeEmpty = (version !== undefined || isEmptyText(at)) && (type === "string" || type === "bytes")
         if (text === "" && !mayBeEmpty) throw new BadInput("a part of the key is empty")
         return converted(text, type, anything) as KeyPart
       })
@@ -118,6 +136,8 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
         ? partOf(first)[0]
         : Object.fromEntries(columns.values.flatMap((column) => partOf(column).map((part) => [column.field, part]))),
     expiresMs: ownCell(own.expires, (text) => timeOf(text, timeZone).getTime()) ?? Number.POSITIVE_INFINITY,
-    version
+    version,
+    digests,
+    lastId
   }
 }

@@ -5,6 +5,7 @@ import { TextReader } from "@reefkv/wire"
 import { isFields } from "../schemas/withDefaults.ts"
 import { BadInput, checkKeyFields, type Destination, type Entry, type FileRow, missingKey } from "./FileRow.ts"
 import { fieldOf, outlineIn, typedJson } from "./fieldTypes.ts"
+import { fromMongo } from "./mongoJson.ts"
 import { bytesOf, LongInteger, timeOf } from "./scalars.ts"
 import { fromTagged, isTag, parseJson } from "./taggedJson.ts"
 
@@ -32,7 +33,7 @@ const rowOf = (text: string, to: Destination, options: ImportOptions): FileRow =
 }
 
 const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOptions): FileRow => {
-  const { $row: source, key, value, version, expires, shape, ...others } = json
+  const { $row: source, key, value, version, expires, shape, digests, lastId, ...others } = json
   const [unknown] = Object.keys(others)
   if (unknown !== undefined && !ignoreUnknown) {
     throw new BadInput(`an exported row has no property ${shown(unknown)}. Move it into value, or add --ignore-unknown`)
@@ -48,6 +49,8 @@ const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOpt
     version,
     expiresMs: typeof expires === "string" ? timeOf(expires).getTime() : Number.POSITIVE_INFINITY,
     source,
+    digests,
+    lastId,
     shape: fromTagged(shape)
   }
 }
@@ -82,5 +85,5 @@ const keyPartOf = (json: unknown, type: string | undefined): KeyPart => {
   if (isTag(json)) return fromTagged(json) as KeyPart
   if (type === "bytes" && typeof json === "string") return bytesOf(json)
   const isInteger = Number.isSafeInteger(json) || (typeof json === "string" && /^-?\d+$/.test(json))
-  return type === "bigint" && isInteger ? BigInt(String(json)) : (json as KeyPart)
+  return type === "bigint" && isInteger ? BigInt(String(json)) : ((fromMongo(json, [type]) ?? json) as KeyPart)
 }

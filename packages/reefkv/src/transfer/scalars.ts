@@ -75,11 +75,13 @@ export const bigintOf = (given: string, style: NumberStyle): bigint => {
 }
 
 export const booleanOf = (text: string): boolean => {
-  if (!/^(true|false|1|0)$/i.test(text)) throw new BadInput(`${shown(text)} is not true, false, 1 or 0`)
-  return /^(true|1)$/i.test(text)
+  if (!/^(true|false|t|f|1|0)$/i.test(text)) throw new BadInput(`${shown(text)} is not true, false, t, f, 1 or 0`)
+  return /^(true|t|1)$/i.test(text)
 }
 
 export const bytesOf = (text: string): Uint8Array<ArrayBuffer> => {
+  // Postgres writes a bytea in this way.
+  if (/^\\x[\da-f]*$/i.test(text) && text.length % 2 === 0) return new Uint8Array(Buffer.from(text.slice(2), "hex"))
   const bytes = Buffer.from(text, "base64")
   if (bytes.toString("base64") !== text) throw new BadInput(`${shown(text)} is not base64`)
   return new Uint8Array(bytes)

@@ -7,8 +7,9 @@ import { fieldOf as keyFieldOf } from "../collections/keyFields.ts"
 import { isEqual } from "../schemas/compare.ts"
 import type { Outline } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"
+import { isConvertedField } from "./convertedParts.ts"
 import { columnOfField, guarded, keyColumnsOf, own } from "./csvText.ts"
-import { fieldOf, outlineIn, typesOf } from "./fieldTypes.ts"
+import { fieldOf, outlineIn, typeIn, typesOf } from "./fieldTypes.ts"
 import { base64Of, toTagged } from "./taggedJson.ts"
 
 export interface ExportedRow {
@@ -16,6 +17,7 @@ export interface ExportedRow {
   readonly value: unknown
   readonly version: number
   readonly expiresMs: number
+  readonly digests: Record<string, string> | undefined
 }
 
 /** Excel has 16,384 columns. Rows with more names, such as records, are written as one column of JSON. */
@@ -56,8 +58,14 @@ export class CsvWriter {
   private isWhole = false
   private hasEmpties = false
   private hasExpiries = false
+  private hasDigests = false
+  private readonly hasDefinition: boolean
+  /** Undefined if the key of a row shows it. */
+  private lastId: number | undefined
 
-  constructor(keyParts: number, definition: AnyCollection | undefined, delimiter: string) {
+  constructor(keyParts: number, definition: AnyCollection | undefined, delimiter: string, lastId: number | undefined) {
+    this.hasDefinition = definition !== undefined
+    this.lastId = lastId
     this.keyParts = keyParts
     this.keyFields = definition?.keyFields
     this.outline = outlineIn(definition)
@@ -65,7 +73,9 @@ export class CsvWriter {
   }
 
   /** Call it with all rows before `header` and `lines`. */
-  survey({ expiresMs, key, value }: ExportedRow): void {
+  survey({ digests, expiresMs, key, value }: ExportedRow): void {
+    this.hasDigests ||= digests !== undefined
+    if (this.lastId !== undefined && Number(key[0]) >= this.lastId) this.lastId = undefined
     if (this.keyFields?.some((field, at) => !isEqual(keyFieldOf(value, field), key[at]))) this.keyFields = undefined
     this.hasExpiries ||= Number.isFinite(expiresMs)
     this.wholeType = isEmpty(value) ? "json" : joined(this.wholeType, value)
@@ -87,13 +97,32 @@ export class CsvWriter {
       ...values,
       own.version,
       ...(this.hasExpiries ? [own.expires] : []),
-      ...(this.hasEmpties && !this.isWhole ? [own.empty] : [])
+      ...(this.hasEmpties && !this.isWhole ? [own.empty] : []),
+      ...(this.notes() === undefined ? [] : [own.export])
     ]
     return this.text([names.map(guarded)])
   }
 
   lines(rows: ReadonlyArray<ExportedRow>): string {
-    return this.text(rows.map((row) => this.cellsOf(row)))
+    const notes = this.notes()
+    // Each row has the notes, because a spreadsheet may sort or filter the rows.
+    const notesOf = ({ digests }: ExportedRow) =>
+      notes === undefined ? [] : [guarded(JSON.stringify({ ...notes, digests }))]
+    return this.text(rows.map((row) => [...this.cellsOf(row), ...notesOf(row)]))
+  }
+
+  /** What an import cannot learn from the definition and the cells. Undefined if the file needs no column for that. */
+  private notes(): object | undefined {
+    const { hasDefinition, hasDigests, lastId, outline } = this
+    const columns = this.isWhole ? [[undefined, this.wholeType] as const] : [...this.fields]
+    const unclear = columns.flatMap(([name, type]) => {
+      const part = name === undefined ? outline : fieldOf(outline, name)
+      const isClear =
+        part !== undefined && (type === undefined || (typeIn(part) === type && !isConvertedField(outline, name)))
+      return isClear ? [] : [[name === undefined ? own.value : columnOfField(name), type ?? "json"] as const]
+    })
+    const types = hasDefinition && unclear.length > 0 ? Object.fromEntries(unclear) : undefined
+    return types !== undefined || lastId !== undefined || hasDigests ? { types, lastId } : undefined
   }
 
   /** An import reads a union as JSON, even if the rows have only one of its types. */

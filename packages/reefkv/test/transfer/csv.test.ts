@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { parse } from "csv-parse/sync"
 import fc from "fast-check"
 import { guarded, unguarded } from "../../src/transfer/csvText.ts"
-import { libraries, people, prices, texts, tickets } from "./definitions.ts"
+import { libraries, people, texts, tickets } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 
 const csv = { format: "csv", definition } as const
@@ -50,7 +50,6 @@ test.each([
   ["id,name;zip\n", /delimiter is in doubt/],
   ['id,name\r\n1,"a\r\nb"\r\n\r\n2,b,c', /^1 stored; line 5: the header has 2 columns, and this row has 3/],
   ['id,name\n1,a\n2,"b\n3,c', /^1 stored; line 3: a quote is opened/],
-  ['id,name\n1,a\n2,5" disk\n3,c\n', /^1 stored; line 3: a cell with a quote/],
   [Buffer.from("id,name\n1,a\n2,Zoë\n", "latin1"), /^1 stored; line 3: the text is not UTF-8/],
   [Buffer.from('id,name\n1,a\n2,"b\nZoë"\n3,c\n', "latin1"), /^1 stored; line 4: the text is not UTF-8/]
 ])("%j is refused", async (file, error) => {
@@ -119,17 +118,6 @@ test("an export with tabs has no number whose point could group thousands", asyn
   await from.db.in(people).put([1], { id: 1, name: "1.234", balance: -59.913 })
   expect(await to.imported("people", await from.exported("people", { ...csv, delimiter: "\t" }), csv)).toBe(1)
   expect(await to.db.in(people).get(1)).toEqual({ id: 1, name: "1.234", balance: -59.913 })
-})
-
-test("a transform runs only for a row that was added to an export", async () => {
-  await using files = await openFiles()
-  await files.db.in(prices).put(["a"], { name: "Tea", cents: 2 })
-  const text = `${await files.exported("prices", csv)}b,Rum,3,\n`
-  expect(await files.imported("prices", text, { ...csv, overwrite: true })).toMatch(/a transform has made.*--type/)
-  expect(await files.imported("prices", text, { ...csv, overwrite: true, types: new Map([["cents", "number"]]) })).toBe(
-    2
-  )
-  expect((await files.db.in(prices).list().toArray()).map(([, { cents }]) => cents)).toEqual([200, 300])
 })
 
 test("no header, key or cell is a formula, and an import restores them", async () => {

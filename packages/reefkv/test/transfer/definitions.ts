@@ -1,4 +1,5 @@
 /** The module that the tests pass as `--definition`. */
+import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { type } from "arktype"
 import { Schema } from "effect"
 import * as v from "valibot"
@@ -76,3 +77,63 @@ export const libraries = {
     )
   })
 }
+
+const withWords = <Post extends { title: string }>(post: Post) => ({ ...post, words: post.title.split(" ") })
+export const posts = collection("posts", {
+  key: [Number],
+  value: z.object({ title: z.string().min(1), likes: z.int() }).transform(withWords)
+})
+
+/** It refuses its own output. */
+export const offers = collection("offers", {
+  key: [Number],
+  value: z.object({
+    name: z.union([z.string(), z.number()]),
+    cents: z
+      .number()
+      .max(100)
+      .transform((euros) => euros * 100),
+    until: z.string().transform((text) => new Date(text)),
+    hash: z
+      .string()
+      .max(3)
+      .overwrite((text) => `hash(${text})`)
+  })
+})
+
+const named = (name: string, value: StandardSchemaV1<{ name: string }>) => collection(name, { key: [Number], value })
+export const trimming = {
+  zod: named("trimZod", z.object({ name: z.string().trim().toLowerCase().min(2) })),
+  own: named(
+    "trimOwn",
+    z.object({
+      name: z
+        .string()
+        .min(2)
+        .transform((text) => text.trim())
+    })
+  ),
+  valibot: named("trimValibot", v.object({ name: v.pipe(v.string(), v.trim(), v.minLength(2)) })),
+  arktype: named("trimArktype", type({ name: type("string.trim").to("string >= 2") })),
+  effect: named(
+    "trimEffect",
+    Schema.toStandardSchemaV1(Schema.Struct({ name: Schema.Trim.check(Schema.isMinLength(2)) }))
+  )
+}
+
+export const revised = collection("revised", {
+  key: [Number],
+  value: z.object({ revision: z.int() }),
+  onWrite: (_, stored) => ({ revision: (stored?.revision ?? 0) + 1 })
+})
+
+export const foreign = collection("foreign", {
+  key: [String],
+  value: z.object({
+    note: z.string().nullable(),
+    ok: z.boolean().optional(),
+    at: z.date().optional(),
+    big: z.bigint().optional(),
+    data: z.instanceof(Uint8Array).optional()
+  })
+})

@@ -1,0 +1,68 @@
+/** Keeps the serial ids of an import apart: those that it generates, those in the file, and those that the source has used. */
+import type { ByteStore } from "@reefkv/client/facade"
+import { shown } from "@reefkv/format"
+import type { AnyCollection } from "../collections/Collection.ts"
+import { fieldOf } from "../collections/keyFields.ts"
+import { keepIds, lockLastId } from "../collections/serialIds.ts"
+import { readShape } from "../collections/storedShape.ts"
+import { BadInput, type FileRow } from "./FileRow.ts"
+
+export class SerialIds {
+  private readonly store: ByteStore
+  private readonly name: string
+  /** Undefined unless the definition generates serial ids. */
+  private readonly field: string | undefined
+  /** Ascending runs of ids. Only an id of the file or of another writer begins a new run. */
+  private readonly generated: Array<{ readonly first: number; last: number }> = []
+  /** The last id of the exported collection, or 0. */
+  lastExported = 0
+
+  constructor(store: ByteStore, name: string, definition: AnyCollection | undefined) {
+    this.store = store
+    this.name = name
+    this.field = definition?.generate === "serial" ? definition.keyFields?.[0] : undefined
+  }
+
+  noteExported({ lastId = 0 }: FileRow): void {
+    if (typeof lastId !== "number" || !Number.isSafeInteger(lastId)) {
+      throw new BadInput(`the last id must be an integer, this is ${shown(lastId)}`)
+    }
+    this.lastExported = Math.max(this.lastExported, lastId)
+  }
+
+  noteCreated(value: unknown): void {
+    if (this.field === undefined) return
+    const id = Number(fieldOf(value, this.field))
+    const run = this.generated.at(-1)
+    if (run?.last === id - 1) run.last = id
+    else this.generated.push({ first: id, last: id })
+  }
+
+  /** Throws if the row would replace one to which this import has given the id. */
+  check({ key, value }: FileRow): void {
+    const { field, generated } = this
+    if (field === undefined) return
+    const id = Number(key?.[0] ?? fieldOf(value, field))
+    for (let low = 0, high = generated.length; low < high && Number.isInteger(id); ) {
+      const middle = (low + high) >>> 1
+      const { first, last } = generated[middle]!
+      if (id < first) high = middle
+      else if (id > last) low = middle + 1
+      else {
+        throw new BadInput(
+          `an earlier row of the file had no ${field}, and was stored with ${id}. Give one of the two another ${field}. Rows without one belong at the end of a file`
+        )
+      }
+    }
+  }
+
+  /** Exported rows are stored without `create` or `load`, which would record their ids. */
+  async keep(): Promise<void> {
+    const { field, lastExported, name, store } = this
+    if (field === undefined && lastExported === 0) return
+    await store.transaction(async (txn) => {
+      if (field === undefined && (await readShape(txn, name))?.key.join() !== "number") return
+      await keepIds(txn, name, Math.max(lastExported, await lockLastId(txn, name)))
+    })
+  }
+}
