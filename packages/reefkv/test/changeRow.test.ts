@@ -38,20 +38,6 @@ test("upsert creates a row, and then keeps its unchanged parts, unknown fields a
   expect(await table.get(1)).toEqual({ price: 500, stock: 1 })
 })
 
-test("upsert treats the value for a missing row as insert does", async () => {
-  const table = db.in(itemsOf(item))
-  await db.in(raw).put([1], { price: 500, stock: 1, plan: "paid" })
-  const row = await table.get(1)
-  await expect(table.upsert([2], () => ({ ...row, stock: 2 }))).rejects.toThrow("may be copied from a row")
-  await db.transaction(async (tx) => {
-    const inTx = tx.in(itemsOf(item))
-    const read = await inTx.get(1)
-    await inTx.delete(1)
-    await inTx.upsert([1], () => ({ ...read, stock: 2 }))
-  })
-  expect(await db.in(raw).list().values()).toEqual([{ price: 500, stock: 2, plan: "paid" }])
-})
-
 test("a promise is refused, and does not replace a row with the schema's defaults", async () => {
   const table = db.in(itemsOf(z.object({ stock: z.number().default(0), note: z.string().optional() })))
   const row = { stock: 5, note: "kept" }

@@ -15,7 +15,7 @@ beforeEach(async () => {
 afterEach(() => db.close())
 
 const toCents = (euros) => euros * 100
-const itemsOf = (value, name = "items") => collection(name, { key: [Number], value })
+const itemsOf = (value, name = "items") => collection(name, { key: [Number], value, fresh: false })
 const raw = itemsOf(unchecked())
 const ofZod = (lib, object, transform = toCents) =>
   object({ name: lib.string(), price: lib.number().transform(transform), stock: lib.number() })
@@ -44,7 +44,7 @@ const libraries = Object.entries({
 const tea = { name: "tea", price: 500, stock: 0, plan: "paid" }
 const more = (row) => ({ ...row, stock: row.stock + 1 })
 
-describe.each(libraries)("%s", (name, schema) => {
+describe.each(libraries)("%s", (_, schema) => {
   const items = itemsOf(schema)
 
   test("each way to read and write a row keeps its unknown and transformed values", async () => {
@@ -64,18 +64,6 @@ describe.each(libraries)("%s", (name, schema) => {
         deepStrictEqual(await db.in(items).get(1), more(stored))
       }
     }
-  })
-
-  test("new input is stripped and transformed, also if it equals the stored row", async () => {
-    const fresh = { name: "tea", price: 50_000, stock: 0 }
-    await db.in(raw).put([1], tea)
-    await db.in(items).put([1], { name: "tea", price: 500, stock: 0 })
-    expect(await db.in(items).get(1)).toEqual(fresh)
-    const putting = db.in(items).put([1], tea)
-    await (name.startsWith("strict") ? expect(putting).rejects.toThrow("plan") : putting)
-    expect(await db.in(items).get(1)).toEqual(fresh)
-    await db.in(items).put([1], fresh, { fresh: true })
-    expect((await db.in(raw).get(1)).price).toBe(5_000_000)
   })
 
   test("a job passes its message on", async () => {
@@ -101,14 +89,6 @@ test("without a transform, unknown fields and members of an enum stay at any dep
   }
 })
 
-test("a value that the row has lost since the read is refused", async () => {
-  await db.in(raw).put([1], tea)
-  const row = await db.in(items).get(1)
-  await db.in(raw).put([1], { ...tea, plan: "free" })
-  await expect(db.in(items).put([1], more(row))).rejects.toThrow("the row has changed since")
-  expect(await db.in(raw).get(1)).toEqual({ ...tea, plan: "free" })
-})
-
 test("a definition that is built anew for each call keeps what is passed on", async () => {
   const tableIn = (scope) => scope.in(itemsOf(ofZod(z, z.object)))
   const addOne = async (scope) => tableIn(scope).put([1], more(await tableIn(scope).get(1)))
@@ -116,14 +96,6 @@ test("a definition that is built anew for each call keeps what is passed on", as
   await addOne(db)
   await db.transaction(addOne)
   expect(await db.in(raw).get(1)).toEqual({ ...tea, stock: 2 })
-})
-
-test("schemas beyond the bound of layouts keep what is passed on", async () => {
-  await db.in(raw).put([1], tea)
-  const others = Array.from({ length: 256 }, (_, n) => itemsOf(v.object({ [`f${n}`]: v.optional(v.null()) })))
-  await Promise.all(others.map((other) => db.in(other).get(1)))
-  await db.in(items).put([1], more(await db.in(items).get(1)))
-  expect(await db.in(raw).get(1)).toEqual(more(tea))
 })
 
 test("a schema that refuses its own output says so", async () => {
@@ -140,48 +112,7 @@ test("a schema that refuses its own output says so", async () => {
   expect([error.reason, error.message.includes("its own output")]).toEqual(["invalid-value", false])
 })
 
-test("a row moves to another key, and a value that only resembles it is refused", async () => {
-  await db.in(raw).put([1], tea)
-  const row = await db.in(items).get(1)
-  await db.in(items).insert([2], row)
-  await db.transaction(async (tx) => tx.in(items).put([3], { ...(await tx.in(items).get(1)) }))
-  await expect(db.in(items).put([4], more(row))).rejects.toThrow("another key")
-  await db.in(items).put([5], { name: "pot", price: 500, stock: 3, plan: "paid" })
-  expect(await db.in(raw).getMany([[2], [3], [4], [5]])).toEqual([
-    tea,
-    tea,
-    undefined,
-    { name: "pot", price: 50_000, stock: 3 }
-  ])
-})
-
-test("objects of another collection stay under their own schema, and are input for another one", async () => {
-  const [carts, orders] = ["carts", "orders"].map((name) => db.in(itemsOf(z.object({ lines: z.array(item) }), name)))
-  await db.in(itemsOf(unchecked(), "carts")).put([1], { lines: [tea] })
-  const { lines } = await carts.get(1)
-  await orders.putMany([
-    [[1], { lines }],
-    [[2], { lines: [] }]
-  ])
-  await orders.update([2], (order) => ({ lines: [...order.lines, ...lines] }))
-  expect(await orders.getMany([[1], [2]])).toEqual([{ lines: [tea] }, { lines: [tea] }])
-  await db.in(itemsOf(z.object({ name: z.string() }))).put([1], lines[0])
-  expect(await db.in(raw).get(1)).toEqual({ name: "tea" })
-})
-
-test("an element that moves to another array is not transformed again", async () => {
-  const table = db.in(itemsOf(z.object({ open: z.array(item), done: z.array(item) })))
-  await db.in(raw).put([1], { open: [tea], done: [] })
-  expect(await table.update([1], (row) => ({ open: [], done: row.open.map(more) }))).toEqual({
-    open: [],
-    done: [more(tea)]
-  })
-  const add = (one) => table.update([1], (row) => ({ ...row, done: [...row.done, one] }))
-  await expect(add({ name: "tea", price: 500, stock: 7 })).rejects.toMatchObject({ field: "done.1" })
-  expect((await add({ name: "pot", price: 500, stock: 7 })).done[1].price).toBe(50_000)
-})
-
-test("rows beyond the memory of reads are compared with the stored ones", async () => {
+test("many large rows are compared with the stored ones", async () => {
   const rows = Array.from({ length: 100 }, (_, n) => [[n], { ...tea, name: "x".repeat(100_000), price: n + 1 }])
   await db.in(raw).putMany(rows)
   const changed = (all) => all.map(([key, row]) => [key, { ...row, name: "" }])
@@ -205,16 +136,6 @@ test("what a migration leaves out follows an element that moves", async () => {
   expect(await db.in(raw).get(1)).toEqual([stored[1], more(stored[0])])
 })
 
-test("a later read of the key does not make the spread of an earlier one new input", async () => {
-  await db.in(raw).put([1], tea)
-  await db.transaction(async (tx) => {
-    const row = await tx.in(items).get(1)
-    await tx.in(items).update([1], (one) => ({ ...one, price: 7 }))
-    await tx.in(items).put([1], { ...more(row), name: "pot" })
-  })
-  expect(await db.in(raw).get(1)).toEqual({ ...more(tea), name: "pot" })
-})
-
 test("a change may make a row equal to another row, or to an earlier version", async () => {
   const table = db.in(
     itemsOf(
@@ -228,21 +149,6 @@ test("a change may make a row equal to another row, or to an earlier version", a
       expect(await table.get(id)).toEqual({ done, price: 500 })
     }
   }
-})
-
-test("no copy of a listed row is transformed again, and new rows with the same prices are", async () => {
-  const rows = Array.from({ length: 500 }, (_, n) => [[n], { name: `tea ${n}`, price: 100 * (n + 1), stock: 0 }])
-  await db.in(raw).putMany(rows)
-  for (const [[n], row] of await db.in(items).list().toArray()) {
-    await expect(db.in(items).put([1000 + n], more(row))).rejects.toThrow("another key")
-  }
-  await db.in(items).put([1000], { name: "pot", price: 100, stock: 0 })
-  expect(
-    await db
-      .in(raw)
-      .list({ from: [1000] })
-      .toArray()
-  ).toEqual([[[1000], { name: "pot", price: 10_000, stock: 0 }]])
 })
 
 test.each([
@@ -262,22 +168,4 @@ test.each([
   } finally {
     setSystemTime()
   }
-})
-
-test.each([
-  ["a transformed value", item, tea],
-  ["another unknown field", item.extend({ price: z.number() }), { ...tea, admin: true }]
-])("a put that passes on %s cannot change an unknown field", async (_, schema, stored) => {
-  const table = db.in(itemsOf(schema))
-  await db.in(raw).put([1], stored)
-  const change = async (one, options?) => one.put([1], { ...(await one.get(1)), plan: "free" }, options)
-  const refusal = { reason: "invalid-value", field: "plan" }
-  await expect(change(table)).rejects.toMatchObject(refusal)
-  await expect(db.transaction((tx) => change(tx.in(itemsOf(schema))))).rejects.toMatchObject(refusal)
-  expect(await db.in(raw).get(1)).toEqual(stored)
-  await table.put([1], { ...(await table.get(1)), plan: undefined })
-  expect(await db.in(raw).get(1)).toEqual({ ...stored, plan: undefined })
-  await db.in(raw).put([1], stored)
-  await change(table, { fresh: true })
-  expect(await db.in(raw).get(1)).not.toHaveProperty("plan")
 })

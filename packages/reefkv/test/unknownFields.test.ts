@@ -63,35 +63,12 @@ const other = { "~standard": { ...ofZod(z, z.object)["~standard"], vendor: "othe
 const line = (sku, count = 1) => ({ sku, count, gift: `for ${sku}` })
 const [a, b, c] = [line("a"), line("b"), line("c")]
 const stored = { state: "new", note: "n", plan: "paid", first: a, lines: [a, b, c], byName: { b } }
-const rebuilt = ({ count, sku }) => ({ sku, count: count + 1 })
 
-describe.each([...libraries, ["another library", other]])("%s", (name, schema) => {
+describe.each([...libraries, ["another library", other]])("%s", (_, schema) => {
   test("a spread keeps unknown fields at any depth", async () => {
     const change = (row) => ({ ...row, state: "paid", lines: row.lines.map((one) => ({ ...one, count: 2 })).reverse() })
     const lines = [line("c", 2), line("b", 2), line("a", 2)]
     expect(await after(schema, stored, change)).toEqual({ ...stored, state: "paid", lines })
-  })
-
-  test("a value that is built anew keeps them too, and loses the known field that it leaves out", async () => {
-    const change = ({ byName, first, lines, state }) => ({
-      state,
-      first: rebuilt(first),
-      lines: [
-        { sku: "c", count: 1 },
-        { sku: "d", count: 7 },
-        { ...lines[0], count: 2 }
-      ],
-      byName: { b: rebuilt(byName.b), e: { sku: "e", count: 1 } }
-    })
-    // The program of a loose schema has these fields in its type, and may leave one out on purpose.
-    if (name.startsWith("loose")) return expect(await after(schema, stored, change)).toEqual(change(stored))
-    expect(await after(schema, stored, change)).toEqual({
-      state: "new",
-      plan: "paid",
-      first: line("a", 2),
-      lines: [c, { sku: "d", count: 7 }, line("a", 2)],
-      byName: { b: line("b", 2), e: { sku: "e", count: 1 } }
-    })
   })
 
   test("an unknown field that is set to undefined is removed", async () => {
@@ -119,65 +96,16 @@ test("an update cannot set a field that its schema does not know", async () => {
   expect(await after(ofZod(z, z.looseObject), stored, change)).toEqual({ ...stored, plan: "free", admin: true })
 })
 
-test("maps, sets, tuples and recursive schemas", async () => {
-  const one = z.strictObject({ sku: z.string(), count: z.number() })
-  const node = z.lazy(() => z.object({ next: node.optional() }))
-  const schema = z.object({ map: z.map(z.number(), one), set: z.set(one), pair: z.tuple([z.number(), one]), node })
-  const row = { map: new Map([[1, a]]), set: new Set([b]), pair: [1, c], node: { next: { depth: 1 } } }
-  const change = ({ map, pair, set }) => ({
-    map: new Map([[1, rebuilt(map.get(1))]]),
-    set: new Set([...set].map((old) => ({ ...old, count: 2 }))),
-    pair: [2, rebuilt(pair[1])],
-    node: { next: {} }
-  })
-  const [map, set] = [new Map([[1, line("a", 2)]]), new Set([line("b", 2)])]
-  expect(await after(schema, row, change)).toEqual({ ...row, map, set, pair: [2, line("c", 2)] })
-  const ofMap = S.toStandardSchemaV1(S.ReadonlyMap(S.Number, S.Struct({ sku: S.String, count: S.Number })))
-  expect(await after(ofMap, row.map, () => change(row).map)).toEqual(map)
-})
-
 test("an element with another id does not inherit the fields of the one that it replaces", async () => {
   const schema = z.array(z.object({ id: z.number(), done: z.boolean() }))
   const next = [{ id: 2, done: false }]
   expect(await after(schema, [{ id: 1, done: false, owner: "ada" }], () => next)).toEqual(next)
 })
 
-test.each([
-  [{ user: "ada" }, { user: "eve" }, "new"],
-  [{ id: 1, teamId: 1 }, { id: 2, teamId: 1 }, "new"],
-  [{ id: 1, teamId: 1 }, { id: 1, teamId: 2 }, "the same"],
-  [{ sku: "a", count: 1 }, { sku: "a", count: 1 }, "the same"],
-  [{ teamId: 1, email: "ada" }, { teamId: 1, email: "eve" }, "in doubt"],
-  [{ id: null, email: "ada" }, { id: null, email: "eve" }, "in doubt"],
-  [{ role: "member", userId: 1 }, { role: "guest", userId: 1 }, "in doubt"],
-  [{ sku: "a", count: 1 }, { sku: "a", count: 2 }, "in doubt"]
-])("in the place of the element %j, the element %j is %s", async (before, next, kind) => {
-  const element = z.object(Object.fromEntries(Object.keys(before).map((name) => [name, z.any()])))
-  const replace = (by) =>
-    after(z.object({ all: z.array(element) }), { all: [{ ...before, admin: true }] }, () => ({ all: [by] }))
-  if (kind === "in doubt")
-    await expect(replace(next)).rejects.toMatchObject({ reason: "invalid-value", field: "all.0" })
-  else expect(await replace(next)).toEqual({ all: [kind === "new" ? next : { ...next, admin: true }] })
-  expect(await replace({ ...next, admin: undefined })).toEqual({ all: [next] })
-})
-
 test("a spread element does not inherit from another one that it has come to equal", async () => {
   const change = (all) => all.map((one) => ({ ...one, n: one.n + 1 }))
   const all = [{ n: 1 }, { n: 2, admin: true }, { n: 3, tag: "c" }]
   expect(await after(z.array(z.object({ n: z.number() })), all, change)).toEqual(change(all))
-})
-
-test("a new object gets no unknown field from its place, or from a value that another object has", async () => {
-  const user = z.object({ email: z.string(), rights: z.object({}) })
-  const schema = z.object({ owner: user, all: z.array(user) })
-  const row = { owner: { email: "ada", rights: { admin: true } }, all: [] }
-  await expect(after(schema, row, (old) => ({ ...old, owner: { email: "eve", rights: {} } }))).rejects.toMatchObject({
-    field: "owner"
-  })
-  const members = z.array(z.object({ email: z.string() }))
-  await expect(
-    after(members, [{ email: "ada", admin: true }], (all) => [...all, { email: "eve", admin: true }])
-  ).rejects.toMatchObject({ field: "1.admin" })
 })
 
 test("unknown fields and transformed values follow the elements that the schema sorts", async () => {

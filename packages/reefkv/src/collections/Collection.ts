@@ -32,6 +32,7 @@ export interface Collection<
   readonly migrations: Migrations
   readonly keyFields?: ReadonlyArray<string>
   readonly generate?: IdKind
+  readonly fresh?: boolean
   onWrite?(value: Output, stored: Output | undefined): Output
   /** The limits for values, if they differ from the default limits. */
   readonly limits?: Limits
@@ -83,6 +84,11 @@ export interface CollectionOptions<
    *   ever stored. Transactions that create rows wait for each other.
    */
   readonly generate?: Generate
+  /**
+   * For a schema that would change its own output. With true, each `put` is transformed in full. With false, a part that
+   * equals the stored one stays. Without the option it stays too, and the event `transform-skipped` reports that.
+   */
+  readonly fresh?: boolean
   /**
    * The fields in which no two rows can have the same value. A nested array names fields whose combination is unique.
    * `{ on: "username", ignoreCase: true }` also refuses a value that differs only in its case.
@@ -159,11 +165,22 @@ export const collection = <
   if (typeof options !== "object" || options === null) {
     throw wrong(`the options must be an object with key and value, this is ${shown(options)}`)
   }
-  const { generate, index = [], key, keyFields, migrations = [], onWrite, unique = [], value, ...others } = options
+  const {
+    fresh,
+    generate,
+    index = [],
+    key,
+    keyFields,
+    migrations = [],
+    onWrite,
+    unique = [],
+    value,
+    ...others
+  } = options
   const unknown = Object.keys(others)
   if (unknown.length > 0)
     throw wrong(
-      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, onWrite, unique, index and migrations`
+      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, fresh, onWrite, unique, index and migrations`
     )
   if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
   const keyTypes = key.map((type) => {
@@ -182,6 +199,8 @@ export const collection = <
       "migrations is an array of functions, each from a stored value to that of the next version, or of { up, down, keeps, renames }"
     )
   }
+  if (fresh !== undefined && typeof fresh !== "boolean")
+    throw wrong(`fresh must be true or false, this is ${shown(fresh)}`)
   if (onWrite !== undefined && typeof onWrite !== "function") {
     throw wrong(`onWrite must be a function that returns the value to store, this is ${shown(onWrite)}`)
   }
@@ -195,6 +214,7 @@ export const collection = <
     unique,
     index,
     migrations: [...migrations],
+    ...(fresh !== undefined && { fresh }),
     ...(onWrite !== undefined && { onWrite }),
     ...(keyFields !== undefined && { keyFields: [...keyFields] }),
     ...(generate !== undefined && { generate })

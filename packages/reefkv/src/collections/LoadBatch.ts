@@ -81,8 +81,8 @@ export class LoadBatch {
     return this.rows.length >= this.fittingRows || this.bytes >= batchBytesMax * this.batchShare
   }
 
-  add({ encoded, packed }: PackedRow, mode: Mode): void {
-    this.rows.push({ encoded, packed, mode })
+  add({ encoded, packed, withBase }: PackedRow, mode: Mode): void {
+    this.rows.push({ encoded, packed, mode, withBase })
     this.bytes += packed.length + encoded.length
   }
 
@@ -118,9 +118,10 @@ export class LoadBatch {
     const { ttlMs } = this.settings
     return async (txn, shape) => {
       const { target } = shape
-      const written = areFinal(definition, shape)
-        ? rows
-        : await finalRows(this.writer, txn, shape, rows, "put").catch(blamingRow)
+      const written =
+        areFinal(definition, shape) && !rows.some((row) => row.withBase)
+          ? rows
+          : await finalRows(this.writer, txn, shape, rows, "put").catch(blamingRow)
       const options = {
         isOwn: true,
         readsRows: target.indexes.length > 0 || rows.some(({ mode }) => mode === "insert")

@@ -12,12 +12,16 @@ export interface PackedRow {
   readonly packed: Uint8Array
   /** It is empty if the row has no new value. */
   readonly encoded: Uint8Array
+  /** Makes the new value from the stored one, if it depends on that. `finalRows` calls it. */
+  readonly withBase?: ((stored: unknown) => Promise<Uint8Array>) | undefined
 }
 
 export class PackedRows {
   readonly length: number
   keyBytes = 0
   valueBytes = 0
+  /** By the index of the row. */
+  readonly withBases = new Map<number, PackedRow["withBase"]>()
   private readonly places: Uint32Array
   private readonly blocks: Array<Uint8Array> = []
   /** The used bytes of the last block. */
@@ -59,7 +63,8 @@ export class PackedRows {
       const block = blocks[places[at] as number] as Uint8Array
       rows.push({
         packed: block.subarray(places[at + 1], places[at + 2]),
-        encoded: block.subarray(places[at + 2], places[at + 3])
+        encoded: block.subarray(places[at + 2], places[at + 3]),
+        withBase: this.withBases.get(at / fields)
       })
     }
     return rows

@@ -12,7 +12,7 @@ export interface PutOptions {
    * The time until the row expires, such as `"30s"`, `"5m"`, `"1.5h"` or `"7d"`. By default the row does not expire.
    */
   readonly ttl?: Duration
-  /** Treats all of the value as new input: the schema also strips and transforms the parts that a read has returned. */
+  /** Treats all of the value as new input: the schema also strips and transforms the parts that equal the stored row. */
   readonly fresh?: boolean
 }
 
@@ -197,8 +197,8 @@ export interface Table<
     options?: ListByOptions<Key, Output, Field, F>
   ): WritableList<Key, Input, Output>
   /**
-   * Creates the row, or replaces its value and its expiry time. The parts of the value that come unchanged from a read of
-   * the row are neither stripped nor transformed again.
+   * Creates the row, or replaces its value and its expiry time. The parts of the value that equal the stored row are
+   * neither stripped nor transformed again. The collection's option `fresh` transforms them.
    */
   put(key: GivenKey<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
   /** Works like `put`, but rejects with `exists` if a row with this key exists. */

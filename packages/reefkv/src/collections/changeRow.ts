@@ -1,6 +1,6 @@
 /** The calls that change the row with a given key: `update`, `patch` and `upsert`. */
 import type { KeyPart } from "@reefkv/format"
-import { isFresh } from "../schemas/passedOn.ts"
+import { freshIn } from "../schemas/rewritten.ts"
 import { validatedNow } from "../schemas/validated.ts"
 import { putValue } from "./putValue.ts"
 import type { RowWriter } from "./RowWriter.ts"
@@ -29,13 +29,17 @@ export const upsertRow = async (
   change: (value: never) => unknown,
   options: PutOptions | undefined
 ): Promise<unknown> => {
-  const { access, definition, rows, write } = writer
+  const { definition, rows, write } = writer
   const { name, schema } = definition
-  const keeping = changing(definition, "upsert", change, (value, details) =>
-    putValue(access, definition, packed, value, details, (output) => output)
+  const fresh = freshIn(name, options)
+  const keeping = changing(
+    definition,
+    "upsert",
+    change,
+    async (value, details) => (await putValue(writer, { mode: "insert", fresh }, value, details)).output
   )
   const ttlMs = ttlOf(name, options)
-  const rewrite: Rewrite = isFresh(name, options)
+  const rewrite: Rewrite = fresh
     ? (stored, details) => validatedNow(schema, change(stored as never), details, (output) => output)
     : keeping
   const packed = packedKey(rows, definition, key)

@@ -1,18 +1,16 @@
 /** `create`: inserts a value under the key in its fields, and generates the last of them if it is left out. */
 import type { Claim } from "@reefkv/client/internal"
-import { decodeValue, packKey, type Range, shown, tuplesWith, unpackKey } from "@reefkv/format"
+import { packKey, type Range, shown, tuplesWith, unpackKey } from "@reefkv/format"
 import { CollectionError, errorIn } from "../common/errors.ts"
-import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
-import { copyWithStamps } from "../schemas/origins.ts"
-import { isFresh } from "../schemas/passedOn.ts"
-import { transformsOf } from "../schemas/quickChecks.ts"
+import { takenCopyOf, withBaseOf } from "../schemas/bases.ts"
+import { hasTransforms } from "../schemas/quickChecks.ts"
+import { freshIn } from "../schemas/rewritten.ts"
 import { isFields } from "../schemas/withDefaults.ts"
 import type { AnyCollection } from "./Collection.ts"
 import { areFinal, finalRows } from "./finalRows.ts"
 import { updatedValue } from "./handedOut.ts"
 import { type KeyedRow, keyedRow } from "./keyedRow.ts"
 import { fieldOf, keyInInput } from "./keyFields.ts"
-import type { ReadAccess } from "./ReadAccess.ts"
 import type { Body, RowWriter } from "./RowWriter.ts"
 import { ttlOf } from "./rowExpiry.ts"
 import { lockLastId, nextId, storeLastId } from "./serialIds.ts"
@@ -22,7 +20,7 @@ import { uuidv7 } from "./uuidv7.ts"
 /** One call of `create`. */
 interface Creation {
   readonly writer: RowWriter
-  readonly reads: ReadAccess | undefined
+  readonly fresh: boolean | undefined
   readonly ttlMs: number | undefined
   /** The field of the last key part. */
   readonly field: string
@@ -38,12 +36,12 @@ export const createRow = async (
   value: unknown,
   options: PutOptions | undefined
 ): Promise<unknown> => {
-  const { access, definition } = writer
+  const { definition } = writer
   const { generate, keyFields, name: collection } = definition
   const field = keyFields?.at(-1)
   if (field === undefined) throw errorIn(collection, "create needs a collection with keyFields; use insert(key, value)")
   const ttlMs = ttlOf(collection, options)
-  const creation = { writer, field, ttlMs, reads: isFresh(collection, options) ? undefined : access }
+  const creation = { writer, field, ttlMs, fresh: freshIn(collection, options) }
   if (generate === undefined || fieldOf(value, field) !== undefined) return createWithKey(creation, value)
   if (!isFields(value)) {
     const problem = `create adds ${field} to a plain object, and this is ${shown(value)}`
@@ -51,16 +49,17 @@ export const createRow = async (
   }
   if (generate === "uuidv7") {
     const id = uuidv7()
-    return createWithKey(creation, { ...value, [field]: id }, id)
+    return createWithKey(creation, withBaseOf(value, { ...value, [field]: id }), id)
   }
   // The schema can run only when the id is known, and the program may change its value until then.
-  const given = copyWithStamps({ ...value })
+  const given = takenCopyOf({ ...value }) ?? value
   // The id will lie in this range, so the call keeps its order with the writes of keys that it can get.
   const claim = { start: packKey([(lastIds.get(writer) ?? 0) + 1]), end: allKeys.end, isNewRow: true }
   const [id, output] = await writer.write(claim, async (txn, shape) => {
     const id = await nextId(txn, collection, await lockLastId(txn, collection))
     // A transform may change its input in place, and the transaction may run again.
-    const row = await keyedRow(writer, creation.reads, { ...(copyWithStamps(given) as object), [field]: id })
+    const input = withBaseOf(value, { ...(takenCopyOf(given) ?? given), [field]: id })
+    const row = await keyedRow(writer, { mode: "insert", fresh: creation.fresh }, input)
     const output = await inserting(creation, row, id)(txn, shape)
     storeLastId(txn, collection, id)
     return [id, output] as const
@@ -70,19 +69,18 @@ export const createRow = async (
 }
 
 const createWithKey = (creation: Creation, value: unknown, generated?: string): Promise<unknown> => {
-  const { reads, writer } = creation
+  const { fresh, writer } = creation
   const { definition, wait, withSchema } = writer
   const bodyOf = (row: KeyedRow): Body<unknown> =>
     definition.generate === "serial" ? insertingSerial(creation, row) : inserting(creation, row, generated)
-  const checking = withSchema(() => keyedRow(writer, reads, value, wait))
+  const checking = withSchema(() => keyedRow(writer, { mode: "insert", fresh, wait }, value))
   if (!(checking instanceof Promise)) return writer.write(checking.packed, bodyOf(checking))
   return writer.writeChecked(claimBeforeCheck(definition, value), checking.then(bodyOf))
 }
 
 /** A write takes its place at the call, when an asynchronous schema has not given the key yet. */
 const claimBeforeCheck = (definition: AnyCollection, value: unknown): Claim => {
-  const outline = inputOutlineOf(definition.schema)
-  const key = outline !== undefined && transformsOf(outline) === "none" ? keyInInput(definition, value) : undefined
+  const key = hasTransforms(definition.schema) ? undefined : keyInInput(definition, value)
   return key === undefined ? allKeys : packKey(key)
 }
 
@@ -101,14 +99,13 @@ const insertingSerial =
 const inserting =
   ({ field, ttlMs, writer }: Creation, row: KeyedRow, generated?: string | number): Body<unknown> =>
   async (txn, shape) => {
-    const { access, definition, putRow } = writer
-    const { encoded, output, packed } = row
+    const { definition, putRow } = writer
+    const { encoded, output } = row
     if (generated !== undefined && fieldOf(output, field) !== generated) {
       const problem = `the schema has changed the generated ${field} from ${shown(generated)} to ${shown(fieldOf(output, field))}`
       throw new CollectionError("invalid-value", problem, { collection: definition.name, field })
     }
     const [final] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], "insert")
     await putRow(txn, shape, "insert", final ?? row, ttlMs)
-    const stored = { encoded: final?.result ?? encoded, version: definition.migrations.length }
-    return updatedValue(access, definition, stored, packed, final?.result ? decodeValue(final.result) : output)
+    return updatedValue(definition, final?.result ?? encoded, output)
   }

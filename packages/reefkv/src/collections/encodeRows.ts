@@ -2,37 +2,36 @@
  * Checks and encodes the rows of `putMany` and `insertMany`. Unless the schema is asynchronous, this happens within the
  * call, because the program may change its values afterwards. It holds the event loop, so a row gets no promise.
  */
-import { rowsOf } from "@reefkv/format"
-import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+
+import { errorIn } from "../common/errors.ts"
 import { partsOf } from "../common/storedKey.ts"
+import { andThen } from "../schemas/Part.ts"
 import { PackedRows } from "./PackedRows.ts"
-import { putValue } from "./putValue.ts"
-import type { ReadAccess } from "./ReadAccess.ts"
+import { type Putting, type PutValue, putValue } from "./putValue.ts"
+import type { RowWriter } from "./RowWriter.ts"
 import { packedKey } from "./rowKeys.ts"
-import type { AnyCollection } from "./shapes.ts"
 
 /** The rows are one transaction, which is in memory until it commits. */
 const manyBytesMax = 64 * 2 ** 20
 
 /** Returns a promise only if `putValue` does. A wrong key is reported before a wrong value. */
 export const encodeRows = (
-  access: ReadAccess | undefined,
-  definition: AnyCollection,
-  call: string,
-  pairs: ReadonlyArray<unknown>,
-  encode: (value: unknown, details: CollectionErrorDetails) => Uint8Array
+  writer: RowWriter,
+  putting: Putting,
+  pairs: ReadonlyArray<unknown>
 ): PackedRows | Promise<PackedRows> => {
+  const { definition, rows: prefix } = writer
   const { name: collection } = definition
-  const prefix = rowsOf(collection)
+  const call = `${putting.mode}Many`
   const rows = new PackedRows(pairs.length)
   let bytes = 0
-  const add = (index: number, packed: Uint8Array, value: unknown, details: CollectionErrorDetails): void => {
-    const encoded = bytes > manyBytesMax ? undefined : encode(value, details)
-    bytes += packed.length + (encoded?.length ?? 0)
+  const add = (index: number, packed: Uint8Array, { encoded, withBase }: PutValue): void => {
+    bytes += packed.length + encoded.length
     if (bytes > manyBytesMax) {
       throw errorIn(collection, `${call} takes ${manyBytesMax} bytes at most; divide the rows into several calls`)
     }
     rows.set(index, packed, encoded)
+    if (withBase !== undefined) rows.withBases.set(index, withBase)
   }
   const checking: Array<Promise<void>> = []
   let wrongValue: { readonly error: unknown } | undefined
@@ -45,9 +44,7 @@ export const encodeRows = (
       if (wrongValue !== undefined) continue
       const details = { collection, key }
       try {
-        const adding = putValue(access, definition, packed, pair[1], details, (output) =>
-          add(index, packed, output, details)
-        )
+        const adding = andThen(putValue(writer, putting, pair[1], details), (value) => add(index, packed, value))
         if (adding !== undefined) checking.push(adding)
       } catch (error) {
         wrongValue = { error }

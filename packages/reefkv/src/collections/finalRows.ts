@@ -1,5 +1,5 @@
 /**
- * The last step of every write of the program, in its transaction: the collection's `onWrite`, and then the form in which rows are
+ * The last step of every write of the program, in its transaction: the base of a put, the collection's `onWrite`, and then the form in which rows are
  * written. Restores, copies, migrations and the filling of indexes do not pass here.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
@@ -20,7 +20,7 @@ import { hasSeveralForms, type NewRow } from "./uniqueAcrossVersions.ts"
 /** The most stored rows that one request reads. */
 const pageRowsMax = 512
 
-interface CheckedRow extends NewRow {
+interface CheckedRow extends NewRow, PackedRow {
   /** It overrides the mode of the call. */
   readonly mode?: Mode
 }
@@ -43,14 +43,15 @@ export const finalRows = async (
   over: Mode | Row
 ): Promise<ReadonlyArray<FinalRow>> => {
   const { definition } = writer
-  const results = definition.onWrite === undefined ? undefined : await afterOnWrite(writer, txn, rows, over)
+  const needsStored = definition.onWrite !== undefined || rows.some((row) => row.withBase)
+  const results = needsStored ? await overStored(writer, txn, rows, over) : undefined
   const written = hasSeveralForms(definition, shape)
     ? await inWrittenForm(txn, definition, shape, results ?? rows, typeof over === "string" ? undefined : over)
     : (results ?? rows)
   return written.map(({ encoded, packed }, at) => ({ packed, encoded, result: results?.[at]?.encoded }))
 }
 
-const afterOnWrite = async (
+const overStored = async (
   writer: RowWriter,
   txn: KvTransaction,
   rows: ReadonlyArray<CheckedRow>,
@@ -79,13 +80,19 @@ const afterOnWrite = async (
       const { mode = over, packed } = row
       const key = join(writer.rows, packed)
       const stored = mode === "put" ? (earlier.get(mapKey(packed)) ?? (await rowIn(key, found[at], txn))) : mode
-      const before = typeof stored === "object" ? await valueToStore(definition, stored, key) : undefined
-      const encoded = resultOf(writer, row, before)
+      const read = async () => (typeof stored === "object" ? valueToStore(definition, stored, key) : undefined)
+      let encoded = row.withBase === undefined ? row.encoded : await row.withBase(await read().catch(asNoBase))
+      if (definition.onWrite !== undefined) encoded = resultOf(writer, { encoded, packed }, await read())
       earlier.set(mapKey(packed), { encoded, expiresMs: Number.POSITIVE_INFINITY, version })
       results.push({ ...row, encoded })
     }
   }
   return results
+}
+
+/** A put can replace a row whose migration fails. */
+const asNoBase = (error: unknown): undefined => {
+  if (!(error instanceof CollectionError && error.reason === "invalid-value")) throw error
 }
 
 /** `onWrite` gets a copy, so it may change it although the transaction can run again. */

@@ -4,13 +4,13 @@ import { shown, textOf } from "@reefkv/format/internal"
 import { millisOf } from "../common/duration.ts"
 import { afterPart, CollectionError, errorIn } from "../common/errors.ts"
 import { partsOf } from "../common/storedKey.ts"
-import { isFresh } from "../schemas/passedOn.ts"
+import { andThen } from "../schemas/Part.ts"
+import { freshIn } from "../schemas/rewritten.ts"
 import { keyedRow } from "./keyedRow.ts"
 import { BadRow, LoadBatch } from "./LoadBatch.ts"
 import { LoadedIds, NoIds } from "./LoadedIds.ts"
 import type { PackedRow } from "./PackedRows.ts"
-import { putValue } from "./putValue.ts"
-import type { ReadAccess } from "./ReadAccess.ts"
+import { type Putting, putValue } from "./putValue.ts"
 import { RowSource } from "./RowSource.ts"
 import type { RowWriter } from "./RowWriter.ts"
 import { packedKey } from "./rowKeys.ts"
@@ -28,7 +28,11 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
   checkLoadOptions(name, options)
   const { onProgress, overwrite, signal, ttl } = options
   const ttlMs = ttl === undefined ? undefined : millisOf(`${name}: ttl`, ttl)
-  const encode = encoderOf(writer, isFresh(name, options) ? undefined : access)
+  const encode = encoderOf(writer, {
+    mode: overwrite ? "put" : "insert",
+    fresh: freshIn(name, options),
+    wait: writer.wait
+  })
   const batch = new LoadBatch(writer, { onProgress, signal, ttlMs })
   const ids = new LoadedIds(writer)
   const source = new RowSource(name, given, signal)
@@ -82,21 +86,20 @@ const checkLoadOptions = (name: string, options: LoadOptions): void => {
 }
 
 /** A row is encoded before the next one is read, because a source may use one object for all rows. */
-const encoderOf = (writer: RowWriter, reads: ReadAccess | undefined) => {
-  const { definition, encode, rows, wait } = writer
+const encoderOf = (writer: RowWriter, putting: Putting) => {
+  const { definition, rows } = writer
   const { keyFields, name: collection } = definition
   const forms =
     keyFields === undefined ? "[key, value], because the collection has no keyFields" : "a value or [key, value]"
   return (row: unknown): PackedRow | Promise<PackedRow> => {
-    if (keyFields !== undefined && !Array.isArray(row)) return keyedRow(writer, reads, row, wait)
+    if (keyFields !== undefined && !Array.isArray(row)) return keyedRow(writer, putting, row)
     if (!Array.isArray(row) || row.length !== 2) {
       throw new CollectionError("invalid-value", `a row is ${forms}`, { collection })
     }
     const key = partsOf(row[0])
     const packed = packedKey(rows, definition, key)
     const details = { collection, key }
-    const use = (output: unknown) => ({ packed, encoded: encode(output, details) })
-    return putValue(reads, definition, packed, row[1], details, use, wait)
+    return andThen(putValue(writer, putting, row[1], details), (value) => ({ ...value, packed }))
   }
 }
 

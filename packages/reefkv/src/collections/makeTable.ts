@@ -9,7 +9,7 @@ import { PageSize } from "../common/PageSize.ts"
 import { partsOf } from "../common/storedKey.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
 import { isUnchecked } from "../schemas/parts.ts"
-import { isFresh } from "../schemas/passedOn.ts"
+import { freshIn } from "../schemas/rewritten.ts"
 import { encoded, inTime } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
 import { type InSteps, writesOfList } from "./changeList.ts"
@@ -24,7 +24,7 @@ import type { RowClaim } from "./ListWrite.ts"
 import { loadRows } from "./loadRows.ts"
 import { makeTableReader } from "./makeTableReader.ts"
 import { PackedRows } from "./PackedRows.ts"
-import { putValue } from "./putValue.ts"
+import { type PutValue, putValue } from "./putValue.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
 import type { Body, Mode, RowWriter } from "./RowWriter.ts"
 import { changing, patching } from "./rewriteRow.ts"
@@ -71,16 +71,6 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
         return body()
       })
     return inTime(transaction, checking)
-  }
-  const readsFor = (options: PutOptions | undefined) => (isFresh(collection, options) ? undefined : access)
-  const encodeInput = (
-    key: Key,
-    packed: Uint8Array,
-    value: unknown,
-    options: PutOptions | undefined
-  ): Uint8Array | Promise<Uint8Array> => {
-    const details = { collection, key }
-    return putValue(readsFor(options), definition, packed, value, details, (output) => encode(output, details), wait)
   }
 
   // These functions and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
@@ -133,17 +123,19 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     })
   }
   const putting =
-    (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, encoded: Uint8Array): Body<void> =>
+    (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, { encoded, withBase }: PutValue): Body<void> =>
     async (txn, shape) => {
-      const row = { packed, encoded }
-      const [written = row] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], mode)
+      const row = { packed, encoded, withBase }
+      const [written = row] =
+        areFinal(definition, shape) && !withBase ? [] : await finalRows(writer, txn, shape, [row], mode)
       await putRow(txn, shape, mode, written, ttlMs)
     }
   const putOne = (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
     try {
       const ttlMs = ttlOf(collection, options)
       const packed = packedKey(rows, definition, key)
-      const encoding = withSchema(() => encodeInput(key, packed, value, options))
+      const how = { mode, fresh: freshIn(collection, options), wait }
+      const encoding = withSchema(() => putValue(writer, how, value, { collection, key }))
       if (!(encoding instanceof Promise)) return write(packed, putting(mode, packed, ttlMs, encoding))
       const checking = encoding.then((encoded) => putting(mode, packed, ttlMs, encoded))
       return writeChecked(packed, checking)
@@ -155,14 +147,15 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const call = `${mode}Many`
     const ttlMs = ttlOf(collection, options)
     const pairs = listed(collection, call, given, "[key, value]")
-    const encoding = withSchema(() => encodeRows(readsFor(options), definition, call, pairs, encode))
+    const encoding = withSchema(() => encodeRows(writer, { mode, fresh: freshIn(collection, options) }, pairs))
     const puttingAll =
       (writes: PackedRows): Body<void> =>
       async (txn, shape) => {
         const { target } = shape
-        const written = areFinal(definition, shape)
-          ? writes
-          : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
+        const written =
+          areFinal(definition, shape) && writes.withBases.size === 0
+            ? writes
+            : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
         await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
           putRow(store, shape, mode, row, ttlMs)
         )

@@ -1,10 +1,12 @@
 /** Writes the new value of one row that was found in the transaction, for `update`, `patch` and `upsert`. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { decodeValue, join, type Row, unpackKey } from "@reefkv/format"
+import { join, type Row, unpackKey } from "@reefkv/format"
 import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { attachBases } from "../schemas/bases.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { checkedPatch, patched } from "../schemas/patched.ts"
-import { updatedKeepingUnknowns } from "../schemas/rewritten.ts"
+import { rewritten } from "../schemas/rewritten.ts"
+import { run } from "../schemas/steps.ts"
 import { refusePromise } from "../schemas/validated.ts"
 import type { AnyCollection } from "./Collection.ts"
 import { areFinal, finalRows } from "./finalRows.ts"
@@ -20,11 +22,12 @@ export type Rewrite = (stored: unknown, details: CollectionErrorDetails) => unkn
 
 /** Throws if `change` is no function. `call` is named in the error. `checkNew` checks the value for a missing row. */
 export const changing = (
-  { name, schema }: AnyCollection,
+  definition: AnyCollection,
   call: string,
   change: (value: never) => unknown,
   checkNew?: Rewrite
 ): Rewrite => {
+  const { name, schema } = definition
   if (typeof change !== "function") throw errorIn(name, `${call} needs a function that returns the new value`)
   const problem = `the function of ${call} must be synchronous, but it returns a promise. To await something, use db.transaction`
   const changed = (stored: unknown, details: CollectionErrorDetails): unknown => {
@@ -33,16 +36,17 @@ export const changing = (
     return next
   }
   if (isUnchecked(schema)) return changed
-  return (stored, details) =>
-    stored === undefined && checkNew !== undefined
-      ? checkNew(changed(stored, details), details)
-      : updatedKeepingUnknowns(schema, stored, (value) => changed(value, details), details)
+  return (stored, details) => {
+    if (stored === undefined && checkNew !== undefined) return checkNew(changed(stored, details), details)
+    const base = attachBases(definition, stored)
+    return run(rewritten(definition, base, changed(stored, details), { isPut: false }, details))
+  }
 }
 
 /** Checks and copies the fields, so call it before the first `await`. One result serves any number of rows. */
-export const patching = ({ name: collection, schema }: AnyCollection, fields: unknown): Rewrite => {
-  const own = checkedPatch(schema, fields, { collection })
-  return (stored, details) => patched(schema, stored, own, details)
+export const patching = (definition: AnyCollection, fields: unknown): Rewrite => {
+  const own = checkedPatch(definition.schema, fields, { collection: definition.name })
+  return (stored, details) => patched(definition, stored, own, details)
 }
 
 export interface Rewriting {
@@ -65,8 +69,8 @@ export const rewriteRow = async (
   rewrite: Rewrite,
   store: RowStore = txn
 ): Promise<unknown> => {
-  const { access, definition, encode, rows } = writer
-  const { keyTypes, migrations, name: collection, schema } = definition
+  const { definition, encode, rows } = writer
+  const { keyTypes, name: collection, schema } = definition
   const details = { collection, key: unpackKey(packed, keyTypes) }
   const alive = previous?.isExpired === true ? undefined : previous
   const read = () => alive && valueToStore(definition, alive, join(rows, packed))
@@ -83,6 +87,5 @@ export const rewriteRow = async (
     expiresMs: expiresMs ?? alive?.expiresMs ?? Number.POSITIVE_INFINITY,
     version: shape.version
   })
-  const stored = { encoded: final?.result ?? row.encoded, version: migrations.length }
-  return updatedValue(access, definition, stored, packed, final?.result ? decodeValue(final.result) : next)
+  return updatedValue(definition, final?.result ?? row.encoded, next)
 }

@@ -15,7 +15,7 @@
 
 import type { ByteStore, CommitLimit, Isolation, KvSnapshot } from "@reefkv/client/facade"
 import { outsideTransaction } from "@reefkv/client/internal"
-import { later, plainNameOf, shapeKey } from "@reefkv/format/internal"
+import { later, plainNameOf, shapeKey, shownPath } from "@reefkv/format/internal"
 import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
@@ -95,6 +95,8 @@ interface Writer {
 }
 
 const closeGapsEveryMs = 10_000
+/** The most warnings of `onKept` for one collection. */
+const keptFieldsMax = 16
 
 export class Shapes {
   readonly unstored: UnstoredValues
@@ -109,6 +111,7 @@ export class Shapes {
   /** What is under way. Calls at the same time share it; otherwise 500 first writes at once would change the shape 500 times. */
   private readonly preparing = new Map<AnyCollection, Promise<void>>()
   private readonly reading = new Map<string, Promise<Shape | undefined>>()
+  private readonly keptFields = new Map<string, Set<string>>()
   private readonly known = new Map<string, Shape>()
   /** Between which timestamps searches can rely on an index without a look at the shape. */
   private readonly ready = new WeakMap<
@@ -150,6 +153,16 @@ export class Shapes {
   /** Call it with each value that will be written. */
   onValue(definition: AnyCollection, value: unknown): void {
     if (!this.prepared.has(definition)) noteProperties(definition, value)
+  }
+
+  /** Reports once for each field that a put has kept a part which the schema would change. */
+  onKept({ name: collection }: AnyCollection, path: ReadonlyArray<unknown>): void {
+    const field = shownPath(path)
+    const fields = this.keptFields.get(collection) ?? new Set<string>()
+    if (fields.has(field) || fields.size === keptFieldsMax) return
+    this.keptFields.set(collection, fields.add(field))
+    const message = `a put has not transformed ${field || "the value"}, because it equals the stored value, even if it was meant as new input. A spread of a stale read, or to another key, would be transformed again. Give the collection fresh: true to transform each put in full, or fresh: false to keep this rule, or convert the input outside the schema`
+    this.onEvent({ type: "transform-skipped", collection, field, message })
   }
 
   /** Does the first part of `forWrite`, before the time of a transaction begins. Returns undefined if that is done. */

@@ -18,6 +18,13 @@ export type DatabaseEvent =
   | { readonly type: "indexes-filled"; readonly collection: string }
   /** The rows do not fit a new index, so searches read all rows. Correct the rows and call `indexed`. */
   | { readonly type: "index-refused"; readonly collection: string; readonly error: CollectionError }
+  /** A `put` has kept a stored value that the schema would change. The collection's option `fresh` decides that. */
+  | {
+      readonly type: "transform-skipped"
+      readonly collection: string
+      readonly field: string
+      readonly message: string
+    }
   /** A declared index was dropped, or waits for a write or for `upgrade`, so searches may read all rows. */
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
   /** Old rows lack a value that a default, a transform or a migration makes. `field` is empty for a migration. */
@@ -122,6 +129,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
   if (event.type === "value-not-stored") print(`${event.collection}: ${event.message}`)
+  if (event.type === "transform-skipped") print(`${event.collection}: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)
   if (event.type === "certificate-ends" || event.type === "half-restored") print(event.message)
   if (event.type === "backup-stalled" || event.type === "backup-incomplete") print(event.message)

@@ -14,11 +14,12 @@ import { type Collection, collection, unchecked } from "../collections/Collectio
 import type { Shapes } from "../collections/shapes.ts"
 import type { Table } from "../collections/Table.ts"
 import { CollectionError, errorIn, KvError, tooLong } from "../common/errors.ts"
-import { isAtRisk, type Origin, stamp } from "../schemas/origins.ts"
+import { attachBases } from "../schemas/bases.ts"
+import { needsBase } from "../schemas/quickChecks.ts"
 import { type Migrations, upgraded } from "../schemas/upgraded.ts"
 import { encoded, inTime, validated } from "../schemas/validated.ts"
 import { messageForm } from "./messageForm.ts"
-import { sentValue } from "./sentValue.ts"
+import { type Origin, sentValue } from "./sentValue.ts"
 
 export type Messages = Collection<QueueKey, Message, Message, never>
 
@@ -105,12 +106,9 @@ export const readMessage = async <Output>(
   queue: Queue<unknown, Output>,
   message: Pick<Message, "value" | "version">
 ): Promise<{ readonly value: Output; readonly origin?: Origin }> => {
-  const read = () => upgraded(queue, copyOf(message.value), message.version ?? 0, () => ({ collection: queue.name }))
-  const value = (await read()) as Output
-  if (!isAtRisk(queue.schema, value)) return { value }
-  const origin = { schema: queue.schema, value: read }
-  stamp(value, origin)
-  return { value, origin }
+  const { name: collection, schema } = queue
+  const value = (await upgraded(queue, copyOf(message.value), message.version ?? 0, () => ({ collection }))) as Output
+  return needsBase(schema, value) ? { value, origin: { schema, stored: attachBases({ schema }, value) } } : { value }
 }
 
 /** The same for lists, which must also show a value that cannot be migrated. It is returned as it was sent. */

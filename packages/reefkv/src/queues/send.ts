@@ -15,7 +15,7 @@ import {
 import type { Shapes } from "../collections/shapes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
-import { isFresh } from "../schemas/passedOn.ts"
+import { freshIn } from "../schemas/rewritten.ts"
 import { callingJobSerial } from "./jobContext.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
@@ -80,7 +80,7 @@ export const makeWriter = <Input, Output>(
     const { id } = fields
     const number = nextNumber()
     const caller = id === undefined ? undefined : callingJobSerial()
-    const storing = storedValue({ shapes, write }, queue, value, isFresh(queue.name, options))
+    const storing = storedValue({ shapes, write }, queue, value, freshIn(queue.name, options))
     // The call reports the rejection when it has its turn.
     storing.catch(() => {})
     const send = (message: Message) =>

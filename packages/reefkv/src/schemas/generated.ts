@@ -14,21 +14,3 @@ export const hasNearTime = (value: unknown): boolean => {
     return isNear(Number(value)) || isNear(Number(value) * 1000)
   return typeof value === "object" && value !== null && Object.values(value).some(hasNearTime)
 }
-
-/**
- * Starts to watch the clock that a schema sees. The result ends that, and tells whether a value is a time from in between: a date,
- * its ISO text, or Unix milliseconds or seconds.
- */
-export const watchClock = (): (() => (value: unknown) => boolean) => {
-  const { now } = Date
-  const from = now()
-  return () => {
-    const to = now()
-    const isWithin = (ms: number) => from <= ms && ms <= to
-    return (value) => {
-      if (value instanceof Date) return isWithin(value.getTime())
-      if (typeof value === "string") return value[10] === "T" && isWithin(Date.parse(value))
-      return typeof value === "number" && (isWithin(value) || (Math.floor(from / 1000) <= value && value <= to / 1000))
-    }
-  }
-}

@@ -1,7 +1,7 @@
-/** Divides values into their smallest parts, to find what two of them have in common. */
+/** Divides values into their parts. */
 
-import { contentOf } from "./compare.ts"
-import { elementIn, fieldIn, isForeign, isMade, isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { contentOf, orElse } from "./compare.ts"
+import { anything, elementIn, fieldIn, isOpen, type Outline, variantsOf } from "./Outline.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
 export type Container = Array<unknown> | Set<unknown> | Map<unknown, unknown>
@@ -20,14 +20,39 @@ export const withElements = (value: Container, elements: Array<unknown>): Contai
   return value instanceof Set ? new Set(elements) : elements
 }
 
-export const elementOf = (outline: Outline, value: Container, index: number): Outline =>
-  elementIn(outline, Array.isArray(value) ? "array" : value instanceof Map ? "map" : "set", index)
+export const partAt = (value: unknown, key: unknown): unknown => {
+  if (value instanceof Map) return value.get(key)
+  return hasParts(value) && Object.hasOwn(value, String(key)) ? Reflect.get(value, String(key)) : undefined
+}
 
-/** Undefined if the outline says nothing about the fields of the value. */
-export const knownVariantsOf = (outline: Outline, value: unknown) => {
-  if (!isFields(value) || isOpen(outline)) return undefined
-  const variants = variantsOf(outline, value)
-  return variants.length === 0 ? undefined : variants
+/** The outline is undefined for a field that the schema does not know. */
+export type Child = readonly [key: unknown, part: unknown, outline: Outline | undefined]
+
+export const childrenOf = (outline: Outline, value: unknown): Array<Child> => {
+  if (isFields(value)) {
+    const variants = isOpen(outline) ? [] : variantsOf(outline, value)
+    return Object.keys(value).map((name) => [
+      name,
+      value[name],
+      variants.length === 0 ? anything : fieldIn(variants, name)
+    ])
+  }
+  if (value instanceof Map) return Array.from(value, ([key, part]) => [key, part, elementIn(outline, "map")])
+  return partsOf(value).map((part, i) => [i, part, elementIn(outline, value instanceof Set ? "set" : "array", i)])
+}
+
+/**
+ * A text for maps that equal values share, in any order of their fields. A date counts as its text, which is how it returns from a
+ * browser. With an outline, unknown fields do not count. The text is empty for a cycle.
+ */
+export const printOf = (value: unknown, outline = anything): string => orElse(() => print(value, outline), "")
+
+const print = (value: unknown, outline: Outline): string => {
+  if (!hasParts(value)) return contentOf(value instanceof Date ? value.toJSON() : value)
+  const parts = childrenOf(outline, value).flatMap(([key, part, inner]) =>
+    inner === undefined || part === undefined ? [] : [contentOf(key) + print(part, inner)]
+  )
+  return `(${parts.sort().join()})`
 }
 
 /** All objects and containers in a value. Each appears once, so a cycle ends. */
@@ -40,7 +65,7 @@ export const objectsIn = (value: unknown): Set<object> => {
 /** A value without parts, behind the name of its field. The rest of its path is left out, because a program can move objects. */
 export type Leaf = string
 
-const leafOf = (name: string, value: unknown): Leaf => `${name}\0${contentOf(value)}`
+export const leafOf = (name: string, value: unknown): Leaf => `${name}\0${printOf(value)}`
 
 export const nameOfLeaf = (leaf: Leaf): string => leaf.slice(0, leaf.indexOf("\0"))
 
@@ -59,22 +84,8 @@ export const leavesOf = (value: unknown, name = ""): Array<Leaf> => {
   return leaves
 }
 
-/** The parts of a stored value that its schema does not know, and with `withMade` also those that it would transform. */
-export const marksOf = (outline: Outline, value: unknown, withMade = false): Array<Leaf> => {
-  const marks: Array<Leaf> = []
-  const seen = new Set<unknown>()
-  const visit = (own: Outline | undefined, part: unknown, name: string): void => {
-    if (part === undefined || seen.has(part)) return
-    if (hasParts(part)) seen.add(part)
-    if (own === undefined || isForeign(own, part)) return void marks.push(leafOf(name, part))
-    if (withMade && isMade(own)) for (const leaf of leavesOf(part, name)) marks.push(leaf)
-    if (isContainer(part) && !isOpen(own)) {
-      for (const [i, element] of partsOf(part).entries()) visit(elementOf(own, part, i), element, name)
-    }
-    const variants = knownVariantsOf(own, part)
-    if (variants === undefined) return
-    for (const [field, inner] of Object.entries(part as Fields)) visit(fieldIn(variants, field), inner, field)
-  }
-  visit(outline, value, "")
-  return marks
+/** The leaves of `value` that `other` lacks. */
+export const leavesNotIn = (value: unknown, other: unknown): Array<Leaf> => {
+  const others = new Set(leavesOf(other))
+  return leavesOf(value).filter((leaf) => !others.has(leaf))
 }

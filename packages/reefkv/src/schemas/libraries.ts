@@ -3,7 +3,7 @@
  * lists no fields, and which may be slow or have effects.
  */
 import { Effect, Exit, Option } from "effect"
-import { type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
+import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
 
 /** An object of a library. Its properties are checked as they are read. */
 type Node = Readonly<Record<string, unknown>>
@@ -299,3 +299,88 @@ export const partOf: (schema: Schema) => Part = memoized((schema) => {
   if (vendor === "arktype" && internal !== undefined) return arktype.of(internal)()
   return vendor === "effect" && ast !== undefined ? effect.of(ast)() : ofOtherLibrary
 })
+
+type Names = ReadonlySet<unknown>
+
+const invoke = (node: unknown, method: string, ...args: ReadonlyArray<unknown>): Node =>
+  Reflect.apply(Object(nodeAt(node)[method]), node, args)
+const cloneWith = (node: unknown, changes: Node): Node =>
+  Object.create(Object(node), Object.getOwnPropertyDescriptors(changes))
+const withFields = (shape: unknown, names: Names, change: (field: Node) => Node): Node =>
+  Object.fromEntries(
+    Object.entries(nodeAt(shape)).map(([name, field]) => [name, names.has(name) ? change(nodeAt(field)) : field])
+  )
+
+const zodPassing = (node: Node, names: Names): Node => {
+  const def = { ...nodeAt(nodeAt(node, "_zod")["def"] ?? node["_def"]) }
+  const inner = (one: unknown) => zodPassing(nodeAt(one), names)
+  if (def["getter"] !== undefined) return inner(called(def["getter"]))
+  const shape = withFields(called(def["shape"]), names, (field) =>
+    node["_zod"] === undefined
+      ? cloneWith(field, { _parse: ({ data }: Node) => ({ status: "valid", value: data }) })
+      : cloneWith(field, { _zod: cloneWith(field["_zod"], { run: (payload: unknown) => payload }) })
+  )
+  if (def["shape"] !== undefined) def["shape"] = node["_zod"] === undefined ? () => shape : shape
+  for (const name of ["in", "innerType", "schema", "left", "right"]) def[name] &&= inner(def[name])
+  def["options"] &&= listOf(def["options"]).map(inner)
+  if (def["optionsMap"] instanceof Map)
+    def["optionsMap"] = new Map(Array.from(def["optionsMap"], ([tag, one]) => [tag, inner(one)]))
+  return Reflect.construct(Object(nodeAt(node, "_zod")["constr"] ?? node.constructor), [def])
+}
+
+const valibotPassing = (node: Node, names: Names): Node => {
+  const [first, ...steps] = listOf(node["pipe"]).filter(({ kind }) => kind !== "metadata")
+  const entries = withFields(node["entries"], names, (field) => ({
+    ...field,
+    "~run": (set: Node) => ({ ...set, typed: true })
+  }))
+  if (first === undefined)
+    return { ...node, entries, options: listOf(node["options"]).map((one) => valibotPassing(one, names)) }
+  // A pipe holds its steps in a closure.
+  const run = (dataset: unknown, config: unknown) =>
+    [valibotPassing(first, names), ...steps].reduce(
+      (last, step) => andThen(last, (set) => (nodeAt(set)["issues"] ? set : invoke(step, "~run", set, config))),
+      dataset
+    )
+  return { ...node, "~run": run }
+}
+
+const arktypePassing = (node: Node, names: Names): Node => {
+  if (node["inner"] === undefined) return node
+  const inner = { ...nodeAt(node, "inner") }
+  if (names.has(inner["key"]))
+    return invoke(node["$"], "node", node["kind"], { key: inner["key"], value: invoke(node["$"], "schema", {}) })
+  for (const name of ["in", "structure"]) if (name in inner) inner[name] = arktypePassing(nodeAt(inner, name), names)
+  for (const name of ["branches", "morphs", "required", "optional"]) {
+    if (name in inner) inner[name] = listOf(inner[name]).map((one) => arktypePassing(one, names))
+  }
+  return invoke(node["$"], "node", node["kind"], inner)
+}
+
+const effectPassing = (node: Node, names: Names, any: unknown): Node =>
+  Object.assign(Object.create(Object.getPrototypeOf(node)), node, {
+    propertySignatures: listOf(node["propertySignatures"]).map((one) =>
+      names.has(one["name"]) ? { ...one, type: any } : one
+    ),
+    types: listOf(node["types"]).map((one) => effectPassing(one, names, any)),
+    encoding:
+      node["encoding"] &&
+      listOf(node["encoding"]).map((link) => ({ ...link, to: effectPassing(nodeAt(link, "to"), names, any) }))
+  })
+
+/**
+ * A schema of an object like this one, which takes the named fields as they are. Its functions of the whole object still run. For
+ * another library, it is the schema itself.
+ */
+export const passingFields = async (schema: Schema, names: Names): Promise<Schema> => {
+  const [node, standard] = [nodeAt(schema), schema["~standard"]]
+  if (standard.vendor === "zod") return Object(zodPassing(node, names))
+  if (standard.vendor === "arktype") return Object(arktypePassing(nodeAt(node, "internal"), names))
+  if (standard.vendor === "valibot") {
+    const validate = (value: unknown) => Object(invoke(valibotPassing(node, names), "~run", { value }, {}))
+    return { "~standard": { ...standard, validate } }
+  }
+  if (standard.vendor !== "effect" || !("encoding" in nodeAt(node, "ast"))) return schema
+  const { standardSchemaOf, unknownAst } = await import("./effectSchema.ts")
+  return standardSchemaOf(Object(effectPassing(nodeAt(node, "ast"), names, unknownAst)))
+}

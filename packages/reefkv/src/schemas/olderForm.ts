@@ -3,7 +3,7 @@
 import { copyOf, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { isEqual } from "./compare.ts"
-import { haveOtherIds, matchElements } from "./matchElements.ts"
+import { byContent, byId, byLeaves, haveOtherIds, matchElements } from "./matchElements.ts"
 import { migrated, olderNameOf, upgraded, type Versioned } from "./upgraded.ts"
 import { inDoubt, type Path } from "./validated.ts"
 import { isFields, withAbsent, withDefaults } from "./withDefaults.ts"
@@ -72,7 +72,7 @@ const withChanges = (stored: unknown, base: unknown, next: unknown, path: Path, 
   if (isEqual(base, next)) return stored
   if (isEqual(base, stored) || (path.length > 0 && haveOtherIds(base, next))) return next
   if (Array.isArray(stored) && Array.isArray(base) && Array.isArray(next) && stored.length === base.length) {
-    return matchElements(next, base).map((match, i) => {
+    return matchElements(next, base, [byContent, byId, byLeaves]).map((match, i) => {
       if (match === undefined) return next[i]
       const merged = withChanges(stored[match.place], base[match.place], next[i], [...path, i], doubts)
       // A default that a read has added is no loss.

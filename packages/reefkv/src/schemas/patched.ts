@@ -1,13 +1,16 @@
 /** Applies the fields of a `patch`. They are new input, unless they hold objects of a read. The rest is passed on as by an `update`. */
-import { shown } from "@reefkv/format"
+import { shown } from "@reefkv/format/internal"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { carriesBases, type Source, takenCopyOf } from "./bases.ts"
 import { isEqual } from "./compare.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
-import { leavesOf, objectsIn } from "./leaves.ts"
-import { fieldIn, isOpen, type Outline, variantsOf } from "./Outline.ts"
-import { copyWithStamps, hasStamps } from "./origins.ts"
+import { objectsIn, partAt } from "./leaves.ts"
+import { fieldIn, isMade, isOpen, type Outline, variantsOf } from "./Outline.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
-import { outputOf, rewritten } from "./rewritten.ts"
+import { transformsOf } from "./quickChecks.ts"
+import { rewritten } from "./rewritten.ts"
+import { outputOf } from "./runs.ts"
+import { repeatsStored } from "./selfChanging/transformedOnce.ts"
 import { run, type Steps } from "./steps.ts"
 import { inDoubt } from "./validated.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
@@ -32,33 +35,52 @@ export const checkedPatch = (schema: Schema, fields: unknown, details: Collectio
 }
 
 /** `fields` is a result of `checkedPatch`. Returns a promise only if the schema is asynchronous. */
-export const patched = (schema: Schema, stored: unknown, fields: Fields, details: CollectionErrorDetails): unknown => {
+export const patched = (source: Source, stored: unknown, fields: Fields, details: CollectionErrorDetails): unknown => {
   if (!isFields(stored))
     throw new CollectionError("invalid-value", "patch needs a row that is an object; use update", details)
-  // A transform may change its input in place, and the fields are needed again after a conflict.
-  const own = copyOfFields(fields)
-  return isUnchecked(schema) ? { ...stored, ...own } : run(throughSchema(schema, stored, own, details))
+  return isUnchecked(source.schema)
+    ? { ...stored, ...copyOfFields(fields) }
+    : run(throughSchema(source, stored, fields, details))
 }
 
 function* throughSchema(
-  schema: Schema,
+  source: Source,
   stored: Fields,
   fields: Fields,
   details: CollectionErrorDetails
 ): Steps<unknown> {
+  const { schema } = source
   const outline = outlineOfFields(schema)
-  checkKnown(outline, { ...stored, ...fields }, fields, details)
+  const row = { ...stored, ...fields }
+  checkKnown(outline, row, fields, details)
   const names = Object.keys(fields)
-  const fresh = names.filter((name) => !hasStamps(fields[name]))
-  const { value } = yield* rewritten(schema, stored, (row: Fields) => ({ ...row, ...fields }), true, details, fresh)
-  // Of other schemas only the output shows which fields they know.
-  const stripped =
-    outline === undefined && isFields(value) ? names.find((name) => !Object.hasOwn(value, name)) : undefined
+  const fresh = names.filter((name) => !carriesBases(fields[name]))
+  const alone = outline === undefined ? new Map<string, Outline>() : leftAlone(outline, stored, fields)
+  const write = (skipsOthers: boolean) =>
+    rewritten(
+      source,
+      stored,
+      row,
+      { isPut: false, fresh, passed: skipsOthers ? new Set(alone.keys()) : undefined },
+      details
+    )
+  // To build another schema is slow. It is needed if a function of the row would get a field that is transformed twice, or after a refusal.
+  const mustSkip = outline !== undefined && isMade(outline) && [...alone.values()].some(isTransformed)
+  let value: unknown
+  try {
+    value = yield* write(mustSkip)
+  } catch (error) {
+    if (mustSkip || alone.size === 0) throw error
+    value = yield* write(true)
+  }
+  // Of a union without a tag, and of another library, only the output shows which fields it has taken.
+  const isStripped = (name: string) => isFields(value) && !Object.hasOwn(value, name) && !mayConsume(outline, row)
+  const stripped = names.find(isStripped)
   if (stripped !== undefined) throw unknownField(stripped, details)
-  const changed = isFields(value) ? fresh.filter((name) => isChangedCopy(name, stored, fields, value)) : []
+  const changed = fresh.filter((name) => mayBeCopy(name, stored, fields) && repeatsStored(name, stored, fields, value))
   // If the schema leaves the stored field as it is, the change follows from the patch, as a computed total does.
   const again = changed.length > 0 ? yield* outputOf(schema, stored) : undefined
-  const copied = changed.find((name) => !(isFields(again) && isEqual(again[name], stored[name])))
+  const copied = changed.find((name) => !isEqual(partAt(again, name), stored[name]))
   if (copied === undefined) return value
   throw inDoubt(
     [copied],
@@ -67,18 +89,31 @@ function* throughSchema(
   )
 }
 
+const isTransformed = (field: Outline): boolean => transformsOf(field) !== "none"
+
+/** The fields that need no check, because the patch leaves them alone. A union needs its plain fields to choose a member. */
+const leftAlone = (outline: Outline, stored: Fields, fields: Fields): Map<string, Outline> => {
+  const variants = variantsOf(outline, { ...stored, ...fields })
+  const alone = new Map<string, Outline>()
+  for (const name of variants[0] === variantsOf(outline, stored)[0] ? Object.keys(stored) : []) {
+    const field = Object.hasOwn(fields, name) ? undefined : fieldIn(variants, name)
+    if (field !== undefined && (outline().length === 1 || isTransformed(field))) alone.set(name, field)
+  }
+  return alone
+}
+
+const mayConsume = (outline: Outline | undefined, row: Fields): boolean =>
+  outline !== undefined && (isMade(outline) || variantsOf(outline, row).length === 1)
+
 /** A spread leaves no trace of the read, except that it repeats a whole row, or an object in it, with stored values. */
-const isChangedCopy = (name: string, stored: Fields, fields: Fields, output: Fields): boolean => {
+const mayBeCopy = (name: string, stored: Fields, fields: Fields): boolean => {
   const hasSeveral = (one: unknown): boolean => isFields(one) && Object.keys(one).length > 1
   // A program may take the row's id out of the copy.
   const isWholeRow = hasSeveral(fields) && Object.keys(stored).filter((one) => !Object.hasOwn(fields, one)).length <= 1
-  if (!isWholeRow && ![...objectsIn(fields[name])].some(hasSeveral)) return false
-  const [before, after] = [new Set(leavesOf(stored[name], name)), new Set(leavesOf(output[name], name))]
-  return leavesOf(fields[name], name).some((leaf) => before.has(leaf) && !after.has(leaf))
+  return isWholeRow || [...objectsIn(fields[name])].some(hasSeveral)
 }
 
-const copyOfFields = (fields: Fields): Fields =>
-  Object.fromEntries(Object.entries(fields).map(([name, part]) => [name, copyWithStamps(part)]))
+const copyOfFields = (fields: Fields): Fields => takenCopyOf({ ...fields }) ?? fields
 
 const outlineOfFields = (schema: Schema): Outline | undefined => {
   const outline = inputOutlineOf(schema)
@@ -98,4 +133,8 @@ const checkKnown = (
 }
 
 const unknownField = (name: string, details: CollectionErrorDetails): CollectionError =>
-  inDoubt([name], "is in the patch, but the schema has no such field", details)
+  inDoubt(
+    [name],
+    "is in the patch, but the schema has no such field in this row. To replace the row, use update or put",
+    details
+  )

@@ -1,7 +1,9 @@
 /** What every read and every put asks about its schema. The answers are prepared once for each outline. */
 
-import { marksOf } from "./leaves.ts"
-import { isOpen, type Option, type Outline, variantsOf } from "./Outline.ts"
+import { inputOutlineOf } from "./inputOutlineOf.ts"
+import { childrenOf, type Leaf, leafOf } from "./leaves.ts"
+import { anything, isForeign, isOpen, type Option, type Outline, variantsOf } from "./Outline.ts"
+import { isUnchecked, type Schema } from "./parts.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
 /** "containers": a transform gets a whole object or array, so it can also move elements. */
@@ -35,6 +37,26 @@ export const transformsOf = (outline: Outline): Transforms => {
   return found
 }
 
+/** A schema of another library may have some. */
+export const hasTransforms = (schema: Schema): boolean => {
+  const outline = inputOutlineOf(schema)
+  return outline === undefined || transformsOf(outline) !== "none"
+}
+
+export const hasUnknowns = (schema: Schema, value: unknown): boolean =>
+  unknownsCheckOf(inputOutlineOf(schema) ?? anything)(value)
+
+/** False if the schema leaves the value as it is when it gets it again, so that no base can matter. */
+export const needsBase = (schema: Schema, value: unknown): boolean =>
+  !isUnchecked(schema) && (hasTransforms(schema) || hasUnknowns(schema, value))
+
+/** The fields and values that the schema does not know. */
+export const unknownsIn = (outline: Outline | undefined, value: unknown, name = ""): Array<Leaf> => {
+  if (outline === undefined || isForeign(outline, value)) return [leafOf(name, value)]
+  const children = isOpen(outline) ? [] : childrenOf(outline, value)
+  return children.flatMap(([key, part, inner]) => unknownsIn(inner, part, isFields(value) ? String(key) : name))
+}
+
 type Check = (value: unknown) => boolean
 
 const checks = new WeakMap<Outline, Check>()
@@ -63,7 +85,7 @@ const checkOf = (outline: Outline): Check => {
     if (elements !== undefined && Array.isArray(value)) return value.some(unknownsCheckOf(elements))
     const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(outline, value) : objects
     const object = variants?.length === 1 ? variants[0] : undefined
-    if (object === undefined) return marksOf(outline, value).length > 0
+    if (object === undefined) return unknownsIn(outline, value).length > 0
     for (const name in value as Fields) {
       let check = ofFields.get(name)
       if (check === undefined) {

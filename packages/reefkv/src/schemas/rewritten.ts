@@ -1,138 +1,132 @@
 /**
- * The one rule for writing a value that the program has made from a stored one: what it passes on unchanged stays unchanged.
- * Unknowns.ts keeps what another version of the program has stored, and transformedOnce.ts what a transform has made.
+ * The rule for writes: the result is the schema's output, with the unknown parts of the base (unknownParts.ts), and with those parts of
+ * the base that the schema would change again (selfChanging/). It depends on nothing but the arguments.
  */
 
-import { copyOf } from "@reefkv/format"
-import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
-import { isEqual, orElse, ownCopyOf } from "./compare.ts"
+import { expandsBeyond, shown } from "@reefkv/format/internal"
+import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { baseOf, copyWithBases, type Source, takenCopyOf } from "./bases.ts"
+import { isEqual, orElse } from "./compare.ts"
 import { inputOutlineOf, outlineOfOutput } from "./inputOutlineOf.ts"
-import type { Outline } from "./Outline.ts"
-import { withBorrowed } from "./origins.ts"
-import { mayTransform, type Schema } from "./parts.ts"
-import { transformsOf } from "./quickChecks.ts"
-import { awaited, run, type Steps } from "./steps.ts"
-import { type Rewritten, transformedOnce } from "./transformedOnce.ts"
-import { knownPartOf, Unknowns } from "./Unknowns.ts"
-import { inDoubt, type Path } from "./validated.ts"
-import { tried } from "./withDefaults.ts"
+import { nameOfLeaf } from "./leaves.ts"
+import { passingFields } from "./libraries.ts"
+import { paired } from "./Pair.ts"
+import { isUnchecked, mayTransform, type Schema } from "./parts.ts"
+import { needsBase, transformsOf, unknownsCheckOf, unknownsIn } from "./quickChecks.ts"
+import { changesNothing, outputOf, type Run, runOf } from "./runs.ts"
+import { transformedOnce, withWayOut } from "./selfChanging/transformedOnce.ts"
+import { awaited, type Steps } from "./steps.ts"
+import { split } from "./unknownParts.ts"
+import { type Path, validatedNow } from "./validated.ts"
+
+export interface Rules {
+  /** A put leaves out the unknown fields that it does not name, and renews the times that transforms set. */
+  readonly isPut: boolean
+  /** The fields that are transformed even if they equal the base, or true for the whole value. */
+  readonly fresh?: ReadonlyArray<string> | true | undefined
+  /** Gets the path of each part that stays although the schema would change it. */
+  readonly onKept?: ((path: Path) => void) | undefined
+  /** The schema has already been run on the value. */
+  readonly first?: Run
+  /** The fields that the schema is to take as they are. */
+  readonly passed?: ReadonlySet<unknown> | undefined
+}
+
+interface Attempt {
+  readonly attempt: number | undefined
+  readonly value: unknown
+  /** The schema's own output, if its input had a sample. */
+  readonly sampled: unknown
+}
 
 /** How many samples are tried in the place of an unknown value. A check of the whole row can refuse some. */
 const samplesMax = 8
 
-/** The new value of an `update`. It also inherits the unknown fields that `change` leaves out. */
-export const updatedKeepingUnknowns = async (
-  schema: Schema,
-  stored: unknown,
-  change: (value: never) => unknown,
-  details: CollectionErrorDetails
-): Promise<unknown> => (await run(rewritten(schema, stored, change, true, details))).value
+/** Works like `takenCopyOf`, but is also undefined if no base can matter for a `put` or a `send` of the value. */
+export const inputFor = (schema: Schema, value: unknown): unknown =>
+  isUnchecked(schema)
+    ? undefined
+    : orElse(() => (!expandsBeyond(value) && needsBase(schema, value) ? copyWithBases(value) : undefined), undefined)
 
-/** The fields in `fresh` are new input, also where they equal the stored value. */
-export function* rewritten(
-  schema: Schema,
-  stored: unknown,
-  change: (value: never) => unknown,
-  inherits: boolean,
-  details: CollectionErrorDetails,
-  fresh: ReadonlyArray<string> = []
-): Steps<Rewritten> {
-  const outline = inputOutlineOf(schema) ?? outlineOfOutput(yield* outputOf(schema, stored))
-  const unknowns = new Unknowns(outline, stored)
-  const given = change((!unknowns.isEmpty ? unknowns.copy() : mayTransform(schema) ? copyOf(stored) : stored) as never)
-  const { base, isBelowTransform } = yield* withBorrowed(outline, given, stored)
-  const result = yield* checked(
-    schema,
-    base === stored ? unknowns : new Unknowns(outline, base),
-    given,
-    inherits,
-    details,
-    fresh
-  )
-  if (!isBelowTransform || result.kept === undefined) return result
-  throw inDoubt(
-    result.kept,
-    "was read from another row, and the schema would compute other fields after changing it again. Give the schema's input for it",
-    details
-  )
+export const freshIn = (name: string, options: { readonly fresh?: boolean } | undefined): boolean | undefined => {
+  const fresh = options?.fresh
+  if (fresh === undefined || typeof fresh === "boolean") return fresh
+  throw errorIn(name, `fresh must be true or false, this is ${shown(fresh)}`)
 }
 
-function* checked(
-  schema: Schema,
-  unknowns: Unknowns,
-  given: unknown,
-  inherits: boolean,
-  details: CollectionErrorDetails,
-  fresh: ReadonlyArray<string>
-): Steps<Rewritten> {
-  const { outline, stored } = unknowns
-  const isOpaque = inputOutlineOf(schema) === undefined
-  const mayReorder = isOpaque || transformsOf(outline) === "containers"
-  // The stored value is no input if a transform changes a type, and the given one may not lead to the field any more.
-  for (const value of mayReorder ? [stored, given] : []) yield* leaveOutComputed(schema, outline, unknowns, value)
-  const rules = { fresh, mayReorder, renewsTimes: !inherits }
-  if (unknowns.isEmpty) return yield* transformedOnce(schema, stored, given, rules, details)
+/** `atKey` is the stored value, or undefined. Neither it nor `value` is changed. */
+export function* rewritten(
+  source: Source,
+  atKey: unknown,
+  value: unknown,
+  rules: Rules,
+  details: CollectionErrorDetails
+): Steps<unknown> {
+  const { first, fresh = [], isPut, onKept, passed } = rules
+  const schema = passed === undefined ? source.schema : yield* awaited(passingFields(source.schema, passed))
+  const given = takenCopyOf(value)
+  if (given === undefined) return yield* awaited(validatedNow(schema, value, details, (output) => output))
+  const stored = baseOf(given)?.source.schema === source.schema ? baseOf(given)?.stored : atKey
+  const declared = inputOutlineOf(source.schema)
+  const outline = declared ?? outlineOfOutput(yield* outputOf(schema, stored))
+  const isOpaque = declared === undefined
+  const computes = isOpaque || transformsOf(outline) === "containers"
+  const row = { source, stored, outline }
+  // Most writes meet no unknown part.
+  const hasUnknowns = unknownsCheckOf(outline)
+  const pair = hasUnknowns(stored) || hasUnknowns(given) ? paired(given, row) : undefined
 
-  let doubt: CollectionError | undefined
-  const onDoubt = (path: Path, problem: string): never => {
-    doubt = inDoubt(path, problem, details)
-    throw doubt
-  }
-  function* attempt(samples: number | undefined): Steps<Rewritten> {
-    let kept: Path | undefined
-    const splitting = { attempt: samples, inherits, isOpaque, onDoubt, onKept: () => {} }
-    const { input, restore } = unknowns.split(given, {
-      ...splitting,
-      onKept: (path) => {
-        kept ??= path
-      }
-    })
-    const before = mayTransform(schema) ? unknowns.split(stored, splitting).input : stored
-    // A transform may change its input in place, and it is needed again.
-    const output = yield* transformedOnce(
-      schema,
-      before,
-      mayTransform(schema) ? ownCopyOf(input) : input,
-      rules,
-      details
-    )
-    return { value: restore(output.value), kept: kept ?? output.kept }
-  }
-  function* trial(samples: number): Steps<Rewritten | undefined> {
-    try {
-      return yield* attempt(samples)
-    } catch (error) {
-      // The last attempt, without samples, says what is wrong.
-      if (error === doubt || !(error instanceof CollectionError)) throw error
-      return undefined
+  /** Undefined if the schema refuses an input with samples. */
+  function* attemptWith(attempt: number | undefined): Steps<Attempt | undefined> {
+    const computed = new Set<string>()
+    const how = { attempt, computed, details, inherits: !isPut, isMade: isOpaque, passed, target: source.name }
+    const before = computes && pair ? (split(paired(stored, row), how)?.input ?? stored) : stored
+    if (before !== stored)
+      for (const leaf of unknownsIn(outline, yield* outputOf(schema, before))) computed.add(nameOfLeaf(leaf))
+    const parts = pair && split(pair, how)
+    const input = parts === undefined ? given : parts.input
+    const hasSample = parts?.hasSample === true
+    const run = parts === undefined && first !== undefined ? first : yield* runOf(schema, copyWithBases(input), details)
+    const keeps = fresh !== true && mayTransform(source.schema)
+    if (run.refusal !== undefined) {
+      if (hasSample) return undefined
+      throw keeps ? withWayOut(run.refusal, stored, given, fresh, details) : run.refusal
+    }
+    const output =
+      keeps && !changesNothing(computes ? given : input, run.output)
+        ? yield* transformedOnce({
+            before,
+            computes,
+            details,
+            fresh,
+            given,
+            input,
+            isOpaque,
+            isPut,
+            onKept,
+            row,
+            run,
+            schema
+          })
+        : run.output
+    return {
+      value: parts === undefined ? output : parts.restore(output),
+      attempt,
+      sampled: hasSample ? parts.restore(run.output) : undefined
     }
   }
-  const accepted: Array<Rewritten> = []
-  for (let samples = 0; unknowns.hasValues && samples < samplesMax; samples++) {
-    const result = yield* trial(samples)
-    if (result !== undefined && accepted.push(result) === (mayTransform(schema) ? 2 : 1)) break
+
+  const accepted: Array<Attempt> = []
+  for (let attempt = 0; attempt < samplesMax && accepted.length < (computes ? 2 : 1); attempt++) {
+    const result = yield* attemptWith(attempt)
+    if (result === undefined) continue
+    if (result.sampled === undefined) return result.value
+    accepted.push(result)
   }
   // A field that the schema computes from a sample would be wrong. Two samples give different results then. So does a transform that
   // uses chance, but that one does so with the same sample too.
-  const [first, second = first] = accepted
-  if (first === undefined) return yield* attempt(undefined)
-  return isEqual(first, second) || !isEqual(first, (yield* trial(0)) ?? first) ? first : yield* attempt(undefined)
-}
-
-export function* outputOf(schema: Schema, value: unknown): Steps<unknown> {
-  const result = yield* awaited(
-    tried(
-      schema,
-      orElse(() => copyOf(value), value)
-    )
-  )
-  return result?.issues === undefined ? result?.value : undefined
-}
-
-/** A field that the schema adds to its output is not in the outline of its input, but it is known. */
-function* leaveOutComputed(schema: Schema, outline: Outline, unknowns: Unknowns, value: unknown): Steps<void> {
-  if (unknowns.fields.size === 0) return
-  const known = orElse(() => knownPartOf(outline, value), value)
-  const computed = new Unknowns(outline, yield* outputOf(schema, known))
-  for (const name of computed.fields.keys()) unknowns.fields.delete(name)
+  const [one, other = one] = accepted
+  const isSound =
+    one && (isEqual(one.sampled, other?.sampled) || !isEqual(one.sampled, (yield* attemptWith(one.attempt))?.sampled))
+  return (isSound ? one : yield* attemptWith(undefined))?.value
 }

@@ -92,7 +92,7 @@ export class Draw {
   /** `clashes` is the chance of an address that other rows use too. */
   item(version: Version, id: number, clashes: number): Item {
     const { rng } = this
-    // The older version must strip these fields. A value that a read has returned would count as passed on.
+    // The older version must not store these values.
     const newField = <A>(value: A) => (version === "older" ? ("junk" as A) : value)
     return {
       price: rng.below(1_000),

@@ -39,16 +39,16 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
   {
     name: "a new element inherits from a similar one",
     rows: 12,
-    in: "matchElements",
-    from: "leavesOf(one) : []), false)",
-    to: "leavesOf(one) : []), true)"
+    in: "paired",
+    from: "[printOf(one, element)]",
+    to: "partsOf(one)"
   },
   {
     name: "a put of a spread row strips unknown fields",
     rows: 12,
     in: "putValue",
-    from: "mayBePassedOn(schema, value)",
-    to: "false"
+    from: "inputFor(schema, value)",
+    to: "undefined"
   },
   {
     name: "an index misses the rows of an older program",

@@ -1,0 +1,111 @@
+/** Pairs each part of a written value with the part of the base that it stands for. */
+
+import { type Base, baseOf } from "./bases.ts"
+import { childrenOf, hasParts, type Leaf, objectsIn, partAt, partsOf, printOf } from "./leaves.ts"
+import { byContent, byId, type Clue, haveOtherIds, idOf, matchElements } from "./matchElements.ts"
+import { isMade, isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { unknownsIn } from "./quickChecks.ts"
+import { isFields } from "./withDefaults.ts"
+
+export interface Pair {
+  readonly given: unknown
+  readonly outline: Outline
+  readonly base: Base
+  /** The name, key or index of the base in its parent. */
+  readonly storedKey?: unknown
+  /** The part is its base for certain: by identity, key or `id`, or because it is equal. Otherwise it is a spread, or new. */
+  readonly isSame: boolean
+  /** The parts that the schema knows, by their names, keys or indexes. */
+  readonly parts: ReadonlyMap<unknown, Pair>
+}
+
+/** The values that a spread carries along, and that new input would not have. */
+type Marks = (outline: Outline, value: unknown) => ReadonlyArray<Leaf>
+
+/** Wrappers such as `optional` make another outline of the same parts. */
+const isSameSchema = (a: Outline, b: Outline): boolean => {
+  const partsIn = (outline: Outline) =>
+    outline().flatMap((one): Array<unknown> => (one.type === "object" ? [one.fields] : "rest" in one ? [one.rest] : []))
+  return isMade(a) === isMade(b) && partsIn(a).some((part) => partsIn(b).includes(part))
+}
+
+const byIdentity: Clue = { keysOf: (one) => [baseOf(one)?.stored ?? one], proves: true }
+
+export const paired = (value: unknown, row: Base, marksOf: Marks = unknownsIn): Pair => {
+  const allMarksOf = (outline: Outline, part: unknown): Array<string> =>
+    [marksOf(outline, part).toSorted().join()].filter((all) => all !== "")
+
+  /** Another schema may be meant to convert the object. */
+  const carriedBy = (given: unknown, outline: Outline): Base | undefined => {
+    const base = baseOf(given)
+    if (base?.source.schema === row.source.schema) return isOpen(base.outline) ? { ...base, outline } : base
+    return base !== undefined && isSameSchema(base.outline, outline) ? base : undefined
+  }
+
+  let objects: Map<string | undefined, Base> | undefined
+  /** An object from another place of the row is equal to it, or has all marks of one that has left its place. */
+  const movedHere = (given: unknown, { outline, stored }: Base): Base | undefined => {
+    if (!isFields(given) || given === value || printOf(given) === printOf(stored)) return undefined
+    if (objects === undefined) {
+      objects = new Map()
+      const remaining = new Set(Array.from(objectsIn(value), (one) => printOf(one)))
+      for (const base of objectsBelow(row)) {
+        const print = printOf(base.stored)
+        const keys = remaining.has(print) ? [print] : allMarksOf(base.outline, base.stored)
+        for (const key of keys) objects.set(key, base)
+      }
+    }
+    const spread = isFields(stored) ? undefined : objects.get(allMarksOf(outline, given)[0])
+    return objects.get(printOf(given)) ?? (haveOtherIds(given, spread?.stored) ? undefined : spread)
+  }
+
+  const cluesFor = (element: Outline): Array<Clue> => [
+    byIdentity,
+    byContent,
+    byId,
+    { keysOf: (one) => allMarksOf(element, one), proves: false },
+    { keysOf: (one) => marksOf(element, one), proves: false },
+    { keysOf: (one) => [printOf(one, element)], proves: true }
+  ]
+
+  const pair = (given: unknown, outline: Outline, atPlace: Base, isCertain: boolean): Pair => {
+    const carried = carriedBy(given, outline)
+    const base = carried ?? (isCertain ? undefined : movedHere(given, atPlace)) ?? atPlace
+    const isSame = isCertain || carried !== undefined
+    const [children, before] = [childrenOf(outline, given), childrenOf(base.outline, base.stored)]
+    const byKey = new Map(before.map((child) => [child[0], child]))
+    const element = isFields(given) || given instanceof Map ? undefined : children.at(-1)?.[2]
+    const matches = element && matchElements(partsOf(given), partsOf(base.stored), cluesFor(element))
+    const tupleLength = Math.max(0, ...outline().map((one) => (one.type === "array" ? one.first.length : 0)))
+    const parts = new Map<unknown, Pair>()
+    for (const [i, [key, part, inner]] of children.entries()) {
+      if (inner === undefined) continue
+      // A position in a tuple is like the name of a field.
+      const isElement = matches !== undefined && i >= tupleLength
+      const [storedKey, stored, storedOutline = inner] = byKey.get(isElement ? matches[i]?.place : key) ?? []
+      const own = { source: base.source, stored, outline: storedOutline }
+      const isCertain = isElement ? matches[i]?.isCertain === true : isSameAt({ given, outline, isSame }, key, own)
+      parts.set(key, { ...pair(part, inner, own, isCertain), storedKey })
+    }
+    return { given, outline, base, isSame, parts }
+  }
+  return pair(value, row.outline, row, true)
+}
+
+/** An equal object inside a new one is new too: a new owner must not get the hidden rights of the old one. */
+const isSameAt = ({ given, isSame, outline }: Omit<Pair, "base" | "parts">, key: unknown, base: Base): boolean => {
+  const part = partAt(given, key)
+  if (!hasParts(part) || !hasParts(base.stored)) return false
+  if (idOf(part) !== undefined && idOf(base.stored) !== undefined) return !haveOtherIds(part, base.stored)
+  const isEntry = isFields(given)
+    ? variantsOf(outline, given).some(({ fields, rest }) => rest !== undefined && !fields.has(String(key)))
+    : given instanceof Map
+  return isEntry || (isSame && printOf(part, base.outline) === printOf(base.stored, base.outline))
+}
+
+const objectsBelow = ({ outline, source, stored }: Base): Array<Base> =>
+  childrenOf(outline, stored).flatMap(([, part, inner]) => {
+    if (inner === undefined) return []
+    const base = { source, stored: part, outline: inner }
+    return isFields(part) ? [base, ...objectsBelow(base)] : objectsBelow(base)
+  })

@@ -1,0 +1,45 @@
+/** Runs a schema for a write whose result may still depend on its base. */
+
+import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
+import { copyWithBases } from "./bases.ts"
+import { isEqual } from "./compare.ts"
+import type { Schema } from "./parts.ts"
+import { awaited, type Steps } from "./steps.ts"
+import { validatedNow } from "./validated.ts"
+import { isFields, tried } from "./withDefaults.ts"
+
+export interface Run {
+  readonly output?: unknown
+  readonly refusal?: CollectionError
+  /** When the run began and ended, by the clock that the schema sees. */
+  readonly spanMs: readonly [from: number, to: number]
+}
+
+/** A transform may change `input` in place. */
+export function* runOf(schema: Schema, input: unknown, details: CollectionErrorDetails): Steps<Run> {
+  const { now } = Date
+  const from = now()
+  try {
+    return yield* awaited(validatedNow(schema, input, details, (output): Run => ({ output, spanMs: [from, now()] })))
+  } catch (error) {
+    if (error instanceof CollectionError) return { refusal: error, spanMs: [from, from] }
+    throw error
+  }
+}
+
+/** Undefined if the schema does not take the value. */
+export function* outputOf(schema: Schema, value: unknown): Steps<unknown> {
+  const result = value === undefined ? undefined : yield* awaited(tried(schema, copyWithBases(value)))
+  return result?.issues === undefined ? result?.value : undefined
+}
+
+/** Whether the output has each part of the input as it was given. It may have more, such as defaults. */
+export const changesNothing = (input: unknown, output: unknown): boolean => {
+  if (input === output || input === undefined) return true
+  if (Array.isArray(input) && Array.isArray(output)) {
+    return input.length === output.length && input.every((element, i) => changesNothing(element, output[i]))
+  }
+  if (!isFields(input) || !isFields(output)) return isEqual(input, output)
+  for (const name in input) if (!changesNothing(input[name], output[name])) return false
+  return true
+}

@@ -1,0 +1,167 @@
+/** Chooses between the base and the schema's output for each part of a written value. */
+
+import { isEqual } from "../compare.ts"
+import { childrenOf, hasParts, isContainer, objectsIn, partAt, partsOf, printOf, withElements } from "../leaves.ts"
+import { matchOutputs } from "../matchElements.ts"
+import { anything, isForeign, isMade } from "../Outline.ts"
+import type { Pair } from "../Pair.ts"
+import type { Path } from "../validated.ts"
+import { isFields } from "../withDefaults.ts"
+
+/** Tells a field that a function of a whole object computes from others, and that must follow them, from one that it converts. */
+export interface Evidence {
+  /** What the schema makes of the base. A computed field is the same there as in the base. */
+  readonly again: unknown
+  /** The base has lost some input, so `again` was made with that of the write. Then it cannot show what is independent of the change. */
+  readonly hasNewInput: boolean
+  /** A second output for the written value. It differs where the schema uses chance, as a salted hash does. */
+  readonly second: unknown
+}
+
+interface Rules {
+  readonly fresh: ReadonlyArray<unknown>
+  readonly isOpaque: boolean
+  /** True of an output that replaces even a part that equals the base. */
+  readonly isRenewed: (output: unknown) => boolean
+}
+
+interface Place {
+  readonly path: Path
+  /** Undefined for a field that is no input of the schema. */
+  readonly pair: Pair | undefined
+  readonly given: unknown
+  readonly stored: unknown
+  readonly output: unknown
+  readonly again: unknown
+  readonly second: unknown
+  /** What a function around the part has got. It has "consumed" a changed field if its output lacks that field's value. */
+  readonly around: "nothing" | "unchanged" | "changed" | "consumed"
+}
+
+export class Merge {
+  readonly value: unknown
+  /** The parts that stay against the schema. If there is none, the whole value is new input. */
+  readonly kept: Array<Path> = []
+  /** A part that depends on the change, and may depend on a kept part too. */
+  unclear: Path | undefined
+  private readonly rules: Rules
+  private readonly evidence: Evidence | undefined
+  /** The part of `again` for each object of the base, wherever the program has moved it. */
+  private readonly agains = new Map<string, unknown>()
+
+  /** Without evidence, each part that equals the base stays. */
+  constructor(pair: Pair, output: unknown, rules: Rules, evidence?: Evidence) {
+    this.rules = rules
+    this.evidence = evidence
+    const { again, second } = evidence ?? {}
+    const { stored } = pair.base
+    if (again !== undefined) this.noteAgain(stored, again)
+    this.value = this.merge({ path: [], pair, given: pair.given, stored, output, again, second, around: "nothing" })
+  }
+
+  private noteAgain(stored: unknown, again: unknown): void {
+    this.agains.set(printOf(stored), again)
+    const parts = again instanceof Set ? [...again] : again
+    for (const [key, part] of childrenOf(anything, stored)) if (hasParts(part)) this.noteAgain(part, partAt(parts, key))
+  }
+
+  private merge(place: Place): unknown {
+    const { given, output, pair, path, stored } = place
+    const { fresh, isRenewed } = this.rules
+    if (fresh.includes(path[0]) || isEqual(output, given) || isRenewed(output)) return output
+    // The output is that of a sample.
+    if (pair !== undefined && isForeign(pair.outline, given) && !isMade(pair.outline)) return output
+    const merged = pair && this.parts({ ...place, around: this.around(place, pair) }, pair)
+    if (merged !== undefined) return merged
+    const isUnchanged = isEqual(given, stored)
+    const isLeftOut = given === undefined && this.evidence !== undefined && place.around !== "nothing"
+    // With another type, the stored part is from before a change of the schema.
+    if (typeof output !== typeof stored || !(isUnchanged || isLeftOut) || this.follows(place)) return output
+    if (isUnchanged) this.kept.push(path)
+    return stored
+  }
+
+  /** Whether a part that the program has left alone is computed from one that it has changed. */
+  private follows({ again, around, given, output, pair, path, second, stored }: Place): boolean {
+    if (this.evidence === undefined || around === "nothing") return false
+    if (isEqual(again, stored) || isEqual(output, stored)) return true
+    if (around === "unchanged") return false
+    if (!isEqual(output, second)) return around === "consumed" && !(pair && isMade(pair.outline))
+    const { hasNewInput } = this.evidence
+    if (isEqual(output, again) && (!hasNewInput || (pair && isMade(pair.outline)))) return false
+    this.unclear ??= path
+    // A field of the input may be converted and not computed. So without evidence it counts as kept, and the write is refused.
+    return pair === undefined || given === undefined || (again !== undefined && !isEqual(output, again))
+  }
+
+  private around({ around, given, output, path, stored }: Place, pair: Pair): Place["around"] {
+    const { fresh, isOpaque } = this.rules
+    if (around === "consumed" || (around === "nothing" && !isOpaque && !isMade(pair.outline))) return around
+    if (isEqual(given, stored) && (path.length > 0 || fresh.length === 0))
+      return around === "nothing" ? "unchanged" : around
+    const isConsumed = ([name, part]: [string, unknown]): boolean => {
+      const [inner, made] = [pair.parts.get(name), partAt(output, name)]
+      if (part === undefined || (inner === undefined && !isOpaque) || isEqual(part, partAt(stored, name))) return false
+      return (
+        made === undefined ||
+        (!isOpaque && !hasParts(part) && !isMade(inner?.outline ?? anything) && isEqual(made, partAt(stored, name)))
+      )
+    }
+    return isFields(given) && Object.entries(given).some(isConsumed) ? "consumed" : "changed"
+  }
+
+  /** Undefined if the parts of the output do not correspond to those of the input. */
+  private parts(place: Place, pair: Pair): unknown {
+    const { given, output, stored } = place
+    const hasKeys = (isFields(given) && isFields(output)) || (given instanceof Map && output instanceof Map)
+    if (!hasKeys) return isContainer(given) && isContainer(output) ? this.elements(place, pair) : undefined
+    const entries = new Map(childrenOf(anything, output).map(([key, part]) => [key, part]))
+    if (isEqual(given, stored) && [...pair.parts.keys()].some((key) => !entries.has(key))) return undefined
+    for (const key of entries.keys()) entries.set(key, this.part(place, key, key))
+    return output instanceof Map ? entries : Object.fromEntries(entries)
+  }
+
+  private elements(place: Place, pair: Pair): unknown {
+    const { again, around, given, output, path, second, stored } = place
+    const [inputs, outputs] = [partsOf(given), partsOf(output)]
+    const isUnchanged = isEqual(given, stored)
+    const isRenewed = [...objectsIn(output)].some((one) => partsOf(one).some(this.rules.isRenewed))
+    if (!isContainer(output) || (around === "unchanged" && !isRenewed)) return undefined
+    const matches = around === "nothing" ? undefined : matchOutputs(outputs, inputs)
+    if (inputs.length === outputs.length || matches?.every((match) => match?.isCertain) === true) {
+      const lists = { ...place, output: outputs, again: partsOf(again), second: partsOf(second) }
+      const elements = outputs.map((_, i) => {
+        const { unclear } = this
+        const merged = this.part(lists, i, matches?.[i]?.place ?? i)
+        // The schema may have moved an element that cannot be recognised, so its output must not count as new input.
+        if (this.unclear !== unclear && matches?.[i]?.isCertain === false) this.kept.push(path)
+        return merged
+      })
+      return withElements(output, elements)
+    }
+    const isNew = [...pair.parts.values()].every(({ base }) => base.stored === undefined)
+    if (isNew || isUnchanged || isEqual(again, stored)) return undefined
+    // The schema adds or removes elements, so the kept ones cannot be found in its output.
+    this.unclear ??= path
+    this.kept.push(path)
+    return output
+  }
+
+  private part(parent: Place, key: unknown, givenKey: unknown): unknown {
+    const pair = parent.pair?.parts.get(givenKey)
+    const stored = pair === undefined ? partAt(parent.stored, key) : pair.base.stored
+    return this.merge({
+      path: [...parent.path, givenKey],
+      pair,
+      given: pair === undefined ? partAt(parent.given, key) : pair.given,
+      stored,
+      output: partAt(parent.output, key),
+      again:
+        this.evidence && hasParts(stored)
+          ? this.agains.get(printOf(stored))
+          : partAt(parent.again, pair?.storedKey ?? key),
+      second: partAt(parent.second, key),
+      around: parent.around
+    })
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * For schemas that change their own output. The program reads the output and writes it as input, mostly as `{ ...row, stock: 2 }`, and 500
+ * cents would become 50,000. So the parts that equal the base stay. Only a value that its schema has changed gets here.
+ */
+
+import { shownPath } from "@reefkv/format"
+import { CollectionError, type CollectionErrorDetails } from "../../common/errors.ts"
+import { type Base, copyWithBases } from "../bases.ts"
+import { isEqual } from "../compare.ts"
+import { hasParts, leavesNotIn, leavesOf, nameOfLeaf, partAt } from "../leaves.ts"
+import { type Pair, paired } from "../Pair.ts"
+import type { Schema } from "../parts.ts"
+import { outputOf, type Run } from "../runs.ts"
+import { awaited, type Steps } from "../steps.ts"
+import { inDoubt, type Path, pathOf } from "../validated.ts"
+import { isFields, tried } from "../withDefaults.ts"
+import { type Evidence, Merge } from "./Merge.ts"
+
+interface Write {
+  readonly schema: Schema
+  readonly row: Base
+  readonly given: unknown
+  /** The given and the stored value without their unknown parts. */
+  readonly input: unknown
+  readonly before: unknown
+  readonly run: Run
+  /** A transform gets a whole object or array. If `isOpaque`, the outline does not show where. */
+  readonly computes: boolean
+  readonly isOpaque: boolean
+  readonly isPut: boolean
+  readonly fresh: ReadonlyArray<string>
+  readonly onKept: ((path: Path) => void) | undefined
+  readonly details: CollectionErrorDetails
+}
+
+export function* transformedOnce(write: Write): Steps<unknown> {
+  const { computes, details, given, isPut, onKept, row, run } = write
+  const changed = new Set(leavesNotIn(write.input, run.output).map(nameOfLeaf))
+  const pair = paired(given, row, (_, part) => leavesOf(part).filter((leaf) => changed.has(nameOfLeaf(leaf))))
+  const rules = { ...write, isRenewed: (part: unknown) => isPut && isTimeOf(run, part) }
+  let merge = new Merge(pair, run.output, rules)
+  if (computes && merge.kept.length > 0) merge = new Merge(pair, run.output, rules, yield* evidenceFor(write))
+  if (merge.kept.length === 0) return run.output
+  if (merge.unclear !== undefined) {
+    const field = shownPath(merge.unclear) || "the value"
+    const problem = `is as it was stored, and the schema would compute ${field} from parts that it has transformed before. Give its input for these parts, or use patch. If all is new input, put it with { fresh: true }`
+    throw inDoubt(merge.kept[0] ?? [], problem, details)
+  }
+  for (const path of merge.kept) onKept?.(fieldsOn(pair, path))
+  return merge.value
+}
+
+/** The path without indexes and the keys of records, which are data. */
+const fieldsOn = (pair: Pair | undefined, [step, ...rest]: Path): Path => {
+  if (pair === undefined || step === undefined) return []
+  const isField =
+    !pair.parts.has(step) || pair.outline().some((one) => one.type === "object" && one.fields.has(String(step)))
+  return [...(isField ? [step] : []), ...fieldsOn(pair.parts.get(step), rest)]
+}
+
+/** A date, its ISO text, or Unix milliseconds or seconds. */
+const isTimeOf = ({ spanMs: [from, to] }: Run, value: unknown): boolean => {
+  const isWithin = (ms: number) => from <= ms && ms <= to
+  if (value instanceof Date) return isWithin(value.getTime())
+  if (typeof value === "string") return value[10] === "T" && isWithin(Date.parse(value))
+  return typeof value === "number" && (isWithin(value) || (Math.floor(from / 1000) <= value && value <= to / 1000))
+}
+
+/** Whether the given field has a value of the stored one, which the schema has changed. */
+export const repeatsStored = (name: string, stored: unknown, given: unknown, output: unknown): boolean => {
+  const before = new Set(leavesOf(partAt(stored, name)))
+  return leavesNotIn(partAt(given, name), partAt(output, name)).some((leaf) => before.has(leaf))
+}
+
+function* evidenceFor({ before, fresh, input, run, schema }: Write): Steps<Evidence> {
+  const earlier = copyWithBases(before)
+  // A fresh field that repeats the stored one still changes the row, so the two runs must differ in it.
+  for (const name of fresh) {
+    if (isFields(earlier) && repeatsStored(name, before, input, run.output)) earlier[name] = partAt(run.output, name)
+  }
+  const result = yield* awaited(tried(schema, copyWithBases(earlier)))
+  for (const path of Array.from(result?.issues ?? [], pathOf)) {
+    const [parent, name] = [path.slice(0, -1).reduce(partAt, earlier), path.at(-1)]
+    if (name !== undefined && hasParts(parent)) Reflect.set(parent, name, path.reduce(partAt, input))
+  }
+  const again = result?.issues === undefined ? result?.value : yield* outputOf(schema, earlier)
+  // It runs last, so that a time which differs in `again` differs here too.
+  const second = (yield* outputOf(schema, input)) ?? run.output
+  return { again, second, hasNewInput: result?.issues !== undefined }
+}
+
+/** The schema may refuse its own output, such as a hash that is longer than any password. Other errors are returned as they are. */
+export const withWayOut = (
+  error: CollectionError,
+  stored: unknown,
+  given: unknown,
+  fresh: ReadonlyArray<unknown>,
+  details: CollectionErrorDetails
+): CollectionError => {
+  const { issues, message, reason } = error
+  const unchanged = Array.from(issues, pathOf).find((path) => {
+    const part = path.length === 0 || fresh.includes(path[0]) ? undefined : path.reduce(partAt, stored)
+    return part !== undefined && isEqual(part, path.reduce(partAt, given))
+  })
+  if (unchanged === undefined) return error
+  const { length: start } = new CollectionError(reason, "", details).message
+  const field = shownPath(unchanged)
+  const way = `${field} is as it was stored, but the schema checks it as input. If a transform has made it, give its input again, or let the schema accept its own output`
+  return new CollectionError(reason, `${message.slice(start).trimStart()}. ${way}`, { ...details, field, issues })
+}
