@@ -12,7 +12,7 @@ const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../README.md": 2,
   [guide("adapters")]: 4,
-  [guide("collections")]: 6,
+  [guide("collections")]: 7,
   [guide("deploys")]: 2,
   [guide("expiry")]: 1,
   [guide("from-sql")]: 5,
