@@ -3,10 +3,11 @@
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { copyWithBases } from "./bases.ts"
 import { isEqual } from "./compare.ts"
+import { outputFor } from "./Part.ts"
 import type { Schema } from "./parts.ts"
 import { awaited, type Steps } from "./steps.ts"
 import { validatedNow } from "./validated.ts"
-import { isFields, tried } from "./withDefaults.ts"
+import { isFields } from "./withDefaults.ts"
 
 export interface Run {
   readonly output?: unknown
@@ -29,8 +30,7 @@ export function* runOf(schema: Schema, input: unknown, details: CollectionErrorD
 
 /** Undefined if the schema does not take the value. */
 export function* outputOf(schema: Schema, value: unknown): Steps<unknown> {
-  const result = value === undefined ? undefined : yield* awaited(tried(schema, copyWithBases(value)))
-  return result?.issues === undefined ? result?.value : undefined
+  return value === undefined ? undefined : yield* awaited(outputFor(schema, copyWithBases(value)))
 }
 
 /** Whether the output has each part of the input as it was given. It may have more, such as defaults. */

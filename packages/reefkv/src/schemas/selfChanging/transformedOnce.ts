@@ -9,11 +9,12 @@ import { type Base, copyWithBases } from "../bases.ts"
 import { isEqual } from "../compare.ts"
 import { hasParts, leavesNotIn, leavesOf, nameOfLeaf, partAt } from "../leaves.ts"
 import { type Pair, paired } from "../Pair.ts"
+import { tried } from "../Part.ts"
 import type { Schema } from "../parts.ts"
 import { outputOf, type Run } from "../runs.ts"
 import { awaited, type Steps } from "../steps.ts"
 import { inDoubt, type Path, pathOf } from "../validated.ts"
-import { isFields, tried } from "../withDefaults.ts"
+import { isFields } from "../withDefaults.ts"
 import { type Evidence, Merge } from "./Merge.ts"
 
 interface Write {
