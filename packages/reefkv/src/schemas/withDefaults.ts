@@ -8,8 +8,6 @@ import { partOf } from "./libraries.ts"
 import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
 import { isUnchecked, mayHaveDefaults } from "./parts.ts"
 
-export { tried } from "./Part.ts"
-
 export type Fields = Record<string, unknown>
 
 export const isFields = (value: unknown): value is Fields =>
