@@ -5,4 +5,5 @@ try {
 }
 
 // See scripts/traced.ts. Turbopack would leave out an import that has no effect.
-exports.traced = require("./traced.cjs")
+// The development server of Vite can run this file as a module, without `exports`.
+if (typeof exports !== "undefined") exports.traced = require("./traced.cjs")

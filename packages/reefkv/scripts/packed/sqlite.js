@@ -6,7 +6,7 @@ import traced from "./sqlite.cjs"
 
 const installed = () => process.getBuiltinModule("node:module").createRequire(import.meta.url)("better-sqlite3")
 
-let Library = traced.Database ?? installed()
+let Library = traced?.Database ?? installed()
 
 export default function Database(...args) {
   try {
