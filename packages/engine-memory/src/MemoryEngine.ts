@@ -20,7 +20,6 @@ export interface MemoryEngineOptions {
 }
 
 export interface MemoryEngineHandle extends EngineService {
-  checkpoint(path: string): Effect.Effect<void, EngineError>
   /** Every later call throws or fails with reason "closed". A second close does nothing. */
   readonly close: () => void
 }

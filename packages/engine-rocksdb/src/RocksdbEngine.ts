@@ -49,7 +49,6 @@ import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
 
 export interface RocksdbEngineHandle extends EngineService {
-  checkpoint(path: string): Effect.Effect<void, EngineError>
   /** One step of giving disk space back. */
   readonly reclaim: Reclaim
   /** Waits for a running write and sync, and closes the files. A second close does nothing. */

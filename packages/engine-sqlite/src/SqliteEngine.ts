@@ -43,7 +43,6 @@ import { isSyncFailure } from "./WriteAheadLog.ts"
 import { failureOf } from "./workerProtocol.ts"
 
 export interface SqliteEngineHandle extends EngineService {
-  checkpoint(path: string): Effect.Effect<void, EngineError>
   /** Writes everything that was written until now to the file, where other programs can read it. */
   readonly flush: Effect.Effect<void, EngineError>
   /** One step of giving disk space back. */

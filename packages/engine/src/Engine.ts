@@ -156,8 +156,11 @@ export interface EngineService {
    * too small. Estimated from samples or an index, without a full scan.
    */
   splitKeys(range: KeyRange, pieceBytes: number, maxKeys: number): Array<Uint8Array>
-  /** Writes a complete copy, which can be opened, into the new directory `path`; fails if `path` exists. A store does not call it. */
-  checkpoint?(path: string): Effect.Effect<void, EngineError>
+  /**
+   * Writes a complete copy, which can be opened, into the new directory `path`; fails if `path` exists. A store does not call it, so
+   * an engine may always fail.
+   */
+  checkpoint(path: string): Effect.Effect<void, EngineError>
   readonly stats: () => EngineStats
 }
 

@@ -430,7 +430,6 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
           yield* engine.write(batch, noSync)
           const before = dumpView(engine.latest)
           const path = yield* checkpoints.newPath
-          if (engine.checkpoint === undefined) throw new Error("the harness has checkpoints, but the engine has none")
           yield* engine.checkpoint(path)
           yield* engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync)
           const copy = yield* checkpoints.open(path)

@@ -148,10 +148,7 @@ export const makeMirrorEngine = (a: EngineService, b: EngineService): EngineServ
     checkSplitKeys(range, b.splitKeys(range, pieceBytes, maxKeys), maxKeys)
     return first
   },
-  ...(a.checkpoint &&
-    b.checkpoint && {
-      checkpoint: (path: string) => Effect.andThen(a.checkpoint!(`${path}/first`), b.checkpoint!(`${path}/second`))
-    }),
+  checkpoint: (path) => Effect.andThen(a.checkpoint(`${path}/first`), b.checkpoint(`${path}/second`)),
   stats: () => ({ ...a.stats(), kind: kindOf(a, b) })
 })
 
