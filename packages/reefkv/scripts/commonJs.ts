@@ -69,6 +69,12 @@ const withShortLinks = (modules: ReadonlyMap<string, string>, entries: ReadonlyA
   return linked
 }
 
+/**
+ * esbuild calls an import as `(0,chunk.name)(…)` to hide `this`, which no function of our chunks expects. Only after an operator
+ * can those brackets not be the arguments of another call.
+ */
+const indirectCall = /(?<=[=,(;{:?*&|!>[+])\(0,([\w$]+\.\$\w+)\)(?=\()/g
+
 /** `entries`: names of modules in the directory, without their ending. Copies them and all that they import. */
 export const writeCommonJs = async (directory: string, entries: ReadonlyArray<string>): Promise<void> => {
   for (const [name, source] of withShortLinks(readModules(directory, entries), entries)) {
@@ -84,7 +90,7 @@ export const writeCommonJs = async (directory: string, entries: ReadonlyArray<st
       banner,
       logLevel: "error"
     })
-    writeFileSync(join(directory, `${name}.cjs`), code)
+    writeFileSync(join(directory, `${name}.cjs`), code.replace(indirectCall, "$1"))
   }
   writeFileSync(join(directory, "globals.cjs"), globals)
 }

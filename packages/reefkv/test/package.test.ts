@@ -540,7 +540,10 @@ test("the package is small, with all that npm installs", () => {
   const sdkBytes = statSync(join(built, "awsSdk.cjs")).size
   expect(sdkBytes).toBeLessThan(awsSdkBytesMax)
   const manual = ["apps", "conformance", "deploy", "docs", "examples", "packages"]
-  const manualBytes = manual.reduce((sum, folder) => sum + bytesOf(join(built, folder)), 0)
+  const pages = ["CHANGELOG.md", "llms.txt", "reefkv.example.toml", "reefkv-scheduler.example.toml"]
+  const manualBytes =
+    manual.reduce((sum, folder) => sum + bytesOf(join(built, folder)), 0) +
+    pages.reduce((sum, page) => sum + statSync(join(built, page)).size, 0)
   expect(manualBytes).toBeLessThan(manualBytesMax)
   expect(bytesOf(built) - sdkBytes - manualBytes).toBeLessThan(packageBytesMax)
   expect(bytesOf(join(user, "node_modules"))).toBeLessThan(installedBytesMax)
