@@ -235,3 +235,32 @@ describe("a patch is not refused for a field that it leaves alone", () => {
       await expect(table.patch([1], { tip })).rejects.toMatchObject({ reason: "invalid-value" })
   })
 })
+
+test("a put replaces a row whose migration fails", async () => {
+  await raw().put([1], {})
+  const table = tableOf(item, { migrations: [(row) => ({ ...row, name: row.title.trim() })] })
+  await table.put([1], { name: "tea", price: 5 })
+  expect(await table.get(1)).toEqual({ name: "tea", price: 500 })
+})
+
+test("an element with another id is new, although it repeats a stored value", async () => {
+  const table = tableOf(z.array(z.object({ id: z.number(), price: cents })))
+  await table.put([1], [{ id: 1, price: 5 }])
+  expect(await table.update([1], () => [{ id: 2, price: 500 }])).toEqual([{ id: 2, price: 50_000 }])
+})
+
+test("an equal element keeps its unknown fields in any order of the others", async () => {
+  await raw().put([1], [tea])
+  await tableOf(z.array(item)).update([1], () => [{ price: 500, name: "tea" }])
+  expect(await raw().get(1)).toEqual([tea])
+})
+
+test.each([
+  ["a large number, which is no time", cents, 1e8, 1e10],
+  ["an array that the schema extends", z.array(z.number()).transform((all) => [...all, 0]), [1], [1, 0]]
+])("a put keeps %s", async (_, field, input, stored) => {
+  const table = tableOf(z.object({ field }))
+  await table.put([1], { field: input })
+  await table.put([1], { field: stored })
+  expect(await raw().get(1)).toEqual({ field: stored })
+})

@@ -92,22 +92,10 @@ export function* rewritten(
       if (hasSample) return undefined
       throw keeps ? withWayOut(run.refusal, stored, given, fresh, details) : run.refusal
     }
+    const write = { computes, details, given, isOpaque, isPut, onKept, passed, row, schema }
     const output =
       keeps && !changesNothing(computes ? given : input, run.output)
-        ? yield* transformedOnce({
-            before,
-            computes,
-            details,
-            fresh,
-            given,
-            input,
-            isOpaque,
-            isPut,
-            onKept,
-            row,
-            run,
-            schema
-          })
+        ? yield* transformedOnce({ ...write, before, fresh, input, run })
         : run.output
     return {
       value: parts === undefined ? output : parts.restore(output),

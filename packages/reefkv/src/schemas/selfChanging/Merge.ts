@@ -16,6 +16,10 @@ export interface Evidence {
   readonly hasNewInput: boolean
   /** A second output for the written value. It differs where the schema uses chance, as a salted hash does. */
   readonly second: unknown
+  /** The output for other values of the parts that equal the base. It differs in what is computed from them. */
+  readonly shifted: unknown
+  /** The names of the random fields that the schema cannot make without their own input. */
+  readonly converted: Set<unknown>
 }
 
 interface Rules {
@@ -34,6 +38,7 @@ interface Place {
   readonly output: unknown
   readonly again: unknown
   readonly second: unknown
+  readonly shifted: unknown
   /** What a function around the part has got. It has "consumed" a changed field if its output lacks that field's value. */
   readonly around: "nothing" | "unchanged" | "changed" | "consumed"
 }
@@ -42,6 +47,8 @@ export class Merge {
   readonly value: unknown
   /** The parts that stay against the schema. If there is none, the whole value is new input. */
   readonly kept: Array<Path> = []
+  /** The fields of the input that equal the base, and were taken for computed although their output is random. */
+  readonly random: Array<Path> = []
   /** A part that depends on the change, and may depend on a kept part too. */
   unclear: Path | undefined
   private readonly rules: Rules
@@ -53,10 +60,11 @@ export class Merge {
   constructor(pair: Pair, output: unknown, rules: Rules, evidence?: Evidence) {
     this.rules = rules
     this.evidence = evidence
-    const { again, second } = evidence ?? {}
+    const { again, second, shifted } = evidence ?? {}
     const { stored } = pair.base
     if (again !== undefined) this.noteAgain(stored, again)
-    this.value = this.merge({ path: [], pair, given: pair.given, stored, output, again, second, around: "nothing" })
+    const outputs = { output, again, second, shifted }
+    this.value = this.merge({ path: [], pair, given: pair.given, stored, ...outputs, around: "nothing" })
   }
 
   private noteAgain(stored: unknown, again: unknown): void {
@@ -75,8 +83,13 @@ export class Merge {
     if (merged !== undefined) return merged
     const isUnchanged = isEqual(given, stored)
     const isLeftOut = given === undefined && this.evidence !== undefined && place.around !== "nothing"
+    if (!isUnchanged && !isLeftOut) return output
     // With another type, the stored part is from before a change of the schema.
-    if (typeof output !== typeof stored || !(isUnchanged || isLeftOut) || this.follows(place)) return output
+    if (typeof output !== typeof stored || this.follows(place)) {
+      const isShifted = place.shifted !== undefined && !isEqual(output, place.shifted)
+      if (isShifted && isEqual(output, place.second) && !isEqual(output, stored)) this.unclear ??= path
+      return output
+    }
     if (isUnchanged) this.kept.push(path)
     return stored
   }
@@ -86,28 +99,39 @@ export class Merge {
     if (this.evidence === undefined || around === "nothing") return false
     if (isEqual(again, stored) || isEqual(output, stored)) return true
     if (around === "unchanged") return false
-    if (!isEqual(output, second)) return around === "consumed" && !(pair && isMade(pair.outline))
-    const { hasNewInput } = this.evidence
+    const { converted, hasNewInput } = this.evidence
+    if (!isEqual(output, second)) {
+      if (around !== "consumed" || (pair && isMade(pair.outline))) return false
+      if (pair === undefined || given === undefined) return true
+      this.random.push(path)
+      if (hasNewInput && converted.has(path.at(-1))) this.unclear ??= path
+      return !converted.has(path.at(-1))
+    }
     if (isEqual(output, again) && (!hasNewInput || (pair && isMade(pair.outline)))) return false
     this.unclear ??= path
     // A field of the input may be converted and not computed. So without evidence it counts as kept, and the write is refused.
     return pair === undefined || given === undefined || (again !== undefined && !isEqual(output, again))
   }
 
-  private around({ around, given, output, path, stored }: Place, pair: Pair): Place["around"] {
+  private around({ around, given, output, path, second, stored }: Place, pair: Pair): Place["around"] {
     const { fresh, isOpaque } = this.rules
     if (around === "consumed" || (around === "nothing" && !isOpaque && !isMade(pair.outline))) return around
     if (isEqual(given, stored) && (path.length > 0 || fresh.length === 0))
       return around === "nothing" ? "unchanged" : around
-    const isConsumed = ([name, part]: [string, unknown]): boolean => {
-      const [inner, made] = [pair.parts.get(name), partAt(output, name)]
-      if (part === undefined || (inner === undefined && !isOpaque) || isEqual(part, partAt(stored, name))) return false
-      return (
-        made === undefined ||
-        (!isOpaque && !hasParts(part) && !isMade(inner?.outline ?? anything) && isEqual(made, partAt(stored, name)))
-      )
-    }
-    return isFields(given) && Object.entries(given).some(isConsumed) ? "consumed" : "changed"
+    return this.consumes(pair, output, second) ? "consumed" : "changed"
+  }
+
+  /** Whether the function removes a changed field, or replaces it by the stored or by a random value. */
+  private consumes({ base, given, parts }: Pair, output: unknown, second: unknown): boolean {
+    const { isOpaque } = this.rules
+    return Object.entries(isFields(given) ? given : {}).some(([name, part]) => {
+      const [inner, made, stored] = [parts.get(name), partAt(output, name), partAt(base.stored, name)]
+      if (part === undefined || (inner === undefined && !isOpaque) || isEqual(part, stored)) return false
+      if (made === undefined) return true
+      if (isOpaque || inner === undefined || isMade(inner.outline)) return false
+      if (hasParts(part)) return this.consumes(inner, made, partAt(second, name))
+      return isEqual(made, stored) || !isEqual(made, partAt(second, name))
+    })
   }
 
   /** Undefined if the parts of the output do not correspond to those of the input. */
@@ -122,14 +146,16 @@ export class Merge {
   }
 
   private elements(place: Place, pair: Pair): unknown {
-    const { again, around, given, output, path, second, stored } = place
+    const { again, around, given, output, path, second, shifted, stored } = place
     const [inputs, outputs] = [partsOf(given), partsOf(output)]
     const isUnchanged = isEqual(given, stored)
     const isRenewed = [...objectsIn(output)].some((one) => partsOf(one).some(this.rules.isRenewed))
     if (!isContainer(output) || (around === "unchanged" && !isRenewed)) return undefined
     const matches = around === "nothing" ? undefined : matchOutputs(outputs, inputs)
     if (inputs.length === outputs.length || matches?.every((match) => match?.isCertain) === true) {
-      const lists = { ...place, output: outputs, again: partsOf(again), second: partsOf(second) }
+      // Other values can give another order.
+      const others = { again: partsOf(again), second: partsOf(second), shifted: isMade(pair.outline) ? [] : shifted }
+      const lists = { ...place, ...others, output: outputs }
       const elements = outputs.map((_, i) => {
         const { unclear } = this
         const merged = this.part(lists, i, matches?.[i]?.place ?? i)
@@ -161,6 +187,7 @@ export class Merge {
           ? this.agains.get(printOf(stored))
           : partAt(parent.again, pair?.storedKey ?? key),
       second: partAt(parent.second, key),
+      shifted: partAt(parent.shifted, key),
       around: parent.around
     })
   }

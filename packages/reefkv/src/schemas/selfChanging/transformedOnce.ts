@@ -8,9 +8,12 @@ import { CollectionError, type CollectionErrorDetails } from "../../common/error
 import { type Base, copyWithBases } from "../bases.ts"
 import { isEqual } from "../compare.ts"
 import { hasParts, leavesNotIn, leavesOf, nameOfLeaf, partAt } from "../leaves.ts"
+import { passingFields } from "../libraries.ts"
+import { anything, isMade } from "../Outline.ts"
 import { type Pair, paired } from "../Pair.ts"
 import { tried } from "../Part.ts"
 import type { Schema } from "../parts.ts"
+import { transformsOf } from "../quickChecks.ts"
 import { outputOf, type Run } from "../runs.ts"
 import { awaited, type Steps } from "../steps.ts"
 import { inDoubt, type Path, pathOf } from "../validated.ts"
@@ -30,6 +33,7 @@ interface Write {
   readonly isOpaque: boolean
   readonly isPut: boolean
   readonly fresh: ReadonlyArray<string>
+  readonly passed: ReadonlySet<unknown> | undefined
   readonly onKept: ((path: Path) => void) | undefined
   readonly details: CollectionErrorDetails
 }
@@ -40,7 +44,16 @@ export function* transformedOnce(write: Write): Steps<unknown> {
   const pair = paired(given, row, (_, part) => leavesOf(part).filter((leaf) => changed.has(nameOfLeaf(leaf))))
   const rules = { ...write, isRenewed: (part: unknown) => isPut && isTimeOf(run, part) }
   let merge = new Merge(pair, run.output, rules)
-  if (computes && merge.kept.length > 0) merge = new Merge(pair, run.output, rules, yield* evidenceFor(write))
+  if (computes && merge.kept.length > 0) {
+    const evidence = yield* evidenceFor(write, merge.kept)
+    merge = new Merge(pair, run.output, rules, evidence)
+    for (const [name, path] of new Map(merge.random.map((one) => [one.at(-1), one]))) {
+      const output = yield* outputOf(write.schema, withPartsOf(undefined, [path], write.input))
+      if (path.reduce(partAt, output) === undefined) evidence.converted.add(name)
+    }
+    if (evidence.converted.size > 0) merge = new Merge(pair, run.output, rules, evidence)
+    merge.unclear ??= yield* miscomputed(write, pair, merge)
+  }
   if (merge.kept.length === 0) return run.output
   if (merge.unclear !== undefined) {
     const field = shownPath(merge.unclear) || "the value"
@@ -49,6 +62,38 @@ export function* transformedOnce(write: Write): Steps<unknown> {
   }
   for (const path of merge.kept) onKept?.(fieldsOn(pair, path))
   return merge.value
+}
+
+/** Gives a function of the whole row the kept fields as they will be stored. Returns a field that it then computes otherwise. */
+function* miscomputed(write: Write, pair: Pair, merge: Merge): Steps<Path | undefined> {
+  const { before, input, passed = [], row, run, schema } = write
+  const isTransformed = (name: unknown) => transformsOf(pair.parts.get(name)?.outline ?? anything) !== "none"
+  const names = [...new Set(merge.kept.map(([name]) => name))].filter(isTransformed)
+  if (!isMade(row.outline) || !isFields(merge.value) || names.length === 0) return undefined
+  const passing = yield* awaited(passingFields(row.source.schema, new Set([...passed, ...names])))
+  const paths = names.map((name) => [name])
+  const exact = yield* outputOf(passing, withPartsOf(merge.value, paths, input))
+  const differs = (name: unknown, a: unknown, b: unknown) => !isEqual(partAt(a, name), partAt(b, name))
+  if (!isFields(exact) || names.some((name) => differs(name, exact, merge.value))) return undefined
+  // These run later, so that a time which differs in `exact` differs here too.
+  const [earlier, last] = [yield* outputOf(passing, before), yield* outputOf(schema, input)]
+  const wrong = Object.keys({ ...merge.value, ...exact })
+    .filter((name) => differs(name, exact, merge.value) && !differs(name, last, run.output))
+    .find((name) => differs(name, exact, run.output) || !differs(name, earlier, pair.base.stored))
+  return wrong === undefined ? undefined : [wrong]
+}
+
+/** A copy of the value that has the parts of `source` at these paths. */
+const withPartsOf = (source: unknown, paths: ReadonlyArray<Path>, value: unknown): unknown => {
+  const copy = copyWithBases(value)
+  for (const path of paths) {
+    const [parent, name, part] = [path.slice(0, -1).reduce(partAt, copy), path.at(-1), path.reduce(partAt, source)]
+    // An instance of a class is not copied, so it is the program's own.
+    if (name === undefined || !hasParts(parent) || parent === path.slice(0, -1).reduce(partAt, value)) continue
+    if (part === undefined) Reflect.deleteProperty(parent, String(name))
+    else Reflect.set(parent, String(name), part)
+  }
+  return copy
 }
 
 /** The path without indexes and the keys of records, which are data. */
@@ -73,21 +118,20 @@ export const repeatsStored = (name: string, stored: unknown, given: unknown, out
   return leavesNotIn(partAt(given, name), partAt(output, name)).some((leaf) => before.has(leaf))
 }
 
-function* evidenceFor({ before, fresh, input, run, schema }: Write): Steps<Evidence> {
+function* evidenceFor({ before, fresh, input, run, schema }: Write, kept: Array<Path>): Steps<Evidence> {
   const earlier = copyWithBases(before)
   // A fresh field that repeats the stored one still changes the row, so the two runs must differ in it.
   for (const name of fresh) {
     if (isFields(earlier) && repeatsStored(name, before, input, run.output)) earlier[name] = partAt(run.output, name)
   }
   const result = yield* awaited(tried(schema, copyWithBases(earlier)))
-  for (const path of Array.from(result?.issues ?? [], pathOf)) {
-    const [parent, name] = [path.slice(0, -1).reduce(partAt, earlier), path.at(-1)]
-    if (name !== undefined && hasParts(parent)) Reflect.set(parent, name, path.reduce(partAt, input))
-  }
-  const again = result?.issues === undefined ? result?.value : yield* outputOf(schema, earlier)
+  const lost = Array.from(result?.issues ?? [], pathOf)
+  const again = result?.issues ? yield* outputOf(schema, withPartsOf(input, lost, earlier)) : result?.value
+  const inputs = kept.filter((path) => path.reduce(partAt, input) !== undefined)
+  const shifted = inputs.length === 0 ? undefined : yield* outputOf(schema, withPartsOf(run.output, inputs, input))
   // It runs last, so that a time which differs in `again` differs here too.
   const second = (yield* outputOf(schema, input)) ?? run.output
-  return { again, second, hasNewInput: result?.issues !== undefined }
+  return { again, second, shifted, converted: new Set(), hasNewInput: result?.issues !== undefined }
 }
 
 /** The schema may refuse its own output, such as a hash that is longer than any password. Other errors are returned as they are. */
