@@ -1,7 +1,7 @@
 /**
  * Checks an exported value, which may have been edited, against the schema. The value is already the schema's output, so the
  * result of the check is not stored. Complaints about what a newer program has made do not count, and neither do those about
- * what a transform has made, unless it was edited.
+ * what a transform has made or what did not fit at the export, unless it was edited.
  */
 import { copyOf, shown, shownPath } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
@@ -11,10 +11,9 @@ import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
 import { elementIn, fieldIn, type Outline } from "../schemas/Outline.ts"
 import { pathOf } from "../schemas/validated.ts"
 import { isFields } from "../schemas/withDefaults.ts"
-import { editedFieldsOf, hasConvertedPart, isConverted } from "./convertedParts.ts"
+import { editedFieldsOf, fieldAt, hasConvertedPart, isConverted, wasMisfit } from "./convertedParts.ts"
 import { BadInput, type FileRow } from "./FileRow.ts"
-
-type Path = ReadonlyArray<PropertyKey>
+import { type Misfit, misfitsOf, type Path, untidyTexts } from "./misfits.ts"
 
 /** Whether the schema describes the stored part at the path, and not only the input that it was made from. */
 const describes = (outline: Outline, [name, ...rest]: Path): boolean => {
@@ -30,18 +29,6 @@ const describes = (outline: Outline, [name, ...rest]: Path): boolean => {
   return field !== undefined && describes(field, rest)
 }
 
-const folded = (text: string): string => text.trim().toUpperCase().normalize("NFKC")
-
-/** The texts whose spaces or case the schema would change. Such a text would slip past a unique index. */
-function* untidyTexts(given: unknown, output: unknown, path: Path = []): Generator<readonly [Path, string]> {
-  if (typeof given === "string" && typeof output === "string") {
-    if (given !== output && folded(given) === folded(output)) yield [path, output]
-  } else if ((isFields(given) && isFields(output)) || (Array.isArray(given) && Array.isArray(output))) {
-    for (const [name, part] of Object.entries(given))
-      yield* untidyTexts(part, Reflect.get(output, name), [...path, name])
-  }
-}
-
 const refusal = (path: Path, problem: string): BadInput =>
   new BadInput(
     `${shownPath(path) || "the value"}: ${problem}. Without --definition, an exported row is stored unchecked`
@@ -55,27 +42,34 @@ export const checkExported = async ({ schema }: AnyCollection, { digests, value 
   const edited = editedFieldsOf(outline, value, digests)
   // A transform of the whole value can compute any field from an edited one.
   const isByField = isFields(value) && !isConverted(outline)
-  const counts = (path: Path): boolean =>
-    describes(outline, path) || (path.length > 0 && isByField ? edited.includes(String(path[0])) : edited.length > 0)
+  const counts = (path: Path): boolean => {
+    const field = fieldAt(value, path)
+    if (wasMisfit(digests, field)) return edited.includes(field)
+    return describes(outline, path) || (path.length > 0 && isByField ? edited.includes(field) : edited.length > 0)
+  }
+  const checkTexts = (misfits: Iterable<Misfit>): void => {
+    for (const [path, text] of misfits) {
+      if (text !== undefined && counts(path))
+        throw refusal(path, `the schema stores this text as ${shown(text)}, so write it that way`)
+    }
+  }
   let result: StandardSchemaV1.Result<unknown>
   try {
     result = await schema["~standard"].validate(copyOf(value))
   } catch (error) {
     // A transform need not be able to take its own output.
     if (counts([])) throw error
-    return
+    return checkTexts(await misfitsOf(outline, value))
   }
   if (result.issues !== undefined) {
     const issue = Array.from(result.issues).find(
       (one) => !("code" in one && one.code === "unrecognized_keys") && counts(pathOf(one))
     )
-    if (issue === undefined) return
+    if (issue === undefined) return checkTexts(await misfitsOf(outline, value))
     throw refusal(pathOf(issue), describes(outline, pathOf(issue)) ? issue.message : `${issue.message}. ${asInput}`)
   }
   const output = result.value
-  for (const [path, text] of untidyTexts(value, output)) {
-    if (counts(path)) throw refusal(path, `the schema stores this text as ${shown(text)}, so write it that way`)
-  }
+  checkTexts(untidyTexts(value, output))
   if (edited.length === 0 || isByField || !isFields(value) || !isFields(output)) return
   const stale = Object.keys(output).find((name) => !isEqual(output[name], value[name]))
   if (stale !== undefined)

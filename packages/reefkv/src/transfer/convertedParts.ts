@@ -1,9 +1,10 @@
 /**
  * The parts of a row that a transform of the program has made. The schema describes only their input, so it cannot tell an
- * exported value from an edited one. An export therefore has a digest of each such field.
+ * exported value from an edited one. An export therefore has a digest of each such field, and of each field that was
+ * stored although it does not fit the schema, such as a text from before a `trim()`.
  */
 import { createHash } from "node:crypto"
-import type { Option, Outline } from "../schemas/Outline.ts"
+import { type Option, type Outline, variantsOf } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"
 import { fieldOf } from "./fieldTypes.ts"
 import { toTagged } from "./taggedJson.ts"
@@ -12,6 +13,8 @@ import { toTagged } from "./taggedJson.ts"
 const partsMax = 10_000
 /** 48 bits. A digest finds edits, and is no signature. */
 const digestChars = 8
+/** Follows the digest of a field that did not fit. Any other field must fit the definition of the import, which may be stricter. */
+const misfitMark = "!"
 
 const converts = ({ isMade, isTidied }: Option): boolean => isMade === true && isTidied !== true
 
@@ -37,9 +40,19 @@ export const isConvertedField = (outline: Outline, name: string | undefined): bo
   return isConverted(outline) || (part !== undefined && hasConvertedPart(part))
 }
 
-/** A value that is no object counts as one field without a name. */
-const fieldsOf = (value: unknown): Map<string, unknown> =>
-  new Map(isFields(value) ? Object.entries(value) : [["", value]])
+/** With the absent fields of the schema. A value that is no object counts as one field without a name. */
+export const fieldsOf = (outline: Outline, value: unknown): Map<string, unknown> => {
+  if (!isFields(value)) return new Map([["", value]])
+  const fields = new Map(Object.entries(value))
+  const [first, ...others] = variantsOf(outline, value)
+  for (const name of first?.fields.keys() ?? []) {
+    if (!fields.has(name) && others.every((other) => other.fields.has(name))) fields.set(name, undefined)
+  }
+  return fields
+}
+
+export const fieldAt = (value: unknown, path: ReadonlyArray<PropertyKey>): string =>
+  isFields(value) ? String(path[0] ?? "") : ""
 
 const digestOf = (part: unknown): string =>
   createHash("sha256")
@@ -47,18 +60,26 @@ const digestOf = (part: unknown): string =>
     .digest("base64url")
     .slice(0, digestChars)
 
-export const digestsOf = (outline: Outline, value: unknown): Record<string, string> =>
+export const digestsOf = (outline: Outline, value: unknown, misfits: ReadonlyArray<string>): Record<string, string> =>
   Object.fromEntries(
-    [...fieldsOf(value)]
-      .filter(([name]) => !isFields(value) || isConvertedField(outline, name))
-      .map(([name, part]) => [name, digestOf(part)])
+    [...fieldsOf(outline, value)]
+      .filter(([name]) => !isFields(value) || misfits.includes(name) || isConvertedField(outline, name))
+      .map(([name, part]) => [name, digestOf(part) + (misfits.includes(name) ? misfitMark : "")])
   )
+
+export const wasExportedAs = (digests: unknown, name: string, part: unknown): boolean =>
+  isFields(digests) && Object.hasOwn(digests, name) && String(digests[name]).startsWith(digestOf(part))
+
+export const wasMisfit = (digests: unknown, name: string): boolean =>
+  isFields(digests) && String(digests[name]).endsWith(misfitMark)
 
 /** The fields that differ from their digests. Without digests, none is known. */
 export const editedFieldsOf = (outline: Outline, value: unknown, digests: unknown): ReadonlyArray<string> => {
   if (!isFields(digests)) return []
-  const fields = fieldsOf(value)
+  const fields = fieldsOf(outline, value)
   return [...new Set([...Object.keys(digests), ...fields.keys()])].filter((name) =>
-    Object.hasOwn(digests, name) ? digests[name] !== digestOf(fields.get(name)) : isConvertedField(outline, name)
+    Object.hasOwn(digests, name)
+      ? !wasExportedAs(digests, name, fields.get(name))
+      : fields.get(name) !== undefined && isConvertedField(outline, name)
   )
 }

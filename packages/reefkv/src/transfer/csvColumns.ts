@@ -46,8 +46,11 @@ export const columnsOf = async (
   if (to.keyTypes === undefined) throw missingCollection(to.name)
   const outline = outlineIn(definition)
   const textOf = header.some((cell) => cell.trim() === own.version) ? unguarded : (cell: string) => cell
-  const all = header.map((cell) => inSchemasCase(textOf(cell).trim(), outline))
-  const types = new Map(Array.from(given, ([name, type]) => [inSchemasCase(name, outline), type]))
+  const hasTypes = header.some((cell) => cell.trim() === own.export)
+  // Such an export can have a computed or unknown field that differs from one of the schema only in case.
+  const spelled = (name: string): string => (hasTypes ? name : inSchemasCase(name, outline))
+  const all = header.map((cell) => spelled(textOf(cell).trim()))
+  const types = new Map(Array.from(given, ([name, type]) => [spelled(name), type]))
   const names = all.slice(0, all.findLastIndex((name) => name !== "") + 1)
   const twice = names.find((name, at) => name !== "" && names.indexOf(name) < at)
   if (twice !== undefined) throw new BadInput(`there are two columns ${shown(twice)}. Rename or remove one`)
@@ -57,7 +60,6 @@ export const columnsOf = async (
   const keyNames = keyFields ?? keyColumnsOf(to.keyTypes.length)
   const keyTypes = checkKeyFields(to, keyNames) as ReadonlyArray<CellType>
   const required = definition && (await requiredFieldsOf(definition.schema))
-  const hasTypes = names.includes(own.export)
   const values = names.flatMap((name, at): Array<ValueColumn> => {
     const field = fieldOfColumn(name)
     const keyType = keyTypes[keyNames.indexOf(name)]

@@ -18,10 +18,11 @@ import { readValue } from "../collections/readValue.ts"
 import { readShape } from "../collections/storedShape.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
-import { digestsOf, hasConvertedPart } from "./convertedParts.ts"
+import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
 import { outlineIn } from "./fieldTypes.ts"
 import { loadDefinition } from "./loadDefinition.ts"
+import { misfitsOf } from "./misfits.ts"
 import { refuseQueue } from "./refuseQueue.ts"
 import { toTagged } from "./taggedJson.ts"
 import type { ExportedRow } from "./writeCsv.ts"
@@ -47,7 +48,9 @@ const pagesOf = async function* (
       const key = unpackKey(stored, keyTypes, prefix.length)
       try {
         const value = definition === undefined ? decodeValue(row.encoded) : await readValue(definition, row, stored)
-        const digests = hasDigests ? digestsOf(outline, value) : undefined
+        const misfits =
+          definition === undefined ? [] : (await misfitsOf(outline, value)).map(([path]) => fieldAt(value, path))
+        const digests = hasDigests || misfits.length > 0 ? digestsOf(outline, value, misfits) : undefined
         page.push({
           key,
           value,

@@ -3,6 +3,7 @@ import { type CellType, cellTypes, type ImportOptions } from "@reefkv/ctl/intern
 import { type KeyPart, shown } from "@reefkv/format"
 import { anything, type Outline } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"
+import { wasExportedAs } from "./convertedParts.ts"
 import { type Columns, columnsOf, type ValueColumn } from "./csvColumns.ts"
 import { type CsvRecord, csvRecords } from "./csvRecords.ts"
 import { own } from "./csvText.ts"
@@ -86,7 +87,7 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
 
   const version = ownCell(own.version, (text) => numberOf(text, style))
   const empties = ownCell(own.empty, (text) => fromTagged(parseJson(text)))
-  const { digests, lastId, types } = ownCell(own.export, notesOf) ?? {}
+  const { buffers, digests, lastId, types } = ownCell(own.export, notesOf) ?? {}
   const exportedType = (at: number): CellType | undefined =>
     version !== undefined && isFields(types) ? cellTypes.find((one) => one === types[names[at] ?? ""]) : undefined
   const isEmptyText = (at: number): boolean => version === undefined && record.emptyTexts.includes(at)
@@ -99,9 +100,12 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
       if (type === "string" && !isUnknown && isEmptyText(at)) return [""]
       if (type === "string" ? text === "" : text.trim() === "") {
         if (field !== undefined && isFields(empties) && Object.hasOwn(empties, field)) return [empties[field]]
+        if (version !== undefined && wasExportedAs(digests, field ?? "", undefined)) return []
         // An export names its empty texts, so a column without a schema lacks this field.
         return empty === undefined || (version !== undefined && outline === anything) ? [] : [empty]
       }
+      if (exported === "bytes" && Array.isArray(buffers) && buffers.includes(field ?? ""))
+        return [Buffer.from(bytesOf(text.trim()))]
       if (exported !== undefined) return [converted(text, exported, anything)]
       if (isUnknown && options.ignoreUnknown) return []
       if (isUnknown) throw new BadInput("the schema takes no such field. Empty the cell, or add --ignore-unknown")

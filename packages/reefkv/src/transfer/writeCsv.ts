@@ -7,7 +7,7 @@ import { fieldOf as keyFieldOf } from "../collections/keyFields.ts"
 import { isEqual } from "../schemas/compare.ts"
 import type { Outline } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"
-import { isConvertedField } from "./convertedParts.ts"
+import { fieldsOf, isConvertedField } from "./convertedParts.ts"
 import { columnOfField, guarded, keyColumnsOf, own } from "./csvText.ts"
 import { fieldOf, outlineIn, typeIn, typesOf } from "./fieldTypes.ts"
 import { base64Of, toTagged } from "./taggedJson.ts"
@@ -106,9 +106,15 @@ export class CsvWriter {
   lines(rows: ReadonlyArray<ExportedRow>): string {
     const notes = this.notes()
     // Each row has the notes, because a spreadsheet may sort or filter the rows.
-    const notesOf = ({ digests }: ExportedRow) =>
-      notes === undefined ? [] : [guarded(JSON.stringify({ ...notes, digests }))]
+    const notesOf = ({ digests, value }: ExportedRow) =>
+      notes === undefined ? [] : [guarded(JSON.stringify({ ...notes, digests, buffers: this.buffersIn(value) }))]
     return this.text(rows.map((row) => [...this.cellsOf(row), ...notesOf(row)]))
+  }
+
+  /** The cell of a `Buffer` looks like that of a `Uint8Array`. */
+  private buffersIn(value: unknown): ReadonlyArray<string> | undefined {
+    const names = [...fieldsOf(this.outline, value)].flatMap(([name, part]) => (Buffer.isBuffer(part) ? [name] : []))
+    return names.length === 0 ? undefined : names
   }
 
   /** What an import cannot learn from the definition and the cells. Undefined if the file needs no column for that. */

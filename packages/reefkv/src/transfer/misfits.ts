@@ -1,0 +1,56 @@
+/** Finds the parts of a stored value that its schema would refuse or tidy. It runs no transform of the program. */
+import { copyOf } from "@reefkv/format"
+import { elementIn, fieldIn, type Outline, variantsOf } from "../schemas/Outline.ts"
+import { isFields } from "../schemas/withDefaults.ts"
+import { fieldsOf, hasConvertedPart, isConverted } from "./convertedParts.ts"
+import { allows } from "./fieldTypes.ts"
+
+export type Path = ReadonlyArray<PropertyKey>
+
+/** Without a text, the schema refuses the part. */
+export type Misfit = readonly [path: Path, tidyText?: string]
+
+const folded = (text: string): string => text.trim().toUpperCase().normalize("NFKC")
+
+/** The texts whose spaces or case the schema would change. Such a text would slip past a unique index. */
+export function* untidyTexts(given: unknown, output: unknown, path: Path = []): Generator<Misfit> {
+  if (typeof given === "string" && typeof output === "string") {
+    if (given !== output && folded(given) === folded(output)) yield [path, output]
+  } else if ((isFields(given) && isFields(output)) || (Array.isArray(given) && Array.isArray(output))) {
+    for (const [name, part] of Object.entries(given))
+      yield* untidyTexts(part, Reflect.get(output, name), [...path, name])
+  }
+}
+
+const childrenOf = (outline: Outline, value: unknown): Array<readonly [string, Outline | undefined, unknown]> => {
+  if (Array.isArray(value)) return value.map((child, at) => [String(at), elementIn(outline, "array", at), child])
+  if (!isFields(value)) return []
+  const variants = variantsOf(outline, value)
+  return Array.from(fieldsOf(outline, value), ([name, child]) => [name, fieldIn(variants, name), child])
+}
+
+/** Only zod and valibot can run a part alone. In the other libraries, a trimmed text counts as converted. */
+export const misfitsOf = async (outline: Outline, value: unknown, path: Path = []): Promise<Array<Misfit>> => {
+  if (isConverted(outline)) return []
+  let found: Array<Misfit> = []
+  if (hasConvertedPart(outline) || (path.length === 0 && isFields(value))) {
+    for (const [name, part, child] of childrenOf(outline, value)) {
+      if (part !== undefined) for (const one of await misfitsOf(part, child, [...path, name])) found.push(one)
+    }
+    return found
+  }
+  if (value === undefined && allows(outline, undefined)) return []
+  // Several variants of a union can have the field, and one that fits is enough.
+  for (const schema of new Set(outline().map(({ part }) => part?.schema))) {
+    if (schema === undefined) return []
+    try {
+      const result = await schema["~standard"].validate(copyOf(value))
+      found = result.issues === undefined ? [...untidyTexts(value, result.value, path)] : [[path]]
+    } catch {
+      // A check that throws refuses the part, and must not stop an export.
+      found = [[path]]
+    }
+    if (found.length === 0) break
+  }
+  return found
+}
