@@ -63,6 +63,7 @@ test.each(libraries)(
 const generators = Object.entries({
   counter: () => calls++,
   now: Date.now,
+  seconds: () => Math.floor(Date.now() / 1000),
   day: () => new Date().toISOString().slice(0, 10),
   deadline: () => new Date(Date.now() + 30 * 86_400_000)
 })
@@ -135,4 +136,12 @@ test.each([
   const migrated = define(value, { unique: ["lower"], migrations: [withLower] })
   await db.indexed(migrated)
   expect(await db.in(migrated).by("lower", "tea").count()).toBe(1)
+})
+
+test("a migration or a repair gives the computed field to a row that lacks no default", async () => {
+  const value = z.object({ item: z.string(), state: z.string().default("open") }).transform(withLower)
+  await older().put([1], { item: "Tea", state: "paid" })
+  expect(await db.in(define(value, { migrations: [(row) => row] })).get(1)).toHaveProperty("lower", "tea")
+  await db.checkIndexes(define(value), { repair: true })
+  expect(await older().get(1)).toHaveProperty("lower", "tea")
 })

@@ -126,3 +126,22 @@ test("the ids, long integers and dates of mongoexport get the schema's types", a
   expect(await files.imported("foreign", JSON.stringify(row), { definition, keyFields: ["_id"] })).toBe(1)
   expect(await files.db.in(foreign).get($oid)).toEqual({ note: $oid, at: new Date(-5), big: 9007199254740993n })
 })
+
+test("an object with more than $oid is no id", async () => {
+  await using files = await openFiles()
+  const text = JSON.stringify({ id: "a", note: { $oid: "65a1", more: 1 } })
+  expect(await files.imported("foreign", text, { definition, keyFields: ["id"] })).toMatch(/^0 stored; .*note/)
+})
+
+test("an exported row gains no empty text when an editor puts its cells in quotes", async () => {
+  await using files = await openFiles()
+  await files.imported("people", 'id,name,zip,$version\n1,"a","",0', csv)
+  expect(await files.db.in(people).get(1)).toStrictEqual({ id: 1, name: "a" })
+})
+
+test("the highest imported id stays taken after its row is deleted", async () => {
+  await using files = await openFiles()
+  await files.imported("tickets", "id,text,$version\n7,a,0", csv)
+  await files.db.in(tickets).delete(7)
+  expect((await files.db.in(tickets).create({ text: "b" })).id).toBe(8)
+})
