@@ -1,6 +1,7 @@
 /** Finds the parts of a stored value that its schema would refuse or tidy. It runs no transform of the program. */
 import { copyOf } from "@reefkv/format"
 import { elementIn, fieldIn, type Outline, variantsOf } from "../schemas/Outline.ts"
+import { memoized } from "../schemas/Part.ts"
 import { isFields } from "../schemas/withDefaults.ts"
 import { fieldsOf, hasConvertedPart, isConverted } from "./convertedParts.ts"
 import { allows } from "./fieldTypes.ts"
@@ -30,15 +31,8 @@ const childrenOf = (outline: Outline, value: unknown): Array<readonly [string, O
 }
 
 /** Only zod and valibot can run a part alone. In the other libraries, a trimmed text counts as converted. */
-export const misfitsOf = async (outline: Outline, value: unknown, path: Path = []): Promise<Array<Misfit>> => {
-  if (isConverted(outline)) return []
+const misfitsInRun = async (outline: Outline, value: unknown, path: Path): Promise<Array<Misfit>> => {
   let found: Array<Misfit> = []
-  if (hasConvertedPart(outline) || (path.length === 0 && isFields(value))) {
-    for (const [name, part, child] of childrenOf(outline, value)) {
-      if (part !== undefined) for (const one of await misfitsOf(part, child, [...path, name])) found.push(one)
-    }
-    return found
-  }
   if (value === undefined && allows(outline, undefined)) return []
   // Several variants of a union can have the field, and one that fits is enough.
   for (const schema of new Set(outline().map(({ part }) => part?.schema))) {
@@ -53,4 +47,20 @@ export const misfitsOf = async (outline: Outline, value: unknown, path: Path = [
     if (found.length === 0) break
   }
   return found
+}
+
+const isPlain = memoized((outline: Outline) => !hasConvertedPart(outline))
+
+export const misfitsOf = async (outline: Outline, value: unknown, path: Path = []): Promise<Array<Misfit>> => {
+  if (isConverted(outline)) return []
+  if (isPlain(outline)) {
+    const whole = await misfitsInRun(outline, value, path)
+    // One run clears most rows. Of the others, the caller needs each field.
+    if (whole.length === 0 || path.length > 0 || !isFields(value)) return whole
+  }
+  const found: Array<Array<Misfit>> = []
+  for (const [name, part, child] of childrenOf(outline, value)) {
+    if (part !== undefined) found.push(await misfitsOf(part, child, [...path, name]))
+  }
+  return found.flat()
 }
