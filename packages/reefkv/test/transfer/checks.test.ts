@@ -139,9 +139,10 @@ test("an exported row gains no empty text when an editor puts its cells in quote
   expect(await files.db.in(people).get(1)).toStrictEqual({ id: 1, name: "a" })
 })
 
-test("the highest imported id stays taken after its row is deleted", async () => {
+test("the highest imported id stays taken after its deletion and a further import", async () => {
   await using files = await openFiles()
   await files.imported("tickets", "id,text,$version\n7,a,0", csv)
   await files.db.in(tickets).delete(7)
+  await files.imported("tickets", "id,text,$version\n2,c,0", csv)
   expect((await files.db.in(tickets).create({ text: "b" })).id).toBe(8)
 })
