@@ -1,7 +1,11 @@
 import { expect, test } from "bun:test"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { parseDifferences, problemsOf } from "./released/differences.ts"
 import { releaseTree } from "./released/ReleaseTree.ts"
 import { relinked } from "./released/relink.ts"
+import { fingerprint } from "./released/select.ts"
 
 const result = (name: string, failure?: string) => ({ file: "a.test.ts", name, failure, isSkipped: false })
 const file = "packages/reefkv/test/a.test.ts"
@@ -43,4 +47,22 @@ test.each(["lost()", "new lost()", "lost + 1", "lost.ms = 1"])("a deleted name f
 
 test("a clone without the commit is told how to get it", async () => {
   expect(await releaseTree("0".repeat(40)).catch(String)).toContain("git fetch --unshallow")
+})
+
+test.each(["put", "(a)"])("the entry %s does not accept a test with a longer name", (listed) => {
+  expect(problemsOf([result("put (a)", "refused")], [listed])).toContain("put (a)\n    fails: refused")
+})
+
+test("a test counts as changed if a file that it imports was rewritten", () => {
+  const folder = mkdtempSync(join(tmpdir(), "reefkv-released-"))
+  const printWith = (text: string): string => {
+    writeFileSync(join(folder, "rows.ts"), text)
+    return fingerprint(folder, { file, sources: [file, "rows.ts"] })
+  }
+  try {
+    expect(printWith("1")).toBe(printWith("1"))
+    expect(printWith("1")).not.toBe(printWith("2"))
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
 })

@@ -76,6 +76,9 @@ test("an engine that is not durable has no directory", async () => {
   )
   expect(await run(read)).toEqual(one)
   expect(await refusal(makeEmbeddedClient({ engine, directory: root }))).toContain("the heap engine has no directory")
+  const directory = dirname(file("durable/engine", "sqlite"))
+  const inServer = Effect.flatMap(loadEngine(engine), ({ layer }) => Layer.build(layer({ directory })))
+  expect(await refusal(inServer)).toContain('written by engine "sqlite"')
 })
 
 test("the store locks the directory for the engine, and does not replace a lost Raft log", async () => {
@@ -131,4 +134,9 @@ test("paths and packages are found from the configuration file", () => {
     expect(findEngine(name, config)).toBe(path)
   }
   expect(findEngine("RocksDB", config)).toBe("rocksdb")
+})
+
+test.each(["engineFactory", "default"])("%s is found inside the default, where Node puts CommonJS", async (name) => {
+  const path = file(`${name}.mjs`, `export default { ${name}: { kind: "inner", durable: false, layer() {} } }`)
+  expect((await run(loadEngine(path))).kind).toBe("inner")
 })
