@@ -98,3 +98,40 @@ test("a scan that leaves its range is an error", async () => {
   const opening = runScoped(open(() => ({ scan: () => [[bytes(9), bytes()]] })))
   await expect(opening).rejects.toThrow('scan of the engine "map" failed: it returned a key outside the range')
 })
+
+test.each([false, true])("a scan continues after a page of large values (reverse: %p)", (reverse) =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* open()
+      const batch = new WriteBatch()
+      for (const i of [1, 2, 3]) batch.put("default", bytes(i), new Uint8Array(600_000))
+      yield* engine.write(batch, { sync: false })
+      const found: Array<number> = []
+      engine.latest.scan("default", { ...everything, reverse, limit: 9 }, (key) => void found.push(...key))
+      expect(found).toEqual(reverse ? [3, 2, 1] : [1, 2, 3])
+    })
+  )
+)
+
+test("a snapshot that fails to close prevents neither the release of others nor the last sync", async () => {
+  const calls: Array<string> = []
+  const close = (): void => {
+    calls.push("release")
+    throw new Error("busy")
+  }
+  const failing: Replace = ({ get, scan }) => ({
+    snapshot: () => ({ get, scan, close }),
+    sync: () => void calls.push("sync"),
+    close: () => void calls.push("close")
+  })
+  const closing = runScoped(
+    Effect.gen(function* () {
+      const scope = yield* Scope.make()
+      const engine = yield* Scope.provide(open(failing), scope)
+      yield* Effect.all([engine.snapshot, engine.snapshot, engine.write(onePut(), { sync: false })])
+      yield* Scope.close(scope, Exit.void)
+    })
+  )
+  await expect(closing).rejects.toThrow('closing a snapshot of the engine "map" failed: busy')
+  expect(calls).toEqual(["release", "release", "sync", "close"])
+})

@@ -1,6 +1,6 @@
 /** The tests of `reefkv/engine/testing` accept a correct engine, and each planted fault fails the test that names its rule. */
 import { expect, test } from "bun:test"
-import type { EngineChange } from "../src/plain/PlainEngine.ts"
+import type { EngineChange, EngineReader } from "../src/plain/PlainEngine.ts"
 import { testEngine } from "../src/plain/testEngine.ts"
 import { successor } from "../src/tree/index.ts"
 import { type FileFaults, mapEngine, type Replace } from "./mapEngine.ts"
@@ -27,6 +27,40 @@ const leakingCursors: Replace = (engine) => {
       yield* engine.scan(range)
       cursors--
     }
+  }
+}
+const releasingOldest: Replace = (engine) => {
+  const held: Array<{ state: EngineReader }> = []
+  return {
+    snapshot: () => {
+      const own = { state: engine.snapshot() }
+      held.push(own)
+      return {
+        get: (key) => own.state.get(key),
+        scan: (range) => own.state.scan(range),
+        close: () => {
+          held.shift()!.state = engine
+        }
+      }
+    }
+  }
+}
+const syncingOnce: Replace = (engine) => {
+  let syncs = 0
+  return { sync: () => (syncs++ === 0 ? engine.sync() : undefined), close: engine.sync }
+}
+const clearingFlagLate: Replace = (engine) => {
+  let isDirty = false
+  return {
+    write: (changes) => {
+      isDirty = true
+      engine.write(changes)
+    },
+    sync: async () => {
+      if (isDirty) await engine.sync()
+      isDirty = false
+    },
+    close: engine.sync
   }
 }
 
@@ -80,6 +114,15 @@ const faults: ReadonlyArray<
     "snapshots keep",
     "in a snapshot",
     ({ get, scan }) => ({ snapshot: () => ({ get, scan }) })
+  ],
+  ["releases another snapshot than the closed one", "snapshots keep", "in a snapshot", releasingOldest],
+  ["syncs only once", "a crash", "after a crash", syncingOnce],
+  ["takes a write during a sync for synced", "the next sync", "after a crash", clearingFlagLate],
+  [
+    "rejects an asynchronous write",
+    "empty value",
+    "returned a promise",
+    () => ({ write: () => Promise.reject(new Error("late")) })
   ],
   ["reuses a buffer", "arrays", "deep-equal", reusingBuffer],
   ["leaks cursors", "ends early", "too many cursors", leakingCursors],

@@ -108,6 +108,8 @@ export const isDefinedEngine = (value: unknown): value is DefinedEngine =>
 /** Refuses an asynchronous `write`, which the compiler accepts for `void`. The store would acknowledge what is not written. */
 export const writeNow = (engine: PlainEngine, changes: ReadonlyArray<EngineChange>): void => {
   const result: unknown = engine.write(changes)
-  if (typeof result === "object" && result !== null && "then" in result)
-    throw new TypeError("write returned a promise, but it must apply its changes before it returns")
+  if (typeof result !== "object" || result === null || !("then" in result)) return
+  // The error below already fails this write. An unhandled rejection would also end the application.
+  Promise.resolve(result).catch(() => {})
+  throw new TypeError("write returned a promise, but it must apply its changes before it returns")
 }

@@ -99,13 +99,19 @@ class PlainService implements EngineService {
       },
       catch: (cause) => errorOf(this.kind, this.directory, "snapshot", cause)
     }),
-    (view) => Effect.sync(() => this.release(view))
+    (view) => this.release(view)
   )
 
-  private release(view: ReadView): void {
-    const snapshot = this.snapshots.get(view)
-    this.snapshots.delete(view)
-    snapshot?.close?.()
+  private release(view: ReadView): Effect.Effect<void> {
+    return Effect.sync(() => {
+      const snapshot = this.snapshots.get(view)
+      this.snapshots.delete(view)
+      try {
+        snapshot?.close?.()
+      } catch (cause) {
+        throw errorOf(this.kind, this.directory, "closing a snapshot", cause)
+      }
+    })
   }
 
   readonly write = (batch: WriteBatch, options: { readonly sync: boolean }): Effect.Effect<void, EngineError> =>
@@ -174,13 +180,14 @@ class PlainService implements EngineService {
   /** After this, no call of the engine is under way or will be made. */
   readonly finish: Effect.Effect<void> = Effect.suspend(() => {
     this.isClosed = true
-    for (const view of this.snapshots.keys()) this.release(view)
     // A look at the directory, which writes nothing, must change no byte.
     const hasWritten = this.writes > 1 && this.failure === undefined
     const last = hasWritten ? Effect.orDie(this.syncUpTo(this.writes)) : this.oneSync.withPermit(Effect.void)
-    return Effect.map(last, () => {
+    const end = Effect.map(last, () => {
       this.failure ??= closedError("engine", this.directory)
     })
+    // A snapshot that fails to close must not prevent the later steps.
+    return [...this.snapshots.keys()].reduceRight((later, view) => Effect.ensuring(this.release(view), later), end)
   })
 }
 

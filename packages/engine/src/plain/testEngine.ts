@@ -68,8 +68,9 @@ class Subject {
     this.snapshots.push([this.engine.snapshot(), this.model])
   }
 
-  closeOldestSnapshot(): void {
-    this.snapshots.shift()?.[0].close?.()
+  /** The oldest open snapshot has the index 0. */
+  closeSnapshot(index = 0): void {
+    this.snapshots.splice(index, 1)[0]?.[0].close?.()
   }
 
   /** Compares the engine and each open snapshot with its model. */
@@ -87,7 +88,7 @@ class Subject {
   async close(): Promise<void> {
     if (this.isClosed) return
     this.isClosed = true
-    while (this.snapshots.length > 0) this.closeOldestSnapshot()
+    while (this.snapshots.length > 0) this.closeSnapshot()
     await this.engine.sync()
     await this.engine.close()
   }
@@ -200,7 +201,7 @@ const cases: Cases = {
     for (let i = 0; i < 300; i++) {
       subject.snapshot()
       subject.check((model, reader) => model.checkScan(reader, { limit: 1 }))
-      subject.closeOldestSnapshot()
+      subject.closeSnapshot()
     }
     subject.write(remove(key(1)))
   },
@@ -219,7 +220,7 @@ const cases: Cases = {
       subject.snapshot()
       subject.write(...numbered(n))
     }
-    subject.closeOldestSnapshot()
+    for (const index of [31, 15, 14, 0]) subject.closeSnapshot(index)
     subject.write(removeRange(allKeys.start, allKeys.end))
     await subject.engine.sync()
   },
@@ -247,7 +248,7 @@ const cases: Cases = {
     for (let step = 0; step < 150; step++) {
       subject.write(...Array.from({ length: 1 + random(10) }, anyChange))
       if (random(8) === 0) subject.snapshot()
-      if (random(8) === 0) subject.closeOldestSnapshot()
+      if (random(8) === 0) subject.closeSnapshot()
       const [start, end] = anyRange()
       subject.check((model, reader) => {
         for (const one of [start, end]) model.checkGet(reader, one)
@@ -258,6 +259,13 @@ const cases: Cases = {
 }
 
 const crashCases: Cases = {
+  "a write during a sync is durable after the next sync": async (subject, fixture) => {
+    subject.write(...numbered(1))
+    const meanwhile = async (): Promise<void> => subject.write(...numbered(2))
+    await Promise.all([subject.engine.sync(), meanwhile()])
+    await subject.engine.sync()
+    await fixture.checkRecovery(readImage(subject.directory), [subject.model])
+  },
   "a crash keeps all synced writes, and loses later ones only whole and from the end": async (subject, fixture) => {
     for (let n = 0; n < 5; n++) subject.write(...numbered(n))
     await subject.engine.sync()
