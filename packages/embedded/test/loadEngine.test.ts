@@ -140,3 +140,20 @@ test.each(["engineFactory", "default"])("%s is found inside the default, where N
   const path = file(`${name}.mjs`, `export default { ${name}: { kind: "inner", durable: false, layer() {} } }`)
   expect((await run(loadEngine(path))).kind).toBe("inner")
 })
+
+test.each<[string, EngineChoice, EngineChoice]>([
+  ["data.db", "sqlite", dataOnly],
+  ["store.lock", "rocksdb", dataOnly],
+  ["raft/raft.db", dataOnly, "sqlite"],
+  ["data.lock", dataOnly, "rocksdb"]
+])("without a marker, %s keeps another engine out (%#)", async (name, own, other) => {
+  const directory = mkdtempSync(join(root, "unmarked-"))
+  const opened = (engine: EngineChoice) =>
+    Effect.flatMap(loadEngine(engine), ({ layer }) => Layer.build(layer({ directory })))
+  await run(opened(own))
+  rmSync(join(directory, "engine"))
+  const before = bytesOf(directory)
+  expect(await refusal(opened(other))).toContain(`holds ${name}`)
+  expect(bytesOf(directory)).toEqual(before)
+  await run(opened(own))
+})

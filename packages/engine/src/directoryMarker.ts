@@ -33,6 +33,13 @@ const foreignFiles: ReadonlyArray<readonly [name: string, owner: string]> = [
   ["MANIFEST", "badger"]
 ]
 
+/** Files that only other engines of ReefKV create. They protect a store that has lost its marker. */
+const filesOfOthers = (kind: string): ReadonlyArray<string> => {
+  if (kind === "memory") return []
+  if (kind === "sqlite") return ["raft/raft.db"]
+  return kind === "rocksdb" ? ["data.lock"] : ["data.db", "store.lock"]
+}
+
 /** The kind of the engine that wrote the directory; undefined if it has no marker. */
 export const readDirectoryMarker = (directory: string): string | undefined => {
   const marker = join(directory, markerName)
@@ -75,6 +82,13 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
       })
     }
   }
+  const other = filesOfOthers(kind).find((name) => existsSync(join(directory, name)))
+  if (other === undefined) return
+  throw new EngineError({
+    reason: "other-engine",
+    message: `the directory holds ${other}, a file of another engine than "${kind}"; set the engine back or choose another directory`,
+    path: directory
+  })
 }
 
 /** The first directories had no file `format`: their version is 1. */
