@@ -370,17 +370,19 @@ const effectPassing = (node: Node, names: Names, any: unknown): Node =>
 
 /**
  * A schema of an object like this one, which takes the named fields as they are. Its functions of the whole object still run. For
- * another library, it is the schema itself.
+ * another library, it is the schema itself. With `part`, it is a schema of that nested object.
  */
-export const passingFields = async (schema: Schema, names: Names): Promise<Schema> => {
-  const [node, standard] = [nodeAt(schema), schema["~standard"]]
+export const passingFields = async (schema: Schema, names: Names, part = partOf(schema)): Promise<Schema> => {
+  if (!part.isMade && part.input?.length === 1 && part !== partOf(schema))
+    return passingFields(schema, names, part.input[0]?.())
+  const [node, standard] = [nodeAt(part.node), schema["~standard"]]
   if (standard.vendor === "zod") return Object(zodPassing(node, names))
-  if (standard.vendor === "arktype") return Object(arktypePassing(nodeAt(node, "internal"), names))
+  if (standard.vendor === "arktype") return Object(arktypePassing(node, names))
   if (standard.vendor === "valibot") {
     const validate = (value: unknown) => Object(invoke(valibotPassing(node, names), "~run", { value }, {}))
     return { "~standard": { ...standard, validate } }
   }
-  if (standard.vendor !== "effect" || !("encoding" in nodeAt(node, "ast"))) return schema
+  if (standard.vendor !== "effect" || !("encoding" in node)) return schema
   const { standardSchemaOf, unknownAst } = await import("./effectSchema.ts")
-  return standardSchemaOf(Object(effectPassing(nodeAt(node, "ast"), names, unknownAst)))
+  return standardSchemaOf(Object(effectPassing(node, names, unknownAst)))
 }

@@ -75,8 +75,7 @@ function* throughSchema(
   }
   // Of a union without a tag, and of another library, only the output shows which fields it has taken.
   const isStripped = (name: string) => isFields(value) && !Object.hasOwn(value, name) && !mayConsume(outline, row)
-  const stripped = names.find(isStripped)
-  if (stripped !== undefined) throw unknownField(stripped, details)
+  for (const name of names) if (isStripped(name)) throw unknownField(name, details)
   const changed = fresh.filter((name) => mayBeCopy(name, stored, fields) && repeatsStored(name, stored, fields, value))
   // If the schema leaves the stored field as it is, the change follows from the patch, as a computed total does.
   const again = changed.length > 0 ? yield* outputOf(schema, stored) : undefined

@@ -3,7 +3,7 @@
 import { isEqual } from "../compare.ts"
 import { childrenOf, hasParts, isContainer, objectsIn, partAt, partsOf, printOf, withElements } from "../leaves.ts"
 import { matchOutputs } from "../matchElements.ts"
-import { anything, isForeign, isMade } from "../Outline.ts"
+import { anything, isForeign, isMade, variantsOf } from "../Outline.ts"
 import type { Pair } from "../Pair.ts"
 import type { Path } from "../validated.ts"
 import { isFields } from "../withDefaults.ts"
@@ -29,21 +29,28 @@ interface Rules {
   readonly isRenewed: (output: unknown) => boolean
 }
 
-interface Place {
+interface Place extends Pick<Evidence, "again" | "second" | "shifted"> {
   readonly path: Path
   /** Undefined for a field that is no input of the schema. */
   readonly pair: Pair | undefined
   readonly given: unknown
   readonly stored: unknown
   readonly output: unknown
-  readonly again: unknown
-  readonly second: unknown
-  readonly shifted: unknown
   /** What a function around the part has got. It has "consumed" a changed field if its output lacks that field's value. */
   readonly around: "nothing" | "unchanged" | "changed" | "consumed"
 }
 
+/** An object that a function has got, with its merged value and the names of the fields that have kept parts. */
+export type Mixed = Place & { readonly pair: Pair; readonly merged: unknown; readonly names: ReadonlySet<unknown> }
+
+/** Whether the value has each field that its schema declares, so that no input can be lost. */
+const isComplete = ({ given, outline, parts }: Pair): boolean =>
+  (isFields(given) ? variantsOf(outline, given) : []).every(({ fields }) =>
+    [...fields.keys()].every((name) => partAt(given, name) !== undefined)
+  ) && [...parts.values()].every(isComplete)
+
 export class Merge {
+  readonly mixed: Array<Mixed> = []
   readonly value: unknown
   /** The parts that stay against the schema. If there is none, the whole value is new input. */
   readonly kept: Array<Path> = []
@@ -52,6 +59,7 @@ export class Merge {
   /** A part that depends on the change, and may depend on a kept part too. */
   unclear: Path | undefined
   private readonly rules: Rules
+  private readonly hasAllInput: boolean
   private readonly evidence: Evidence | undefined
   /** The part of `again` for each object of the base, wherever the program has moved it. */
   private readonly agains = new Map<string, unknown>()
@@ -60,11 +68,11 @@ export class Merge {
   constructor(pair: Pair, output: unknown, rules: Rules, evidence?: Evidence) {
     this.rules = rules
     this.evidence = evidence
+    this.hasAllInput = evidence !== undefined && !rules.isOpaque && isComplete(pair)
     const { again, second, shifted } = evidence ?? {}
-    const { stored } = pair.base
+    const [given, stored] = [pair.given, pair.base.stored]
     if (again !== undefined) this.noteAgain(stored, again)
-    const outputs = { output, again, second, shifted }
-    this.value = this.merge({ path: [], pair, given: pair.given, stored, ...outputs, around: "nothing" })
+    this.value = this.merge({ path: [], pair, given, stored, output, again, second, shifted, around: "nothing" })
   }
 
   private noteAgain(stored: unknown, again: unknown): void {
@@ -75,8 +83,7 @@ export class Merge {
 
   private merge(place: Place): unknown {
     const { given, output, pair, path, stored } = place
-    const { fresh, isRenewed } = this.rules
-    if (fresh.includes(path[0]) || isEqual(output, given) || isRenewed(output)) return output
+    if (this.rules.fresh.includes(path[0]) || isEqual(output, given) || this.rules.isRenewed(output)) return output
     // The output is that of a sample.
     if (pair !== undefined && isForeign(pair.outline, given) && !isMade(pair.outline)) return output
     const merged = pair && this.parts({ ...place, around: this.around(place, pair) }, pair)
@@ -95,7 +102,7 @@ export class Merge {
   }
 
   /** Whether a part that the program has left alone is computed from one that it has changed. */
-  private follows({ again, around, given, output, pair, path, second, stored }: Place): boolean {
+  private follows({ again, around, given, output, pair, path, second, shifted, stored }: Place): boolean {
     if (this.evidence === undefined || around === "nothing") return false
     if (isEqual(again, stored) || isEqual(output, stored)) return true
     if (around === "unchanged") return false
@@ -107,8 +114,12 @@ export class Merge {
       if (hasNewInput && converted.has(path.at(-1))) this.unclear ??= path
       return !converted.has(path.at(-1))
     }
-    if (isEqual(output, again) && (!hasNewInput || (pair && isMade(pair.outline)))) return false
+    // The output for a lost input can equal that for the new one, as with `euros ?? 0`.
+    const isComputed = pair === undefined || (!isMade(pair.outline) && isEqual(output, shifted))
+    const mayBeLost = around === "consumed" && isComputed && !hasNewInput && isEqual(output, again)
+    if (!mayBeLost && isEqual(output, again) && (!hasNewInput || (pair && isMade(pair.outline)))) return false
     this.unclear ??= path
+    if (mayBeLost) return this.hasAllInput
     // A field of the input may be converted and not computed. So without evidence it counts as kept, and the write is refused.
     return pair === undefined || given === undefined || (again !== undefined && !isEqual(output, again))
   }
@@ -141,14 +152,17 @@ export class Merge {
     if (!hasKeys) return isContainer(given) && isContainer(output) ? this.elements(place, pair) : undefined
     const entries = new Map(childrenOf(anything, output).map(([key, part]) => [key, part]))
     if (isEqual(given, stored) && [...pair.parts.keys()].some((key) => !entries.has(key))) return undefined
+    const start = this.kept.length
     for (const key of entries.keys()) entries.set(key, this.part(place, key, key))
-    return output instanceof Map ? entries : Object.fromEntries(entries)
+    const merged = output instanceof Map ? entries : Object.fromEntries(entries)
+    const names = new Set(this.kept.slice(start).map((path) => path[place.path.length]))
+    if (isMade(pair.outline)) this.mixed.push({ ...place, pair, merged, names })
+    return merged
   }
 
   private elements(place: Place, pair: Pair): unknown {
     const { again, around, given, output, path, second, shifted, stored } = place
     const [inputs, outputs] = [partsOf(given), partsOf(output)]
-    const isUnchanged = isEqual(given, stored)
     const isRenewed = [...objectsIn(output)].some((one) => partsOf(one).some(this.rules.isRenewed))
     if (!isContainer(output) || (around === "unchanged" && !isRenewed)) return undefined
     const matches = around === "nothing" ? undefined : matchOutputs(outputs, inputs)
@@ -166,7 +180,7 @@ export class Merge {
       return withElements(output, elements)
     }
     const isNew = [...pair.parts.values()].every(({ base }) => base.stored === undefined)
-    if (isNew || isUnchanged || isEqual(again, stored)) return undefined
+    if (isNew || isEqual(given, stored) || isEqual(again, stored)) return undefined
     // The schema adds or removes elements, so the kept ones cannot be found in its output.
     this.unclear ??= path
     this.kept.push(path)

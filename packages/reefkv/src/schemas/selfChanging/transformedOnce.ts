@@ -9,7 +9,7 @@ import { type Base, copyWithBases } from "../bases.ts"
 import { isEqual } from "../compare.ts"
 import { hasParts, leavesNotIn, leavesOf, nameOfLeaf, partAt } from "../leaves.ts"
 import { passingFields } from "../libraries.ts"
-import { anything, isMade } from "../Outline.ts"
+import { anything, type Option, variantsOf } from "../Outline.ts"
 import { type Pair, paired } from "../Pair.ts"
 import { tried } from "../Part.ts"
 import type { Schema } from "../parts.ts"
@@ -18,7 +18,7 @@ import { outputOf, type Run } from "../runs.ts"
 import { awaited, type Steps } from "../steps.ts"
 import { inDoubt, type Path, pathOf } from "../validated.ts"
 import { isFields } from "../withDefaults.ts"
-import { type Evidence, Merge } from "./Merge.ts"
+import { type Evidence, Merge, type Mixed } from "./Merge.ts"
 
 interface Write {
   readonly schema: Schema
@@ -52,35 +52,40 @@ export function* transformedOnce(write: Write): Steps<unknown> {
       if (path.reduce(partAt, output) === undefined) evidence.converted.add(name)
     }
     if (evidence.converted.size > 0) merge = new Merge(pair, run.output, rules, evidence)
-    merge.unclear ??= yield* miscomputed(write, pair, merge)
+    for (const object of merge.mixed) merge.unclear ??= yield* miscomputed(write, object)
   }
   if (merge.kept.length === 0) return run.output
   if (merge.unclear !== undefined) {
-    const field = shownPath(merge.unclear) || "the value"
-    const problem = `is as it was stored, and the schema would compute ${field} from parts that it has transformed before. Give its input for these parts, or use patch. If all is new input, put it with { fresh: true }`
+    // A patch passes on only the fields of the row itself, and it cannot restore a lost input.
+    const canPatch = write.fresh.length === 0 && !write.passed && merge.unclear.length === 1
+    const orPatch = canPatch && merge.kept.every(([name]) => pair.parts.has(name)) ? ", or use patch" : ""
+    const problem = `is as it was stored, and the schema would compute ${shownPath(merge.unclear) || "the value"} from parts that it has transformed before. Give its input for these parts${orPatch}. If all is new input, put it with { fresh: true }`
     throw inDoubt(merge.kept[0] ?? [], problem, details)
   }
   for (const path of merge.kept) onKept?.(fieldsOn(pair, path))
   return merge.value
 }
 
-/** Gives a function of the whole row the kept fields as they will be stored. Returns a field that it then computes otherwise. */
-function* miscomputed(write: Write, pair: Pair, merge: Merge): Steps<Path | undefined> {
-  const { before, input, passed = [], row, run, schema } = write
-  const isTransformed = (name: unknown) => transformsOf(pair.parts.get(name)?.outline ?? anything) !== "none"
-  const names = [...new Set(merge.kept.map(([name]) => name))].filter(isTransformed)
-  if (!isMade(row.outline) || !isFields(merge.value) || names.length === 0) return undefined
-  const passing = yield* awaited(passingFields(row.source.schema, new Set([...passed, ...names])))
-  const paths = names.map((name) => [name])
-  const exact = yield* outputOf(passing, withPartsOf(merge.value, paths, input))
+/** Gives the function of an object the kept fields as they will be stored. Returns a field that it then computes otherwise. */
+function* miscomputed(write: Write, object: Mixed): Steps<Path | undefined> {
+  const { given, merged, output, pair, path, stored } = object
+  const isRow = path.length === 0
+  const names = [...object.names].filter((name) => transformsOf(pair.parts.get(name)?.outline ?? anything) !== "none")
+  if (!isFields(given) || names.length === 0 || (!isRow && isEqual(given, stored))) return undefined
+  const part = variantsOf(pair.outline, given).map((one: Option) => one.part)[0]
+  const passingOf = (all: Array<unknown>) => awaited(passingFields(write.row.source.schema, new Set(all), part))
+  const passing = yield* passingOf(isRow ? [...(write.passed ?? []), ...names] : names)
+  const [input, paths] = [path.reduce(partAt, write.input) ?? given, names.map((name) => [name])]
+  const exact = yield* outputOf(passing, withPartsOf(merged, paths, input))
   const differs = (name: unknown, a: unknown, b: unknown) => !isEqual(partAt(a, name), partAt(b, name))
-  if (!isFields(exact) || names.some((name) => differs(name, exact, merge.value))) return undefined
+  if (!isFields(exact) || names.some((name) => differs(name, exact, merged))) return undefined
   // These run later, so that a time which differs in `exact` differs here too.
-  const [earlier, last] = [yield* outputOf(passing, before), yield* outputOf(schema, input)]
-  const wrong = Object.keys({ ...merge.value, ...exact })
-    .filter((name) => differs(name, exact, merge.value) && !differs(name, last, run.output))
-    .find((name) => differs(name, exact, run.output) || !differs(name, earlier, pair.base.stored))
-  return wrong === undefined ? undefined : [wrong]
+  const earlier = yield* outputOf(passing, isRow ? write.before : stored)
+  const last = yield* outputOf(isRow ? write.schema : yield* passingOf([]), input)
+  const wrong = Object.keys({ ...Object(merged), ...exact })
+    .filter((name) => differs(name, exact, merged) && !differs(name, last, output))
+    .find((name) => differs(name, exact, output) || (!isRow && !earlier) || !differs(name, earlier, stored))
+  return wrong === undefined ? undefined : [...path, wrong]
 }
 
 /** A copy of the value that has the parts of `source` at these paths. */
