@@ -157,3 +157,11 @@ test.each<[string, EngineChoice, EngineChoice]>([
   expect(bytesOf(directory)).toEqual(before)
   await run(opened(own))
 })
+
+test("an engine does not get a folder that holds other files", async () => {
+  const directory = dirname(dirname(file("withNotes/data/notes.txt", "mine")))
+  const before = bytesOf(directory)
+  const opened = Effect.flatMap(loadEngine(dataOnly), ({ layer }) => Layer.build(layer({ directory })))
+  expect(await refusal(opened)).toContain("holds files that belong to no store")
+  expect(bytesOf(directory)).toEqual(before)
+})

@@ -9,7 +9,7 @@
  * The marker, the lock and the parts are checked before the engine opens. Unless it has a `peek`, the check of whose data it holds
  * must open it, and it may then recover from a crash although the start is refused.
  */
-import { existsSync } from "node:fs"
+import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { ensureFolder, makeDirectory, refuseForeignLinks, syncDirectory } from "@reefkv/disk/internal"
 import {
@@ -32,12 +32,23 @@ const dataFolder = "data"
 const raftFolder = "raft"
 const lockName = "data.lock"
 
+/** The engine could overwrite such files. An interrupted creation has left the lock file, which is made before the folder. */
+const refuseForeignData = (directory: string): void => {
+  const own = join(directory, dataFolder)
+  if (!existsSync(own) || readdirSync(own).length === 0 || existsSync(join(directory, lockName))) return
+  const message = `the folder ${dataFolder} holds files that belong to no store; choose another directory`
+  throw new EngineError({ reason: "other-engine", message, path: directory })
+}
+
 /** Returns false for a directory without a store. A missing part is not created again: the store would forget what it has acknowledged. */
 const checkStore = (factory: CustomFactory, directory: string): boolean => {
   refuseForeignLinks(directory, (name) => [dataFolder, raftFolder, lockName, "engine", "format"].includes(name))
   refuseForeignLinks(join(directory, dataFolder), () => true)
   checkDirectoryMarker(directory, factory.kind)
-  if (readDirectoryMarker(directory) === undefined) return false
+  if (readDirectoryMarker(directory) === undefined) {
+    refuseForeignData(directory)
+    return false
+  }
   const parts = "layer" in factory ? [dataFolder] : [dataFolder, `${raftFolder}/raft.db`]
   const missing = parts.find((part) => !existsSync(join(directory, part)))
   if (missing === undefined) return true
