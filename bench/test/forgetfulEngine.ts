@@ -2,10 +2,10 @@
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 
-const open = () => {
+const openEngine = () => {
   const engine = makeMemoryEngine()
   engine.latest.getMany = (_, keys) => keys.map(() => undefined)
   return Effect.succeed(engine)
 }
 
-export const engineFactory = { kind: "forgetful", durable: false, open }
+export const engineFactory = { kind: "forgetful", durable: false, openEngine }
