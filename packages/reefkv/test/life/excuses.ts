@@ -2,10 +2,12 @@
 import { collectedAt } from "./ApplicationProcess.ts"
 import { plannedFailure } from "./app/jobCalls.ts"
 
-export const isPlanned = ({ error, field, message, queue, type }) => {
+export const isPlanned = ({ collection, error, field, message, queue, type }) => {
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
   // Only this queue has messages that end their process.
   if (type === "job-suspected") return queue === "imports"
+  // The released data has rows from before the migration of `people`, which no step repairs.
+  if (type === "value-not-stored") return collection === "people" && field === ""
   // A new version can search before its first write has added the index.
   if (type === "index-unused" && message.includes("until a write")) return true
   // Version 3 has no index on `town` until the upgrade, and the older ones have none on `city` after `dropIndex`.
