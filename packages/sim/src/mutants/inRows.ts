@@ -86,9 +86,9 @@ export const inRows: MutantsByName = {
   "update-erases-unknown-fields": {
     what: "an update by the older program erases the field that only the newer one knows",
     workload: "migrations",
-    in: "checked",
-    from: "value: restore(output.value)",
-    to: "value: output.value"
+    in: "rewritten",
+    from: "parts.restore(output)",
+    to: "output"
   },
   "upgrade-keeps-old-entries": {
     what: "an upgrade does not rewrite the rows that the index of a renamed field needs",
