@@ -1,7 +1,8 @@
 /** The dashboard's page. It is part of the package for npm, in a folder beside the program; in the sources it is an app. */
 import { existsSync, readdirSync, readFileSync } from "node:fs"
-import { extname } from "node:path"
+import { basename, extname } from "node:path"
 import { fileURLToPath } from "node:url"
+import { gunzipSync } from "node:zlib"
 
 const types: Readonly<Record<string, string>> = {
   ".css": "text/css; charset=utf-8",
@@ -16,9 +17,10 @@ export const dashboardFiles = () => {
   if (!existsSync(fileURLToPath(folder))) return undefined
   return async () =>
     new Map(
-      readdirSync(folder).map((name) => {
+      readdirSync(folder).map((file) => {
+        const name = basename(file, ".gz")
         const type = types[extname(name)] ?? "application/octet-stream"
-        return [name, { type, body: readFileSync(new URL(name, folder)) }]
+        return [name, { type, body: gunzipSync(readFileSync(new URL(file, folder))) }]
       })
     )
 }
