@@ -23,7 +23,7 @@ import { type Claim, Standby } from "./Standby.ts"
 import { Tenure } from "./Tenure.ts"
 import { checkEveryMs } from "./timing.ts"
 
-export interface HandoverOptions extends Pick<HandoverParts, "gate" | "openFolder"> {
+export interface HandoverOptions extends Pick<HandoverParts, "gate" | "isDurable" | "openFolder"> {
   /** The process takes the directory over from its last owner, so it is no newer container, and inherits the rank. */
   readonly wasGuest: boolean
 }

@@ -11,6 +11,8 @@ export interface HandoverParts {
   /** Its writes do not pass the gate. */
   readonly endpoint: BackupEndpoint
   readonly gate: WriteGate
+  /** The option `durable`: a commit is acknowledged only when the archive has it. */
+  readonly isDurable?: boolean
   readonly options: WriterOptions
   /** The rank of this database. The first call fixes it, with the number of the last log object. */
   readonly rankAt: (lastNumber: number) => string

@@ -32,7 +32,7 @@ export interface DirectoryBackupOptions
   readonly directory: string | undefined
   readonly embedded: EmbeddedStore
   /** Set with `restoreIfEmpty`. The writes of `connect` must then not pass the gate. */
-  readonly handsOver: Pick<HandoverOptions, "openFolder"> | undefined
+  readonly handsOver: Pick<HandoverOptions, "isDurable" | "openFolder"> | undefined
   /** Called twice a second. */
   readonly onReport: (report: BackupReport) => void
   /** The files of the reports cannot be used. It is called once for each cause. */

@@ -20,6 +20,12 @@ export interface BackupOptions extends ArchiveAccess {
    * be read. If several embedded databases have this option and one archive, only one of them accepts writes at a time.
    */
   readonly restoreIfEmpty?: boolean | undefined
+  /**
+   * A commit is acknowledged, and shown to reads, only when the archive has it. So a write takes the time of an upload,
+   * and fails while the archive is away. Raw writes are refused. It is for embedded databases, and includes
+   * `restoreIfEmpty`.
+   */
+  readonly durable?: boolean | undefined
 }
 
 export interface BackupStatus {

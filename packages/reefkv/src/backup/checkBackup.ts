@@ -17,17 +17,25 @@ const where = "open: backup"
 export const checkBackup = (options: BackupOptions, directory: string | undefined) => {
   // `checkOptions` would show a text, and a URL may contain credentials.
   if (typeof options === "string") throw errorIn(where, 'expected an object such as { to: "s3://bucket/prefix" }')
-  checkOptions(where, options, ["to", "keep", "interval", "restoreIfEmpty", "key", "oldKeys", "s3"])
-  const { interval = `${backupIntervalMs.default}ms`, keep = "30d", restoreIfEmpty = false, to, ...secrets } = options
+  checkOptions(where, options, ["to", "keep", "interval", "restoreIfEmpty", "durable", "key", "oldKeys", "s3"])
+  const {
+    durable = false,
+    interval = `${backupIntervalMs.default}ms`,
+    keep = "30d",
+    restoreIfEmpty = durable,
+    to,
+    ...secrets
+  } = options
   // With a variable that is not set, the program would run without a backup.
   if (typeof to !== "string" || to.trim() === "") {
     // An object, such as a URL, may contain credentials.
     const found = typeof to === "object" && to !== null ? "an object" : shown(to)
     throw errorIn(where, `to must be a folder or s3://bucket/prefix, this is ${found}`)
   }
-  if (typeof restoreIfEmpty !== "boolean") {
-    throw errorIn(where, `restoreIfEmpty must be true or false, this is ${shown(restoreIfEmpty)}`)
+  for (const [name, value] of Object.entries({ durable, restoreIfEmpty })) {
+    if (typeof value !== "boolean") throw errorIn(where, `${name} must be true or false, this is ${shown(value)}`)
   }
+  if (durable && !restoreIfEmpty) throw errorIn(where, "durable includes restoreIfEmpty, so that cannot be false")
   const keepMs = Math.round(millisOf(`${where}: keep`, keep, 1_000))
   const intervalMs = Math.round((typeof interval === "string" ? parseDuration(interval) : undefined) ?? Number.NaN)
   if (!isBackupInterval(intervalMs)) {
@@ -36,7 +44,7 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
   const location = continuousLocation(to, typeof directory === "string" && directory !== "" ? directory : undefined)
   if (Result.isFailure(location)) throw errorIn(where, location.failure.message)
   warnOfAccess(where, secrets, [location.success])
-  return { location: location.success, intervalMs, keepMs, restoreIfEmpty, secrets }
+  return { location: location.success, intervalMs, isDurable: durable, keepMs, restoreIfEmpty, secrets }
 }
 
 export type CheckedBackup = ReturnType<typeof checkBackup>

@@ -65,7 +65,14 @@ export const openWithBackup = async (
   readonly backupStatus: () => Promise<BackupStatus>
   readonly isStandby?: () => boolean
 }> => {
-  const { intervalMs, keepMs, location, restoreIfEmpty: mayRestore, secrets } = checkBackup(options, directory)
+  const {
+    intervalMs,
+    isDurable,
+    keepMs,
+    location,
+    restoreIfEmpty: mayRestore,
+    secrets
+  } = checkBackup(options, directory)
   const archive = await run(openLocation(location, secrets))
   const withPlan = Effect.provideService(Memory, plan)
   const tell = guarded(onEvent)
@@ -106,7 +113,7 @@ export const openWithBackup = async (
       keepDirectoryBackup({
         archive,
         connect: mayRestore ? Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded)) : connect,
-        handsOver: mayRestore ? { openFolder } : undefined,
+        handsOver: mayRestore ? { isDurable, openFolder } : undefined,
         directory,
         intervalMs,
         keepMs,
