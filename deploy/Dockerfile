@@ -1,7 +1,7 @@
 # Build the image with `docker build --file deploy/Dockerfile --tag reefkv .`
 #
 # Without arguments, a container runs a whole cluster for development and CI:
-#   docker run --rm --publish 2379:2379 --publish 20160:20160 reefkv
+#   docker run --rm --publish 127.0.0.1:2379:2379 --publish 127.0.0.1:20160:20160 reefkv
 # With arguments, it runs that command: `node …`, `scheduler …`, `store …` or `ctl …`. See compose.yaml.
 FROM node:24-bookworm-slim AS build
 WORKDIR /reefkv

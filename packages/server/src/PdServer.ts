@@ -66,7 +66,7 @@ export interface PdHandlers {
   readonly http: HttpHandler
 }
 
-/** The host names under which browsers may use the dashboard, besides those of the machine. */
+/** The host names under which browsers may use the port, besides those of the machine. */
 export const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => [
   options.host,
   ...(options.dashboard?.publicNames ?? []),
@@ -135,15 +135,19 @@ export const makePdHandlers = Effect.fnUntraced(function* (
 /** Listens, and applies the access rules. */
 export const openPdPort = Effect.fnUntraced(function* (
   handlers: PdHandlers,
-  { host, port }: PdServerOptions
+  options: PdServerOptions
 ): Effect.fn.Return<OnePort, ListenError, Scope.Scope> {
+  const { host, port } = options
   const access = yield* PortAccess
   const grpc = yield* makeGrpcServer({
     bindings: guardBindings(access, handlers.bindings),
     refusalOf: refusalOfCall(access),
     graceMs: PD_CLOSE_GRACE_MS
   })
-  const http = yield* makeHttpServer(guardHttp(access, handlers.http), { refusalOf: refusalOfCall(access) })
+  const http = yield* makeHttpServer(guardHttp(access, handlers.http), {
+    refusalOf: refusalOfCall(access),
+    hostNames: hostNamesOf(options)
+  })
   return yield* listen({ host, port, onGrpc: grpc.accept, onHttp: http.accept })
 })
 

@@ -46,7 +46,7 @@ import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { readiness } from "./monitoring/readiness.ts"
 import { makeGate } from "./port/gate.ts"
 import type { HttpHandler } from "./port/HttpServer.ts"
-import { formatAddress, isWildcard, listen, type OnePort, reachable } from "./port/OnePort.ts"
+import { formatAddress, isWildcard, listen, type OnePort, parseAddress, reachable } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
 import { apiVersionOf } from "./store/chooseApiVersion.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
@@ -174,7 +174,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
   const status =
     options.status === undefined
       ? undefined
-      : yield* makeStatusServer(options.status, (request) => statusHandler(request))
+      : yield* makeStatusServer(options.status, (request) => statusHandler(request), parseAddress(address)?.host)
   const statusAddress = status && statusAt(status, address, options.nodeAddress !== undefined)
 
   const nowMs = () => clock.currentTimeMillisUnsafe()

@@ -4,8 +4,10 @@
  */
 
 import { createHash, timingSafeEqual } from "node:crypto"
+import { hostname } from "node:os"
 import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
 import { type Codec, denokv, encode, terminalLine } from "@reefkv/wire"
+import { isPageOfUnknownHost } from "@reefkv/wire/internal"
 import { errorIn, KvError } from "../common/errors.ts"
 import type { Database } from "../Database.ts"
 import { DenoStore } from "./DenoStore.ts"
@@ -47,8 +49,13 @@ export const serveKvConnect = async (db: Database, options: KvConnectOptions = {
   const store = new DenoStore(db.raw)
   const databaseId = await store.id()
   const isAllowed = makeTokenCheck(token)
+  const hostNames = [hostname(), host]
 
   const respond = async (request: Request, response: Response): Promise<void> => {
+    const asked = "authority" in request ? request.authority : request.headers.host
+    if (isPageOfUnknownHost({ host: asked, origin: request.headers.origin }, hostNames)) {
+      throw new Refusal(403, `the host ${JSON.stringify(asked)} is not known: use the server's IP address`)
+    }
     const path = new URL(request.url ?? "/", "http://server").pathname
     if (request.method !== "POST") {
       response.setHeader("allow", "POST, OPTIONS")

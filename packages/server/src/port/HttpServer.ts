@@ -7,11 +7,13 @@
  * A response can be a stream that stays open. If its client reads too slowly, the connection is closed, and the client has to
  * connect again.
  *
- * An unknown client is refused before its body is received, and its connection is closed.
+ * An unknown client, or a web page under an unknown host name, is refused before its body is received, and its connection is closed.
  */
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from "node:http"
 import type { Socket } from "node:net"
+import { hostname } from "node:os"
 import { certificateNameOf } from "@reefkv/grpc"
+import { isPageOfUnknownHost } from "@reefkv/wire/internal"
 import { Cause, Effect, Exit, FiberSet, type Scope } from "effect"
 import type { Caller } from "../access/Clients.ts"
 import { parseTarget } from "./requestTarget.ts"
@@ -35,6 +37,8 @@ const HTTP_PIPELINED_MAX = 16
 export interface HttpServerOptions {
   /** Why the client of a request is not accepted; undefined: it is. */
   readonly refusalOf?: ((caller: Caller) => string | undefined) | undefined
+  /** The host names under which web pages may use the port, besides that of the machine. */
+  readonly hostNames?: ReadonlyArray<string>
   readonly idleMs?: number
   readonly greetingMs?: number
   readonly heldBytesMax?: number
@@ -154,6 +158,9 @@ export const callerOf = (headers: IncomingHttpHeaders, certificateName: string |
   }
 })
 
+export const unknownHostText = (host: string | undefined): string =>
+  `the host ${JSON.stringify(host)} is not known: use the server's IP address, or set server.advertise-addr to this name (for a node: node.dashboard-names)`
+
 /** What is left of HTTP_HELD_BYTES_MAX. */
 interface Room {
   bytes: number
@@ -222,6 +229,7 @@ export const makeHttpServer = Effect.fnUntraced(function* (
   {
     greetingMs = HTTP_GREETING_MS,
     heldBytesMax = HTTP_HELD_BYTES_MAX,
+    hostNames = [],
     idleMs = HTTP_IDLE_MS,
     refusalOf
   }: HttpServerOptions = {}
@@ -233,6 +241,7 @@ export const makeHttpServer = Effect.fnUntraced(function* (
   const unanswered = new WeakMap<Socket, number>()
   const room: Room = { bytes: heldBytesMax }
   const counters = { requests: 0, failures: 0 }
+  const knownNames = [hostname(), ...hostNames]
   const server = createServer((incoming, response) => {
     counters.requests++
     incoming.on("error", () => {})
@@ -245,7 +254,9 @@ export const makeHttpServer = Effect.fnUntraced(function* (
       socket.destroy()
       return
     }
-    const refusal = refusalOf?.(callerOf(incoming.headers, certificateNameOf(socket)))
+    const refusal = isPageOfUnknownHost(incoming.headers, knownNames)
+      ? unknownHostText(incoming.headers.host)
+      : refusalOf?.(callerOf(incoming.headers, certificateNameOf(socket)))
     if (refusal !== undefined) {
       // The connection's timer is not stopped, so it closes the connection of a client that does not read this.
       answer(response, json(refusal, 403), { connection: "close" })

@@ -26,10 +26,14 @@ const REGIONS_MAX = 10_240
 
 export const makeStatusServer = Effect.fnUntraced(function* (
   address: { readonly host: string; readonly port: number },
-  handler: HttpHandler
+  handler: HttpHandler,
+  advertisedHost: string = address.host
 ): Effect.fn.Return<OnePort, ListenError, Scope.Scope> {
   const access = yield* PortAccess
-  const http = yield* makeHttpServer(guardHttp(access, handler), { refusalOf: refusalOfCall(access) })
+  const http = yield* makeHttpServer(guardHttp(access, handler), {
+    refusalOf: refusalOfCall(access),
+    hostNames: [address.host, advertisedHost]
+  })
   return yield* listen({
     ...address,
     onHttp: http.accept,
