@@ -23,6 +23,26 @@ const rooms = (name, house, rows) =>
   )
 
 const roomRules = [
+  ...rooms("reefkv", "packages/reefkv/src", [
+    ["common"],
+    ["schemas", "counters", "locks", "backup"],
+    ["collections", "cluster"],
+    ["queues"],
+    ["live"],
+    ["database"],
+    ["open"],
+    ["betterAuth", "keyValueAdapters", "kvConnect", "simulation", "transfer"],
+    ["cli"],
+    ["internal"]
+  ]),
+  ...rooms("collections", "packages/reefkv/src/collections", [
+    ["definitions"],
+    ["contract", "keys", "shapes"],
+    ["rows"],
+    ["queries", "writes", "schemaChanges"],
+    ["lists", "bulk"],
+    ["tables"]
+  ]),
   ...rooms("raftstore", "packages/core/src/raftstore", [
     ["contract"],
     ["disk", "codec"],

@@ -53,7 +53,7 @@ test.each(["put", "(a)"])("the entry %s does not accept a test with a longer nam
   expect(problemsOf([result("put (a)", "refused")], [listed])).toContain("put (a)\n    fails: refused")
 })
 
-test("a test counts as changed if a file that it imports was rewritten", () => {
+test("a test counts as changed if a file that it imports was rewritten, but not if an internal name has moved", () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-released-"))
   const printWith = (text: string): string => {
     writeFileSync(join(folder, "rows.ts"), text)
@@ -62,6 +62,11 @@ test("a test counts as changed if a file that it imports was rewritten", () => {
   try {
     expect(printWith("1")).toBe(printWith("1"))
     expect(printWith("1")).not.toBe(printWith("2"))
+    const entry = 'import { open } from "../src/index.ts"\n'
+    const released = printWith(`import { a } from "../src/a.ts"\n${entry}`)
+    expect(printWith(`${entry}import { a } from "../src/rows/a.ts"\n`)).toBe(released)
+    expect(printWith(`${entry}import { b as a } from "../src/a.ts"\n`)).not.toBe(released)
+    expect(printWith(entry.replace("index", "open"))).not.toBe(printWith(entry))
   } finally {
     rmSync(folder, { recursive: true })
   }

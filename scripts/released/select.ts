@@ -50,8 +50,28 @@ export const publicTests = (tree: ReleaseTree): ReadonlyArray<ReleasedTest> =>
     .filter(({ sources }) => sources.some((source) => usesApi(tree, source)))
     .filter(({ sources }) => !sources.flatMap((source) => quotedPaths(tree, source)).some((path) => builder.test(path)))
 
-/** Equal for two workspaces if the test and its sources have the same bytes in both. */
+/**
+ * relink.ts finds an internal name wherever it is today, so the path of its import makes no difference. Neither does the position
+ * of that import, which the formatter sorts by path.
+ */
+const withoutInternalPaths = (text: string): string => {
+  const names: Array<string> = []
+  const rest = text.replace(
+    /^import (?:type )?\{([^}]*)\} from "((?:\.\.\/)+src\/[^"]+)"\n/gm,
+    (statement, list: string, path: string) => {
+      if (publicEntry.test(path)) return statement
+      names.push(...list.split(",").map((name) => name.trim().replace(/^type /, "")))
+      return ""
+    }
+  )
+  return `${names.sort()}\n${rest}`
+}
+
+/** Equal for two workspaces if the test and its sources have the same bytes in both, apart from the paths of internal imports. */
 export const fingerprint = (folder: string, { sources }: ReleasedTest): string =>
   sources
-    .map((file) => `${file} ${existsSync(join(folder, file)) && Bun.hash(readFileSync(join(folder, file)))}`)
+    .map((file) => {
+      const path = join(folder, file)
+      return `${file} ${existsSync(path) && Bun.hash(withoutInternalPaths(readFileSync(path, "latin1")))}`
+    })
     .join()

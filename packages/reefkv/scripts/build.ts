@@ -133,7 +133,7 @@ if (existsSync(target)) rmSync(target, { recursive: true })
 mkdirSync(target, { recursive: true })
 await bundle({
   entries: [...entries.map(([, source]) => join(home, source)), join(home, command)],
-  workers: [join(home, "src/cluster/nodeWorker.ts"), join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")],
+  workers: [join(home, "src/nodeWorker.ts"), join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")],
   target,
   version,
   external: [rocksdb, betterAuth]

@@ -10,7 +10,7 @@ import { accessInTransaction, accessToDatabase } from "./betterAuth/Access.ts"
 import { type Models, modelsOf } from "./betterAuth/Model.ts"
 import { methodsOf } from "./betterAuth/methods.ts"
 import { errorIn } from "./common/errors.ts"
-import type { Database } from "./Database.ts"
+import type { Database } from "./database/Database.ts"
 
 const config: AdapterFactoryConfig = {
   adapterId: "reefkv",

@@ -13,20 +13,9 @@ export type {
 } from "@reefkv/client/facade"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
 export type { IndexFault, IndexReport } from "@reefkv/format/internal"
-export type { ArchiveAccess, BackupProgress, Backups, S3Credentials } from "./BackupCalls.ts"
-export type { BackupOptions, BackupStatus } from "./backup/BackupOptions.ts"
+export type { ArchiveAccess, BackupProgress, Backups, S3Credentials } from "./backup/BackupCalls.ts"
+export type { BackupOptions } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
-export {
-  type Collection,
-  type CollectionOptions,
-  collection,
-  type InputOf,
-  type RowKeyOf,
-  type RowOf,
-  unchecked
-} from "./collections/Collection.ts"
-export type { DowngradeOptions } from "./collections/changeVersion.ts"
-export type { IndexableField, IndexOn } from "./collections/IndexOn.ts"
 export type {
   FindOptions,
   IndexListOptions,
@@ -35,7 +24,7 @@ export type {
   ListOptions,
   Page,
   WritableList
-} from "./collections/List.ts"
+} from "./collections/contract/List.ts"
 export type {
   CopyOptions,
   LiveTable,
@@ -47,7 +36,19 @@ export type {
   TableReader,
   ValuesOf,
   WatchOptions
-} from "./collections/Table.ts"
+} from "./collections/contract/Table.ts"
+export {
+  type Collection,
+  type CollectionOptions,
+  collection,
+  type InputOf,
+  type RowKeyOf,
+  type RowOf,
+  unchecked
+} from "./collections/definitions/Collection.ts"
+export type { IndexableField, IndexOn } from "./collections/definitions/IndexOn.ts"
+export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
+export type { BackupStatus } from "./common/BackupStatus.ts"
 export type { Duration } from "./common/duration.ts"
 export {
   CollectionError,
@@ -57,12 +58,12 @@ export {
   type KvErrorReason
 } from "./common/errors.ts"
 export type { DatabaseEvent } from "./common/events.ts"
-export type { AddOptions } from "./counters.ts"
-export type { Database, DatabaseTransaction } from "./Database.ts"
-export type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
+export type { AddOptions } from "./counters/counters.ts"
+export type { Database, DatabaseTransaction } from "./database/Database.ts"
+export type { DatabaseSnapshot } from "./live/DatabaseSnapshot.ts"
 export type { LiveOptions } from "./live/LiveOptions.ts"
-export type { Lease, LockOptions } from "./lock.ts"
-export { type ConnectOptions, connect, type OpenOptions, open, type TlsOptions } from "./open.ts"
+export type { Lease, LockOptions } from "./locks/lock.ts"
+export { type ConnectOptions, connect, type OpenOptions, open, type TlsOptions } from "./open/open.ts"
 export type { Job } from "./queues/Attempt.ts"
 export type { ConsumeOptions, Consumer } from "./queues/consume.ts"
 export type { QueueCounts } from "./queues/counts.ts"

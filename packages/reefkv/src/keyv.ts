@@ -2,12 +2,12 @@
 
 import { warnOfUnknown } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
-import { collection, unchecked } from "./collections/Collection.ts"
-import type { PutOptions } from "./collections/Table.ts"
+import type { PutOptions } from "./collections/contract/Table.ts"
+import { collection, unchecked } from "./collections/definitions/Collection.ts"
 import { msMax } from "./common/duration.ts"
 import { errorIn } from "./common/errors.ts"
-import type { Database } from "./Database.ts"
-import { deletePrefix } from "./stringKeys.ts"
+import type { Database } from "./database/Database.ts"
+import { deletePrefix } from "./keyValueAdapters/stringKeys.ts"
 
 export interface KeyvStoreOptions {
   /** The collection for the entries. Default `"keyv"`. */

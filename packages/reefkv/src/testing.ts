@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { type Duration, millisOf } from "./common/duration.ts"
 import { KvError } from "./common/errors.ts"
-import type { Database } from "./Database.ts"
-import { embeddedOf } from "./embeddedOf.ts"
-import { inMemory, type OpenOptions, open } from "./open.ts"
+import type { Database } from "./database/Database.ts"
+import { embeddedOf } from "./database/embeddedOf.ts"
+import { inMemory, type OpenOptions, open } from "./open/open.ts"
 
 export type {
   FaultOptions,

@@ -4,16 +4,16 @@
 
 import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
 import { rowsOf } from "@reefkv/format"
-import { collection, unchecked } from "./collections/Collection.ts"
-import { packedKey } from "./collections/rowKeys.ts"
-import type { PutOptions } from "./collections/Table.ts"
+import type { PutOptions } from "./collections/contract/Table.ts"
+import { collection, unchecked } from "./collections/definitions/Collection.ts"
+import { packedKey } from "./collections/keys/rowKeys.ts"
 import { msMax } from "./common/duration.ts"
 import { errorIn, KvError } from "./common/errors.ts"
-import { compoundWriteOf } from "./compoundWrite.ts"
-import type { Database, DatabaseTransaction } from "./Database.ts"
-import { type ConnectOptions, connect, open } from "./open.ts"
-import { deletePrefix } from "./stringKeys.ts"
-import { mountAdvice, UnnamedMount } from "./unnamedMounts.ts"
+import { compoundWriteOf } from "./database/compoundWrite.ts"
+import type { Database, DatabaseTransaction } from "./database/Database.ts"
+import { deletePrefix } from "./keyValueAdapters/stringKeys.ts"
+import { mountAdvice, UnnamedMount } from "./keyValueAdapters/unnamedMounts.ts"
+import { type ConnectOptions, connect, open } from "./open/open.ts"
 
 export interface DriverOptions {
   /**

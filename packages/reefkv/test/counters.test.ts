@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
-import { makeDatabase } from "../src/Database.ts"
+import { makeDatabase } from "../src/database/Database.ts"
 import { KvError } from "../src/index.ts"
 import { notOnTikv } from "./tikv/target.ts"
 import { virtualStore } from "./virtualStore.ts"

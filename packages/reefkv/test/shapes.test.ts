@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
-import { Shapes } from "../src/collections/shapes.ts"
-import { readShape } from "../src/collections/storedShape.ts"
+import { Shapes } from "../src/collections/shapes/shapes.ts"
+import { readShape } from "../src/collections/shapes/storedShape.ts"
 import { realClock } from "../src/common/Clock.ts"
-import { makeDatabase } from "../src/Database.ts"
+import { makeDatabase } from "../src/database/Database.ts"
 import { collection, unchecked } from "../src/index.ts"
 
 test("the first writes of a collection, many at once in two processes, store its shape once", async () => {

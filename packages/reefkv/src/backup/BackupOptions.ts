@@ -1,5 +1,5 @@
-import type { ArchiveAccess } from "../BackupCalls.ts"
 import type { Duration } from "../common/duration.ts"
+import type { ArchiveAccess } from "./BackupCalls.ts"
 
 /** The option `backup` of `open`. */
 export interface BackupOptions extends ArchiveAccess {
@@ -26,24 +26,4 @@ export interface BackupOptions extends ArchiveAccess {
    * `restoreIfEmpty`.
    */
   readonly durable?: boolean | undefined
-}
-
-export interface BackupStatus {
-  /** The folder or `s3://bucket/prefix`. */
-  readonly to: string
-  /**
-   * - `restoring`: `restoreIfEmpty` is filling the cluster.
-   * - `starting`: the writer is looking for its place in the archive.
-   * - `base`: the writer is copying all data.
-   * - `following`: the writer sends each change.
-   * - `failing`: the writer cannot go on, and retries.
-   * - `stopped`: no process runs the writer.
-   */
-  readonly state: "restoring" | "starting" | "base" | "following" | "failing" | "stopped"
-  /** How far the archive is behind the database, in milliseconds. */
-  readonly lagMs: number
-  /** The periods that `restore` accepts for `at`, oldest first. Between two periods the archive has a gap. */
-  readonly restorable: ReadonlyArray<{ readonly from: Date; readonly until: Date }>
-  /** What is wrong and what to do, if the backup stands still. */
-  readonly problem?: string
 }

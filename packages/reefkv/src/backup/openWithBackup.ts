@@ -19,11 +19,12 @@ import { runCall } from "@reefkv/client/parts"
 import { terminalLine } from "@reefkv/wire"
 import { Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
 import { Effect } from "effect"
+import type { BackupStatus } from "../common/BackupStatus.ts"
 import { codeOf } from "../common/codeOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
 import { guarded, type OnEvent } from "../common/events.ts"
 import { BackupAlarm, statusOf } from "./BackupAlarm.ts"
-import type { BackupOptions, BackupStatus } from "./BackupOptions.ts"
+import type { BackupOptions } from "./BackupOptions.ts"
 import { checkBackup } from "./checkBackup.ts"
 
 type Store = Awaited<ReturnType<typeof open>>

@@ -1,9 +1,9 @@
 /** `open` without the option `backup`, of a directory that has had a continuous backup. Other directories never load this file. */
 import { markUnattended, readReports } from "@reefkv/backup/internal/reports"
 import { backupAsOf } from "@reefkv/wire/internal/backupReport"
+import type { BackupStatus } from "../common/BackupStatus.ts"
 import { errorIn } from "../common/errors.ts"
 import { mainReport, statusOf } from "./BackupAlarm.ts"
-import type { BackupStatus } from "./BackupOptions.ts"
 
 /**
  * If this process owns the directory, no writer runs. That is saved, so `ctl status` and the other processes see it at once.

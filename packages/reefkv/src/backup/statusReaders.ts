@@ -4,8 +4,8 @@ import { join } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import type { PdClient } from "@reefkv/client/internal"
+import type { BackupStatus } from "../common/BackupStatus.ts"
 import type { OnEvent } from "../common/events.ts"
-import type { BackupStatus } from "./BackupOptions.ts"
 
 export type ReadBackupStatus = () => Promise<BackupStatus | undefined>
 

@@ -1,8 +1,8 @@
 /** The events of a backup whose writer runs elsewhere: in the leader of the schedulers, in another process, or nowhere. */
 import { realTimers } from "@reefkv/client/parts"
+import type { BackupStatus } from "../common/BackupStatus.ts"
 import { guarded, type OnEvent } from "../common/events.ts"
 import { BackupAlarm } from "./BackupAlarm.ts"
-import type { BackupStatus } from "./BackupOptions.ts"
 
 const checkEveryMs = 2_000
 /** A cluster has no leader for some seconds of an election. A status that stays unreadable is reported once. */

@@ -1,5 +1,6 @@
 /** Where a method of the adapter runs: in a snapshot or transaction of its own, or in the transaction that better-auth has begun. */
-import type { Database, DatabaseTransaction, TableReader } from "../index.ts"
+import type { TableReader } from "../collections/contract/Table.ts"
+import type { Database, DatabaseTransaction } from "../database/Database.ts"
 import type { Id, Model, Models, Row } from "./Model.ts"
 import { asViolation } from "./violations.ts"
 

@@ -3,7 +3,7 @@
  * call leaves nothing in a transaction that continues. The checks rely on serializable isolation.
  */
 import { errorIn } from "../common/errors.ts"
-import type { DatabaseTransaction } from "../index.ts"
+import type { DatabaseTransaction } from "../database/Database.ts"
 import { comparable, compare, oneOf } from "./conditions.ts"
 import { findRows } from "./findRows.ts"
 import type { Fields, Id, Model, Reference, Row } from "./Model.ts"

@@ -3,8 +3,8 @@ import { tlsFlags, tlsOf, tokenFlag } from "@reefkv/ctl"
 import { expandHome, StartError } from "@reefkv/process"
 import { Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { serveKvConnect } from "../kvConnect.ts"
-import { connect, open } from "../open.ts"
+import { serveKvConnect } from "../kvConnect/serve.ts"
+import { connect, open } from "../open/open.ts"
 
 const flags = {
   pd: Flag.String("pd").pipe(

@@ -1,10 +1,10 @@
 /** Gives `ctl` and the dashboard the calls of a queue. None of them reads the value of a message, so they need no definition. */
 import type { OpenQueueControl } from "@reefkv/process/internal"
-import { unchecked } from "../collections/Collection.ts"
+import { unchecked } from "../collections/definitions/Collection.ts"
 import { makeWarn } from "../common/events.ts"
 import { refuseWhileRestoring } from "../common/isRestoring.ts"
-import { makeDatabase } from "../Database.ts"
-import { clusterLeaseMs, embeddedLeaseMs } from "../open.ts"
+import { makeDatabase } from "../database/Database.ts"
+import { clusterLeaseMs, embeddedLeaseMs } from "../open/open.ts"
 import { queue } from "../queues/queue.ts"
 
 export const openQueueControl: OpenQueueControl = async ({ isEmbedded, store }, name) => {

@@ -12,8 +12,8 @@ import type { OnEvent } from "../common/events.ts"
 import { answerFor, withoutFunction } from "./credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 
-/** Beside this file: in the sources, and in the package. */
-const programs = ["./nodeWorker.ts", "./nodeWorker.js"]
+/** Where the thread's entry is in the package, and in the sources. */
+const programs = ["./nodeWorker.js", "../nodeWorker.ts"]
 /** Far above the time that a store takes by default to hand over its leaders. Then the thread is ended as by a crash. */
 const stopTimeoutMs = 60_000
 

@@ -2,7 +2,7 @@
 
 import { shown, textOf } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
-import type { BackupStatus } from "../backup/BackupOptions.ts"
+import type { BackupStatus } from "./BackupStatus.ts"
 import type { CollectionError, KvError } from "./errors.ts"
 
 interface JobFailure {

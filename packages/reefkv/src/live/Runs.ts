@@ -1,9 +1,9 @@
 /** Runs the functions of live queries, each on a new snapshot, and only a bounded number at a time. */
 import type { ByteStore } from "@reefkv/client/facade"
-import type { Shapes } from "../collections/shapes.ts"
+import type { Shapes } from "../collections/shapes/shapes.ts"
 import type { Clock } from "../common/Clock.ts"
 import { errorIn } from "../common/errors.ts"
-import type { DatabaseSnapshot } from "../DatabaseSnapshot.ts"
+import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
 import type { Dependencies } from "./Dependencies.ts"
 import { Feeds } from "./Feeds.ts"
 import type { QueryContext } from "./QueryContext.ts"

@@ -2,9 +2,9 @@
 
 import type { ByteStore } from "@reefkv/client/facade"
 import type { QueueKey } from "@reefkv/format/internal"
-import type { Collection } from "../collections/Collection.ts"
-import type { Shapes } from "../collections/shapes.ts"
-import type { TableReader } from "../collections/Table.ts"
+import type { TableReader } from "../collections/contract/Table.ts"
+import type { Collection } from "../collections/definitions/Collection.ts"
+import type { Shapes } from "../collections/shapes/shapes.ts"
 import type { Background } from "../common/Background.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { Transact } from "./queue.ts"

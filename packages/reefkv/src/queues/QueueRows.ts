@@ -20,7 +20,7 @@ import {
   type Slot,
   serialOf
 } from "@reefkv/format/internal"
-import type { Table } from "../collections/Table.ts"
+import type { Table } from "../collections/contract/Table.ts"
 import type { Messages, QueueTransaction } from "./queue.ts"
 
 export type Stored = readonly [key: QueueKey, message: Message]

@@ -1,7 +1,7 @@
 /** The queues of one database: what their senders and consumers share, and their end when the database closes. */
 import type { WriteQueue } from "@reefkv/client/internal"
 import { textOf } from "@reefkv/format"
-import type { TransactionAccess } from "../collections/transactionAccess.ts"
+import type { TransactionAccess } from "../collections/tables/transactionAccess.ts"
 import { Alarm } from "../common/Alarm.ts"
 import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"

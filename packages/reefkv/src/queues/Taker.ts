@@ -17,9 +17,9 @@ import {
   queueKeys,
   serialOf
 } from "@reefkv/format/internal"
-import { makeTable } from "../collections/makeTable.ts"
-import type { Shapes } from "../collections/shapes.ts"
-import { transactionAccess } from "../collections/transactionAccess.ts"
+import type { Shapes } from "../collections/shapes/shapes.ts"
+import { makeTable } from "../collections/tables/makeTable.ts"
+import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { errorIn } from "../common/errors.ts"
 import type { DatabaseEvent } from "../common/events.ts"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"

@@ -14,7 +14,7 @@ import {
   type QueueKey,
   stateOf
 } from "@reefkv/format/internal"
-import type { TableReader } from "../collections/Table.ts"
+import type { TableReader } from "../collections/contract/Table.ts"
 import { PageSize } from "../common/PageSize.ts"
 import type { QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"

@@ -3,11 +3,11 @@
  * version are welcome, and the shape only says which one the newer of them use.
  */
 import { decodeValue, type Row } from "@reefkv/format"
-import { forEachRow } from "../collections/forEachRow.ts"
-import { outlastLease, type ShapeWork } from "../collections/ShapeWork.ts"
-import type { AnyCollection, Shapes } from "../collections/shapes.ts"
-import { updateShape } from "../collections/storedShape.ts"
-import { writeRow } from "../collections/writeRow.ts"
+import { writeRow } from "../collections/rows/writeRow.ts"
+import { forEachRow } from "../collections/schemaChanges/forEachRow.ts"
+import { outlastLease, type ShapeWork } from "../collections/schemaChanges/ShapeWork.ts"
+import type { AnyCollection, Shapes } from "../collections/shapes/shapes.ts"
+import { updateShape } from "../collections/shapes/storedShape.ts"
 import { olderForm } from "../schemas/olderForm.ts"
 import { oldestVersionOf, upgraded, type Versioned } from "../schemas/upgraded.ts"
 import { encoded } from "../schemas/validated.ts"

@@ -1,6 +1,6 @@
 /** Pauses and resumes a queue, and reports its state. The pause is one row, which consumers read when they take messages. */
 import { msOf, type Pause, type QueueKey, queueKeys } from "@reefkv/format/internal"
-import type { Table } from "../collections/Table.ts"
+import type { Table } from "../collections/contract/Table.ts"
 import { countMessages, oldestDueMs, type QueueCounts } from "./counts.ts"
 import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"

@@ -12,7 +12,7 @@ import {
   shown,
   stateOf
 } from "@reefkv/format/internal"
-import type { Shapes } from "../collections/shapes.ts"
+import type { Shapes } from "../collections/shapes/shapes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { freshIn } from "../schemas/rewritten.ts"

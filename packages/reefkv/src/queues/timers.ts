@@ -1,6 +1,6 @@
 /** Sends the occurrences of a queue's schedules when they are due. */
 import { msOf, type QueueKey } from "@reefkv/format/internal"
-import type { Collection } from "../collections/Collection.ts"
+import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Alarm } from "../common/Alarm.ts"
 import { overlapMs } from "./Bookmarks.ts"
 import { reportFailure } from "./QueueHost.ts"

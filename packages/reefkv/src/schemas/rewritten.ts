@@ -14,7 +14,7 @@ import { paired } from "./Pair.ts"
 import { isUnchecked, mayTransform, type Schema } from "./parts.ts"
 import { needsBase, transformsOf, unknownsCheckOf, unknownsIn } from "./quickChecks.ts"
 import { changesNothing, outputOf, type Run, runOf } from "./runs.ts"
-import { transformedOnce, withWayOut } from "./selfChanging/transformedOnce.ts"
+import { explainIndexError, transformedOnce } from "./selfChanging/transformedOnce.ts"
 import { awaited, type Steps } from "./steps.ts"
 import { split } from "./unknownParts.ts"
 import { type Path, validatedNow } from "./validated.ts"
@@ -90,7 +90,7 @@ export function* rewritten(
     const keeps = fresh !== true && mayTransform(source.schema)
     if (run.refusal !== undefined) {
       if (hasSample) return undefined
-      throw keeps ? withWayOut(run.refusal, stored, given, fresh, details) : run.refusal
+      throw keeps ? explainIndexError(run.refusal, stored, given, fresh, details) : run.refusal
     }
     const write = { computes, details, given, isOpaque, isPut, onKept, passed, row, schema }
     const output =

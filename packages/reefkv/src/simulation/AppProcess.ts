@@ -7,7 +7,7 @@
  */
 import { Host, type Rng } from "@reefkv/sim-world/internal"
 import { KvError } from "../common/errors.ts"
-import type { Database } from "../Database.ts"
+import type { Database } from "../database/Database.ts"
 import { errorName, errorText, isError } from "./describeValue.ts"
 import { Incarnation, type Owner, passingReasons, type Surroundings } from "./Incarnation.ts"
 import { narrated } from "./narrated.ts"

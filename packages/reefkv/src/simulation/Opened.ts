@@ -4,9 +4,9 @@
  * world, because only the first run may call it.
  */
 
-import type { CommonOptions } from "../CommonOptions.ts"
 import { KvError } from "../common/errors.ts"
-import type { Database } from "../Database.ts"
+import type { Database } from "../database/Database.ts"
+import type { CommonOptions } from "../open/CommonOptions.ts"
 import { Driver } from "./Driver.ts"
 import { Incarnation } from "./Incarnation.ts"
 import { narrated } from "./narrated.ts"

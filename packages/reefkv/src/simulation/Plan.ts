@@ -2,10 +2,10 @@
 import { checkOptions } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
 import type { Cluster } from "@reefkv/sim-world/internal"
-import type { CommonOptions } from "../CommonOptions.ts"
 import { millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
-import { clusterLeaseMs } from "../open.ts"
+import type { CommonOptions } from "../open/CommonOptions.ts"
+import { clusterLeaseMs } from "../open/open.ts"
 import type { FaultOptions, ProcessFunction, SimulateOptions } from "./SimulateOptions.ts"
 
 export type FaultKind = keyof FaultOptions

@@ -1,8 +1,8 @@
 /** The options and the result of `simulate`. */
 
-import type { CommonOptions } from "../CommonOptions.ts"
 import type { Duration } from "../common/duration.ts"
-import type { Database } from "../Database.ts"
+import type { Database } from "../database/Database.ts"
+import type { CommonOptions } from "../open/CommonOptions.ts"
 
 /** The second argument of every function that `simulate` runs. */
 export interface ProcessContext<State = undefined> {

@@ -4,7 +4,7 @@
  */
 import { type Duration, millisOf } from "../common/duration.ts"
 import { KvError } from "../common/errors.ts"
-import type { Database } from "../Database.ts"
+import type { Database } from "../database/Database.ts"
 import type { Job } from "../queues/Attempt.ts"
 import { type Consumer, defaultLease } from "../queues/consume.ts"
 import type { Messages } from "../queues/queue.ts"

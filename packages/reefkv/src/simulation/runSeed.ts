@@ -5,7 +5,7 @@
  */
 import { inspect, types } from "node:util"
 import { Livelock } from "@reefkv/sim-world/internal"
-import { loadIndexCheck } from "../collections/loadIndexCheck.ts"
+import { loadIndexCheck } from "../collections/schemaChanges/loadIndexCheck.ts"
 import { loadCronLibrary } from "../queues/cron.ts"
 import { AppProcess, hasPassingCause, type Main, type Role } from "./AppProcess.ts"
 import { Driver, Failure } from "./Driver.ts"

@@ -1,6 +1,6 @@
 /** What the readers of JSON Lines and CSV give to an import. */
 import type { KeyPart } from "@reefkv/format"
-import type { AnyCollection } from "../collections/Collection.ts"
+import type { AnyCollection } from "../collections/definitions/Collection.ts"
 
 /** The file or a flag is wrong. The message is a sentence for the user. `fileLine` is undefined if no line is to blame. */
 export class BadInput extends Error {

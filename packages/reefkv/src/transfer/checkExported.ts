@@ -5,7 +5,7 @@
  */
 import { copyOf, shown, shownPath } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import type { AnyCollection } from "../collections/Collection.ts"
+import type { AnyCollection } from "../collections/definitions/Collection.ts"
 import { isEqual } from "../schemas/compare.ts"
 import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
 import { elementIn, fieldIn, type Outline } from "../schemas/Outline.ts"

@@ -12,10 +12,10 @@ import {
   tuplesWith,
   unpackKey
 } from "@reefkv/format/internal"
-import type { AnyCollection } from "../collections/Collection.ts"
-import { checkFit } from "../collections/fitShape.ts"
-import { readValue } from "../collections/readValue.ts"
-import { readShape } from "../collections/storedShape.ts"
+import type { AnyCollection } from "../collections/definitions/Collection.ts"
+import { readValue } from "../collections/rows/readValue.ts"
+import { checkFit } from "../collections/shapes/fitShape.ts"
+import { readShape } from "../collections/shapes/storedShape.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
 import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"

@@ -1,7 +1,7 @@
 /** What a schema says about the types in a file, which has only text or JSON. */
 import type { CellType } from "@reefkv/ctl/internal"
 import { shownPath } from "@reefkv/format"
-import type { AnyCollection } from "../collections/Collection.ts"
+import type { AnyCollection } from "../collections/definitions/Collection.ts"
 import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
 import { anything, elementIn, fieldIn, type Option, type Outline, variantsOf } from "../schemas/Outline.ts"
 import { isFields } from "../schemas/withDefaults.ts"

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs"
 import { resolve } from "node:path"
 import { pathToFileURL } from "node:url"
 import { shown, textOf } from "@reefkv/format"
-import type { AnyCollection } from "../collections/Collection.ts"
+import type { AnyCollection } from "../collections/definitions/Collection.ts"
 import { isFields } from "../schemas/withDefaults.ts"
 import { BadInput } from "./FileRow.ts"
 

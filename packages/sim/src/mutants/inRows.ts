@@ -60,7 +60,7 @@ export const inRows: MutantsByName = {
   "filling-does-not-wait": {
     what: "an index is filled while other processes still write without knowing it",
     workload: "indexes",
-    in: "fillIndexes",
+    in: "backfill",
     from: "await outlastLease(work)"
   },
   "dropping-does-not-wait": {
@@ -94,7 +94,7 @@ export const inRows: MutantsByName = {
     what: "an upgrade does not rewrite the rows that the index of a renamed field needs",
     workload: "migrations",
     in: "refreshRows",
-    from: "await refreshRow(txn, shapes, definition, packed, row)",
+    from: "await reindexRow(txn, shapes, definition, packed, row)",
     to: "[]"
   },
   "downgrade-unannounced": {

@@ -140,7 +140,7 @@ function* evidenceFor({ before, fresh, input, run, schema }: Write, kept: Array<
 }
 
 /** The schema may refuse its own output, such as a hash that is longer than any password. Other errors are returned as they are. */
-export const withWayOut = (
+export const explainIndexError = (
   error: CollectionError,
   stored: unknown,
   given: unknown,

@@ -6,7 +6,7 @@ import { mergeTiming } from "../../../../embedded/src/host/SmallRegions.ts"
 import { defaults } from "../../../../engine-sqlite/src/options.ts"
 import { shrinkLimits } from "../../../../engine-sqlite/src/space/DataReclaimer.ts"
 import { defaultStorageConfig } from "../../../../storage/src/index.ts"
-import { expiryTiming } from "../../../src/collections/deleteExpired.ts"
+import { expiryTiming } from "../../../src/collections/rows/deleteExpired.ts"
 
 const kib = 1024
 

@@ -1,0 +1,148 @@
+/** `db.backup` and `db.restore`. It is imported by their first call. */
+
+import { resolve } from "node:path"
+import {
+  absoluteLocation,
+  type BackupEndpoint,
+  backUp,
+  connectEndpoint,
+  embeddedEndpoint,
+  type Moment,
+  openContinuous,
+  parseLocation,
+  restore,
+  restoreAt,
+  type ShownProgress,
+  tellingSilence
+} from "@reefkv/backup/internal"
+import type { Kv, NetworkClientOptions } from "@reefkv/client"
+import type { EmbeddedStore } from "@reefkv/client/embedded"
+import { checkOptions, endpointsOf, warnOfArgument, withSecurity } from "@reefkv/client/internal"
+import { runCall } from "@reefkv/client/parts"
+import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
+import { Effect, Result, type Scope } from "effect"
+import { codeOf } from "../common/codeOf.ts"
+import { errorIn, KvError } from "../common/errors.ts"
+import type { Backups, CallOptions } from "./BackupCalls.ts"
+import { warnOfAccess } from "./warnOfAccess.ts"
+
+/** Regions at the same time. The work shares its thread with the program. */
+const jobs = 2
+const callOptionNames = ["key", "oldKeys", "s3", "onProgress"]
+
+type Work<A> = Effect.Effect<A, KvError | Error, Scope.Scope>
+
+const pathOf = (where: string, path: unknown): string => {
+  if (typeof path === "string" && path !== "") return path
+  throw errorIn(where, `expected the path of a folder, this is ${path === "" ? "empty" : typeof path}`)
+}
+
+const locationOf = (where: string, text: unknown): string => {
+  const parsed = parseLocation(pathOf(where, text), "manual")
+  if (Result.isFailure(parsed)) throw errorIn(where, parsed.failure.message)
+  return absoluteLocation(parsed.success)
+}
+
+/** The options that both calls have. The archive checks the keys and `s3`. */
+const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions) => {
+  if (onProgress !== undefined && typeof onProgress !== "function") {
+    throw errorIn(where, `onProgress must be a function, this is ${typeof onProgress}`)
+  }
+  const progressOf = (_label: string, step: "check-base" | "base"): ShownProgress => ({
+    show: (done, total, note) => onProgress?.({ step, done, total, note }),
+    end: () => {}
+  })
+  return { access: { key, oldKeys, s3 }, jobs, progressOf }
+}
+
+const momentOf = (at: unknown): Moment | undefined => {
+  if (at === undefined || (typeof at === "bigint" && at >= 0n && at <= TIMESTAMP_MAX)) return at
+  if (at instanceof Date && at.getTime() >= 0) return at.getTime()
+  const found =
+    at instanceof Date ? "an invalid Date, or one before 1970" : typeof at === "bigint" ? "out of range" : typeof at
+  throw errorIn("restore", `at must be a Date, or a timestamp as a bigint, this is ${found}`)
+}
+
+const dateOf = (timestamp: bigint): Date => new Date(physicalMsOf(timestamp))
+
+const ifAny = (leftOut: ReadonlyArray<string>) => (leftOut.length > 0 ? { leftOut } : {})
+
+const kvErrorOf = (where: string, error: Error): KvError => {
+  if (error instanceof KvError) return error
+  return errorIn(
+    where,
+    error.message,
+    "reason" in error && error.reason === "unavailable" ? "unavailable" : "refused",
+    codeOf(error)
+  )
+}
+
+/** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */
+const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backups => {
+  const run = <A>(where: string, given: Work<A>, { onProgress }: CallOptions): Promise<A> => {
+    const work = tellingSilence(given, (note) => onProgress?.({ step: "wait", done: 0, total: 1, note }))
+    const closed = () => errorIn(where, "the database is closed", "closed")
+    if (closing.aborted) return Promise.reject(closed())
+    const untilClosed = Effect.callback<never, KvError>((resume, signal) =>
+      closing.addEventListener("abort", () => resume(Effect.fail(closed())), { signal })
+    )
+    return runCall(
+      Effect.mapError(Effect.raceFirst(untilClosed, Effect.scoped(work)), (error) => kvErrorOf(where, error))
+    )
+  }
+  return {
+    backup: async (to, options = {}) => {
+      checkOptions("backup", options, ["since", ...callOptionNames])
+      const since = options.since === undefined ? undefined : locationOf("backup: since", options.since)
+      const settings = { ...settingsOf("backup", options), folder: locationOf("backup", to), since, keepHours: 0 }
+      warnOfAccess("backup", options, [settings.folder, since])
+      const { bytes, items, left_out, timestamp } = await run("backup", backUp(endpoint, settings), options)
+      return { keys: items, bytes, timestamp: BigInt(timestamp), ...ifAny(left_out) }
+    },
+    restore: async (from, options = {}) => {
+      checkOptions("restore", options, ["at", "progressDir", ...callOptionNames])
+      const given = options.progressDir ?? undefined
+      const progressDir = given === undefined ? undefined : resolve(pathOf("restore: progressDir", given))
+      const settings = { ...settingsOf("restore", options), folder: locationOf("restore", from), progressDir }
+      const at = momentOf(options.at)
+      const work = Effect.gen(function* () {
+        const archive = yield* openContinuous(settings.folder, settings.access, at)
+        if (archive === undefined) {
+          const { keys, left_out } = yield* restore(endpoint, settings)
+          return { keys, ...ifAny(left_out) }
+        }
+        if (progressDir !== undefined) warnOfArgument("restore", "progressDir is not used for a continuous backup")
+        const { completeUntil, damaged, keys, leftOut, rawTimestamp, timestamp } = yield* restoreAt(
+          archive,
+          yield* endpoint,
+          {
+            at,
+            jobs,
+            onProgress: options.onProgress
+          }
+        )
+        return {
+          keys,
+          at: dateOf(timestamp),
+          rawKeysAt: dateOf(rawTimestamp),
+          completeUntil: dateOf(completeUntil),
+          ...(damaged.length > 0 && { damaged }),
+          ...ifAny(leftOut)
+        }
+      })
+      return await run("restore", work, options)
+    }
+  }
+}
+
+export const embeddedBackups = (
+  { client: raw, embedded, txnClient: txn }: Kv & { readonly embedded: EmbeddedStore },
+  closing: AbortSignal
+): Backups => backupsOf(embeddedEndpoint({ raw, txn }, embedded), closing)
+
+/** `options` are those of the database's client, which warns of its certificates already. */
+export const clusterBackups = (options: NetworkClientOptions, closing: AbortSignal): Backups => {
+  const { apiVersion, endpoints, keyspace = apiVersion === "V2" ? "DEFAULT" : undefined } = options
+  const connecting = connectEndpoint({ endpoints: endpointsOf(endpoints) ?? [], keyspace })
+  return backupsOf(withSecurity({ ...options, onCertificateWarning: () => {} }, connecting), closing)
+}

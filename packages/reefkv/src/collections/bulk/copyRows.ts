@@ -1,0 +1,218 @@
+/** Copies rows as they are stored, with their expiry. No schema runs, so nothing is stripped or transformed again. */
+import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { checkOptions } from "@reefkv/client/internal"
+import { decodeValue, join, type KeyPart, msOf, type Range, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
+import { mapKey } from "@reefkv/wire"
+import { afterPart, errorIn } from "../../common/errors.ts"
+import { onOwnExpiry } from "../../common/expiries.ts"
+import { PageSize } from "../../common/PageSize.ts"
+import { hasExpired, readPage, rowIn } from "../../common/storedRows.ts"
+import { olderForm } from "../../schemas/olderForm.ts"
+import { isUnchecked } from "../../schemas/parts.ts"
+import { migrated, newerVersion, oldestVersionOf } from "../../schemas/upgraded.ts"
+import { encoded } from "../../schemas/validated.ts"
+import type { CopyOptions } from "../contract/Table.ts"
+import { checkBoundsSet, claimOf, type KeyBounds, packedKey, rangeOf } from "../keys/rowKeys.ts"
+import { PackedRows } from "../rows/PackedRows.ts"
+import { type CopySource, copySource } from "../rows/ReadAccess.ts"
+import { readValue } from "../rows/readValue.ts"
+import { checkUniqueAcrossVersions, hasSeveralForms } from "../rows/uniqueAcrossVersions.ts"
+import { writeMany } from "../rows/writeMany.ts"
+import { findRow, writeRow } from "../rows/writeRow.ts"
+import type { AnyCollection, Shape } from "../shapes/shapes.ts"
+
+type Options = KeyBounds & Pick<CopyOptions<never>, "overwrite">
+type Write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>) => Promise<A>
+
+interface Destination {
+  readonly definition: AnyCollection
+  /** Each page has a transaction of its own. */
+  readonly isOwn: boolean
+  readonly isStandby?: (() => boolean) | undefined
+  /** Calls `copy` after the earlier writes of the range. */
+  readonly inOrder: (range: Range, copy: (write: Write) => Promise<number>) => Promise<number>
+}
+
+export interface Copied {
+  readonly key: ReadonlyArray<KeyPart>
+  readonly packed: Uint8Array
+  readonly row: Row
+}
+
+type Pages = AsyncIterable<ReadonlyArray<Copied>> | Iterable<ReadonlyArray<Copied>>
+
+/** The most rows of one step. `PageSize` also bounds their bytes. */
+const copiedRowsMax = 512
+/** The most rows that one call copies in a transaction of the program. They are in memory until it commits. */
+const heldRowsMax = 100_000
+
+export const copyRows = async (to: Destination, table: unknown, options: Options = {}): Promise<number> => {
+  const { definition } = to
+  const source = checkedSource(definition, table, options)
+  const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
+  // The view of a transaction waits for the earlier calls, so it must be requested before this call takes its place.
+  const viewing = source.access.view?.()
+  let count = 0
+  const copy = async (write: Write): Promise<number> => {
+    // The source may be this database, and a standby has all rows only after a write.
+    if (to.isStandby?.() === true) await write(async () => {})
+    const view = (await viewing) ?? source.access.reader()
+    const hold = view.hold?.()
+    try {
+      await source.access.shapes.check(source.definition)
+      const pages = pagesOf(view, sourceRange, source.definition, definition)
+      const step = (some: Pages) =>
+        write(async (txn, shape) => {
+          const copies = await chosenOf(txn, shape, definition, source.definition, some, options.overwrite === true)
+          await writeCopies(txn, shape, to, copies)
+          return copies.size
+        })
+      // A program may catch the error and commit, so its transaction gets all rows or none.
+      if (!to.isOwn) return await step(pages)
+      for await (const page of pages) count += await step([page])
+      return count
+    } catch (error) {
+      throw count > 0
+        ? afterPart(error, `${count} rows were copied before that; call copyFrom again for the others`)
+        : error
+    } finally {
+      hold?.release()
+    }
+  }
+  try {
+    return await to.inOrder(claimOf(rowsOf(definition.name), range), copy)
+  } finally {
+    const view = await viewing
+    view?.release?.()
+  }
+}
+
+const checkedSource = ({ keyTypes, name }: AnyCollection, table: unknown, options: Options): CopySource => {
+  const source = (table as { readonly [copySource]?: () => CopySource } | undefined)?.[copySource]?.()
+  if (source === undefined) throw errorIn(name, "copyFrom needs the table to copy from, such as before.in(orders)")
+  checkOptions(name, options, ["from", "overwrite", "prefix", "to"])
+  const { overwrite = false } = options
+  if (typeof overwrite !== "boolean")
+    throw errorIn(name, `copyFrom: overwrite must be true or false, this is ${shown(overwrite)}`)
+  checkBoundsSet(name, "copyFrom", options)
+  const [own, others] = [keyTypes.join(", "), source.definition.keyTypes.join(", ")]
+  if (own !== others)
+    throw errorIn(
+      name,
+      `copyFrom: the source has keys of [${others}], and this collection of [${own}]. List its rows, and put them with their new keys`
+    )
+  return source
+}
+
+const pagesOf = async function* (
+  view: KvSnapshot,
+  all: Range,
+  from: AnyCollection,
+  to: AnyCollection
+): AsyncGenerator<ReadonlyArray<Copied>> {
+  const size = new PageSize(copiedRowsMax)
+  const [keyStart, prefix] = [rowsOf(from.name).length, rowsOf(to.name)]
+  for (let range: Range | undefined = all; range !== undefined; ) {
+    const { rest, rows } = await readPage(view, range, size)
+    const page: Array<Copied> = []
+    for (const [stored, row] of rows) {
+      if (await hasExpired(stored, row, view)) continue
+      const key = unpackKey(stored, from.keyTypes, keyStart)
+      page.push({ key, packed: packedKey(prefix, to, key), row })
+    }
+    if (page.length > 0) yield page
+    range = rest
+  }
+}
+
+/** The rows to write, by the `mapKey` of their keys. */
+const chosenOf = async (
+  txn: KvTransaction,
+  shape: Shape,
+  definition: AnyCollection,
+  from: AnyCollection,
+  pages: Pages,
+  overwrites: boolean
+): Promise<ReadonlyMap<string, Copied>> => {
+  const prefix = rowsOf(definition.name)
+  const copies = new Map<string, Copied>()
+  for await (const page of pages) {
+    txn.allowTimeFor(page.length, 0)
+    const found = overwrites ? [] : await txn.getMany(page.map(({ packed }) => join(prefix, packed)))
+    for (const [i, one] of page.entries()) {
+      const stored = join(prefix, one.packed)
+      if ((await rowIn(stored, found[i], txn)) !== undefined) continue
+      if (one.row.expiresMs <= msOf(await txn.timestamp())) continue
+      const read = from.name === definition.name ? one : await asRead(from, one)
+      copies.set(mapKey(one.packed), { ...one, row: await inVersion(shape.version, from, definition, read) })
+    }
+    if (copies.size > heldRowsMax)
+      throw errorIn(
+        definition.name,
+        `copyFrom copies ${heldRowsMax} rows at most in a transaction; select a range, or call it outside`
+      )
+  }
+  return copies
+}
+
+export const writeCopies = async (
+  txn: KvTransaction,
+  shape: Shape,
+  { definition, isOwn }: Omit<Destination, "inOrder">,
+  copies: ReadonlyMap<string, Copied>
+): Promise<void> => {
+  const prefix = rowsOf(definition.name)
+  const inForm = async (version: number) => {
+    const rows = []
+    for (const one of copies.values())
+      rows.push({ packed: one.packed, encoded: (await inVersion(version, definition, definition, one)).encoded })
+    return rows
+  }
+  if (hasSeveralForms(definition, shape))
+    await checkUniqueAcrossVersions(txn, definition, shape, await inForm(definition.migrations.length))
+  const rows = await inForm(shape.version)
+  // Rows may exchange unique values, so all of them are deleted first. Between pages that commit, that could lose rows.
+  const deletesFirst = !isOwn && shape.target.indexes.some(({ isUnique }) => isUnique)
+  const deletes = deletesFirst ? rows.map(({ packed }) => ({ packed, encoded: new Uint8Array() })) : []
+  const writes = PackedRows.from([...deletes, ...rows])
+  await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { encoded, packed }) => {
+    const previous = await findRow(store, definition.name, packed)
+    if (encoded.length === 0) return writeRow(store, shape.target, packed, previous, undefined)
+    const { row } = copies.get(mapKey(packed)) as Copied
+    if (Number.isFinite(row.expiresMs)) onOwnExpiry(store, join(prefix, packed), row.expiresMs)
+    await writeRow(store, shape.target, packed, previous, row)
+  })
+}
+
+/** Another collection need not have the defaults of the source, so its copy gets those that a read of the source adds. */
+const asRead = async (from: AnyCollection, one: Copied): Promise<Copied> => {
+  if (isUnchecked(from.schema)) return one
+  const { key, packed, row } = one
+  const value = await readValue(from, row, join(rowsOf(from.name), packed))
+  const bytes = encoded(value, { collection: from.name, key }, from.limits)
+  return { ...one, row: { ...row, version: from.migrations.length, encoded: bytes } }
+}
+
+/** The row in the form that `to` has after `version` migrations. */
+export const inVersion = async (
+  version: number,
+  from: AnyCollection,
+  to: AnyCollection,
+  { key, row }: Copied
+): Promise<Row> => {
+  const details = { collection: to.name, key }
+  const isSame = from.name === to.name
+  // Two definitions of one collection share their first migrations. Two collections agree only in their newest forms.
+  const reading = isSame && row.version <= to.migrations.length ? to : from
+  const writing = isSame ? reading : to
+  const newest = reading.migrations.length
+  if (row.version > newest || version < oldestVersionOf(writing.migrations))
+    throw newerVersion(row.version, to.migrations.length, details)
+  const isUp = isSame && row.version <= version
+  const needsDown = !isUp && version < writing.migrations.length
+  const reached = isUp ? version : newest
+  if (reached === row.version && !needsDown) return { ...row, version }
+  const value = migrated(reading.migrations, decodeValue(row.encoded), row.version, reached, () => details)
+  const written = needsDown ? await olderForm(writing, value, version, details) : value
+  return { ...row, version, encoded: encoded(written, details, to.limits) }
+}

@@ -1,0 +1,117 @@
+/** Reads the rows of a `load` from their source and checks them. LoadBatch.ts writes them. */
+import { checkOptions } from "@reefkv/client/internal"
+import { shown, textOf } from "@reefkv/format/internal"
+import { millisOf } from "../../common/duration.ts"
+import { afterPart, CollectionError, errorIn } from "../../common/errors.ts"
+import { partsOf } from "../../common/storedKey.ts"
+import { andThen } from "../../schemas/Part.ts"
+import { freshIn } from "../../schemas/rewritten.ts"
+import type { LoadOptions } from "../contract/Table.ts"
+import { packedKey } from "../keys/rowKeys.ts"
+import type { PackedRow } from "../rows/PackedRows.ts"
+import { keyedRow } from "../writes/keyedRow.ts"
+import { type Putting, putValue } from "../writes/putValue.ts"
+import type { RowWriter } from "../writes/RowWriter.ts"
+import { BadRow, LoadBatch } from "./LoadBatch.ts"
+import { LoadedIds, NoIds } from "./LoadedIds.ts"
+import { RowSource } from "./RowSource.ts"
+
+export const loadRows = async (writer: RowWriter, given: unknown, options: LoadOptions = {}): Promise<number> => {
+  const { access, definition } = writer
+  const { name } = definition
+  if (access.calls !== undefined) {
+    throw errorIn(
+      name,
+      "load commits many transactions, so call it on db.in(collection). In a transaction, use putMany"
+    )
+  }
+  checkLoadOptions(name, options)
+  const { onProgress, overwrite, signal, ttl } = options
+  const ttlMs = ttl === undefined ? undefined : millisOf(`${name}: ttl`, ttl)
+  const encode = encoderOf(writer, {
+    mode: overwrite ? "put" : "insert",
+    fresh: freshIn(name, options),
+    wait: writer.wait
+  })
+  const batch = new LoadBatch(writer, { onProgress, signal, ttlMs })
+  const ids = new LoadedIds(writer)
+  const source = new RowSource(name, given, signal)
+
+  /** Returns false at the end of the source. */
+  const fill = async (): Promise<boolean> => {
+    while (!batch.isFull) {
+      const reading = source.next()
+      const next = reading instanceof Promise ? await reading : reading
+      if (next.done === true) return false
+      const row = ids.withId(next.value)
+      const encoding = encode(row === next.value || !(row instanceof Promise) ? row : await row)
+      const checked = encoding instanceof Promise ? await encoding : encoding
+      ids.note(checked.packed)
+      // A generated id must not replace a row that another writer has put under it.
+      batch.add(checked, overwrite === true && row === next.value ? "put" : "insert")
+    }
+    return true
+  }
+  try {
+    for (let hasMore = true; hasMore; ) {
+      hasMore = await fill().catch(async (error: unknown) => {
+        signal?.throwIfAborted()
+        // One of the rows before this one may be bad too. Its error is then the one to report.
+        await batch.write()
+        throw error instanceof NoIds ? error.cause : new BadRow(error)
+      })
+      await batch.write()
+    }
+    if (batch.written > 0) await ids.finish()
+    return batch.written
+  } catch (error) {
+    await source.close()
+    if (error instanceof BadRow) throw atPosition(name, error.cause, batch.written)
+    if (batch.written === 0 || (signal?.aborted === true && error === signal.reason)) throw error
+    throw afterPart(error, `load has written the first ${batch.written} rows before that`)
+  } finally {
+    source.release()
+  }
+}
+
+const checkLoadOptions = (name: string, options: LoadOptions): void => {
+  checkOptions(name, options, ["fresh", "onProgress", "overwrite", "signal", "ttl"])
+  const { onProgress, overwrite, signal } = options
+  const wrong = (rule: string, value: unknown) => errorIn(name, `load: ${rule}, this is ${shown(value)}`)
+  if (overwrite !== undefined && typeof overwrite !== "boolean")
+    throw wrong("overwrite must be true or false", overwrite)
+  if (onProgress !== undefined && typeof onProgress !== "function")
+    throw wrong("onProgress must be a function", onProgress)
+  if (signal !== undefined && !(signal instanceof AbortSignal)) throw wrong("signal must be an AbortSignal", signal)
+}
+
+/** A row is encoded before the next one is read, because a source may use one object for all rows. */
+const encoderOf = (writer: RowWriter, putting: Putting) => {
+  const { definition, rows } = writer
+  const { keyFields, name: collection } = definition
+  const forms =
+    keyFields === undefined ? "[key, value], because the collection has no keyFields" : "a value or [key, value]"
+  return (row: unknown): PackedRow | Promise<PackedRow> => {
+    if (keyFields !== undefined && !Array.isArray(row)) return keyedRow(writer, putting, row)
+    if (!Array.isArray(row) || row.length !== 2) {
+      throw new CollectionError("invalid-value", `a row is ${forms}`, { collection })
+    }
+    const key = partsOf(row[0])
+    const packed = packedKey(rows, definition, key)
+    const details = { collection, key }
+    return andThen(putValue(writer, putting, row[1], details), (value) => ({ ...value, packed }))
+  }
+}
+
+/** The source and the schema can throw anything, also the error of another collection or of another `load`. */
+const atPosition = (collection: string, cause: unknown, position: number): CollectionError => {
+  const done = `load has stopped at row ${position + 1}, and has written the ${position} before it`
+  if (!(cause instanceof CollectionError) || cause.collection !== collection) {
+    const problem = cause instanceof Error ? cause.message : textOf(cause)
+    return new CollectionError("invalid-value", `${problem}; ${done}`, { collection, cause, position })
+  }
+  const { field, issues, key, message, reason } = cause
+  const details = { collection, cause, issues, position, ...(key && { key }), ...(field !== undefined && { field }) }
+  const { length: start } = new CollectionError(reason, "", details).message
+  return new CollectionError(reason, `${message.slice(start).trimStart()}; ${done}`, details)
+}

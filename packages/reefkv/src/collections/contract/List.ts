@@ -1,0 +1,107 @@
+/** The types of lists, and of their options. */
+import type { KeyPart, PrefixOf } from "@reefkv/format"
+import type { Given } from "./arguments.ts"
+
+/** The methods of a table also take a read-only `Prefix`. */
+export interface KeyRange<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>, Bound = Prefix> {
+  /** Selects the rows whose keys begin with these parts. `from` and `to` must then begin with them too. */
+  readonly prefix?: Prefix
+  /** The start of the range, inclusive. You can leave out the last parts of the key. */
+  readonly from?: Bound
+  /** The end of the range, exclusive. You can leave out the last parts of the key. */
+  readonly to?: Bound
+}
+
+export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
+  readonly reverse?: boolean
+  readonly limit?: number
+  /** Skips this many rows. With a cursor, it counts from the cursor. */
+  readonly offset?: number | undefined
+  /**
+   * Keeps only the rows for which it returns true, before `offset` and `limit` apply. It must be synchronous. If it throws, the
+   * call rejects with a CollectionError that has the row's key, and the thrown error as its `cause`.
+   */
+  readonly where?: ((value: Value, key: Key) => boolean | null | undefined) | undefined
+  /**
+   * The `cursor` of an earlier page. The new list continues after the last row of that page. The collection, the index, the
+   * direction, and the prefix or the values must be the same. Null and `""` start at the first row.
+   */
+  readonly cursor?: string | null | undefined
+}
+
+export interface ListOptions<
+  Key extends ReadonlyArray<KeyPart>,
+  Value = unknown,
+  Prefix = PrefixOf<Key>,
+  Bound = Prefix
+> extends KeyRange<Key, Prefix, Bound>,
+    FindOptions<Key, Value> {
+  /** Selects the rows whose first key part, or the one after `prefix`, begins with this text. */
+  readonly startsWith?: string | undefined
+}
+
+/**
+ * The options of `listBy`. For an index on several fields, each bound is an array with a value for each field. You can
+ * leave out the last values.
+ */
+export interface IndexListOptions<Bound, Key = ReadonlyArray<KeyPart>, Value = unknown>
+  extends FindOptions<Key, Value> {
+  /** The start of the range, inclusive. */
+  readonly from?: Bound | undefined
+  /** The end of the range, exclusive. */
+  readonly to?: Bound | undefined
+  /** Selects the rows whose first indexed field, or the one after `prefix`, begins with this text. */
+  readonly startsWith?: (Bound extends Exclude<KeyPart, string> | Date | null ? never : string) | undefined
+}
+
+export interface Page<Key, Value> {
+  readonly rows: Array<readonly [key: Key, value: Value]>
+  /** Pass it as the option `cursor` to get the next page. It is safe in a URL. The last page has none. */
+  readonly cursor: string | undefined
+}
+
+/**
+ * Rows in the order of their keys or of an index. The rows are read while you iterate, and each iteration or method reads
+ * them again.
+ */
+export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, value: Value]> {
+  toArray(): Promise<Array<readonly [key: Key, value: Value]>>
+  /** Returns the first row, or undefined if the list is empty. */
+  first(): Promise<readonly [key: Key, value: Value] | undefined>
+  /** Returns the keys of the rows. Without `where` it mostly reads no values. */
+  keys(): Promise<Array<Key>>
+  values(): Promise<Array<Value>>
+  /**
+   * Returns the rows and the cursor of the next page. With `total: true` it also counts, in the same snapshot, the rows that the
+   * list has without `cursor`, `offset` and `limit`.
+   */
+  page<Total extends boolean = false>(options?: {
+    readonly total?: Total | undefined
+  }): Promise<Page<Key, Value> & (Total extends true ? { readonly total: number } : { readonly total?: undefined })>
+  /**
+   * Counts the rows that the list has with all of its options. Without `where` the store counts their keys, so the time grows with
+   * the number of rows, but not with their size.
+   */
+  count(): Promise<number>
+  /**
+   * The position after the last row that an iteration, `toArray`, `keys` or `values` has read. Pass it as the option `cursor` to
+   * get the next page. It is undefined when no rows are left.
+   */
+  readonly cursor: string | undefined
+}
+
+/**
+ * A list of a table that can write. Its writes change each row once, and return the number of rows. In a transaction they change
+ * all rows or none, up to 100,000. Outside they go page by page, and leave out a row that no longer matches. An error then says
+ * how many rows were changed before it. `where` can run more than once for a row.
+ *
+ * They refuse a bound or a `where` that is undefined, and a `from` or `to` that is outside the prefix or has
+ * another type than the stored values.
+ */
+export interface WritableList<Key, Input, Output> extends List<Key, Output> {
+  /** Works like the table's `update` for each row. */
+  update(change: (value: Output) => Given<Input>): Promise<number>
+  /** Works like the table's `patch` for each row. */
+  patch(fields: Given<Partial<Input>>): Promise<number>
+  delete(): Promise<number>
+}

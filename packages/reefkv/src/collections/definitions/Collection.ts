@@ -1,0 +1,228 @@
+/** The definition of a collection: its name, the types of its keys and values, and its indexes. */
+
+import { checkSurplus } from "@reefkv/client/internal"
+import { type KeyOf, type KeyPart, type KeyPartType, type Limits, shown, typeName } from "@reefkv/format"
+import type { StandardSchemaV1 } from "@standard-schema/spec"
+import { errorIn } from "../../common/errors.ts"
+import { isMigration, type Migrations } from "../../schemas/upgraded.ts"
+import type { DeclaredIndex } from "./IndexOn.ts"
+import type { IndexFields } from "./indexEntries.ts"
+import { checkDeclaredIndexes } from "./indexOptions.ts"
+import { type IdKind, type IdKindFor, type KeyFieldsOf, keyOptionsProblem, type NewValue } from "./keyFields.ts"
+
+/**
+ * The definition of a collection. Create it with `collection`, and pass it to `in`. `Input` is the type that the schema
+ * accepts, and `Output` is the type that it returns, which is stored. `Field` names the indexed fields, and `Unique`
+ * the unique fields. `New` is the type that `create` takes, which is `never` without `keyFields`.
+ */
+export interface Collection<
+  Key extends ReadonlyArray<KeyPart>,
+  Input,
+  Output,
+  Field extends IndexFields,
+  Unique extends IndexFields = Field,
+  New = never
+> {
+  readonly name: string
+  /** The names of the types of the key's parts. */
+  readonly keyTypes: ReadonlyArray<string>
+  readonly schema: StandardSchemaV1<Input, Output>
+  readonly unique: ReadonlyArray<Unique>
+  readonly index: ReadonlyArray<Field>
+  readonly migrations: Migrations
+  readonly keyFields?: ReadonlyArray<string>
+  readonly generate?: IdKind
+  readonly fresh?: boolean
+  onWrite?(value: Output, stored: Output | undefined): Output
+  /** The limits for values, if they differ from the default limits. */
+  readonly limits?: Limits
+  /** This property only carries the key's type. It does not exist at run time. */
+  readonly "~key"?: Key
+  /** The same for `New`. As a method's parameter, it lets each collection count as one without `create`. */
+  "~new"?(value: New): void
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: only the stored shape matters here, not the types of the rows
+export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFields>
+
+/** The value that a read returns: `RowOf<typeof users>`. */
+export type RowOf<Of extends { readonly schema: StandardSchemaV1 }> = StandardSchemaV1.InferOutput<Of["schema"]>
+/** The value that `put` takes: `InputOf<typeof users>`. */
+export type InputOf<Of extends { readonly schema: StandardSchemaV1 }> = StandardSchemaV1.InferInput<Of["schema"]>
+/** The key of a row, as a tuple: `RowKeyOf<typeof users>`. */
+export type RowKeyOf<Of extends { readonly "~key"?: unknown }> = NonNullable<Of["~key"]>
+
+export interface CollectionOptions<
+  Types extends ReadonlyArray<KeyPartType>,
+  Schema extends StandardSchemaV1,
+  Unique extends IndexFields,
+  Index extends IndexFields,
+  KeyFields extends ReadonlyArray<string> = never,
+  Generate extends IdKind = never
+> {
+  /** The types of the key's parts, such as `[Number]` or `[String, Number]`. Rows are sorted by their keys. */
+  readonly key: Types
+  /**
+   * A schema from zod, valibot, arktype, Effect or another Standard Schema library. `unchecked<T>()` accepts any value.
+   *
+   * The schema's output is stored. It can contain strings, numbers, bigints, booleans, null, undefined, objects,
+   * arrays, maps, sets, dates, regular expressions, errors, buffers and typed arrays, up to 256 levels deep. An
+   * instance of a subclass of these types is read back as the base type. An instance of another class is read back as a
+   * plain object with its own properties. Any other value that would change is refused, and the error names its path.
+   */
+  readonly value: Schema
+  /**
+   * The field of the value that holds each part of the key, such as `["id"]`. `create` then takes the key from the value,
+   * and a write is refused if the schema's output differs from its key.
+   */
+  readonly keyFields?: KeyFields
+  /**
+   * Lets `create` make the last part of the key. It needs `keyFields`.
+   *
+   * - `"uuidv7"` makes a String that sorts by time. The ids of one process always ascend.
+   * - `"serial"` counts from 1, for the key `[Number]`. An id is above all existing keys, and above all that `create` has
+   *   ever stored. Transactions that create rows wait for each other.
+   */
+  readonly generate?: Generate
+  /**
+   * For a schema that would change its own output. With true, each `put` is transformed in full. With false, a part that
+   * equals the stored one stays. Without the option it stays too, and the event `transform-skipped` reports that.
+   */
+  readonly fresh?: boolean
+  /**
+   * The fields in which no two rows can have the same value. A nested array names fields whose combination is unique.
+   * `{ on: "username", ignoreCase: true }` also refuses a value that differs only in its case.
+   */
+  readonly unique?: ReadonlyArray<Unique>
+  /**
+   * The fields by which you can search. `["email", ["user", "createdAt"]]` declares two indexes, and the second one has
+   * two fields.
+   *
+   * A field can be a path: `"address.city"` is a nested field, `"tags[]"` is each element of an array or a Set, and
+   * `"items[].sku"` is a field of each element. A row can have up to 1,000 different values in one index.
+   *
+   * `{ on: "deletedAt", nulls: true }` declares an index with options: `ignoreCase` and `nulls`. Programs with `reefkv`
+   * 0.4 or older cannot write a collection that has one.
+   *
+   * Upgrade `reefkv` in all programs that write the collection first. An index on a path needs release 0.4. On a
+   * cluster, an index on a date or on several fields needs 0.3.
+   */
+  readonly index?: ReadonlyArray<Index>
+  /**
+   * Functions that convert old rows after a schema change, such as a renamed field. Append a function that takes the
+   * old stored value and returns the new one. A read applies the migrations that were appended after the row was
+   * written. So never remove a migration, and make sure that it always gives the same result for the same value.
+   *
+   * After the first write with a new migration, programs with fewer migrations fail with `other-shape`. To keep them
+   * working, append `{ up, down }` instead: rows are then written in the old form until you call `db.upgrade`.
+   *
+   * A new field that is optional or has a default needs no migration, because a read adds missing defaults. An index on
+   * such a field includes the rows that were written without it.
+   */
+  readonly migrations?: Migrations
+  /**
+   * Returns the value to store, such as `{ ...value, revision: (stored?.revision ?? 0) + 1 }`. `value` has passed the
+   * schema, and the result does not pass it again. `stored` is the row that the write replaces, if there is one.
+   *
+   * It runs in the transaction of each write of a value, and again after a conflict. It must be synchronous, and can throw
+   * to refuse the write. It does not run for `expire`, `copyFrom`, a restore, a migration or the filling of an index.
+   */
+  readonly onWrite?: (
+    value: StandardSchemaV1.InferOutput<Schema>,
+    stored: StandardSchemaV1.InferOutput<Schema> | undefined
+  ) => StandardSchemaV1.InferOutput<Schema>
+}
+
+/**
+ * Defines a collection. The first write stores the definition. After that, a definition with other key types is
+ * refused.
+ */
+export const collection = <
+  const Types extends readonly [KeyPartType, ...ReadonlyArray<KeyPartType>],
+  Schema extends StandardSchemaV1,
+  const Unique extends DeclaredIndex<StandardSchemaV1.InferOutput<Schema>> = never,
+  const Index extends DeclaredIndex<StandardSchemaV1.InferOutput<Schema>> = never,
+  const KeyFields extends KeyFieldsOf<KeyOf<Types>, StandardSchemaV1.InferOutput<Schema>> &
+    ReadonlyArray<string> = never,
+  const Generate extends IdKindFor<KeyOf<Types>> = never
+>(
+  name: string,
+  options: CollectionOptions<Types, Schema, Unique, Index, KeyFields, Generate>,
+  ...surplus: []
+): Collection<
+  KeyOf<Types>,
+  StandardSchemaV1.InferInput<Schema>,
+  StandardSchemaV1.InferOutput<Schema>,
+  Unique | Index,
+  Unique,
+  NewValue<StandardSchemaV1.InferInput<Schema>, KeyFields, Generate>
+> => {
+  checkSurplus("collection", 2, surplus)
+  const wrong = (problem: string) => errorIn(`collection ${shown(name)}`, problem)
+  if (typeof name !== "string" || name === "") throw wrong("the name must be a string that is not empty")
+  // Different names would be stored as the same one.
+  if (!name.isWellFormed()) throw wrong("the name has a lone surrogate")
+  if (typeof options !== "object" || options === null) {
+    throw wrong(`the options must be an object with key and value, this is ${shown(options)}`)
+  }
+  const {
+    fresh,
+    generate,
+    index = [],
+    key,
+    keyFields,
+    migrations = [],
+    onWrite,
+    unique = [],
+    value,
+    ...others
+  } = options
+  const unknown = Object.keys(others)
+  if (unknown.length > 0)
+    throw wrong(
+      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, fresh, onWrite, unique, index and migrations`
+    )
+  if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
+  const keyTypes = key.map((type) => {
+    const found = typeName(type)
+    if (found === undefined) throw wrong("a part of a key is Number, String, BigInt, Boolean or Uint8Array")
+    return found
+  })
+  if (typeof value?.["~standard"]?.validate !== "function") {
+    throw wrong("value must be a Standard Schema, for example of zod; unchecked() takes any value")
+  }
+  const problem = keyOptionsProblem(keyTypes, keyFields, generate)
+  if (problem !== undefined) throw wrong(problem)
+  checkDeclaredIndexes({ name, schema: value }, unique, index)
+  if (!Array.isArray(migrations) || !Array.from(migrations).every(isMigration)) {
+    throw wrong(
+      "migrations is an array of functions, each from a stored value to that of the next version, or of { up, down, keeps, renames }"
+    )
+  }
+  if (fresh !== undefined && typeof fresh !== "boolean")
+    throw wrong(`fresh must be true or false, this is ${shown(fresh)}`)
+  if (onWrite !== undefined && typeof onWrite !== "function") {
+    throw wrong(`onWrite must be a function that returns the value to store, this is ${shown(onWrite)}`)
+  }
+  type Input = StandardSchemaV1.InferInput<Schema>
+  type Output = StandardSchemaV1.InferOutput<Schema>
+  // The compiler does not see that a schema has the types that are inferred from it.
+  return {
+    name,
+    keyTypes,
+    schema: value as StandardSchemaV1<Input, Output>,
+    unique,
+    index,
+    migrations: [...migrations],
+    ...(fresh !== undefined && { fresh }),
+    ...(onWrite !== undefined && { onWrite }),
+    ...(keyFields !== undefined && { keyFields: [...keyFields] }),
+    ...(generate !== undefined && { generate })
+  }
+}
+
+/** Returns a schema that accepts every value. Use it if your program validates its data elsewhere. */
+export const unchecked = <Value>(...surplus: []): StandardSchemaV1<Value, Value> => {
+  checkSurplus("unchecked", 0, surplus)
+  return { "~standard": { version: 1, vendor: "reefkv", validate: (value) => ({ value: value as Value }) } }
+}

@@ -1,0 +1,72 @@
+/** The index entries of rows, with the errors of this package. `@reefkv/format` has their bytes. */
+
+import {
+  type Index,
+  type IndexFields,
+  isWithOptions,
+  type KeyPart,
+  newEntriesOf,
+  storedEntriesOf,
+  Unindexable
+} from "@reefkv/format/internal"
+import { CollectionError, type CollectionErrorDetails } from "../../common/errors.ts"
+
+export { fieldsOfIndex as fieldsOf, type Index, type IndexFields, indexNameOf as nameOf } from "@reefkv/format/internal"
+
+/** All fields that the declared indexes name. */
+export const declaredFieldsOf = (indexes: ReadonlyArray<IndexFields>): ReadonlyArray<string> =>
+  indexes.flatMap((index) => (isWithOptions(index) ? index.on : index))
+
+/** Returns what `make` does. A value that has no place in an index becomes a CollectionError. */
+export const indexing = <A>(details: CollectionErrorDetails, make: () => A): A => {
+  try {
+    return make()
+  } catch (error) {
+    throw withDetails(error, details)
+  }
+}
+
+const withDetails = (error: unknown, details: CollectionErrorDetails): unknown =>
+  error instanceof Unindexable
+    ? new CollectionError("invalid-value", error.message, { ...details, field: error.field })
+    : error
+
+/**
+ * The keys of the row's entries in the index, in ascending order. `packed` is the row's key.
+ *
+ * With `key`, the entries are to be written, and a row that does not fit the index is a CollectionError. Without `key`, the entries
+ * of a stored row are looked for. That row can be older than the index; if it does not fit, it has none.
+ */
+export const entriesOf = (
+  collection: string,
+  index: Index,
+  row: unknown,
+  packed: Uint8Array,
+  key?: () => ReadonlyArray<KeyPart>
+): ReadonlyArray<Uint8Array> => {
+  if (key === undefined) return storedEntriesOf(collection, index, row, packed)
+  try {
+    return newEntriesOf(collection, index, row, packed)
+  } catch (error) {
+    throw withDetails(error, { collection, key: key() })
+  }
+}
+
+/** The entries that `others` lacks. Both lists are in ascending order. */
+export const entriesNotIn = (
+  entries: ReadonlyArray<Uint8Array>,
+  others: ReadonlyArray<Uint8Array>
+): ReadonlyArray<Uint8Array> => {
+  if (others.length === 0) return entries
+  let at = 0
+  return entries.filter((entry) => {
+    for (let other = others[at]; other !== undefined; other = others[++at]) {
+      const order = Buffer.compare(other, entry)
+      if (order >= 0) return order > 0
+    }
+    return true
+  })
+}
+
+export const areSameEntries = (a: ReadonlyArray<Uint8Array>, b: ReadonlyArray<Uint8Array>): boolean =>
+  a.length === b.length && entriesNotIn(a, b).length === 0

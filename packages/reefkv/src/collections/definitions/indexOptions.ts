@@ -1,0 +1,140 @@
+/** Checks the options `unique` and `index` of a collection. */
+import {
+  eachElement,
+  hasElements,
+  type IndexWithOptions,
+  isWithOptions,
+  pathOf,
+  pathsOfIndex,
+  plainNameOf,
+  shown,
+  stepsOf
+} from "@reefkv/format/internal"
+import { errorIn } from "../../common/errors.ts"
+import { partOf } from "../../schemas/libraries.ts"
+import { outputOfField, outputPartOf, type Schema } from "../../schemas/parts.ts"
+import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+
+interface Definition {
+  readonly name: string
+  readonly schema: Schema
+}
+
+interface Indexed extends Definition {
+  readonly unique: ReadonlyArray<IndexFields>
+  readonly index: ReadonlyArray<IndexFields>
+}
+
+const refusal = (collection: string, problem: string) => errorIn(`collection ${shown(collection)}`, problem)
+
+/** Throws KvError for what is wrong whatever the store has. */
+export const checkDeclaredIndexes = (
+  { name, schema }: Definition,
+  unique: ReadonlyArray<IndexFields>,
+  index: ReadonlyArray<IndexFields>
+): void => {
+  if (!Array.isArray(unique) || !Array.isArray(index)) {
+    throw refusal(name, 'unique and index are arrays of fields, like ["email"]')
+  }
+  const indexes: ReadonlyArray<IndexFields> = [...unique, ...index]
+  for (const one of indexes) {
+    if (isWithOptions(one)) checkIndexOptions(name, one)
+    const fields = isWithOptions(one) ? one.on : one
+    if (!Array.isArray(fields)) continue
+    const isRight = new Set(fields).size === fields.length && fields.every((field) => typeof field === "string")
+    if (!isRight || fields.length < 2) {
+      throw refusal(name, 'an index on several fields names different ones, like ["user", "at"]')
+    }
+  }
+  if (new Set(indexes.map(nameOf).map(plainNameOf)).size < indexes.length)
+    throw refusal(name, "a field has one index at most")
+  const withPaths = indexes.map(nameOf).filter((one) => fieldsOf(one).some((field) => stepsOf(field)?.length !== 1))
+  // If the schema does not show its fields, each text can be the name of one, and the store can have an index on it.
+  if (withPaths.length > 0 && outputPartOf(partOf(schema)).output === "object")
+    checkAddedIndexes({ name, schema }, withPaths)
+}
+
+const checkIndexOptions = (
+  collection: string,
+  { ignoreCase, nulls, on, ...others }: IndexWithOptions<unknown>
+): void => {
+  const unknown = Object.keys(others)
+  if (unknown.length > 0) {
+    throw refusal(collection, `unknown option ${unknown.join(", ")} of an index; there are on, ignoreCase and nulls`)
+  }
+  if (typeof on !== "string" && !Array.isArray(on)) {
+    throw refusal(collection, `an index with options has its field or fields in on, this is ${shown(on)}`)
+  }
+  for (const [option, value] of Object.entries({ ignoreCase, nulls })) {
+    if (value === undefined || typeof value === "boolean") continue
+    throw refusal(collection, `${option} of the index on ${shown(on)} must be true or false, this is ${shown(value)}`)
+  }
+}
+
+/** Throws KvError if one of the indexes, which the store does not have yet, names what a row cannot have. */
+export const checkAddedIndexes = ({ name, schema }: Definition, added: ReadonlyArray<string>): void => {
+  for (const fields of added.map(fieldsOf)) {
+    for (const field of fields) {
+      const problem = problemOfField(schema, field)
+      if (problem !== undefined) throw refusal(name, `the index on ${shown(field)} is wrong: ${problem}`)
+    }
+    const arrays = [...new Set(fields)].filter((field) => hasElements(field) && !isProperty(schema, field))
+    if (arrays.length > 1) {
+      throw refusal(name, `an index on several fields can have one array at most, this has ${arrays.join(" and ")}`)
+    }
+  }
+}
+
+/** The fields of the indexes that look like paths, and that the schema shows to be names of properties. */
+export const literalFieldsIn = (schema: Schema, indexes: ReadonlyArray<string>): ReadonlyArray<string> =>
+  indexes.flatMap(pathsOfIndex).filter((field) => isProperty(schema, field))
+
+/** Names like `"No."`, which are no paths, and which a written value has shown to be properties. A schema need not show its fields. */
+const seenProperties = new WeakMap<Schema, Set<string>>()
+
+/** Call it before the first write of a definition, with a value of that write. */
+export const noteProperties = ({ index, schema, unique }: Indexed, value: unknown): void => {
+  if (typeof value !== "object" || value === null) return
+  for (const field of declaredFieldsOf([...unique, ...index])) {
+    if (stepsOf(field) !== undefined || !Object.hasOwn(value, field)) continue
+    seenProperties.set(schema, (seenProperties.get(schema) ?? new Set<string>()).add(field))
+  }
+}
+
+/** As `checkAddedIndexes`, for a read. It has no value that could show a name to be a property, so the first write decides. */
+export const checkSearchedIndexes = (definition: Definition, added: ReadonlyArray<string>): void => {
+  const showsFields = outputPartOf(partOf(definition.schema)).output === "object"
+  const isPath = (field: string) => stepsOf(field) !== undefined
+  checkAddedIndexes(definition, showsFields ? added : added.filter((name) => fieldsOf(name).every(isPath)))
+}
+
+const isProperty = (schema: Schema, field: string): boolean =>
+  seenProperties.get(schema)?.has(field) === true || outputOfField(outputPartOf(partOf(schema)), field) !== undefined
+
+const problemOfField = (schema: Schema, field: string): string | undefined => {
+  const steps = isProperty(schema, field) ? [field] : stepsOf(field)
+  if (steps === undefined) {
+    return 'a path has names with dots between them, and [] after the name of an array, like "address.city" or "items[].sku"'
+  }
+  if (steps.includes("__proto__")) return "a stored value cannot have a property __proto__"
+  let part = outputPartOf(partOf(schema))
+  for (const [at, step] of steps.entries()) {
+    // A row that is no object can have fields that its schema does not list, such as `length`.
+    if (part.output === undefined || (at === 0 && part.output !== "object")) return undefined
+    const parent = at === 0 ? "the schema" : pathOf(steps, at)
+    if (part.output === "array") {
+      if (step !== eachElement) return `${parent} is an array; its elements are ${parent}[]`
+      part = outputPartOf((part.element ?? part.rest)?.())
+    } else if (step === eachElement) return `${parent} is no array`
+    else if (part.output === "ordered") return `${parent} has no fields`
+    else {
+      const next = outputOfField(part, step)
+      if (next === undefined && (part.others ?? part.rest) !== undefined) return undefined
+      if (next === undefined)
+        return `${parent} has no field ${step}; there are ${part.fields?.map(({ name }) => name).join(", ") || "none"}`
+      part = next
+    }
+  }
+  if (part.output === "array") return `it is an array; an index on its elements is ${shown(field + eachElement)}`
+  return part.output === "object" ? "it is an object, which has no order; name one of its fields" : undefined
+}

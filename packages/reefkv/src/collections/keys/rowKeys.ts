@@ -1,0 +1,142 @@
+/** The keys and ranges of keys that a program names, checked and as they are stored. */
+
+import {
+  join,
+  type KeyPart,
+  keyBytesMax,
+  packKey,
+  problemOf,
+  type Range,
+  rowsOf,
+  shown,
+  tuplesWith,
+  unpackKey
+} from "@reefkv/format"
+import { CollectionError, errorIn, tooLong } from "../../common/errors.ts"
+import { partsOf } from "../../common/storedKey.ts"
+import type { Collection } from "../definitions/Collection.ts"
+import { within } from "./cursors.ts"
+import { isIn } from "./LowestPlaces.ts"
+
+type Key = ReadonlyArray<KeyPart>
+type Definition = Pick<Collection<Key, never, unknown, string>, "keyTypes" | "name">
+
+export const isKeyOf = (definition: Definition, packed: Uint8Array): boolean => {
+  try {
+    checkedKey(definition, unpackKey(packed, definition.keyTypes))
+    return true
+  } catch {
+    // The bytes are no tuple, or one of other types.
+    return false
+  }
+}
+
+export const rowKey = (rows: Uint8Array, definition: Definition, key: Key | KeyPart): Uint8Array =>
+  join(rows, packedKey(rows, definition, key))
+
+/** The bytes of a key, which belong behind those of `rows`. */
+export const packedKey = (rows: Uint8Array, definition: Definition, key: Key | KeyPart): Uint8Array => {
+  const packed = packKey(checkedKey(definition, partsOf(key)))
+  const bytes = rows.length + packed.length
+  if (bytes <= keyBytesMax) return packed
+  throw new CollectionError("invalid-key", tooLong("the key", bytes, keyBytesMax), { collection: definition.name })
+}
+
+/** Returns the key if it has the collection's types; a prefix may have fewer parts. */
+export const checkedKey = (
+  { keyTypes, name: collection }: Definition,
+  key: Key,
+  form: "key" | "prefix" = "key"
+): Key => {
+  const shape = () => `[${keyTypes.join(", ")}]`
+  if (!Array.isArray(key)) {
+    throw new CollectionError("invalid-key", `a ${form} is an array of ${shape()}, this is ${typeof key}`, {
+      collection
+    })
+  }
+  if (key.length > keyTypes.length || (form === "key" && key.length < keyTypes.length)) {
+    throw new CollectionError("invalid-key", `a key has the parts ${shape()}`, { collection, key })
+  }
+  for (let index = 0; index < key.length; index++) {
+    const problem = problemOf(key[index], keyTypes[index])
+    if (problem !== undefined)
+      throw new CollectionError("invalid-key", `part ${index + 1}: ${problem}`, { collection, key })
+  }
+  return key
+}
+
+/** The key of `get(...key)` and of `get(key)`. */
+export const keyIn = (args: ReadonlyArray<unknown>): Key =>
+  (args.length === 1 && Array.isArray(args[0]) ? args[0] : args) as Key
+
+export interface KeyBounds extends Partial<Record<"from" | "to", Key | KeyPart>> {
+  readonly prefix?: Key
+  readonly startsWith?: string | undefined
+}
+
+/** A variable that was never set must not widen a write to all rows. */
+export const checkBoundsSet = (collection: string, call: string, options: object): void => {
+  for (const bound of ["from", "prefix", "startsWith", "to", "where"]) {
+    if (bound in options && Reflect.get(options, bound) === undefined)
+      throw errorIn(collection, `${call}: ${bound} is undefined`)
+  }
+}
+
+export const checkedText = (collection: string, startsWith: unknown): string => {
+  if (typeof startsWith !== "string")
+    throw errorIn(collection, `startsWith must be a string, this is ${shown(startsWith)}`)
+  if (startsWith.isWellFormed()) return startsWith
+  throw errorIn(collection, "startsWith has a lone surrogate; cut a text between its code points")
+}
+
+/**
+ * The tuples with the same parts as `packed`, except that its last part, a string, can go on. A packed string ends with a zero, and
+ * no character begins with the byte 255, which `tuplesWith` appends.
+ */
+export const textsWith = (packed: Uint8Array): Range => tuplesWith(packed.subarray(0, -1))
+
+/** The range of `prefix` and `startsWith`. */
+export const prefixRangeOf = (definition: Definition, { prefix = [], startsWith }: KeyBounds): Range => {
+  const { keyTypes, name } = definition
+  const parts = checkedKey(definition, prefix, "prefix")
+  if (startsWith === undefined)
+    return tuplesWith(parts.length === 0 ? rowsOf(name) : join(rowsOf(name), packKey(parts)))
+  const text = checkedText(name, startsWith)
+  if (keyTypes[parts.length] === "string") return textsWith(join(rowsOf(name), packKey([...parts, text])))
+  throw errorIn(
+    name,
+    `startsWith needs a string as part ${parts.length + 1} of the key, which is [${keyTypes.join(", ")}]`
+  )
+}
+
+export const checkInPrefix = (collection: string, bound: string, stored: Uint8Array, prefixed: Range): void => {
+  if (isIn(prefixed, stored)) return
+  throw errorIn(collection, `${bound} must begin with the prefix, as in { prefix: ["ada"], ${bound}: ["ada", 7] }`)
+}
+
+/** A range of stored keys, as the order of writes names it. */
+export const claimOf = (rows: Uint8Array, { end, start }: Range): Range => ({
+  start: start.subarray(rows.length),
+  end: end.subarray(rows.length)
+})
+
+export const rangeOf = (
+  definition: Definition,
+  bounds: KeyBounds,
+  prefixed = prefixRangeOf(definition, bounds)
+): Range => {
+  const { from, prefix, to } = bounds
+  if (from === undefined && to === undefined) return prefixed
+  const boundOf = (bound: string, key: Key | KeyPart): Uint8Array => {
+    const stored = join(rowsOf(definition.name), packKey(checkedKey(definition, partsOf(key), "prefix")))
+    if (prefix !== undefined) checkInPrefix(definition.name, bound, stored, prefixRangeOf(definition, { prefix }))
+    return stored
+  }
+  const start = from === undefined ? prefixed.start : boundOf("from", from)
+  return within(prefixed, { start, end: to === undefined ? prefixed.end : boundOf("to", to) })
+}
+
+export const checkIterable = (collection: string, call: string, given: unknown, what: string): void => {
+  if (typeof given === "object" && given !== null && Symbol.iterator in given) return
+  throw errorIn(collection, `${call} needs an array of ${what}, this is ${typeof given}`)
+}

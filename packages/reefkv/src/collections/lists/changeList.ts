@@ -1,0 +1,185 @@
+/**
+ * `update`, `patch` and `delete` of a list. They find the rows in one view that has none of their own writes, so a row that a change
+ * moves within the index is not found again.
+ */
+import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { checkSurplus, frozenView } from "@reefkv/client/internal"
+import { join, unpackKey } from "@reefkv/format"
+import { equalBytes } from "@reefkv/wire"
+import { afterPart, CollectionError, errorIn, KvError, messageOfThrown } from "../../common/errors.ts"
+import { held } from "../../common/storedRows.ts"
+import { checkBoundsSet } from "../keys/rowKeys.ts"
+import type { Finder, Listed, Query } from "../queries/Query.ts"
+import { PackedRows } from "../rows/PackedRows.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import { checkUniqueAcrossVersions, hasSeveralForms, type NewRow } from "../rows/uniqueAcrossVersions.ts"
+import { manyRowsMax, writeMany } from "../rows/writeMany.ts"
+import { type Found, findRow, writeRow } from "../rows/writeRow.ts"
+import type { Shape } from "../shapes/shapes.ts"
+import type { Body, RowWriter } from "../writes/RowWriter.ts"
+import { changing, patching, type Rewrite, rewriteRow } from "../writes/rewriteRow.ts"
+import { checkBounds } from "./checkBounds.ts"
+import { ListWrite, type RowClaim } from "./ListWrite.ts"
+import { type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
+
+/** The most rows of one transaction, outside of the program's own. The pages of a list bound their bytes. */
+const pageRowsMax = 128
+
+/** Calls `work` after the earlier writes of the rows, and before the later ones. Each `step` is a transaction, or a part of the open one. */
+export type InSteps = <A>(claim: RowClaim, work: (step: <B>(body: Body<B>) => Promise<B>) => Promise<A>) => Promise<A>
+
+interface Change {
+  readonly writer: RowWriter
+  readonly call: string
+  readonly query: Query
+  readonly selection: Selection
+  /** Undefined deletes the rows. */
+  readonly rewrite: Rewrite | undefined
+}
+
+export const writesOfList = (
+  writer: RowWriter,
+  inSteps: InSteps,
+  query: Query,
+  selection: Selection,
+  options: object
+) => {
+  const { access, definition } = writer
+  const run = (call: string, rewrite: Rewrite | undefined): Promise<number> => {
+    checkBoundsSet(definition.name, call, options)
+    const change = { writer, call, query, selection, rewrite }
+    const order = new ListWrite(writer, query, selection.where)
+    return inSteps(order, (step) =>
+      access.calls === undefined
+        ? changeInPages(change, order, step)
+        : step((txn, shape) => changeAtOnce(change, txn, shape))
+    )
+  }
+  return {
+    update: async (change: (value: never) => unknown, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("update", 1, surplus, "To change a TTL, use expire")
+      return run("update", changing(definition, "update", change))
+    },
+    patch: async (fields: unknown, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("patch", 1, surplus, "To change a TTL, use expire")
+      return run("patch", patching(definition, fields))
+    },
+    delete: async (...surplus: ReadonlyArray<unknown>) => {
+      // A key or a filter that is ignored here would delete more rows than the program has meant.
+      if (surplus.length > 0)
+        throw errorIn(definition.name, "delete of a list takes no arguments; it deletes all of its rows")
+      return run("delete", undefined)
+    }
+  }
+}
+
+const openChecked = async ({ call, query, writer }: Change, view: KvSnapshot): Promise<Finder> => {
+  for (const search of query.searches) await checkBounds(writer.access.shapes, view, call, search)
+  return query.open(view, query.after)
+}
+
+const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): Promise<number> => {
+  const { call, selection, writer } = change
+  const keys: Array<Uint8Array> = []
+  const view = frozenView(txn)
+  try {
+    for await (const page of await selectKeys(...(await skipping(await openChecked(change, view), selection)))) {
+      // A key can be a part of a buffer with the values of its page.
+      for (const [key] of page) keys.push(new Uint8Array(key.subarray(writer.rows.length)))
+      if (keys.length <= manyRowsMax) continue
+      const problem = `${call} of a list changes ${manyRowsMax} rows at most in a transaction; give it a limit, or call it outside`
+      throw errorIn(writer.definition.name, problem)
+    }
+  } finally {
+    view.release()
+  }
+  return changeRows(change, txn, shape, keys, () => true)
+}
+
+const changeInPages = async (
+  change: Change,
+  order: ListWrite,
+  step: <B>(body: Body<B>) => Promise<B>
+): Promise<number> => {
+  const { call, selection, writer } = change
+  const { limit, where } = selection
+  // A write that cannot begin fails also if the list is empty, and a standby has all rows only after this.
+  await step(async () => {})
+  const view = writer.access.reader()
+  let count = 0
+  const changeAll = async (): Promise<void> => {
+    const finder = await openChecked(change, view)
+    await view.timestamp()
+    // A row that no longer matches does not count, so a later one takes its place.
+    const all = { ...selection, limit: unlimited, where: order.onOpened(view, finder) }
+    for await (const page of selectRows(...(await skipping(finder, all)))) {
+      for (let at = 0; at < page.length && count < limit; ) {
+        const found = page.slice(at, at + Math.min(pageRowsMax, limit - count))
+        at += found.length
+        const stillMatches = async (i: number, row: Found): Promise<boolean> => {
+          const [key, seen] = found[i]!
+          if (row.version === seen.version && equalBytes(row.encoded, seen.encoded)) return true
+          const now: Listed = [key, row]
+          return (await finder.has(now)) && (where === undefined || where(now))
+        }
+        const keys = found.map(([key]) => key.subarray(writer.rows.length))
+        count += await step((txn, shape) => changeRows(change, txn, shape, keys, stillMatches))
+      }
+      if (count === limit) return
+    }
+  }
+  try {
+    if (limit > 0) await held(view, changeAll)
+    return count
+  } catch (error) {
+    const done = `${count} rows were ${call === "delete" ? "deleted" : "changed"} before that`
+    // A KvError without earlier pages keeps its reason, which tells the program whether it can try again.
+    throw count === 0 && error instanceof KvError ? error : afterPart(error, done)
+  }
+}
+
+/** Writes all rows or none, and returns their number. `matches` gets the position in `keys`, and the row as it is now. */
+const changeRows = async (
+  { call, rewrite, writer }: Change,
+  txn: KvTransaction,
+  shape: Shape,
+  keys: ReadonlyArray<Uint8Array>,
+  matches: (at: number, row: Found) => boolean | Promise<boolean>
+): Promise<number> => {
+  const { access, definition, rows } = writer
+  const { keyTypes, name: collection } = definition
+  const isOwn = access.calls === undefined
+  const writes = new PackedRows(keys.length)
+  for (const [at, packed] of keys.entries()) writes.set(at, packed)
+  // `rewriteRow` compares a row with those in the transaction, which has none of these writes yet.
+  const toCompare: Array<NewRow> | undefined = hasSeveralForms(definition, shape) ? [] : undefined
+  let at = 0
+  let count = 0
+  await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { packed }) => {
+    const previous = await findRow(store, collection, packed)
+    if (previous?.isExpired === false && (await matches(at, previous))) {
+      const before = toCompare && rewrite && (await valueToStore(definition, previous, join(rows, packed)))
+      const encode: RowWriter["encode"] = (value, details) => {
+        const encoded = writer.encode(value, details)
+        // The result of `onWrite` is encoded last.
+        if (toCompare !== undefined) toCompare[count] = { packed, encoded, before }
+        return encoded
+      }
+      try {
+        if (rewrite === undefined) await writeRow(store, shape.target, packed, previous, undefined)
+        else await rewriteRow({ ...writer, encode }, txn, shape, { packed, previous }, rewrite, store)
+      } catch (cause) {
+        if (!isOwn || cause instanceof KvError || cause instanceof CollectionError) throw cause
+        // The program's own error has no place for the number of changed rows.
+        const details = { collection, key: unpackKey(packed, keyTypes), cause }
+        throw new CollectionError("invalid-value", `${call} has thrown: ${messageOfThrown(cause)}`, details)
+      }
+      count += 1
+    }
+    at += 1
+    if (at === keys.length && toCompare !== undefined && toCompare.length > 1) {
+      await checkUniqueAcrossVersions(txn, definition, shape, toCompare)
+    }
+  })
+  return count
+}

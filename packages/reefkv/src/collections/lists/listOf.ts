@@ -1,0 +1,166 @@
+/** The reading methods of a list. Each call of one reads the query anew, in one view. */
+
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { checkOptions, checkSurplus, warnOfArgument } from "@reefkv/client/internal"
+import { rowsOf, shown, unpackKey } from "@reefkv/format"
+import { errorIn } from "../../common/errors.ts"
+import { PageItems } from "../../common/PageItems.ts"
+import { held } from "../../common/storedRows.ts"
+import type { List, Page } from "../contract/List.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { cursorOf } from "../keys/cursors.ts"
+import type { Finder, Keyed, Listed, Pages, Query } from "../queries/Query.ts"
+import { handedOut } from "../rows/handedOut.ts"
+import { pagesInView, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
+import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
+
+type Select<Item> = (finder: Finder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
+
+/** `Response.json(list)` sends no rows, and the compiler accepts it. */
+const withWarning = {
+  toJSON(): object {
+    warnOfArgument("JSON.stringify", "a list has not read its rows yet. Await its toArray(), values() or page()")
+    return this
+  }
+}
+
+export const listOf = <Key, Value>(
+  access: ReadAccess,
+  definition: AnyCollection,
+  query: Query,
+  selection: Selection
+): List<Key, Value> => {
+  const { keyTypes, name } = definition
+  const { limit, offset } = selection
+  const keyStart = rowsOf(name).length
+  /** One row more tells whether there is another page. */
+  const withNext = { ...selection, limit: limit === 0 ? 0 : limit + 1 }
+  const cursorAt = (keyed: Keyed) => cursorOf(query.scope, keyed[2] ?? keyed[0].subarray(keyStart))
+  // The collection's types hold for everything that was written through it.
+  const keyOf = (keyed: Keyed) => unpackKey(keyed[0], keyTypes, keyStart) as Key
+  const valueOf = ([key, row]: Listed) => handedOut(access, definition, row, key) as Value | Promise<Value>
+  const entryOf = (listed: Listed, value: Value): readonly [Key, Value] => [keyOf(listed), value]
+
+  const open = async (view: KvSnapshot): Promise<Finder> => {
+    await access.shapes.check(definition)
+    return query.open(view, query.after)
+  }
+  const read = <A>(use: (finder: Finder, view: KvSnapshot) => Promise<A>): Promise<A> =>
+    readInView(access, (view) => held(view, async () => use(await open(view), view)))
+  const gathered = async <A>(pages: Pages<Listed>, make: (listed: Listed, value: Value) => A): Promise<Array<A>> => {
+    const all: Array<A> = []
+    // Without the iterator, whose promises would take as long as the rows.
+    for await (const page of pages) {
+      for (const listed of page) {
+        const value = valueOf(listed)
+        all.push(make(listed, value instanceof Promise ? await value : value))
+      }
+    }
+    return all
+  }
+
+  /** What the property `cursor` stands for. */
+  let last: Keyed | undefined
+  /** Ends with `last` unset, unless more rows follow. */
+  const tracked = <Item extends Keyed>(select: Select<Item>): AsyncGenerator<ReadonlyArray<Item>> =>
+    pagesInView(access, async function* (view) {
+      last = undefined
+      const hold = view.hold?.()
+      try {
+        const finder = await open(view)
+        const pages = offset === 0 ? select(finder, withNext) : select(...(await skipping(finder, withNext)))
+        if (!(yield* upTo(limit, await pages))) last = undefined
+      } finally {
+        hold?.release()
+      }
+    })
+  const trackedEntryOf = (listed: Listed, value: Value): readonly [Key, Value] => {
+    last = listed
+    return entryOf(listed, value)
+  }
+
+  const page = (hasTotal: boolean): Promise<Page<Key, Value> & { readonly total?: number }> =>
+    read(async (finder, view) => {
+      const [rest, left] = await skipping(finder, withNext)
+      let end: Listed | undefined
+      let hasMore = false
+      const pages = (async function* () {
+        hasMore = yield* upTo(limit, selectRows(rest, left))
+      })()
+      const rows = await gathered(pages, (listed, value) => {
+        end = listed
+        return entryOf(listed, value)
+      })
+      const cursor = hasMore && end !== undefined ? cursorAt(end) : undefined
+      if (!hasTotal) return { rows, cursor }
+      const all = { ...selection, offset: 0, limit: unlimited }
+      if (query.after !== undefined)
+        return { rows, cursor, total: await countSelected(await query.open(view, undefined), all) }
+      if (end !== undefined && !hasMore) return { rows, cursor, total: offset + rows.length }
+      return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
+    })
+
+  const list: List<Key, Value> = {
+    [Symbol.asyncIterator]: () =>
+      new PageItems(tracked(selectRows), (listed: Listed) => {
+        const value = valueOf(listed)
+        return value instanceof Promise
+          ? value.then((ready) => trackedEntryOf(listed, ready))
+          : trackedEntryOf(listed, value)
+      }),
+    toArray: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("toArray", 0, surplus)
+      return gathered(tracked(selectRows), trackedEntryOf)
+    },
+    values: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("values", 0, surplus)
+      return gathered(tracked(selectRows), (listed, value) => {
+        last = listed
+        return value
+      })
+    },
+    keys: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("keys", 0, surplus)
+      const keys: Array<Key> = []
+      for await (const page of tracked(selectKeys)) {
+        for (const keyed of page) keys.push(keyOf(keyed))
+        last = page.at(-1) ?? last
+      }
+      return keys
+    },
+    first: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("first", 0, surplus)
+      const one = { ...selection, limit: Math.min(limit, 1) }
+      return read(async (finder) => (await gathered(selectRows(...(await skipping(finder, one))), entryOf))[0])
+    },
+    page: (async (options: { readonly total?: unknown } = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("page", 1, surplus)
+      checkOptions(name, options, ["total"])
+      const { total = false } = options
+      if (typeof total !== "boolean") throw errorIn(name, `total must be a boolean, this is ${shown(total)}`)
+      return page(total)
+    }) as List<Key, Value>["page"],
+    count: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("count", 0, surplus)
+      return read((finder) => countSelected(finder, selection))
+    },
+    get cursor() {
+      return last && cursorAt(last)
+    }
+  }
+  return Object.setPrototypeOf(list, withWarning)
+}
+
+/** Yields the first items, and returns whether there were more. */
+const upTo = async function* <Item>(limit: number, pages: Pages<Item>): AsyncGenerator<ReadonlyArray<Item>, boolean> {
+  let left = limit
+  for await (const page of pages) {
+    if (page.length > left) {
+      yield page.slice(0, left)
+      return true
+    }
+    left -= page.length
+    yield page
+  }
+  return false
+}

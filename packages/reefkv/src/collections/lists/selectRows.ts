@@ -1,0 +1,126 @@
+/** Applies `where`, `offset` and `limit` to the rows of a query. */
+import { rowsOf, shown, unpackKey } from "@reefkv/format"
+import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
+import { Turns } from "../../common/Turns.ts"
+import { andThen } from "../../schemas/Part.ts"
+import type { FindOptions } from "../contract/List.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import type { Finder, Keyed, Listed, Pages } from "../queries/Query.ts"
+import { readValue } from "../rows/readValue.ts"
+
+export interface Selection {
+  readonly offset: number
+  /** It can be infinite. */
+  readonly limit: number
+  /** Returns a promise only if the schema is asynchronous. */
+  readonly where: ((listed: Listed) => boolean | Promise<boolean>) | undefined
+}
+
+export const unlimited = Number.POSITIVE_INFINITY
+
+/** Checks the options. */
+export const selectionOf = (
+  definition: AnyCollection,
+  { limit, offset, where }: FindOptions<never, never>
+): Selection => {
+  const check = (option: string, number: number | undefined): void => {
+    if (number === undefined || (Number.isSafeInteger(number) && number >= 0)) return
+    throw errorIn(definition.name, `${option} must be a whole number from 0 on, this is ${shown(number)}`)
+  }
+  check("limit", limit)
+  check("offset", offset)
+  return {
+    offset: offset ?? 0,
+    limit: limit ?? unlimited,
+    where: where === undefined ? where : testOf(definition, where)
+  }
+}
+
+const testOf = (definition: AnyCollection, where: (value: never, key: never) => unknown): Selection["where"] => {
+  const { keyTypes, name: collection } = definition
+  if (typeof where !== "function") throw errorIn(collection, `where must be a function, this is ${shown(where)}`)
+  const notSynchronous = () => errorIn(collection, "where must be synchronous, but this one returns a promise")
+  // The mistake must also show while the list is empty.
+  if (Reflect.get(where, Symbol.toStringTag) === "AsyncFunction") throw notSynchronous()
+  const keyStart = rowsOf(collection).length
+  return ([stored, row]) =>
+    andThen(readValue(definition, row, stored), (value) => {
+      const key = unpackKey(stored, keyTypes, keyStart)
+      let result: unknown
+      try {
+        result = where(value as never, key as never)
+      } catch (cause) {
+        const problem = `where has thrown: ${messageOfThrown(cause)}`
+        throw new CollectionError("invalid-value", problem, { collection, key, cause })
+      }
+      if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== "function")
+        return Boolean(result)
+      // The refusal replaces a rejection, which would end the process as an unhandled one.
+      void Promise.allSettled([result])
+      throw notSynchronous()
+    })
+}
+
+/** Leaves `offset` at what the finder could not skip. */
+export const skipping = async (finder: Finder, selection: Selection): Promise<readonly [Finder, Selection]> => {
+  const { limit, offset, where } = selection
+  const passed = offset > 0 && limit > 0 && where === undefined ? await finder.skip(offset) : undefined
+  return passed === undefined ? [finder, selection] : [passed.rest, { ...selection, offset: offset - passed.skipped }]
+}
+
+const neededFor = ({ limit, offset, where }: Selection): number =>
+  where === undefined && offset + limit <= Number.MAX_SAFE_INTEGER ? offset + limit : unlimited
+
+/** `where` gets no row after the last one that is needed. The rows before an error are still returned. */
+const selected = async function* <Item>(
+  pages: Pages<Item>,
+  { limit, offset }: Selection,
+  where?: (item: Item) => boolean | Promise<boolean>
+): AsyncGenerator<ReadonlyArray<Item>> {
+  if (limit === 0) return
+  const end = offset + limit
+  const turns = new Turns()
+  let seen = 0
+  for await (const page of pages) {
+    // A row is read, decoded and handed out, which is about twice the work of other rows.
+    const turn = turns.before(2 * page.length)
+    if (turn !== undefined) await turn
+    if (where === undefined) {
+      yield seen >= offset && seen + page.length <= end ? page : page.slice(Math.max(0, offset - seen), end - seen)
+      seen += page.length
+    } else {
+      const kept: Array<Item> = []
+      try {
+        for (const item of page) {
+          const result = where(item)
+          if ((result instanceof Promise ? await result : result) && seen++ >= offset) kept.push(item)
+          if (seen === end) break
+        }
+      } catch (error) {
+        yield kept
+        throw error
+      }
+      yield kept
+    }
+    if (seen >= end) return
+  }
+}
+
+export const selectRows = (finder: Finder, selection: Selection): Pages<Listed> =>
+  selected(finder.rows(neededFor(selection)), selection, selection.where)
+
+export const selectKeys = async (finder: Finder, selection: Selection): Promise<Pages<Keyed>> => {
+  const keys =
+    selection.where === undefined && selection.limit > 0 ? await finder.keys(neededFor(selection)) : undefined
+  return keys === undefined ? selectRows(finder, selection) : selected(keys, selection)
+}
+
+export const countSelected = async (finder: Finder, selection: Selection): Promise<number> => {
+  const { limit, offset, where } = selection
+  if (limit === 0) return 0
+  const counted = where === undefined ? await finder.count(neededFor(selection)) : undefined
+  if (counted !== undefined) return Math.max(0, counted - offset)
+  let count = 0
+  for await (const page of selectRows(finder, selection)) count += page.length
+  return count
+}

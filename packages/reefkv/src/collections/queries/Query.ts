@@ -1,0 +1,34 @@
+/** What `list`, `by`, `listBy` and `byAny` have in common. listOf.ts makes a list of it, and changeList.ts the writes of that list. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import type { Range, Row } from "@reefkv/format"
+import type { Scope } from "../keys/cursors.ts"
+import type { Search } from "./Search.ts"
+
+/** `key` is the stored one. `place` is what a cursor holds, if that is not the row's own key. */
+export type Keyed = readonly [key: Uint8Array, row?: Row | undefined, place?: Uint8Array]
+export type Listed = readonly [key: Uint8Array, row: Row, place?: Uint8Array]
+
+export type Pages<Item> = AsyncIterable<ReadonlyArray<Item>>
+
+/** The rows of a query in one view, whose versions the caller holds. A limit is the most rows that are needed, and can be infinite. */
+export interface Finder {
+  rows(limit: number): Pages<Listed>
+  /** This and `count` read no values. They return undefined if only the rows can give the exact answer. */
+  keys(limit: number): Promise<Pages<Keyed> | undefined>
+  count(limit: number): Promise<number | undefined>
+  /** Passes as many of the first `count` rows as it can without reading values. */
+  skip(count: number): Promise<{ readonly skipped: number; readonly rest: Finder } | undefined>
+  /** Whether a row with this value belongs to the query. */
+  has(listed: Listed): boolean | Promise<boolean>
+}
+
+export interface Query {
+  /** A cursor is valid for the queries with the same scope; see cursors.ts. */
+  readonly scope: Scope
+  /** The place of the cursor. */
+  readonly after: Uint8Array | undefined
+  /** The stored keys of all rows that the query can find are in this range. */
+  readonly rowRange: Range
+  readonly searches: ReadonlyArray<Search>
+  open(view: KvSnapshot, after: Uint8Array | undefined): Finder | Promise<Finder>
+}

@@ -1,0 +1,230 @@
+/** The query of `byAny`. The entries of one value are in the order of the keys, so it merges them. Its places are the rows' keys. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { indexOf, join, placesOf, plainNameOf, restOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
+import { mapKey } from "@reefkv/wire"
+import { errorIn } from "../../common/errors.ts"
+import { PageSize } from "../../common/PageSize.ts"
+import { smallReadMax, storable, valuesOf } from "../../common/quickReads.ts"
+import { rowIn, scanRows } from "../../common/storedRows.ts"
+import { Turns } from "../../common/Turns.ts"
+import type { FindOptions } from "../contract/List.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { fieldsOf, type IndexFields } from "../definitions/indexEntries.ts"
+import type { Scope } from "../keys/cursors.ts"
+import { placeOfCursor, rangeAfter } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestPlaces.ts"
+import { checkIterable, isKeyOf } from "../keys/rowKeys.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
+import { directFor, expiredKeys } from "./countKeys.ts"
+import { MergedEntries, type ReadMore, requestsMax } from "./MergedEntries.ts"
+import type { Finder, Keyed, Listed, Query } from "./Query.ts"
+import type { Search } from "./Search.ts"
+import { gapRowsFor } from "./searchGaps.ts"
+import { hitsInIndex, inIndex, storedIndexOf } from "./searchIndex.ts"
+import { searchOf } from "./searchOf.ts"
+import { expiredAhead } from "./storedKeys.ts"
+
+/** The most different values of one call. Each of them takes at least one read for each page. */
+const valuesMax = 1_000
+
+/** A search for each different value, in the order of the index. */
+const searchesOf = (whole: Search, fields: IndexFields, values: Iterable<unknown>): ReadonlyArray<Search> => {
+  const { definition, name, reverse } = whole
+  const { length } = fieldsOf(name)
+  checkIterable(definition.name, "byAny", values, "values")
+  const searches = new Map<string, Search>()
+  for (const value of values) {
+    if (length > 1 && !(Array.isArray(value) && value.length === length)) {
+      throw errorIn(
+        definition.name,
+        `each value of byAny is an array with a value for each field of ${plainNameOf(name)}`
+      )
+    }
+    const search = searchOf(definition, fields, { value }, reverse)
+    if (searches.set(mapKey(search.all.start), search).size <= valuesMax) continue
+    throw errorIn(definition.name, `byAny takes ${valuesMax} different values at most; divide them into several calls`)
+  }
+  return [...searches.values()].sort((a, b) => Buffer.compare(a.all.start, b.all.start))
+}
+
+export const queryByAny = (
+  shapes: Shapes,
+  definition: AnyCollection,
+  fields: IndexFields,
+  values: Iterable<unknown>,
+  { cursor, reverse = false }: Pick<FindOptions, "cursor" | "reverse">
+): Query => {
+  const { name: collection } = definition
+  const whole = searchOf(definition, fields, {}, reverse)
+  const searches = searchesOf(whole, fields, values)
+  const starts = searches.map(({ all }) => all.start)
+  const wanted = new Set(starts.map(mapKey))
+  const scope: Scope = { kind: "any", starts, reverse }
+  const rows = rowsOf(collection)
+  const rowRange = tuplesWith(rows)
+  return {
+    scope,
+    after: placeOfCursor(collection, scope, cursor, (packed) => isKeyOf(definition, packed)),
+    rowRange,
+    searches,
+    open: async (view, after) => {
+      const { hasPaths, index, isLiteral } = await storedIndexOf(shapes, view, whole)
+      const has = async ([key, row]: Listed): Promise<boolean> => {
+        const packed = key.subarray(rows.length)
+        const value = await valueToStore(definition, row, key)
+        return placesOf(collection, { field: whole.name, isLiteral }, value, packed).some((place) =>
+          wanted.has(mapKey(place.subarray(0, -packed.length)))
+        )
+      }
+      const gaps = index && (await gapRowsFor(shapes, view, searches, index))
+      if (index === undefined || gaps === undefined) {
+        const range = after === undefined ? rowRange : rangeAfter(rowRange, join(rows, after), reverse)
+        return finderInRows(() => scanRows(view, range, undefined, reverse), has)
+      }
+      await shapes.checkVersion(definition, index, view)
+      const stored = index.field === whole.name ? searches : searches.map((search) => inIndex(search, index.field))
+      return finderInIndex({ collection, gaps, has, hasPaths, index, reverse, searches: stored, view }, after)
+    }
+  }
+}
+
+const unknown = async (): Promise<undefined> => undefined
+
+/** As long as the index is not ready. */
+const finderInRows = (all: () => AsyncIterable<ReadonlyArray<Listed>>, has: Finder["has"]): Finder => ({
+  rows: async function* () {
+    const turns = new Turns()
+    for await (const page of all()) {
+      await turns.before(2 * page.length)
+      const found: Array<Listed> = []
+      for (const listed of page) if (await has(listed)) found.push(listed)
+      yield found
+    }
+  },
+  keys: unknown,
+  count: unknown,
+  skip: unknown,
+  has
+})
+
+interface Opened {
+  readonly view: KvSnapshot
+  readonly collection: string
+  readonly index: ReadyIndex
+  /** They have the name of the stored index. */
+  readonly searches: ReadonlyArray<Search>
+  readonly reverse: boolean
+  readonly hasPaths: boolean
+  /** The keys of the rows that get an indexed value only when they are read. */
+  readonly gaps: ReadonlyMap<string, Uint8Array>
+  readonly has: Finder["has"]
+}
+
+const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder => {
+  const { collection, gaps, has, hasPaths, index, reverse, searches, view } = opened
+  const rows = rowsOf(collection)
+  const direction = reverse ? -1 : 1
+  const isLeft = ({ packed }: { readonly packed: Uint8Array }) =>
+    after === undefined || direction * Buffer.compare(packed, after) > 0
+  /** The entry of a value in a unique index does not have the key, so `isLeft` decides. */
+  const entriesLeft = ({ all, isOneValue }: Search) =>
+    after === undefined || (index.isUnique && isOneValue) ? all : rangeAfter(all, join(all.start, after), reverse)
+
+  const merged = (limit: number, expired: ReadonlyArray<Uint8Array> = []): MergedEntries => {
+    const ids = new Set(expired.map(mapKey))
+    const reads = searches.map((search): ReadMore => {
+      let range = entriesLeft(search)
+      return async (size) => {
+        for (;;) {
+          const hits = await hitsInIndex(view, search, range, size, index.isUnique)
+          const last = hits[size - 1]
+          if (last !== undefined) range = restOf(range, last.entry, reverse)
+          const found = hits.filter((hit) => isLeft(hit) && !(ids.size > 0 && ids.has(mapKey(hit.entry))))
+          if (found.length > 0 || last === undefined) return { found, isLast: last === undefined }
+        }
+      }
+    })
+    const listed = Array.from(gaps.values(), (packed) => ({ packed })).filter(isLeft)
+    listed.sort((a, b) => direction * Buffer.compare(a.packed, b.packed))
+    if (listed.length > 0) reads.push(async () => ({ found: listed, isLast: true }))
+    return new MergedEntries(reads, limit, reverse)
+  }
+
+  // An index on paths can have entries without a row; see LowestPlaces.ts.
+  const isExact = !hasPaths && gaps.size === 0
+  const entries = { collection, range: tuplesWith(indexOf(collection, index.field)), index, reverse }
+  const keys: Finder["keys"] = async (limit) => {
+    const expired = isExact ? await expiredAhead(view, { ...entries, limit }) : undefined
+    if (expired === undefined) return undefined
+    return (async function* () {
+      const merging = merged(limit, expired)
+      for (let next = await merging.next(); next.length > 0; next = await merging.next()) {
+        yield next.map((packed): Keyed => [join(rows, packed)])
+      }
+    })()
+  }
+
+  const skip: Finder["skip"] = async (count) => {
+    const pages = await keys(count)
+    if (pages === undefined) return undefined
+    const turns = new Turns()
+    let skipped = 0
+    let last = after
+    for await (const page of pages) {
+      await turns.before(page.length)
+      const passed = page.slice(0, count - skipped)
+      skipped += passed.length
+      last = passed.at(-1)?.[0].subarray(rows.length) ?? last
+      if (skipped === count) break
+    }
+    return { skipped, rest: finderInIndex(opened, last) }
+  }
+
+  return {
+    rows: async function* (limit) {
+      const merging = merged(limit)
+      const size = new PageSize(smallReadMax)
+      let wanted = limit
+      let passed = 0
+      for (let left = await merging.next(); left.length > 0; left = await merging.next()) {
+        while (left.length > 0) {
+          // Expired rows take the places of others. The more there were, the more will probably follow.
+          const next = left.splice(0, Math.min(size.rows, wanted + passed))
+          const stored = next.map((packed) => join(rows, packed))
+          const values = await valuesOf(view, stored)
+          size.cut(values, (bytes) => bytes?.length ?? 0)
+          const found: Array<Listed> = []
+          for (const [i, key] of stored.entries()) {
+            const row = await rowIn(key, values[i], view)
+            const isSure = isExact || (!hasPaths && !gaps.has(mapKey(next[i]!)))
+            if (row !== undefined && (isSure || (await has([key, row])))) found.push([key, row])
+            else passed += 1
+          }
+          yield found
+          wanted -= found.length
+          if (wanted <= 0) return
+        }
+      }
+    },
+    keys,
+    count: async (limit) => {
+      const direct = directFor(view, entries)
+      if (!isExact || direct === undefined) return undefined
+      // Passing the keys takes no longer if each value has one entry, or if few are needed.
+      if (index.isUnique || Number.isFinite(limit)) return (await skip(limit))?.skipped
+      const ranges = searches.map(entriesLeft)
+      let count = 0
+      for (let at = 0; at < ranges.length; at += requestsMax) {
+        const counting = ranges
+          .slice(at, at + requestsMax)
+          .map((range) => direct.count(storable(range), limit, reverse))
+        for (const counted of await Promise.all(counting)) count += counted.count
+      }
+      const expired = count === 0 ? [] : await expiredKeys(view, entries, count)
+      return expired && count - expired.filter((entry) => ranges.some((range) => isIn(range, entry))).length
+    },
+    skip,
+    has
+  }
+}

@@ -1,0 +1,79 @@
+/** The query of `by` and `listBy`. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { indexOf, join, placesOf, type Range, rowsOf, tupleLength, tuplesWith } from "@reefkv/format/internal"
+import { partOfBytes } from "@reefkv/wire"
+import { firstEntries } from "../../common/quickReads.ts"
+import { fieldsOf } from "../definitions/indexEntries.ts"
+import type { Scope } from "../keys/cursors.ts"
+import { placeOfCursor, rangeAfter } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestPlaces.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+import { countKeys, type KeysToCount } from "./countKeys.ts"
+import type { Finder, Keyed, Query } from "./Query.ts"
+import type { Search } from "./Search.ts"
+import { noGaps } from "./searchGaps.ts"
+import { hasPlace, hitsOf, type Plan, planOf, searchIndex } from "./searchIndex.ts"
+import { aliveKeys, skipKeys } from "./storedKeys.ts"
+
+export const queryByIndex = (shapes: Shapes, whole: Search, cursor: unknown): Query => {
+  const { all, definition, name, prefixed, reverse } = whole
+  const { keyTypes, name: collection } = definition
+  const head = () => indexOf(collection, name)
+  const scope: Scope = { kind: "index", starts: [prefixed.start], reverse }
+  const fits = (place: Uint8Array) =>
+    tupleLength(place) === fieldsOf(name).length + keyTypes.length && isIn(prefixed, join(head(), place))
+  return {
+    scope,
+    after: placeOfCursor(collection, scope, cursor, fits),
+    searches: [whole],
+    rowRange: tuplesWith(rowsOf(collection)),
+    open: async (view, after) => {
+      const asked = after === undefined ? whole : { ...whole, range: rangeAfter(all, join(head(), after), reverse) }
+      return finderOf(shapes, view, asked, await planOf(shapes, view, asked), after !== undefined)
+    }
+  }
+}
+
+const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, hasCursor: boolean): Finder => {
+  const { hasPaths, isLiteral, ready, search } = plan
+  const { definition, range, reverse } = search
+  const { name: collection } = definition
+  const rows = rowsOf(collection)
+  /** Uses the entries alone if each of them stands for one row. */
+  const byEntries = async <A>(limit: number, use: (keys: KeysToCount) => Promise<A>): Promise<A | undefined> => {
+    // An index on paths can have several entries for a row, and entries without a row; see LowestPlaces.ts.
+    if (ready?.gaps !== noGaps || hasPaths) return undefined
+    const { index } = ready
+    // A cursor is a place, and the entries of a unique index are not.
+    if (index.isUnique && hasCursor) return undefined
+    for (const hole of search.holes) if ((await firstEntries(view, hole, 1, false)).length > 0) return undefined
+    const using = use({ collection, range, index, limit, reverse })
+    return (await Promise.all([using, shapes.checkVersion(definition, index, view)]))[0]
+  }
+  const finderIn = (rest: Range) =>
+    finderOf(shapes, view, asked, { ...plan, search: { ...search, range: rest } }, hasCursor)
+  return {
+    rows: (limit) => searchIndex(shapes, view, asked, limit, plan),
+    keys: (limit) =>
+      byEntries(limit, (keys) => {
+        const placeStart = indexOf(collection, search.name).length
+        return aliveKeys(view, keys, (entries) =>
+          hitsOf(search, entries, keys.index?.isUnique === true).map(
+            ({ packed, place }): Keyed => [join(rows, packed), undefined, partOfBytes(place, placeStart)]
+          )
+        )
+      }),
+    count: (limit) => byEntries(limit, (keys) => countKeys(view, keys)),
+    skip: async (count) => {
+      const passed = await byEntries(count, (keys) => skipKeys(view, keys))
+      return passed && { skipped: passed.skipped, rest: finderIn(passed.rest) }
+    },
+    has: async ([key, row]) => {
+      const value = await valueToStore(definition, row, key)
+      const places = placesOf(collection, { field: asked.name, isLiteral }, value, key.subarray(rows.length))
+      const lowest = places.find((place) => isIn(asked.all, place))
+      return lowest !== undefined && hasPlace(asked, lowest)
+    }
+  }
+}

@@ -1,0 +1,44 @@
+/** The query of `list`. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { join, type KeyPart, type Range, rowsOf } from "@reefkv/format"
+import { scanRows } from "../../common/storedRows.ts"
+import type { FindOptions } from "../contract/List.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import type { Scope } from "../keys/cursors.ts"
+import { placeOfCursor, rangeAfter } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestPlaces.ts"
+import { isKeyOf, type KeyBounds, prefixRangeOf, rangeOf } from "../keys/rowKeys.ts"
+import { countKeys } from "./countKeys.ts"
+import type { Finder, Keyed, Query } from "./Query.ts"
+import { aliveKeys, skipKeys } from "./storedKeys.ts"
+
+export const queryByKeys = (
+  definition: AnyCollection,
+  options: KeyBounds & Pick<FindOptions<ReadonlyArray<KeyPart>>, "cursor" | "reverse">
+): Query => {
+  const { name: collection } = definition
+  const { cursor, reverse = false } = options
+  const rows = rowsOf(collection)
+  const prefixed = prefixRangeOf(definition, options)
+  const all = rangeOf(definition, options, prefixed)
+  const scope: Scope = { kind: "keys", starts: [prefixed.start], reverse }
+  const fits = (packed: Uint8Array) => isKeyOf(definition, packed) && isIn(prefixed, join(rows, packed))
+  const finderOf = (view: KvSnapshot, range: Range): Finder => ({
+    rows: (limit) => scanRows(view, range, limit, reverse),
+    keys: (limit) =>
+      aliveKeys(view, { collection, range, limit, reverse }, (entries) => entries.map(([key]): Keyed => [key])),
+    count: (limit) => countKeys(view, { collection, range, limit, reverse }),
+    skip: async (limit) => {
+      const passed = await skipKeys(view, { collection, range, limit, reverse })
+      return passed && { skipped: passed.skipped, rest: finderOf(view, passed.rest) }
+    },
+    has: ([key]) => isIn(range, key)
+  })
+  return {
+    scope,
+    after: placeOfCursor(collection, scope, cursor, fits),
+    rowRange: all,
+    searches: [],
+    open: (view, after) => finderOf(view, after === undefined ? all : rangeAfter(all, join(rows, after), reverse))
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * Finds rows by an index. The place of a row in an index is the values of its fields, then its key. That is its entry, except in a
+ * unique index, whose entries end before the key. Ranges and cursors are made of places.
+ */
+
+import type { Entry, KvSnapshot } from "@reefkv/client/facade"
+import {
+  decodeRow,
+  indexOf,
+  isLiteralInShape,
+  join,
+  keyBytesMax,
+  optionsOfIndex,
+  pathsOfIndex,
+  type Range,
+  restOf,
+  rowsOf,
+  tupleLength,
+  tuplesWith
+} from "@reefkv/format/internal"
+import { partOfBytes } from "@reefkv/wire"
+import { onRowsRead } from "../../common/CallMeter.ts"
+import { PageSize } from "../../common/PageSize.ts"
+import { firstEntries, valuesOf } from "../../common/quickReads.ts"
+import { hasExpired, scanRows } from "../../common/storedRows.ts"
+import { andThen } from "../../schemas/Part.ts"
+import { fieldsOf } from "../definitions/indexEntries.ts"
+import { literalFieldsIn } from "../definitions/indexOptions.ts"
+import { isIn, LowestPlaces, type Placed } from "../keys/LowestPlaces.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import type { AnyCollection, ReadyIndex, Shapes } from "../shapes/shapes.ts"
+import type { Listed } from "./Query.ts"
+import type { Search } from "./Search.ts"
+import { type Gaps, gapsFor, noGaps } from "./searchGaps.ts"
+
+/** The most entries, and the most rows, that one request reads. */
+const pageMax = 128
+/** Without the index, each pass through all rows finds this many. */
+const sortedMax = 8_192
+
+/** A search begins with what earlier ones have learned about the size of the rows. */
+const pageSizes = new WeakMap<AnyCollection, PageSize>()
+
+/** `entry` is where the next page begins. */
+type Hit = Placed & { readonly entry: Uint8Array }
+
+/**
+ * Whether the fields of the index are names of properties although they look like paths. A program that knew no paths has stored such
+ * an index. If it has no entries, that program may have meant a path, which only the rows can answer: `isUsable` is false.
+ */
+const meaningOf = async (shapes: Shapes, reader: KvSnapshot, { definition, name }: Search) => {
+  const shape = await shapes.find(definition.name)
+  if (shape === undefined || !isLiteralInShape(shape.stored, name)) return asPaths
+  const isUsable =
+    literalFieldsIn(definition.schema, [name]).length > 0 ||
+    (await reader.scan({ ...tuplesWith(indexOf(definition.name, name)), limit: 1 }).toArray()).length > 0
+  return { isLiteral: isUsable, isUsable }
+}
+const asPaths = { isLiteral: false, isUsable: true }
+
+/** The same search in the index that the fields have under their names from before a migration. */
+export const inIndex = (search: Search, name: string): Search => {
+  const { length } = indexOf(search.definition.name, search.name)
+  const moved = (key: Uint8Array) => join(indexOf(search.definition.name, name), key.subarray(length))
+  const movedRange = ({ end, start }: Range): Range => ({ start: moved(start), end: moved(end) })
+  return {
+    ...search,
+    name,
+    all: movedRange(search.all),
+    range: movedRange(search.range),
+    holes: search.holes.map(movedRange)
+  }
+}
+
+export const hasPlace = ({ holes, range }: Search, place: Uint8Array): boolean =>
+  isIn(range, place) && !holes.some((hole) => isIn(hole, place))
+
+/** How a search finds its rows. Without `ready` it reads them all. */
+export interface Plan {
+  readonly search: Search
+  readonly ready: { readonly index: ReadyIndex; readonly gaps: Gaps } | undefined
+  readonly hasPaths: boolean
+  readonly isLiteral: boolean
+}
+
+/** `index` is undefined if only the rows can answer. */
+export const storedIndexOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search) => {
+  const index = await shapes.readyIndex(asked.definition, asked.name, reader)
+  const stored = index === undefined || index.field === asked.name ? asked : inIndex(asked, index.field)
+  const hasPaths = pathsOfIndex(stored.name).length > 0
+  const { isLiteral, isUsable } = hasPaths ? await meaningOf(shapes, reader, stored) : asPaths
+  return { index: isUsable ? index : undefined, stored, hasPaths, isLiteral }
+}
+
+export const planOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search): Promise<Plan> => {
+  const { hasPaths, index, isLiteral, stored } = await storedIndexOf(shapes, reader, asked)
+  const gaps = index?.defaults.length ? await gapsFor(shapes, reader, asked, index, isLiteral) : noGaps
+  const ready = index !== undefined && gaps !== undefined ? { index, gaps } : undefined
+  return { search: ready === undefined ? asked : stored, ready, hasPaths, isLiteral }
+}
+
+export const searchIndex = async function* (
+  shapes: Shapes,
+  reader: KvSnapshot,
+  asked: Search,
+  limit = Number.POSITIVE_INFINITY,
+  plan?: Plan
+): AsyncGenerator<ReadonlyArray<Listed>> {
+  const { hasPaths, isLiteral, ready, search } = plan ?? (await planOf(shapes, reader, asked))
+  const { definition, name, reverse } = search
+  const rows = rowsOf(definition.name)
+  const placeStart = indexOf(definition.name, name).length
+  const lowest = new LowestPlaces(definition.name, { field: name, isLiteral }, search.all)
+  // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
+  const mayRepeat = ready !== undefined && hasPaths
+  const atOnce = pageSizes.get(definition) ?? new PageSize(pageMax)
+  pageSizes.set(definition, atOnce)
+  const gaps = ready?.gaps.unmerged()
+  let { range } = search
+  let wanted = limit
+  let skipped = 0
+  while (wanted > 0) {
+    // Expired rows take the places of others. The more there were, the more will probably follow.
+    const size = Math.min(wanted + skipped, ready ? pageMax : sortedMax)
+    const checking = ready && range === search.range ? shapes.checkVersion(definition, ready.index, reader) : undefined
+    const reading = ready
+      ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
+      : hitsInRows(reader, { ...search, range }, size, lowest)
+    const page = checking
+      ? (await Promise.all([reading, checking]))[0]
+      : reading instanceof Promise
+        ? await reading
+        : reading
+    const placed = gaps?.merged(page, page.length < size) ?? page
+    // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
+    const left = placed.filter(({ place }) => hasPlace(search, place))
+    skipped += placed.length - left.length
+    while (left.length > 0) {
+      const next = left.splice(0, atOnce.rows)
+      const hits = mayRepeat ? next.filter((hit) => !lowest.isKnownElsewhere(hit)) : next
+      skipped += next.length - hits.length
+      if (hits.length === 0) continue
+      const keys = hits.map(({ packed }) => join(rows, packed))
+      const getting = valuesOf(reader, keys)
+      const values = getting instanceof Promise ? await getting : getting
+      atOnce.cut(values, (bytes) => bytes?.length ?? 0)
+      const found: Array<Listed> = []
+      for (let i = 0; i < hits.length; i++) {
+        const [hit, key, bytes] = [hits[i]!, keys[i]!, values[i]]
+        // The row can be gone too: a transaction reads newer values of the keys that it has locked.
+        const row = bytes && decodeRow(bytes)
+        onRowsRead(reader, 1)
+        const isAlive = row !== undefined && !(Number.isFinite(row.expiresMs) && (await hasExpired(key, row, reader)))
+        if (!isAlive || (mayRepeat && !ready.gaps.has(hit) && !lowest.isLowest(hit, row))) skipped += 1
+        else if (found.push([key, row, partOfBytes(hit.place, placeStart)]) === wanted) break
+      }
+      wanted -= found.length
+      yield found
+      if (wanted === 0) return
+    }
+    const last = page.at(-1)
+    if (last === undefined || page.length < size) return
+    range = restOf(range, last.entry, reverse)
+  }
+}
+
+/** `isUnique` is the kind of the stored index, which need not be the one that the definition declares. */
+export const hitsInIndex = (
+  reader: KvSnapshot,
+  search: Search,
+  range: Range,
+  limit: number,
+  isUnique: boolean
+): ReadonlyArray<Hit> | Promise<ReadonlyArray<Hit>> => {
+  const { all, isOneValue, reverse } = search
+  // No row can have a longer entry, and the store would refuse the read. Unless the index is unique, the row's key follows the value.
+  if (isOneValue && all.start.length + (isUnique ? 0 : 1) > keyBytesMax) return []
+  if (isUnique && isOneValue) {
+    const entry = all.start
+    if (!isIn(range, entry)) return []
+    return andThen(valuesOf(reader, [entry]), ([packed]) =>
+      packed ? [{ entry, place: join(entry, packed), packed }] : []
+    )
+  }
+  return andThen(firstEntries(reader, range, limit, reverse), (entries) => hitsOf(search, entries, isUnique))
+}
+
+export const hitsOf = (
+  { definition, name }: Search,
+  entries: ReadonlyArray<Entry>,
+  isUnique: boolean
+): ReadonlyArray<Hit> => {
+  const start = isUnique ? indexOf(definition.name, name).length : 0
+  const { length } = fieldsOf(name)
+  const isAlwaysComplete = length === 1 && !optionsOfIndex(name).nulls
+  return entries.map(([entry, packed]) => {
+    const lacksKey = isUnique && (isAlwaysComplete || tupleLength(entry.subarray(start)) === length)
+    return { entry, place: lacksKey ? join(entry, packed) : entry, packed }
+  })
+}
+
+/** The same from all rows, as long as the index is not ready. */
+const hitsInRows = async (
+  reader: KvSnapshot,
+  search: Search,
+  limit: number,
+  lowest: LowestPlaces
+): Promise<ReadonlyArray<Hit>> => {
+  const { definition, range, reverse } = search
+  const rows = rowsOf(definition.name)
+  const first = (hits: Array<Hit>) =>
+    hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.place, b.place)).slice(0, limit)
+  let hits: Array<Hit> = []
+  for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
+    for (const [key, row] of page) {
+      const packed = key.subarray(rows.length)
+      const value = await valueToStore(definition, row, key)
+      const entry = lowest.of(value, packed)
+      if (entry === undefined || !isIn(range, entry)) continue
+      if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)
+    }
+  }
+  return first(hits)
+}

@@ -1,0 +1,58 @@
+/** Where a table reads. A call that needs several requests makes them all on one unchanging view. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { attachMeter, type CallMeter, startingMeter } from "../../common/CallMeter.ts"
+import type { CallOrder } from "../../common/CallOrder.ts"
+import type { GetNow } from "../../common/quickReads.ts"
+import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
+
+type View = KvSnapshot & { release?(): void }
+
+export interface ReadAccess {
+  /** Whether another database may hold the archive. A transaction does not need it, because it runs again. */
+  readonly isStandby?: (() => boolean) | undefined
+  readonly shapes: Shapes
+  /** The transaction, or a new snapshot for each call. */
+  readonly reader: () => KvSnapshot
+  readonly getNow: GetNow
+  /** Only a transaction has these two. The view has the writes of all earlier calls, and none of later calls. */
+  readonly view?: () => View | Promise<View>
+  readonly calls?: CallOrder
+  /** The share of their usual size that the batches of `load` have. Default 1. */
+  readonly batchShare?: number
+  /** That of the whole transaction. */
+  readonly meter?: CallMeter | undefined
+}
+
+/** The property by which a table gives its stored rows to `copyFrom`. */
+export const copySource: unique symbol = Symbol("copySource")
+
+export interface CopySource {
+  readonly access: ReadAccess
+  readonly definition: AnyCollection
+}
+
+export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot) => Promise<A>): Promise<A> => {
+  const meter = access.meter ?? startingMeter()
+  const view: View = access.view === undefined ? access.reader() : await access.view()
+  attachMeter(view, meter)
+  try {
+    return await read(view)
+  } finally {
+    view.release?.()
+  }
+}
+
+/** The view is taken when the first page is requested. */
+export const pagesInView = async function* <Page>(
+  access: ReadAccess,
+  read: (view: KvSnapshot) => AsyncIterable<Page>
+): AsyncGenerator<Page> {
+  const meter = access.meter ?? startingMeter()
+  const view: View = access.view === undefined ? access.reader() : await access.view()
+  attachMeter(view, meter)
+  try {
+    yield* read(view)
+  } finally {
+    view.release?.()
+  }
+}

@@ -1,0 +1,100 @@
+/** Deletes rows and counters that have expired. They are not returned any more, but still use space. */
+import type { ByteStore } from "@reefkv/client/facade"
+import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
+import type { Lifetime } from "../../common/Background.ts"
+import type { PeekTime } from "../../common/Clock.ts"
+import { deleteDue, type ExpiryList } from "../../common/deleteDue.ts"
+import type { OnEvent } from "../../common/events.ts"
+import { deleteExpiredCounters, dueCounters } from "../../counters/storedCounter.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+import { findRow, writeRow } from "./writeRow.ts"
+
+const collectionOf = (entry: Uint8Array): string => collectionIn(unpackKey(entry, []))
+
+/** Deletes the rows that have expired since `fromMs`. Returns the time up to which it has done so. */
+export const deleteExpired = (
+  store: ByteStore,
+  shapes: Shapes,
+  fromMs: number,
+  isEnded: () => boolean
+): Promise<number> => {
+  const remove: ExpiryList["remove"] = async (txn, entry, packed) => {
+    const collection = collectionOf(entry)
+    const shape = await shapes.find(collection)
+    // The row may have been written again with another expiry, or without one.
+    const row = shape && (await findRow(txn, collection, packed))
+    if (shape !== undefined && row?.isExpired === true) {
+      txn.limitCommit(shape.limit)
+      await writeRow(txn, shape.target, packed, row, undefined)
+    }
+    txn.delete(entry)
+    return row?.encoded.length ?? 0
+  }
+  return deleteDue(store, { between: expiriesBetween, ownerOf: collectionOf, remove }, fromMs, isEnded)
+}
+
+/** Tests lower it, so that the deletion meets their other calls. */
+export const expiryTiming = { intervalMs: 30_000 }
+/** Many programs end before the first interval. */
+const firstMs = 200
+/** If the rows of an embedded store were not looked at yet, its close does so for about this long. */
+const atCloseMs = 20
+/** An entry is written with the start of its transaction, which can commit later. */
+const overlapMs = 60_000
+
+export const deleteAtIntervals = async (
+  store: ByteStore,
+  shapes: Shapes,
+  { clock, signal }: Lifetime,
+  onEvent: OnEvent,
+  isEmbedded: boolean,
+  peekTime: PeekTime | undefined,
+  isStandby?: () => boolean
+): Promise<void> => {
+  const sweepOf = (
+    work: string,
+    between: ExpiryList["between"],
+    deleteFrom: (fromMs: number, isEnded: () => boolean) => Promise<number>
+  ) => ({
+    work,
+    between,
+    deleteFrom,
+    doneMs: 0
+  })
+  // Each has its own progress, so that the failure of one does not hold up the other.
+  const sweeps = [
+    sweepOf("deleting expired rows", expiriesBetween, (fromMs, isEnded) =>
+      deleteExpired(store, shapes, fromMs, isEnded)
+    ),
+    sweepOf("deleting expired counters", dueCounters.between, (fromMs, isEnded) =>
+      deleteExpiredCounters(store, fromMs, isEnded)
+    )
+  ]
+  const mayHaveDue = async (between: ExpiryList["between"], fromMs: number): Promise<boolean> => {
+    const time = peekTime?.()
+    if (time === undefined) return true
+    const due = store.snapshot({ timestamp: time.timestamp }).scan({ ...between(fromMs, time.nowMs), limit: 1 })
+    return (await due.toArray()).length > 0
+  }
+  const run = async (isEnded: () => boolean): Promise<void> => {
+    for (const sweep of sweeps) {
+      // The holder of the archive deletes these rows, and a write would take the archive from it.
+      if (isStandby?.() === true) return
+      try {
+        const fromMs = Math.max(0, sweep.doneMs - overlapMs)
+        if (sweep.doneMs > 0 && !(await mayHaveDue(sweep.between, fromMs))) continue
+        sweep.doneMs = await sweep.deleteFrom(fromMs, isEnded)
+      } catch (error) {
+        if (!signal.aborted && isStandby?.() !== true) onEvent({ type: "failed", work: sweep.work, error })
+      }
+    }
+  }
+  for (let pauseMs = firstMs; ; pauseMs = expiryTiming.intervalMs) {
+    // Programs that start together should not do the same work at the same time.
+    await clock.pause(pauseMs * (0.5 + Math.random()), signal)
+    if (signal.aborted) break
+    await run(() => signal.aborted)
+  }
+  const endMs = clock.nowMs() + atCloseMs
+  if (isEmbedded && sweeps.some(({ doneMs }) => doneMs === 0)) await run(() => clock.nowMs() >= endMs)
+}

@@ -1,0 +1,57 @@
+/** The value of a stored row, for every kind of read. */
+import { decodeValue, lacksField, type Row, stepsOf, unpackKey } from "@reefkv/format/internal"
+import { andThen, memoized } from "../../schemas/Part.ts"
+import { upgraded } from "../../schemas/upgraded.ts"
+import { isOnPath, valueSourcesOf } from "../../schemas/valueSources.ts"
+import { type Added, withDefaults } from "../../schemas/withDefaults.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { declaredFieldsOf } from "../definitions/indexEntries.ts"
+import type { UnstoredValues } from "../shapes/UnstoredValues.ts"
+
+/** `key` is the stored key of the row, for errors. Returns a promise only if the schema is asynchronous. */
+export const readValue = (
+  definition: AnyCollection,
+  row: Row,
+  key: Uint8Array,
+  shapes?: { readonly unstored: UnstoredValues }
+): unknown => {
+  const added: Added = []
+  return andThen(valueToStore(definition, row, key, added), (value) => {
+    if (added.length === 0 && row.version === definition.migrations.length) return value
+    return andThen(shapes?.unstored.onRead(definition, row.version, added), () => value)
+  })
+}
+
+/** The same without a warning, for a caller that stores the result or does not hand it to the program. */
+export const valueToStore = (
+  definition: AnyCollection,
+  { encoded, version }: Row,
+  key: Uint8Array,
+  added?: Added,
+  computes = false
+): unknown => {
+  const { migrations, schema } = definition
+  const stored = decodeValue(encoded)
+  if (version !== migrations.length) return upgraded(definition, stored, version, detailsOf(definition, key), added)
+  return withDefaults(
+    schema,
+    stored,
+    added,
+    computes || computedOf(definition).some((field) => lacksField(stored, field))
+  )
+}
+
+/** The indexed fields that a transform may add. A row without one of them is not complete. */
+const computedOf = memoized(({ index, schema, unique }: AnyCollection) =>
+  declaredFieldsOf([...unique, ...index]).filter((field) => {
+    const parent = stepsOf(field)?.slice(0, -1) ?? []
+    return valueSourcesOf(schema).some((source) => source.make === undefined && isOnPath(source, parent))
+  })
+)
+
+const detailsOf =
+  ({ keyTypes, name: collection }: AnyCollection, key: Uint8Array) =>
+  () => ({
+    collection,
+    key: unpackKey(key, ["string", "bigint", ...keyTypes]).slice(2)
+  })

@@ -1,0 +1,85 @@
+/** Writes many rows in one transaction, with few requests. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { decodeValue, rowKeyOf } from "@reefkv/format/internal"
+import { mapKey } from "@reefkv/wire"
+import { PageSize } from "../../common/PageSize.ts"
+import { Turns } from "../../common/Turns.ts"
+import { entriesOf } from "../definitions/indexEntries.ts"
+import type { Target } from "../shapes/Target.ts"
+import type { PackedRow, PackedRows } from "./PackedRows.ts"
+import type { RowStore } from "./writeRow.ts"
+
+/** The most rows of one call. They are one transaction, which is in memory until it commits. */
+export const manyRowsMax = 100_000
+/** The most rows that one request reads. */
+const pageRowsMax = 512
+
+interface ManyOptions {
+  /** The transaction was begun for this call, and ends with its error. */
+  readonly isOwn: boolean
+  /** `write` needs the row as it was. */
+  readonly readsRows: boolean
+}
+
+/**
+ * Calls `write` for each row, after what it will read was read in pages. If it throws, nothing is written. A program may
+ * catch the error and go on with its transaction, so such a transaction gets the writes only at the end.
+ */
+export const writeMany = async (
+  txn: KvTransaction,
+  { collection, indexes }: Target,
+  writes: PackedRows,
+  { isOwn, readsRows }: ManyOptions,
+  write: (store: RowStore, one: PackedRow) => Promise<void>
+): Promise<void> => {
+  const unique = indexes.filter(({ isUnique }) => isUnique)
+  const keysOf = ({ encoded, packed }: PackedRow): Array<Uint8Array> => {
+    const value = unique.length > 0 && encoded.length > 0 ? decodeValue(encoded) : undefined
+    const entries = unique.flatMap((index) => entriesOf(collection, index, value, packed))
+    return readsRows ? [rowKeyOf(collection, packed), ...entries] : entries
+  }
+  type Known = Map<string, readonly [key: Uint8Array, value: Uint8Array | undefined]>
+  let written: Known = new Map()
+  let read: Known = new Map()
+  let timestamp: Promise<bigint> | undefined
+  const store: RowStore = {
+    inner: txn,
+    get: async (key) => {
+      const id = mapKey(key)
+      const known = written.get(id) ?? read.get(id)
+      return known === undefined ? txn.get(key) : known[1]
+    },
+    put: (key, value) => void written.set(mapKey(key), [key, value]),
+    delete: (key) => void written.set(mapKey(key), [key, undefined]),
+    timestamp: () => (timestamp ??= txn.timestamp())
+  }
+  const handOver = (): void => {
+    for (const [key, value] of written.values()) {
+      if (value === undefined) txn.delete(key)
+      else txn.put(key, value)
+    }
+    // A cleared map would keep its entries in memory for longer; see `ChurnMap`.
+    written = new Map()
+  }
+  // Each row can have an expiry and an entry in each index.
+  const keysOfRow = 2 + indexes.length
+  txn.allowTimeFor(keysOfRow * writes.length, keysOfRow * writes.keyBytes + writes.valueBytes)
+  // The rows were encoded in this turn.
+  const turns = new Turns(writes.length)
+  const size = new PageSize(pageRowsMax)
+  for (let at = 0; at < writes.length; ) {
+    const page = writes.slice(at, at + size.rows)
+    at += page.length
+    await turns.before(page.length * (1 + indexes.length))
+    const keys = page.flatMap(keysOf)
+    const values = keys.length === 0 ? [] : await txn.getMany(keys)
+    const bytesRead = values.reduce((sum, value) => sum + (value?.length ?? 0), 0)
+    txn.allowTimeFor(0, bytesRead)
+    read = new Map()
+    for (const [i, key] of keys.entries()) read.set(mapKey(key), [key, values[i]])
+    size.cut(page, ({ packed }) => packed.length + (read.get(mapKey(rowKeyOf(collection, packed)))?.[1]?.length ?? 0))
+    for (const one of page) await write(store, one)
+    if (isOwn) handOver()
+  }
+  handOver()
+}

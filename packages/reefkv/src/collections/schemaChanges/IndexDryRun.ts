@@ -1,0 +1,42 @@
+/** Tries another form of the rows on indexes, before a change of the version that would fail half done if a row did not fit. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { type Row, unpackKey } from "@reefkv/format"
+import { mapKey } from "@reefkv/wire"
+import { entriesOf, type Index } from "../definitions/indexEntries.ts"
+import { findRow, takenError } from "../rows/writeRow.ts"
+import type { AnyCollection } from "../shapes/fitShape.ts"
+import { declaredNameOf } from "../shapes/twinIndex.ts"
+
+/** The most values of unique indexes that a trial remembers. Duplicates of others are found when the rows are written. */
+const triedValuesMax = 250_000
+
+export class IndexDryRun {
+  private readonly definition: AnyCollection
+  private readonly formOf: (packed: Uint8Array, row: Row) => Promise<unknown>
+  private readonly holders = new Map<string, Uint8Array>()
+
+  /** `formOf` returns the value that a row would have. */
+  constructor(definition: AnyCollection, formOf: (packed: Uint8Array, row: Row) => Promise<unknown>) {
+    this.definition = definition
+    this.formOf = formOf
+  }
+
+  /** Throws `invalid-value` if the value has no place in the index, and `taken` if an earlier row has one of its unique values. */
+  async check(txn: KvTransaction, index: Index, packed: Uint8Array, value: unknown): Promise<void> {
+    const { holders } = this
+    const { keyTypes, name: collection } = this.definition
+    const entries = entriesOf(collection, index, value, packed, () => unpackKey(packed, keyTypes))
+    for (const id of index.isUnique ? entries.map(mapKey) : []) {
+      const holder = holders.get(id)
+      if (holder === undefined && holders.size < triedValuesMax) holders.set(id, packed)
+      if (holder === undefined || Buffer.compare(holder, packed) === 0) continue
+      // The other row was read earlier, and may have given up the value since.
+      const other = await findRow(txn, collection, holder)
+      const now = other?.isExpired === false && (await this.formOf(holder, other))
+      if (entriesOf(collection, index, now, holder).map(mapKey).includes(id)) {
+        throw takenError({ collection, keyTypes }, declaredNameOf(index.field), packed, holder)
+      }
+      holders.set(id, packed)
+    }
+  }
+}

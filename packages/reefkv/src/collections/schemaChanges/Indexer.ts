@@ -1,0 +1,158 @@
+/** Fills added indexes and removes dropped ones: in one process of a cluster at a time, and once for each definition. */
+
+import { type FieldNames, fillerKey, plainNameOf, shown } from "@reefkv/format/internal"
+import type { Background } from "../../common/Background.ts"
+import { CollectionError, errorIn, isOutsideRights } from "../../common/errors.ts"
+import type { OnEvent } from "../../common/events.ts"
+import { refuseWhileRestoring } from "../../common/isRestoring.ts"
+import { fenced } from "../../locks/fenced.ts"
+import { withLock } from "../../locks/lock.ts"
+import { nameOf } from "../definitions/indexEntries.ts"
+import { type AnyCollection, demandsOf, isComplete, needsOf } from "../shapes/fitShape.ts"
+import { shared } from "../shapes/shapes.ts"
+import {
+  type IndexKind,
+  indexesIn,
+  isDroppedIn,
+  readShape,
+  type StoredShape,
+  updateShape
+} from "../shapes/storedShape.ts"
+import { declaredNameOf } from "../shapes/twinIndex.ts"
+import { backfill } from "./backfill.ts"
+import { closeGaps, reindex } from "./reindex.ts"
+import { removeDropped } from "./removeIndexes.ts"
+import type { ShapeWork } from "./ShapeWork.ts"
+
+const retryMs = 10_000
+
+export class Indexer {
+  private readonly work: ShapeWork
+  private readonly background: Background
+  private readonly onEvent: OnEvent
+  private readonly running = new Map<AnyCollection, Promise<void>>()
+
+  constructor(work: ShapeWork, background: Background, onEvent: OnEvent) {
+    this.work = work
+    this.background = background
+    this.onEvent = onEvent
+  }
+
+  /** Ends when the indexes of the definition are ready, also those that were dropped. */
+  async indexed(definition: AnyCollection): Promise<void> {
+    const { shapes, store } = this.work
+    await shapes.check(definition)
+    const needs = await needsOf(definition)
+    await updateShape(store, definition.name, ({ dropped = [] }) => {
+      const others = dropped.filter((one) => !needs.some((need) => isSameKind(need, one)))
+      return others.length === dropped.length ? undefined : { dropped: others }
+    })
+    await shapes.forWrite(definition)
+    await this.complete(definition)
+  }
+
+  /** Ends when no work on the indexes of the definition is left. */
+  async complete(definition: AnyCollection): Promise<void> {
+    const { shapes } = this.work
+    const demands = await demandsOf(definition)
+    for (;;) {
+      shapes.forget(definition.name)
+      if (isComplete(await shapes.declare(definition), demands)) return closeGaps(this.work, definition)
+      await shared(this.running, definition, () => this.fill(definition))
+    }
+  }
+
+  /** Removes what is stored for the fields and the definition does not declare. Returns false if there is nothing. */
+  async drop(definition: AnyCollection, fields: FieldNames): Promise<boolean> {
+    const { shapes, store } = this.work
+    const { name: collection } = definition
+    if (![fields].flat().every((one) => typeof one === "string")) {
+      throw errorIn(collection, `dropIndex needs a field or an array of fields, this is ${shown(fields)}`)
+    }
+    const field = nameOf(Array.isArray(fields) && fields.length === 1 ? fields.join() : fields)
+    const declared = (await needsOf(definition)).find((need) => plainNameOf(need.field) === field)
+    const hasOtherOptions = (one: IndexKind) => plainNameOf(one.field) === field && one.field !== declared?.field
+    const before = await readShape(store.snapshot(), collection)
+    const isReplaced =
+      declared !== undefined &&
+      before !== undefined &&
+      [...kindsIn(before), ...(before.dropped ?? [])].some(hasOtherOptions)
+    if (declared?.unique === true && declared.field === field && !isReplaced) {
+      throw errorIn(
+        collection,
+        `dropIndex: the definition declares ${field} unique; remove it there, or move it to index`
+      )
+    }
+    await shapes.check(definition)
+    // The old index keeps the values unique until the declared one does. It stays if the rows do not fit that one.
+    if (isReplaced && declared.unique) await this.indexed(definition)
+    const isUnwanted = (one: IndexKind) =>
+      hasOtherOptions(one) || (one.field === declared?.field && one.unique && !declared.unique)
+    const isFound = await updateShape(store, collection, (shape) => {
+      const found = kindsIn(shape).filter(isUnwanted)
+      if (found.length === 0) return undefined
+      const others = (shape.dropped ?? []).filter((one) => declared === undefined || !isSameKind(one, declared))
+      return { dropped: [...others, ...found.filter((kind) => !isDroppedIn(shape, kind))] }
+    })
+    if (!isFound) return false
+    await this.alone(collection, (work) => removeDropped(work, collection))
+    if (declared !== undefined) await this.complete(definition)
+    return true
+  }
+
+  fillInBackground(definition: AnyCollection): void {
+    const { name: collection } = definition
+    const { clock, signal } = this.background
+    this.background.run(async () => {
+      while (!signal.aborted) {
+        try {
+          await this.complete(definition)
+          this.onEvent({ type: "indexes-filled", collection })
+          return
+        } catch (error) {
+          // A program that may only read leaves the index to those that write.
+          if (signal.aborted || isOutsideRights(error)) return
+          if (error instanceof CollectionError) return this.onEvent({ type: "index-refused", collection, error })
+          this.onEvent({ type: "failed", work: `filling the indexes of ${collection}`, error })
+          await clock.pause(retryMs, signal)
+        }
+      }
+    })
+  }
+
+  /**
+   * Runs `body` while no other process changes the indexes or the version of the collection. If this process is paused
+   * and another one takes the lock, the transactions of `body` fail.
+   */
+  async alone(collection: string, body: (work: ShapeWork) => Promise<void>): Promise<void> {
+    const { background, work } = this
+    const name = `of the indexes of ${collection}`
+    const key = fillerKey(collection)
+    await refuseWhileRestoring(work.store, collection)
+    return withLock(work.store, key, name, { ttl: "10s", wait: "7d" }, background, ({ signal, token }) =>
+      body({ ...work, store: fenced(work.store, key, name, token), signal })
+    )
+  }
+
+  private fill(definition: AnyCollection): Promise<void> {
+    const { name: collection } = definition
+    return this.alone(collection, async (work) => {
+      await removeDropped(work, collection)
+      // The process that had the lock before may have removed an index that this definition needs.
+      work.shapes.forget(collection)
+      await work.shapes.declare(definition)
+      // Before the filling, because a row may fit an added index only after its migrations.
+      await reindex(work, definition)
+      const needs = await needsOf(definition)
+      const onAbsent = (field: string) => work.shapes.unstored.onUnindexed(definition, field)
+      for (const { error, field, unique } of await backfill(work, collection, onAbsent)) {
+        if (needs.some((need) => isSameKind(need, { field: declaredNameOf(field), unique }))) throw error
+      }
+    })
+  }
+}
+
+const isSameKind = (a: IndexKind, b: IndexKind): boolean => a.field === b.field && a.unique === b.unique
+
+const kindsIn = (shape: StoredShape): ReadonlyArray<IndexKind> =>
+  indexesIn(shape).map(({ field, unique }) => ({ field: declaredNameOf(field), unique }))

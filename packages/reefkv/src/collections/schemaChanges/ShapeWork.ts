@@ -1,0 +1,22 @@
+/** What the steps that change a shape have in common. */
+import type { ByteStore } from "@reefkv/client/facade"
+import { later, msOf } from "@reefkv/format"
+import type { Lifetime } from "../../common/Background.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+
+export interface ShapeWork extends Lifetime {
+  readonly store: ByteStore
+  readonly shapes: Shapes
+  readonly leaseMs: number
+}
+
+/** Ends when no commit and no new search can rely on a shape that was replaced before this call. */
+export const outlastLease = async ({ clock, leaseMs, signal, store }: ShapeWork): Promise<void> => {
+  const end = later(await store.snapshot().timestamp(), leaseMs)
+  for (;;) {
+    signal.throwIfAborted()
+    const now = await store.snapshot().timestamp()
+    if (now > end) return
+    await clock.pause(msOf(end) - msOf(now) + 1, signal)
+  }
+}

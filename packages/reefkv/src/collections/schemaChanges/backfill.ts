@@ -1,0 +1,99 @@
+/**
+ * Makes the added indexes of a collection whole, one after the other; shapes.ts has the states. Call it inside `Indexer.alone`.
+ * Writes can add indexes meanwhile, so a step is stored only if the shape is still the one for which the process has waited.
+ *
+ * If a row leaves the index while its entry is being added, its writer changes the same entry, so one of the two transactions has a
+ * conflict and runs again.
+ */
+import type { ByteStore } from "@reefkv/client/facade"
+import { decodeValue, isLiteralInShape, lacksField, unpackKey } from "@reefkv/format/internal"
+import { mapKey } from "@reefkv/wire"
+import { CollectionError } from "../../common/errors.ts"
+import { entriesOf, fieldsOf } from "../definitions/indexEntries.ts"
+import { claimEntries, writeRow } from "../rows/writeRow.ts"
+import {
+  type AddedIndex,
+  changeShape,
+  isDroppedIn,
+  readShape,
+  type StoredShape,
+  targetOf,
+  withState
+} from "../shapes/storedShape.ts"
+import { forEachRow, type Others, pageKeysMax, type Visit } from "./forEachRow.ts"
+import { removeIndexes } from "./removeIndexes.ts"
+import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
+
+/** Called for each indexed field that some row lacks. */
+type OnAbsent = (field: string) => void
+
+export interface RefusedIndex extends AddedIndex {
+  readonly error: CollectionError
+}
+
+/**
+ * Returns the indexes that the rows do not fit, for example because two of them have the same value in a unique field. Such an index is
+ * removed with its entries, so no write is refused because of it.
+ */
+export const backfill = async (
+  work: ShapeWork,
+  collection: string,
+  onAbsent?: OnAbsent
+): Promise<ReadonlyArray<RefusedIndex>> => {
+  const { signal, store } = work
+  const refused = new Map<string, RefusedIndex>()
+  for (;;) {
+    const shape = await readShape(store.snapshot(), collection)
+    const added = shape?.adding.find((one) => !refused.has(one.field) && !isDroppedIn(shape, one))
+    if (shape === undefined || added === undefined) return [...refused.values()]
+    await outlastLease(work)
+    try {
+      if (added.state === "writes") await fill(store, collection, shape, added, signal, onAbsent)
+    } catch (error) {
+      if (!(error instanceof CollectionError)) throw error
+      refused.set(added.field, { ...added, error })
+      await changeShape(store, collection, shape, withState(shape, added, "deletes"))
+      await removeIndexes(work, collection, ({ adding }, { field }) =>
+        adding.some((one) => one.field === field && field === added.field)
+      )
+      continue
+    }
+    await changeShape(store, collection, shape, withState(shape, added, added.state === "writes" ? "whole" : "writes"))
+  }
+}
+
+const fill = async (
+  store: ByteStore,
+  collection: string,
+  shape: StoredShape,
+  { field, unique: isUnique }: AddedIndex,
+  signal: AbortSignal,
+  onAbsent: OnAbsent | undefined
+): Promise<void> => {
+  const target = targetOf(collection, shape)
+  const index = { field, isUnique, isLiteral: isLiteralInShape(shape, field) }
+  /** Entries of the page that no row has yet. */
+  let free = new Set<string>()
+  const prepare: Others["prepare"] = async (txn, rows) => {
+    if (!isUnique) return
+    const entries: Array<Uint8Array> = []
+    for (const [packed, { encoded }] of rows) {
+      if (entries.push(...entriesOf(collection, index, decodeValue(encoded), packed)) >= pageKeysMax) break
+    }
+    const holders = await txn.getMany(entries)
+    free = new Set(entries.filter((_, i) => holders[i] === undefined).map(mapKey))
+  }
+  const inAllRows = new Set(fieldsOf(field))
+  const addEntries: Visit = async (txn, packed, row) => {
+    const value = decodeValue(row.encoded)
+    for (const name of inAllRows) if (lacksField(value, name) && inAllRows.delete(name)) onAbsent?.(name)
+    const entries = entriesOf(collection, index, value, packed, () => unpackKey(packed, shape.key))
+    const mayBeTaken = isUnique && entries.filter((entry) => !free.delete(mapKey(entry))).length > 0
+    if (mayBeTaken) await claimEntries(txn, target, index, entries, packed)
+    for (const entry of entries) txn.put(entry, packed)
+    return entries.length
+  }
+  // An expired row must not stay without entries: a write that replaces it adds only the entries that differ.
+  const deleteRow: Visit = (txn, packed, row) => writeRow(txn, target, packed, row, undefined)
+  await forEachRow(store, collection, signal, addEntries, { prepare, visitExpired: deleteRow })
+}

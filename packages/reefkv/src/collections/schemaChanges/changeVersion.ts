@@ -1,0 +1,240 @@
+/** Changes the form in which the rows of a collection are written, for migrations that have a way back. */
+
+import type { ByteStore } from "@reefkv/client/facade"
+import { checkOptions } from "@reefkv/client/internal"
+import {
+  decodeValue,
+  isLiteralInShape,
+  join,
+  plainNameOf,
+  type Row,
+  rowsOf,
+  shown,
+  unpackKey
+} from "@reefkv/format/internal"
+import { CollectionError, errorIn } from "../../common/errors.ts"
+import { olderForm } from "../../schemas/olderForm.ts"
+import { type Migrations, migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
+import { encoded } from "../../schemas/validated.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import { writeRow } from "../rows/writeRow.ts"
+import {
+  type AnyCollection,
+  checkFit,
+  dueIn,
+  isFreshIn,
+  missingIn,
+  type Need,
+  needsOf,
+  withAdded
+} from "../shapes/fitShape.ts"
+import {
+  isDroppedIn,
+  readShape,
+  type StoredShape,
+  targetOf,
+  updateShape,
+  writtenVersionOf
+} from "../shapes/storedShape.ts"
+import { declaredNameOf } from "../shapes/twinIndex.ts"
+import { backfill } from "./backfill.ts"
+import { forEachRow } from "./forEachRow.ts"
+import { IndexDryRun } from "./IndexDryRun.ts"
+import type { Indexer } from "./Indexer.ts"
+import { settleDefaults } from "./reindex.ts"
+import { removeIndexes } from "./removeIndexes.ts"
+import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
+
+export interface DowngradeOptions {
+  /** The number of migrations that the older program has. */
+  readonly migrations: number
+}
+
+/** The version to go back to. Throws if the migrations do not lead there. */
+export const downgradeTargetOf = (name: string, migrations: Migrations, options: DowngradeOptions): number => {
+  checkOptions(`${name}: downgrade`, options, ["migrations"])
+  const { migrations: target } = options
+  if (!Number.isInteger(target) || target < 0 || target > migrations.length) {
+    throw errorIn(name, `downgrade: migrations is a number from 0 to ${migrations.length}, this is ${shown(target)}`)
+  }
+  const oldest = oldestVersionOf(migrations)
+  if (target < oldest) throw errorIn(name, `downgrade: migration ${oldest} has no way back; write it as { up, down }`)
+  return target
+}
+
+/** Rows stay as they are, unless an index needs their new form. */
+export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: AnyCollection): Promise<void> => {
+  const { migrations, name: collection } = definition
+  const needs = await needsOf(definition)
+  await indexer.alone(collection, async (alone) => {
+    const { shapes, store } = alone
+    shapes.forget(collection)
+    const before = await shapes.declare(definition)
+    if (writtenVersionOf(before) === migrations.length) return
+    const waiting = needs.filter((need) => need.migrations > writtenVersionOf(before) && !isDroppedIn(before, need))
+    await tryNewForm(alone, definition, before, waiting)
+    // The unique indexes of the new form are added first, so that they hold for each row that is written in it. From here on no search
+    // uses the index of a renamed field, which will lose its rows.
+    await updateShape(store, collection, (shape) => ({
+      ...withAdded(
+        shape,
+        definition,
+        missingIn(
+          shape,
+          waiting.filter(({ unique }) => unique)
+        )
+      ),
+      upgradingFrom: Math.min(writtenVersionOf(shape), shape.upgradingFrom ?? migrations.length)
+    }))
+    await outlastLease(alone)
+    // An index that the old form does not fit is added again below.
+    await backfill(alone, collection)
+    await updateShape(store, collection, (shape) => {
+      checkFit(shape, definition)
+      return { migrations: migrations.length, downgradingTo: undefined }
+    })
+    shapes.forget(collection)
+    await outlastLease(alone)
+  })
+  await indexer.complete(definition)
+  await indexer.alone(collection, (alone) => settleDefaults(alone, definition))
+  // The lock is free again, so the mark can belong to a later upgrade or downgrade of another process.
+  await removeMark(
+    work.store,
+    collection,
+    (shape) =>
+      writtenVersionOf(shape) >= migrations.length && dueIn(shape, needs).every((need) => isFreshIn(shape, need))
+  )
+}
+
+/** Removes `upgradingFrom` if the change of the version is over. */
+const removeMark = (store: ByteStore, collection: string, isOver: (shape: StoredShape) => boolean): Promise<boolean> =>
+  updateShape(store, collection, (shape) =>
+    shape.upgradingFrom !== undefined && isOver(shape) ? { upgradingFrom: undefined } : undefined
+  )
+
+/** Refuses a row that fails in `up`, or whose new form does not fit an index, while the older program is still let in. */
+const tryNewForm = async (
+  { signal, store }: ShapeWork,
+  definition: AnyCollection,
+  shape: StoredShape,
+  waiting: ReadonlyArray<Need>
+): Promise<void> => {
+  const { name: collection } = definition
+  const { literal = [] } = withAdded(shape, definition, missingIn(shape, waiting))
+  const added = waiting.map(({ field, unique: isUnique }) => ({
+    field,
+    isUnique,
+    isLiteral: isLiteralInShape({ literal }, field)
+  }))
+  // Writes keep the indexes of the older program too, so the new form must fit them.
+  const declared = (await needsOf(definition)).map(({ field }) => field)
+  const foreign = targetOf(collection, shape).indexes.filter(({ field }) => !declared.includes(declaredNameOf(field)))
+  const formOf = async (packed: Uint8Array, row: Row) => valueToStore(definition, row, join(rowsOf(collection), packed))
+  const trial = new IndexDryRun(definition, formOf)
+  await forEachRow(store, collection, signal, async (txn, packed, row) => {
+    const value = await formOf(packed, row)
+    for (const index of added) await trial.check(txn, index, packed, value)
+    for (const index of foreign) {
+      await trial.check(txn, index, packed, value).catch((error: unknown) => {
+        if (!(error instanceof CollectionError)) throw error
+        const field = plainNameOf(declaredNameOf(index.field))
+        const problem = `upgrade: the new form does not fit an index that only the older program declares (${error.message}). Call db.dropIndex for ${shown(field)} first`
+        throw new CollectionError(error.reason, problem, { collection, field })
+      })
+    }
+  })
+}
+
+/**
+ * Refuses a row that the old form cannot hold, or that has the unique value of another one in it. Returns the indexes of the newer
+ * program in which the old form has no place, such as one on the elements of what is a text again.
+ */
+const tryOldForm = async (
+  { signal, store }: ShapeWork,
+  definition: AnyCollection,
+  shape: StoredShape,
+  target: number,
+  rewritten: (packed: Uint8Array, row: Row) => Promise<Row>
+): Promise<ReadonlySet<string>> => {
+  const { name: collection } = definition
+  const ofNewForm = (await needsOf(definition)).filter((need) => need.migrations > target).map(({ field }) => field)
+  const { indexes } = targetOf(collection, shape)
+  const formOf = async (packed: Uint8Array, row: Row) =>
+    decodeValue((row.version === target ? row : await rewritten(packed, row)).encoded)
+  const trial = new IndexDryRun(definition, formOf)
+  const unfit = new Set<string>()
+  await forEachRow(store, collection, signal, async (txn, packed, row) => {
+    const value = await formOf(packed, row)
+    for (const index of indexes.filter(({ field }) => !unfit.has(field))) {
+      await trial.check(txn, index, packed, value).catch((error: unknown) => {
+        const hasNoPlace = error instanceof CollectionError && error.reason === "invalid-value"
+        if (!hasNoPlace || !ofNewForm.includes(declaredNameOf(index.field))) throw error
+        unfit.add(index.field)
+      })
+    }
+  })
+  return unfit
+}
+
+/** First all writers change to the old form, then the stored rows do, and only then are older programs let in. */
+export const downgrade = async (indexer: Indexer, definition: AnyCollection, target: number): Promise<void> => {
+  const { keyTypes, limits, migrations, name: collection } = definition
+  const rows = rowsOf(collection)
+  const rewritten = async (packed: Uint8Array, row: Row): Promise<Row> => {
+    const details = { collection, key: unpackKey(packed, keyTypes) }
+    // Older rows get the version too, so that each index has the values which the older program reads.
+    const value =
+      row.version < target
+        ? migrated(migrations, decodeValue(row.encoded), row.version, target, () => details)
+        : await olderForm(definition, await valueToStore(definition, row, join(rows, packed)), target, details)
+    return { ...row, encoded: encoded(value, details, limits), version: target }
+  }
+  await indexer.alone(collection, async (work) => {
+    const { shapes, signal, store } = work
+    const before = await readShape(store.snapshot(), collection)
+    if (before === undefined) return
+    checkFit(before, definition)
+    // An upgrade that was interrupted at its beginning has left only its mark.
+    if (before.upgradingFrom === before.migrations) await removeMark(store, collection, () => true)
+    if (before.migrations <= target) return
+    const unfit = await tryOldForm(work, definition, before, target, rewritten)
+    // The next upgrade adds them again.
+    await removeIndexes(work, collection, (_, { field }) => unfit.has(field))
+    // Before a row is written in the old form, all programs must expect it: no search may rely on an index of the new
+    // form, and each write must look for its unique values in both forms.
+    await updateShape(store, collection, (shape) => {
+      checkFit(shape, definition)
+      const fresh = shape.fresh.map((one) => ({ ...one, migrations: Math.min(one.migrations, target) }))
+      return { upgradingFrom: Math.min(target, shape.upgradingFrom ?? target), fresh }
+    })
+    await outlastLease(work)
+    await updateShape(store, collection, (shape) => {
+      checkFit(shape, definition)
+      return { downgradingTo: target }
+    })
+    await outlastLease(work)
+    await forEachRow(store, collection, signal, async (txn, packed, row) => {
+      if (row.version === target) return
+      const shape = await shapes.current(collection)
+      if (shape.version !== target) throw overtaken(collection)
+      txn.limitCommit(shape.limit)
+      await writeRow(txn, shape.target, packed, row, await rewritten(packed, row))
+    })
+    // A released program with the same migrations does not know of the downgrade, and goes on writing the new form.
+    await forEachRow(store, collection, signal, async (_, __, row) => {
+      if (row.version > target) throw overtaken(collection)
+    })
+    await updateShape(store, collection, ({ downgradingTo }) => {
+      if (downgradingTo !== target) throw overtaken(collection)
+      return { migrations: target, downgradingTo: undefined, upgradingFrom: undefined }
+    })
+    await outlastLease(work)
+  })
+}
+
+const overtaken = (collection: string): CollectionError => {
+  const problem =
+    "a program whose migrations have no down has written during the downgrade. Stop it, and call downgrade again"
+  return new CollectionError("other-shape", problem, { collection })
+}

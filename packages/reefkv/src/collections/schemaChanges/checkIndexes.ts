@@ -1,0 +1,93 @@
+/** `db.checkIndexes`: the check that `ctl` has too, and that of the values which only the definition gives a row. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import {
+  decodeValue,
+  eachElement,
+  gapsOf,
+  isLiteralInShape,
+  join,
+  pathOf,
+  plainNameOf,
+  type Row,
+  rowsOf,
+  unpackKey
+} from "@reefkv/format/internal"
+import { compareIndexes, type IndexFault, type IndexReport } from "@reefkv/format/internal/browse"
+import { equalBytes } from "@reefkv/wire"
+import { CollectionError } from "../../common/errors.ts"
+import { refuseWhileRestoring } from "../../common/isRestoring.ts"
+import { hasNearTime } from "../../schemas/generated.ts"
+import { differenceOf } from "../../schemas/olderForm.ts"
+import type { Added } from "../../schemas/withDefaults.ts"
+import { areSameEntries, entriesOf } from "../definitions/indexEntries.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import { type AnyCollection, needsOf, searchedIn } from "../shapes/fitShape.ts"
+import { readShape, type StoredShape } from "../shapes/storedShape.ts"
+import { reindexRow } from "./reindexRow.ts"
+import type { ShapeWork } from "./ShapeWork.ts"
+
+type Finding = Pick<IndexFault, "field" | "type">
+
+/** Undefined if the row is stored as it is read. */
+const findingsIn = async (
+  txn: KvTransaction,
+  definition: AnyCollection,
+  shape: StoredShape,
+  packed: Uint8Array,
+  row: Row
+): Promise<ReadonlyArray<Finding> | undefined> => {
+  const { migrations, name: collection } = definition
+  const key = join(rowsOf(collection), packed)
+  const added: Added = []
+  const value = await valueToStore(definition, row, key, added, true)
+  if (added.length === 0 && row.version === migrations.length) return undefined
+  const again = await valueToStore(definition, row, key, undefined, true)
+  const path =
+    added.find(([, part]) => hasNearTime(part))?.[0] ??
+    differenceOf(value, again)?.map((step) => (/^\d+$/.test(String(step)) ? eachElement : String(step)))
+  if (path !== undefined) return [{ type: "generated", field: pathOf(path, path.length) }]
+  const stored = decodeValue(row.encoded)
+  const findings: Array<Finding> = []
+  for (const need of await needsOf(definition)) {
+    const { defaults, field, unique } = need
+    if (searchedIn(shape, definition, need) !== field) continue
+    const index = { field, isUnique: shape.unique.includes(field), isLiteral: isLiteralInShape(shape, field) }
+    const entries = entriesOf(collection, index, value, packed)
+    if (areSameEntries(entriesOf(collection, index, stored, packed), entries)) continue
+    // A search finds a listed row, but the check of uniqueness does not.
+    const gaps = unique ? [] : await txn.getMany(defaults.map((own) => join(gapsOf(collection, own.field), packed)))
+    if (gaps.some((gap) => gap !== undefined)) continue
+    const isTaken = (await txn.getMany([...entries])).some((holder) => holder && !equalBytes(holder, packed))
+    findings.push({ type: isTaken ? "duplicate" : "missing", field: plainNameOf(field) })
+  }
+  return findings
+}
+
+export const verifyIndexes = async (
+  { shapes, store }: ShapeWork,
+  definition: AnyCollection,
+  repair: boolean
+): Promise<IndexReport> => {
+  const { keyTypes, name: collection } = definition
+  await shapes.check(definition)
+  await refuseWhileRestoring(store, collection)
+  const shapesByPage = new WeakMap<KvTransaction, StoredShape>()
+  const checkAsRead = async (txn: KvTransaction, packed: Uint8Array, row: Row): Promise<ReadonlyArray<IndexFault>> => {
+    const shape = shapesByPage.get(txn) ?? (await readShape(txn, collection))
+    if (shape === undefined) return []
+    shapesByPage.set(txn, shape)
+    try {
+      const findings = await findingsIn(txn, definition, shape, packed, row)
+      if (findings === undefined) return []
+      // A value that was the same twice can still differ tomorrow, so a repair stores all of them.
+      if (repair) await reindexRow(txn, shapes, definition, packed, row, true)
+      return findings.map((finding) => ({ ...finding, key: unpackKey(packed, keyTypes), isRepaired: repair }))
+    } catch (error) {
+      if (!(error instanceof CollectionError) || error.reason === "other-shape") throw error
+      const type = error.reason === "taken" ? "duplicate" : "invalid"
+      return [{ type, key: unpackKey(packed, keyTypes), field: error.field, isRepaired: false }]
+    }
+  }
+  const { undecided: _, ...report } = await compareIndexes(store.transaction, collection, { repair, checkAsRead })
+  return report
+}

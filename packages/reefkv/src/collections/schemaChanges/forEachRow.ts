@@ -1,0 +1,67 @@
+/**
+ * Goes through all rows of a collection while programs write. A page of rows is a transaction. Pages become smaller with each
+ * conflict, so rows that change all the time do not stop the work.
+ */
+import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { type Range, type Row, restOf, rowsOf, tuplesWith } from "@reefkv/format"
+import { partOfBytes } from "@reefkv/wire"
+import { KvError } from "../../common/errors.ts"
+import { PageSize } from "../../common/PageSize.ts"
+import { hasExpired, readPage } from "../../common/storedRows.ts"
+
+/** The most rows in one transaction, if each visit may wait for a request. */
+const pageRowsMax = 128
+/** The same with `prepare`. */
+const preparedRowsMax = 512
+/** A row can have many entries in an index on an array, so a page also ends after this many written keys. */
+export const pageKeysMax = 4_096
+
+/** It can get a row again after a conflict. It can return how many keys it has written. */
+export type Visit = (txn: KvTransaction, packed: Uint8Array, row: Row) => Promise<unknown>
+
+export interface Others {
+  readonly visitExpired?: Visit
+  /** Gets each page before its visits, to read at once what they need. */
+  readonly prepare?: (txn: KvTransaction, rows: ReadonlyArray<readonly [packed: Uint8Array, Row]>) => Promise<void>
+}
+
+/** `visit` gets the rows that have not expired. */
+export const forEachRow = async (
+  store: ByteStore,
+  collection: string,
+  signal: AbortSignal,
+  visit: Visit,
+  { prepare, visitExpired }: Others = {}
+): Promise<void> => {
+  const prefix = rowsOf(collection)
+  const size = new PageSize(prepare === undefined ? pageRowsMax : preparedRowsMax)
+  let rest: Range | undefined = tuplesWith(prefix)
+  while (rest !== undefined) {
+    signal.throwIfAborted()
+    const range: Range = rest
+    const asked = size.rows
+    const visitPage = async (txn: KvTransaction) => {
+      size.rows = asked
+      const page = await readPage(txn, range, size)
+      await prepare?.(
+        txn,
+        page.rows.map(([key, row]) => [partOfBytes(key, prefix.length), row])
+      )
+      let keys = 0
+      for (const [key, row] of page.rows) {
+        const visitRow = (await hasExpired(key, row, txn)) ? visitExpired : visit
+        const written = await visitRow?.(txn, partOfBytes(key, prefix.length), row)
+        keys += typeof written === "number" ? written : 0
+        if (keys >= pageKeysMax) return restOf(range, key)
+      }
+      return page.rest
+    }
+    try {
+      // A single row is tried again until the time is over.
+      rest = await store.transaction(visitPage, asked === 1 ? {} : { attempts: 1 })
+    } catch (error) {
+      if (!(error instanceof KvError) || error.reason !== "conflict") throw error
+      size.shrink(asked)
+    }
+  }
+}

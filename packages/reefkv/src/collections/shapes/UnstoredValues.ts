@@ -1,0 +1,83 @@
+/** Warns of values that a function of the program makes for old rows, and that are not stored. */
+import { copyOf, eachElement, pathOf, stepsOf } from "@reefkv/format/internal"
+import type { OnEvent } from "../../common/events.ts"
+import { isEqual } from "../../schemas/compare.ts"
+import { hasNearTime } from "../../schemas/generated.ts"
+import { inputOutlineOf } from "../../schemas/inputOutlineOf.ts"
+import { elementIn, fieldIn, isMade } from "../../schemas/Outline.ts"
+import { andThen } from "../../schemas/Part.ts"
+import { oldestVersionOf } from "../../schemas/upgraded.ts"
+import { isOnPath, type ValueSource, valueSourcesOf } from "../../schemas/valueSources.ts"
+import type { Added } from "../../schemas/withDefaults.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+
+const wayOut = "Call db.checkIndexes(collection, { repair: true }) once to store it"
+/** The keys of a record are parts of paths, so there can be any number of fields. */
+const warningsMax = 256
+
+export class UnstoredValues {
+  private readonly onEvent: OnEvent
+  private readonly reported = new Set<string>()
+  /** The first value that each default has given. */
+  private readonly firsts = new WeakMap<ValueSource, unknown>()
+
+  constructor(onEvent: OnEvent) {
+    this.onEvent = onEvent
+  }
+
+  /** A constant default needs no warning, nor does a reversible migration, which each write checks. */
+  onRead({ migrations, name, schema }: AnyCollection, version: number, added: Added): unknown {
+    if (version < oldestVersionOf(migrations)) {
+      this.report(
+        name,
+        "",
+        `old rows are migrated at each read, so a value from the clock or from chance can change. ${wayOut}`
+      )
+    }
+    const checks = added.map(([path, value]) => {
+      const source = valueSourcesOf(schema).find(
+        (one) => one.make && one.steps.length === path.length && isOnPath(one, path)
+      )
+      return andThen(source === undefined || this.isGenerated(source, value), (mayChange) => {
+        if (!mayChange) return
+        const field = pathOf(source?.steps ?? path, path.length)
+        this.report(
+          name,
+          field,
+          `${field} is not stored in some rows, so the schema makes it anew at each read. ${wayOut}`
+        )
+      })
+    })
+    return checks.some((check) => check instanceof Promise) ? Promise.all(checks) : undefined
+  }
+
+  /** A new index has met rows without the field. That is as it should be, unless a transform gives the field to new rows. */
+  onUnindexed({ name, schema }: AnyCollection, field: string): void {
+    let outline = inputOutlineOf(schema)
+    for (const step of stepsOf(field) ?? [field]) {
+      if (outline === undefined) return
+      if (isMade(outline)) {
+        const message = `some rows have no ${field}, so its new index neither finds them nor keeps them unique. If a transform computes ${field}, append a migration that gives it to the old rows`
+        this.report(name, field, message)
+      }
+      const objects = outline().filter((option) => option.type === "object")
+      outline = step === eachElement ? elementIn(outline, "array") : fieldIn(objects, step)
+    }
+  }
+
+  /** The first read has no earlier value to compare with, so it asks the default for a second one. */
+  private isGenerated(source: ValueSource, value: unknown): boolean | Promise<boolean> {
+    if (hasNearTime(value)) return true
+    if (this.firsts.has(source)) return !isEqual(this.firsts.get(source), value)
+    const first = copyOf(value)
+    this.firsts.set(source, first)
+    return andThen(source.make?.(), (ready) => !isEqual(first, ready))
+  }
+
+  private report(collection: string, field: string, message: string): void {
+    const id = `${collection} ${message}`
+    if (this.reported.has(id) || this.reported.size >= warningsMax) return
+    this.reported.add(id)
+    this.onEvent({ type: "value-not-stored", collection, field, message })
+  }
+}

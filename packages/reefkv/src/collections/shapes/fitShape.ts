@@ -1,0 +1,193 @@
+/** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
+
+import { type LocalProcess, localProcess } from "@reefkv/client/internal"
+import { indexNameWith, isLiteralInShape, optionsOfIndex, stepsOf } from "@reefkv/format/internal"
+import { CollectionError } from "../../common/errors.ts"
+import { newerVersion, olderNameOf, oldestVersionOf } from "../../schemas/upgraded.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
+import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
+import { defaultedWith, fieldDefaultsOf, firstDefaulted, isListedIn, isSearchableIn } from "./indexDefaults.ts"
+import {
+  type AddedIndex,
+  type Freshness,
+  type IndexKind,
+  indexesIn,
+  indexIn,
+  isDroppedIn,
+  type ShapeChange,
+  type StoredShape,
+  writtenVersionOf
+} from "./storedShape.ts"
+import type { FieldDefault } from "./Target.ts"
+import { twinOf } from "./twinIndex.ts"
+
+export type { AnyCollection }
+
+/** An index of a definition. `migrations` is the oldest version in which its fields have the values of the newest. */
+export interface Need extends Freshness, IndexKind {
+  readonly defaults: ReadonlyArray<FieldDefault>
+}
+
+/** What a definition needs of the shape. `defaults` also has the generated ones of fields without an index. */
+export interface Demands {
+  readonly needs: ReadonlyArray<Need>
+  readonly defaults: ReadonlyArray<FieldDefault & Pick<Freshness, "migrations">>
+}
+
+/** The first call takes more microtasks than later ones. So simulated processes must not share the results, or a seed would not repeat. */
+const demandsByProcess = new WeakMap<LocalProcess, WeakMap<AnyCollection, Promise<Demands>>>()
+
+export const demandsOf = (definition: AnyCollection): Promise<Demands> => {
+  const demands = demandsByProcess.get(localProcess) ?? new WeakMap<AnyCollection, Promise<Demands>>()
+  const known = demands.get(definition)
+  if (known !== undefined) return known
+  demandsByProcess.set(localProcess, demands)
+  const names = [...definition.unique, ...definition.index].map(nameOf)
+  const migrationsOf = (field: string) =>
+    definition.migrations.findLastIndex(
+      (one) =>
+        typeof one === "function" ||
+        !fieldsOf(field).every((name) => one.keeps?.some((kept) => kept === name || kept === stepsOf(name)?.[0]))
+    ) + 1
+  const found = fieldDefaultsOf(definition.schema, names.flatMap(fieldsOf)).then((all) => ({
+    defaults: all.map((one) => ({ ...one, migrations: migrationsOf(one.field) })),
+    needs: names.map((field, i) => {
+      const defaults = all.filter((one) => fieldsOf(field).includes(one.field))
+      const unique = i < definition.unique.length
+      return { field, unique, migrations: migrationsOf(field), hasDefault: defaults.length > 0, defaults }
+    })
+  }))
+  demands.set(definition, found)
+  return found
+}
+
+export const needsOf = async (definition: AnyCollection): Promise<ReadonlyArray<Need>> =>
+  (await demandsOf(definition)).needs
+
+/** The defaults of the fields that rows of this version have. */
+export const defaultsAt = (version: number, { defaults }: Demands): ReadonlyArray<FieldDefault> =>
+  defaults.filter(({ migrations }) => migrations <= version)
+
+/** The default of one of the need's fields, under the name that the field has in the stored index. */
+export const asStored = (own: FieldDefault, need: Need, index: string): FieldDefault => ({
+  ...own,
+  field: fieldsOf(index)[fieldsOf(need.field).indexOf(own.field)] ?? own.field
+})
+
+/** Throws if the definition cannot use a collection with this shape. */
+export const checkFit = (stored: StoredShape, { keyTypes, migrations, name: collection }: AnyCollection): void => {
+  if (stored.key.join() !== keyTypes.join()) {
+    const problem = `its keys are stored as [${stored.key.join(", ")}], and defined as [${keyTypes.join(", ")}]`
+    throw new CollectionError("other-shape", `${problem}. Copy the rows to a collection with a new name`, {
+      collection
+    })
+  }
+  if (stored.migrations > migrations.length) throw newerVersion(stored.migrations, migrations.length, { collection })
+}
+
+/** Without the indexes that were dropped, and those on fields that the written form does not have yet. */
+export const dueIn = (shape: StoredShape, all: ReadonlyArray<Need>): ReadonlyArray<Need> =>
+  all.filter((need) => need.migrations <= writtenVersionOf(shape) && !isDroppedIn(shape, need))
+
+export const isFreshIn = (shape: StoredShape, need: Freshness): boolean => {
+  const { hasDefault = false, migrations = 0 } = shape.fresh.find(({ field }) => field === need.field) ?? {}
+  return migrations >= need.migrations && (hasDefault || !need.hasDefault)
+}
+
+/** Whether searches can use the stored index with the name of the need, whichever kind it has. */
+const isReadyIn = (shape: StoredShape, need: Need): boolean =>
+  indexIn(shape, need.field)?.state === "whole" &&
+  isFreshIn(shape, need) &&
+  need.defaults.every((own) => isSearchableIn(shape, own))
+
+/** The name of the stored index that a search can use. While an old form is written, that can be the index of a renamed field. */
+export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, need: Need): string | undefined => {
+  if (isReadyIn(shape, need)) return need.field
+  const isOneForm = shape.upgradingFrom === undefined && shape.downgradingTo === undefined
+  if (!isOneForm || need.migrations <= shape.migrations) return undefined
+  const fields = fieldsOf(need.field).map((field) => {
+    const first = stepsOf(field)?.[0] ?? field
+    return olderNameOf(migrations, first, shape.migrations)?.concat(field.slice(first.length))
+  })
+  if (!fields.every((field) => field !== undefined)) return undefined
+  const field = indexNameWith(fields, optionsOfIndex(need.field))
+  if (isLiteralInShape(shape, field)) return undefined
+  const defaults = need.defaults.map((own) => asStored(own, need, field))
+  return isReadyIn(shape, { ...need, field, defaults, migrations: shape.migrations }) ? field : undefined
+}
+
+/** Whether no work on indexes is left for a definition. */
+export const isComplete = (shape: StoredShape, demands: Demands): boolean =>
+  defaultsAt(writtenVersionOf(shape), demands).every((own) => isListedIn(shape, own)) &&
+  !indexesIn(shape).some((index) => isDroppedIn(shape, index)) &&
+  dueIn(shape, demands.needs).every(
+    (need) =>
+      isReadyIn(shape, need) && (!need.unique || [need.field, twinOf(need.field)].some((n) => shape.unique.includes(n)))
+  )
+
+/** A new collection has the oldest form that the definition can write, so that an older program can come back. */
+export const firstShapeOf = (definition: AnyCollection, demands: Demands): StoredShape => {
+  const migrations = oldestVersionOf(definition.migrations)
+  const defaulted = defaultsAt(migrations, demands).map((own) => firstDefaulted(own, migrations))
+  const due = demands.needs.filter((need) => need.migrations <= migrations)
+  return {
+    version: 1,
+    key: definition.keyTypes,
+    unique: due.filter(({ unique }) => unique).map(({ field }) => field),
+    index: due.filter(({ unique }) => !unique).map(({ field }) => field),
+    adding: [],
+    literal: literalsFor(definition, due),
+    migrations,
+    fresh: due
+      .filter((need) => need.migrations > 0 || need.hasDefault)
+      .map(({ defaults: _, unique: __, ...fresh }) => fresh),
+    ...(defaulted.length > 0 ? { defaulted } : {}),
+    listsGaps: true,
+    changes: 0
+  }
+}
+
+/** What must change before the definition writes, or undefined. Nothing is ever taken away: another version may need it. */
+export const additionsTo = (
+  stored: StoredShape,
+  definition: AnyCollection,
+  demands: Demands
+): ShapeChange | undefined => {
+  checkFit(stored, definition)
+  const oldest = oldestVersionOf(definition.migrations)
+  const isBehind = writtenVersionOf(stored) < oldest
+  const { downgradingTo: _, ...settled } = stored
+  const shape = isBehind ? { ...settled, migrations: Math.max(stored.migrations, oldest) } : stored
+  const missing = missingIn(shape, dueIn(shape, demands.needs))
+  const defaulted = defaultedWith(shape, defaultsAt(writtenVersionOf(shape), demands))
+  if (!isBehind && missing.length === 0 && defaulted === undefined) return undefined
+  return {
+    migrations: shape.migrations,
+    downgradingTo: shape.downgradingTo,
+    defaulted: defaulted ?? shape.defaulted,
+    ...withAdded(shape, definition, missing)
+  }
+}
+
+export const withAdded = (
+  shape: StoredShape,
+  definition: AnyCollection,
+  added: ReadonlyArray<AddedIndex>
+): ShapeChange => ({
+  adding: [...shape.adding, ...added],
+  literal: [...(shape.literal ?? []), ...literalsFor(definition, added)]
+})
+
+/** Throws KvError if one of the indexes names what a row cannot have. */
+const literalsFor = (definition: AnyCollection, added: ReadonlyArray<IndexKind>): ReadonlyArray<string> => {
+  const names = added.map(({ field }) => field)
+  checkAddedIndexes(definition, names)
+  return literalFieldsIn(definition.schema, names)
+}
+
+export const missingIn = (shape: StoredShape, wanted: ReadonlyArray<IndexKind>): ReadonlyArray<AddedIndex> =>
+  wanted.flatMap(({ field: name, unique }) => {
+    const field = unique && indexIn(shape, name)?.unique === false ? twinOf(name) : name
+    return indexIn(shape, field) === undefined ? [{ field, unique, state: "deletes" as const }] : []
+  })

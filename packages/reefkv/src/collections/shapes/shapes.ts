@@ -1,0 +1,354 @@
+/**
+ * What a database knows of the shapes of its collections: the types of their keys, their indexes, and the version of their rows. The
+ * first write stores a shape, and writes by later definitions add to it. A read stores nothing. An index that is added passes
+ * through these states, as in F1 and TiDB, and one that is dropped passes through them backwards:
+ *
+ *   deletes   writes delete the entries of changed rows, and add none
+ *   writes    writes keep the index as if it were whole; the rows from before are being added (backfill.ts)
+ *   whole     searches use it
+ *
+ * At each moment programs may rely on two neighbouring states, but never on three: a program that has read a shape may use it for
+ * commits and searches up to `leaseMs` after that. If the state has changed, a transaction that commits later runs again. So the
+ * process that fills the index waits that long before each step. Without the first state a write that does not know the index yet
+ * could leave an entry of a deleted row behind.
+ */
+
+import type { ByteStore, CommitLimit, Isolation, KvSnapshot } from "@reefkv/client/facade"
+import { outsideTransaction } from "@reefkv/client/internal"
+import { later, plainNameOf, shapeKey, shownPath } from "@reefkv/format/internal"
+import { equalBytes } from "@reefkv/wire"
+import type { Clock } from "../../common/Clock.ts"
+import { CollectionError } from "../../common/errors.ts"
+import type { OnEvent } from "../../common/events.ts"
+import { directOf } from "../../common/quickReads.ts"
+import { type Index, nameOf } from "../definitions/indexEntries.ts"
+import { checkSearchedIndexes, noteProperties } from "../definitions/indexOptions.ts"
+import {
+  type AnyCollection,
+  additionsTo,
+  asStored,
+  checkFit,
+  defaultsAt,
+  demandsOf,
+  firstShapeOf,
+  isComplete,
+  type Need,
+  searchedIn
+} from "./fitShape.ts"
+import { mayHaveUnlisted } from "./indexDefaults.ts"
+import {
+  decodeShape,
+  indexIn,
+  isDroppedIn,
+  readShape,
+  type StoredShape,
+  targetOf,
+  writeShape,
+  writtenVersionOf
+} from "./storedShape.ts"
+import type { FieldDefault, Target } from "./Target.ts"
+import { UnstoredValues } from "./UnstoredValues.ts"
+
+export type { AnyCollection }
+
+/** What a write needs: the indexes that it changes, the version that it writes, and how long it may rely on them. */
+export interface Shape {
+  readonly stored: StoredShape
+  readonly target: Target
+  readonly version: number
+  readonly limit: CommitLimit
+  /** When to read it again, by the clock of the database. */
+  readonly staleMs: number
+}
+
+export interface ShapeReader extends KvSnapshot {
+  /**
+   * Each search reads the shape through this reader, and does not rely on a lease. A live query needs that: it keeps its
+   * result for longer than a lease, so it must notice when writes stop maintaining its index.
+   */
+  readonly readsShape?: boolean
+  /** A serializable transaction needs the same, because it can commit after the lease. */
+  readonly isolation?: Isolation
+}
+
+export interface ReadyIndex extends Index {
+  /** The stored shape in which the index was found ready. */
+  readonly shapeBytes: Uint8Array
+  readonly shapeKey: Uint8Array
+  /** The fields whose gaps a search must read too. */
+  readonly defaults: ReadonlyArray<{
+    readonly own: FieldDefault
+    readonly storedField: string
+    readonly hasUnlisted: boolean
+  }>
+}
+
+/** A definition that the shape has been prepared for. */
+interface Writer {
+  readonly definition: AnyCollection
+  readonly defaults: ReadonlyArray<FieldDefault>
+  /** The written version for which the shape has got what the definition needs. */
+  readonly version: number
+  /** When its searches may next start the closing of gaps. */
+  closeGapsMs: number
+}
+
+const closeGapsEveryMs = 10_000
+/** The most warnings of `onKept` for one collection. */
+const keptFieldsMax = 16
+
+export class Shapes {
+  readonly unstored: UnstoredValues
+  private readonly store: ByteStore
+  private readonly clock: Clock
+  private readonly leaseMs: number
+  /** Called when a definition with an index that is not ready begins to write, or a definition that writes finds gaps. */
+  private readonly onIncomplete: (definition: AnyCollection) => void
+  private readonly onEvent: OnEvent
+  private readonly checked = new WeakSet<AnyCollection>()
+  private readonly prepared = new WeakMap<AnyCollection, Writer>()
+  /** What is under way. Calls at the same time share it; otherwise 500 first writes at once would change the shape 500 times. */
+  private readonly preparing = new Map<AnyCollection, Promise<void>>()
+  private readonly reading = new Map<string, Promise<Shape | undefined>>()
+  private readonly keptFields = new Map<string, Set<string>>()
+  private readonly known = new Map<string, Shape>()
+  /** Between which timestamps searches can rely on an index without a look at the shape. */
+  private readonly ready = new WeakMap<
+    Need,
+    { readonly index: ReadyIndex; readonly from: bigint; readonly to: bigint }
+  >()
+  private readonly reported = new WeakSet<Need | FieldDefault>()
+
+  constructor(
+    store: ByteStore,
+    clock: Clock,
+    leaseMs: number,
+    onIncomplete: (definition: AnyCollection) => void,
+    onEvent: OnEvent
+  ) {
+    this.unstored = new UnstoredValues(onEvent)
+    this.store = store
+    this.clock = clock
+    this.leaseMs = leaseMs
+    this.onIncomplete = onIncomplete
+    this.onEvent = onEvent
+  }
+
+  /** For a read. Rejects if the definition does not fit the stored shape. Returns undefined if it is known to fit. */
+  check(definition: AnyCollection): Promise<void> | undefined {
+    if (this.checked.has(definition)) return undefined
+    return this.read(definition.name).then((shape) => {
+      const names = [...definition.unique, ...definition.index].map(nameOf)
+      checkSearchedIndexes(
+        definition,
+        names.filter((name) => shape === undefined || !indexIn(shape.stored, name))
+      )
+      if (shape === undefined) return
+      checkFit(shape.stored, definition)
+      this.checked.add(definition)
+    })
+  }
+
+  /** Call it with each value that will be written. */
+  onValue(definition: AnyCollection, value: unknown): void {
+    if (!this.prepared.has(definition)) noteProperties(definition, value)
+  }
+
+  /** Reports once for each field that a put has kept a part which the schema would change. */
+  onKept({ name: collection }: AnyCollection, path: ReadonlyArray<unknown>): void {
+    const field = shownPath(path)
+    const fields = this.keptFields.get(collection) ?? new Set<string>()
+    if (fields.has(field) || fields.size === keptFieldsMax) return
+    this.keptFields.set(collection, fields.add(field))
+    const message = `a put has not transformed ${field || "the value"}, because it equals the stored value, even if it was meant as new input. A spread of a stale read, or to another key, would be transformed again. Give the collection fresh: true to transform each put in full, or fresh: false to keep this rule, or convert the input outside the schema`
+    this.onEvent({ type: "transform-skipped", collection, field, message })
+  }
+
+  /** Does the first part of `forWrite`, before the time of a transaction begins. Returns undefined if that is done. */
+  beforeWrite(definition: AnyCollection): Promise<void> | undefined {
+    return this.prepared.has(definition) ? undefined : this.prepare(definition)
+  }
+
+  /** For a write. Stores what the definition needs first. The transaction must have the `limit` of the result. */
+  async forWrite(definition: AnyCollection): Promise<Shape> {
+    for (;;) {
+      if (this.prepared.has(definition)) {
+        const shape = await this.current(definition.name)
+        if (shape.stored.migrations > definition.migrations.length) checkFit(shape.stored, definition)
+        const writer = this.prepared.get(definition)
+        if (writer?.version === shape.version) {
+          return shape.target.defaulted.length === 0 ? shape : { ...shape, target: { ...shape.target, writer } }
+        }
+      }
+      await this.prepare(definition)
+    }
+  }
+
+  async current(collection: string): Promise<Shape> {
+    const shape = await this.find(collection)
+    if (shape !== undefined) return shape
+    throw new CollectionError("other-shape", "its shape was deleted while it was in use", { collection })
+  }
+
+  /** The same for a collection that may not exist. */
+  async find(collection: string): Promise<Shape | undefined> {
+    const known = this.known.get(collection)
+    return known !== undefined && this.clock.nowMs() < known.staleMs ? known : this.read(collection)
+  }
+
+  /** The stored index, if it has all rows that the reader sees, with the values that the definition gives them. */
+  async readyIndex(definition: AnyCollection, field: string, reader: ShapeReader): Promise<ReadyIndex | undefined> {
+    const need = (await demandsOf(definition)).needs.find((one) => one.field === field)
+    if (need === undefined) return undefined
+    const timestamp = directOf(reader)?.timestampNow() ?? (await reader.timestamp())
+    const known = reader.readsShape === true || reader.isolation === "serializable" ? undefined : this.ready.get(need)
+    if (known !== undefined && known.from <= timestamp && timestamp <= known.to) return known.index
+    const shapeBytes = await reader.get(shapeKey(definition.name))
+    if (shapeBytes === undefined) return undefined
+    const shape = decodeShape(shapeBytes)
+    // The rows of a newer program may be missing from the index of an older one.
+    checkFit(shape, definition)
+    const name = searchedIn(shape, definition, need)
+    if (name === undefined) {
+      this.reportUnused(definition, shape, need)
+      return undefined
+    }
+    const defaults = need.defaults.map((own) => {
+      const stored = asStored(own, need, name)
+      return { own, storedField: stored.field, hasUnlisted: mayHaveUnlisted(shape, stored) }
+    })
+    const index = {
+      field: name,
+      isUnique: shape.unique.includes(name),
+      defaults,
+      shapeKey: shapeKey(definition.name),
+      shapeBytes
+    }
+    this.ready.set(need, { index, from: timestamp, to: later(timestamp, this.leaseMs) })
+    return index
+  }
+
+  /**
+   * A newer program writes rows of its form without waiting for the lease, and the index of an older program can lack them. So
+   * each search also reads the shape, at the same time as its first entries. Returns undefined if that needs no wait.
+   */
+  checkVersion(definition: AnyCollection, index: ReadyIndex, reader: KvSnapshot): Promise<void> | undefined {
+    const check = (bytes: Uint8Array | undefined): undefined => {
+      if (bytes !== undefined && !equalBytes(bytes, index.shapeBytes)) checkFit(decodeShape(bytes), definition)
+    }
+    const now = reader.getNow(index.shapeKey)
+    return now === undefined ? reader.get(index.shapeKey).then(check) : check(now.value)
+  }
+
+  /** A search has found gaps. Only a definition that writes the collection anyway stores its defaults in those rows. */
+  onGaps(definition: AnyCollection): void {
+    const writer = this.prepared.get(definition)
+    if (writer === undefined || this.clock.nowMs() < writer.closeGapsMs) return
+    writer.closeGapsMs = this.clock.nowMs() + closeGapsEveryMs
+    this.onIncomplete(definition)
+  }
+
+  reportUnlisted({ name: collection }: AnyCollection, own: FieldDefault): void {
+    if (this.reported.has(own)) return
+    this.reported.add(own)
+    const message = `searches that can match the default of ${own.field} read all rows, because a program with an older reefkv package may write rows without that field. Call db.upgrade when no such program is left`
+    this.onEvent({ type: "index-unused", collection, field: own.field, message })
+  }
+
+  /** Stores the shape of a new collection, or adds the indexes and migrations that it lacks. */
+  async declare(definition: AnyCollection): Promise<StoredShape> {
+    const { name } = definition
+    const demands = await demandsOf(definition)
+    const seen = (await this.read(name))?.stored
+    if (seen !== undefined && additionsTo(seen, definition, demands) === undefined) return seen
+    await this.store.transaction(async (txn) => {
+      const found = await readShape(txn, name)
+      if (found === undefined) return writeShape(txn, name, firstShapeOf(definition, demands))
+      // Another process may have added it in the meantime.
+      const added = additionsTo(found, definition, demands)
+      if (added !== undefined) writeShape(txn, name, { ...found, ...added, changes: found.changes + 1 })
+    })
+    this.forget(name)
+    return this.declare(definition)
+  }
+
+  /** After this process has changed the shape. */
+  forget(collection: string): void {
+    this.known.delete(collection)
+    // It may have begun before the change.
+    this.reading.delete(collection)
+  }
+
+  private prepare(definition: AnyCollection): Promise<void> {
+    return shared(this.preparing, definition, () => outsideTransaction(() => this.prepareNow(definition)))
+  }
+
+  private async prepareNow(definition: AnyCollection): Promise<void> {
+    const shape = await this.declare(definition)
+    const demands = await demandsOf(definition)
+    for (const need of demands.needs) if (isDroppedIn(shape, need)) this.reportUnused(definition, shape, need)
+    if (!isComplete(shape, demands)) this.onIncomplete(definition)
+    const version = writtenVersionOf(shape)
+    this.prepared.set(definition, { definition, defaults: defaultsAt(version, demands), version, closeGapsMs: 0 })
+    this.checked.add(definition)
+  }
+
+  /** Reports an index that will not become ready by itself, once for each definition. */
+  private reportUnused(definition: AnyCollection, shape: StoredShape, need: Need): void {
+    const { name: collection } = definition
+    const field = plainNameOf(need.field)
+    const isDropped = isDroppedIn(shape, need)
+    const waitsForUpgrade = need.migrations > writtenVersionOf(shape) && shape.upgradingFrom === undefined
+    const waitsForWrite =
+      !this.prepared.has(definition) && !this.preparing.has(definition) && !indexIn(shape, need.field)
+    if (this.reported.has(need) || !(isDropped || waitsForUpgrade || waitsForWrite)) return
+    this.reported.add(need)
+    const message = isDropped
+      ? `the ${need.unique ? "unique " : ""}index of ${field} was dropped, and this program still declares it. db.indexed adds it again`
+      : !waitsForUpgrade
+        ? `searches by ${field} read all rows until a write or db.indexed adds its index`
+        : `searches by ${field} read all rows until db.upgrade. If migration ${need.migrations} does not change its value, name it in keeps or renames`
+    this.onEvent({ type: "index-unused", collection, field, message })
+  }
+
+  private read(collection: string): Promise<Shape | undefined> {
+    return shared(this.reading, collection, () => this.readNow(collection))
+  }
+
+  private async readNow(collection: string): Promise<Shape | undefined> {
+    const startMs = this.clock.nowMs()
+    const snapshot = this.store.snapshot()
+    const stored = await readShape(snapshot, collection)
+    if (stored === undefined) return undefined
+    const timestamp = later(await snapshot.timestamp(), this.leaseMs)
+    const shape: Shape = {
+      stored,
+      target: targetOf(collection, stored),
+      version: writtenVersionOf(stored),
+      limit: {
+        timestamp,
+        renew: async () => {
+          // A read that began before the commit's timestamp was taken may give a limit below it.
+          await this.reading.get(collection)
+          const now = await this.read(collection)
+          return now?.stored.changes === stored.changes ? now.limit.timestamp : timestamp
+        }
+      },
+      staleMs: startMs + this.leaseMs / 2
+    }
+    // An earlier read can end after a later one.
+    if (timestamp >= (this.known.get(collection)?.limit.timestamp ?? 0n)) this.known.set(collection, shape)
+    return shape
+  }
+}
+
+/** Runs `work`, or returns what is running for this key. */
+export const shared = <K, A>(running: Map<K, Promise<A>>, key: K, work: () => Promise<A>): Promise<A> => {
+  const found = running.get(key)
+  if (found !== undefined) return found
+  const started = work().finally(() => {
+    if (running.get(key) === started) running.delete(key)
+  })
+  running.set(key, started)
+  return started
+}

@@ -1,0 +1,148 @@
+/** The shape of a collection as it is stored, at the key `(name, 2)`. shapes.ts says how it changes while programs write. */
+import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import {
+  type DefaultedField,
+  decodeValue,
+  encodeValue,
+  isLiteralInShape,
+  shapeKey,
+  type WithLiterals,
+  withGuards,
+  withoutGuards
+} from "@reefkv/format/internal"
+import type { Target } from "./Target.ts"
+import { declaredNameOf } from "./twinIndex.ts"
+
+export interface IndexKind {
+  readonly field: string
+  readonly unique: boolean
+}
+
+export interface AddedIndex extends IndexKind {
+  readonly state: "deletes" | "writes"
+}
+
+export interface StoredIndex extends IndexKind {
+  readonly state: AddedIndex["state"] | "whole"
+}
+
+/** How far the stored rows have the value in an indexed field that a read gives them; see reindex.ts. */
+export interface Freshness {
+  readonly field: string
+  readonly migrations: number
+  readonly hasDefault: boolean
+}
+
+/** Released programs copy the fields that they do not know when they change a shape. So must this one. */
+export interface StoredShape extends WithLiterals {
+  readonly version: 1
+  readonly key: ReadonlyArray<string>
+  /** Whole indexes. */
+  readonly unique: ReadonlyArray<string>
+  readonly index: ReadonlyArray<string>
+  /** Indexes that are being added, or removed. */
+  readonly adding: ReadonlyArray<AddedIndex>
+  /** What `dropIndex` has removed or is removing. A write does not add it again. */
+  readonly dropped?: ReadonlyArray<IndexKind>
+  /** No row has a higher version, and programs with fewer migrations are refused. */
+  readonly migrations: number
+  /** The version in which rows are written during a downgrade. Otherwise that is `migrations`. */
+  readonly downgradingTo?: number
+  /** The oldest version that rows can have during an upgrade or a downgrade. */
+  readonly upgradingFrom?: number
+  /** For a queue, this is the version in which messages are sent, unless the sender cannot write it. */
+  readonly messageVersion?: number
+  readonly fresh: ReadonlyArray<Freshness>
+  readonly defaulted?: ReadonlyArray<DefaultedField>
+  /** All writers list gaps: a package that does so has created the collection, or has run `db.upgrade`. */
+  readonly listsGaps?: boolean
+  /** Grows with each change, so that equal bytes mean that nothing has happened in between. */
+  readonly changes: number
+}
+
+/** A field that is undefined is removed. */
+export type ShapeChange = { readonly [Name in keyof StoredShape]?: StoredShape[Name] | undefined }
+
+/** Programs in other languages can leave these out. */
+const unchanged = { adding: [], migrations: 0, fresh: [], changes: 0 }
+
+export const decodeShape = (bytes: Uint8Array): StoredShape =>
+  withoutGuards({ ...unchanged, ...(decodeValue(bytes) as StoredShape) })
+
+export const readShape = async (reader: KvSnapshot, collection: string): Promise<StoredShape | undefined> => {
+  const bytes = await reader.get(shapeKey(collection))
+  return bytes === undefined ? undefined : decodeShape(bytes)
+}
+
+/** `shape` has all fields that are not optional. */
+export const writeShape = (txn: KvTransaction, collection: string, shape: ShapeChange): void => {
+  const fields = Object.entries(shape).filter(([, value]) => value !== undefined)
+  txn.put(shapeKey(collection), encodeValue(withGuards(Object.fromEntries(fields) as unknown as StoredShape)))
+}
+
+/** Stores what `change` makes of the newest shape. Returns false if there is no shape, or `change` returns undefined. */
+export const updateShape = (
+  store: ByteStore,
+  collection: string,
+  change: (found: StoredShape) => ShapeChange | undefined
+): Promise<boolean> =>
+  store.transaction(async (txn) => {
+    const found = await readShape(txn, collection)
+    const after = found && change(found)
+    if (found === undefined || after === undefined) return false
+    writeShape(txn, collection, { ...found, ...after, changes: found.changes + 1 })
+    return true
+  })
+
+/** Changes the shape if it is still `before`. Returns false otherwise. */
+export const changeShape = (
+  store: ByteStore,
+  collection: string,
+  before: StoredShape,
+  after: ShapeChange
+): Promise<boolean> => updateShape(store, collection, ({ changes }) => (changes === before.changes ? after : undefined))
+
+export const writtenVersionOf = (shape: StoredShape): number => shape.downgradingTo ?? shape.migrations
+
+export const indexesIn = ({ adding, index, unique }: StoredShape): ReadonlyArray<StoredIndex> => [
+  ...unique.map((field) => ({ field, unique: true, state: "whole" as const })),
+  ...index.map((field) => ({ field, unique: false, state: "whole" as const })),
+  ...adding
+]
+
+export const indexIn = (shape: StoredShape, field: string): StoredIndex | undefined =>
+  indexesIn(shape).find((one) => one.field === field)
+
+/** The change that gives an index another state. Without a state the index is removed. */
+export const withState = (
+  shape: StoredShape,
+  { field, unique }: IndexKind,
+  state: StoredIndex["state"] | undefined
+): ShapeChange => {
+  const whole = (names: ReadonlyArray<string>, isOwnList: boolean) => [
+    ...names.filter((name) => name !== field),
+    ...(isOwnList && state === "whole" ? [field] : [])
+  ]
+  const others = shape.adding.filter((one) => one.field !== field)
+  return {
+    unique: whole(shape.unique, unique),
+    index: whole(shape.index, !unique),
+    adding: state === undefined || state === "whole" ? others : [{ field, unique, state }, ...others]
+  }
+}
+
+export const isDroppedIn = ({ dropped = [] }: StoredShape, { field, unique }: IndexKind): boolean =>
+  dropped.some((one) => one.field === declaredNameOf(field) && one.unique === unique)
+
+export const targetOf = (collection: string, shape: StoredShape): Target => ({
+  collection,
+  keyTypes: shape.key,
+  defaulted: shape.defaulted ?? [],
+  indexes: indexesIn(shape).map(({ field, state, unique }) => ({
+    field,
+    isUnique: unique,
+    isLiteral: isLiteralInShape(shape, field),
+    isAddedTo: state !== "deletes",
+    isWhole: state === "whole"
+  }))
+})

@@ -1,0 +1,295 @@
+/** Writes the rows of a collection. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { type Claim, checkOptions, checkSurplus, type Space, type Start, type Turn } from "@reefkv/client/internal"
+import { type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
+import { partOfBytes } from "@reefkv/wire"
+import { metered } from "../../common/CallMeter.ts"
+import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../../common/errors.ts"
+import { PageSize } from "../../common/PageSize.ts"
+import { partsOf } from "../../common/storedKey.ts"
+import { hasExpired, readPage } from "../../common/storedRows.ts"
+import { isUnchecked } from "../../schemas/parts.ts"
+import { freshIn } from "../../schemas/rewritten.ts"
+import { encoded, inTime } from "../../schemas/validated.ts"
+import { copyRows } from "../bulk/copyRows.ts"
+import { loadRows } from "../bulk/loadRows.ts"
+import type { LiveTable, PutOptions, Table } from "../contract/Table.ts"
+import type { Collection } from "../definitions/Collection.ts"
+import type { IndexFields } from "../definitions/indexEntries.ts"
+import { checkKeyFields } from "../definitions/keyFields.ts"
+import { checkBoundsSet, checkIterable, claimOf, keyIn, packedKey, rangeOf } from "../keys/rowKeys.ts"
+import { type InSteps, writesOfList } from "../lists/changeList.ts"
+import type { RowClaim } from "../lists/ListWrite.ts"
+import { PackedRows } from "../rows/PackedRows.ts"
+import type { ReadAccess } from "../rows/ReadAccess.ts"
+import { manyRowsMax, writeMany } from "../rows/writeMany.ts"
+import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"
+import type { Shape } from "../shapes/shapes.ts"
+import type { Target } from "../shapes/Target.ts"
+import { updateRow, upsertRow } from "../writes/changeRow.ts"
+import { createRow } from "../writes/createRow.ts"
+import { encodeRows } from "../writes/encodeRows.ts"
+import { areFinal, finalRows } from "../writes/finalRows.ts"
+import { type PutValue, putValue } from "../writes/putValue.ts"
+import type { Body, Mode, RowWriter } from "../writes/RowWriter.ts"
+import { changing, patching } from "../writes/rewriteRow.ts"
+import { expireRow, expiryIn, ttlOf } from "../writes/rowExpiry.ts"
+import { explainIndexError } from "./explainIndexError.ts"
+import { makeTableReader } from "./makeTableReader.ts"
+
+export interface WriteAccess extends ReadAccess {
+  /** Runs `body` in the open transaction, or in one of its own. */
+  readonly write: <A>(body: (txn: KvTransaction) => Promise<A>) => Promise<A>
+  /** Calls `start` after the earlier writes of the claimed keys. A write calls it before its first `await`. */
+  readonly inOrder: <A>(space: Space, claim: RowClaim, start: Start<A>) => Promise<A>
+}
+
+type Key = ReadonlyArray<KeyPart>
+
+/** The most rows that one step of `clear` deletes. */
+const clearedRowsMax = 512
+
+export const makeTable = <K extends Key, I, O, F extends IndexFields>(
+  access: WriteAccess,
+  definition: Collection<K, I, O, F>
+): Table<K, I, O, F> & Pick<LiveTable<K, I, O, F>, "load"> => {
+  const { keyFields, limits, name: collection, schema } = definition
+  const rows = rowsOf(collection)
+  const { calls } = access
+  const isOwn = calls === undefined
+  const withSchema = <A>(work: () => A): A => (calls === undefined || isUnchecked(schema) ? work() : calls.asPart(work))
+  const encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
+    if (keyFields !== undefined) checkKeyFields(keyFields, value, details)
+    access.shapes.onValue(definition, value)
+    if (value !== undefined) return encoded(value, details, limits)
+    throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", details)
+  }
+  const wait = <A>(checking: Promise<A>, count = 1): Promise<A> => {
+    if (!isOwn) return checking
+    const transaction = (body: () => Promise<A>) =>
+      access.write((txn) => {
+        txn.allowTimeFor(count, 0)
+        return body()
+      })
+    return inTime(transaction, checking)
+  }
+
+  // These functions and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
+  const begin = <A>(turn: Turn, body: Body<A>, preparing = access.shapes.beforeWrite(definition)): Promise<A> =>
+    Promise.resolve(preparing).then(() =>
+      access.write(
+        metered(turn, async (txn) => {
+          turn.begin()
+          const shape = await access.shapes.forWrite(definition)
+          txn.limitCommit(shape.limit)
+          try {
+            return await withSchema(() => body(txn, shape))
+          } catch (error) {
+            throw explainIndexError(error, definition)
+          }
+        })
+      )
+    )
+  const write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
+    // The first writes share one attempt to store the shape, so they fail together if the cluster is down.
+    const preparing = access.shapes.beforeWrite(definition)
+    preparing?.catch(reportedInTurn)
+    return access.inOrder(collection, claim, (turn) => begin(turn, body, preparing))
+  }
+  /** A write takes its place at the call, although an asynchronous schema is still checking its values. */
+  const writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
+    checking.catch(reportedInTurn)
+    return access.inOrder(collection, claim, (turn) => {
+      turn.begin()
+      return checking.then((body) => begin(turn, body))
+    })
+  }
+
+  const putRow = async (
+    txn: RowStore,
+    { target, version }: Shape,
+    mode: Mode,
+    { encoded, packed }: { readonly packed: Uint8Array; readonly encoded: Uint8Array },
+    ttlMs: number | undefined
+  ): Promise<void> => {
+    const previous = readsRows(mode, target) ? await findRow(txn, collection, packed) : undefined
+    if (mode === "insert" && previous?.isExpired === false) {
+      const key = unpackKey(packed, definition.keyTypes)
+      throw new CollectionError("exists", "there is a row with this key", { collection, key })
+    }
+    await writeRow(txn, target, packed, previous, {
+      encoded,
+      expiresMs: await expiryIn(txn, rows, packed, ttlMs),
+      version
+    })
+  }
+  const putting =
+    (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, { encoded, withBase }: PutValue): Body<void> =>
+    async (txn, shape) => {
+      const row = { packed, encoded, withBase }
+      const [written = row] =
+        areFinal(definition, shape) && !withBase ? [] : await finalRows(writer, txn, shape, [row], mode)
+      await putRow(txn, shape, mode, written, ttlMs)
+    }
+  const putOne = (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
+    try {
+      const ttlMs = ttlOf(collection, options)
+      const packed = packedKey(rows, definition, key)
+      const how = { mode, fresh: freshIn(collection, options), wait }
+      const encoding = withSchema(() => putValue(writer, how, value, { collection, key }))
+      if (!(encoding instanceof Promise)) return write(packed, putting(mode, packed, ttlMs, encoding))
+      const checking = encoding.then((encoded) => putting(mode, packed, ttlMs, encoded))
+      return writeChecked(packed, checking)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+  const putMany = async (mode: Mode, given: Iterable<unknown>, options: PutOptions | undefined): Promise<void> => {
+    const call = `${mode}Many`
+    const ttlMs = ttlOf(collection, options)
+    const pairs = listed(collection, call, given, "[key, value]")
+    const encoding = withSchema(() => encodeRows(writer, { mode, fresh: freshIn(collection, options) }, pairs))
+    const puttingAll =
+      (writes: PackedRows): Body<void> =>
+      async (txn, shape) => {
+        const { target } = shape
+        const written =
+          areFinal(definition, shape) && writes.withBases.size === 0
+            ? writes
+            : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
+        await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
+          putRow(store, shape, mode, row, ttlMs)
+        )
+      }
+    if (!(encoding instanceof Promise)) return write(() => encoding.keys(), puttingAll(encoding))
+    // `encodeRows` has checked the pairs and their keys.
+    const keys = pairs.map((pair) => packedKey(rows, definition, (pair as [Key, unknown])[0]))
+    return writeChecked(() => keys, wait(encoding, pairs.length).then(puttingAll))
+  }
+  const clear = async (turn: Turn, all: Range): Promise<number> => {
+    const size = new PageSize(clearedRowsMax)
+    let count = 0
+    for (let rest: Range | undefined = all; rest !== undefined; ) {
+      const range: Range = rest
+      const cleared = await begin(turn, (txn, { target }) => clearPage(txn, target, range, size)).catch(
+        (error: unknown) => {
+          // In a transaction of the program, the earlier steps are not committed yet.
+          throw isOwn ? afterDeletes(error, count) : error
+        }
+      )
+      count += cleared.count
+      rest = cleared.rest
+    }
+    return count
+  }
+  const writer: RowWriter = { access, definition, encode, putRow, rows, wait, withSchema, write, writeChecked }
+  const inSteps: InSteps = (claim, work) =>
+    access.inOrder(collection, claim, (turn) => work((body) => begin(turn, body)))
+
+  return {
+    ...makeTableReader(access, definition, (...list) => writesOfList(writer, inSteps, ...list)),
+    put: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("put", 3, surplus)
+      return putOne("put", partsOf(key), value, options)
+    },
+    insert: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("insert", 3, surplus)
+      return putOne("insert", partsOf(key), value, options)
+    },
+    putMany: (given, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("putMany", 2, surplus)
+      return putMany("put", given, options)
+    },
+    insertMany: (given, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("insertMany", 2, surplus)
+      return putMany("insert", given, options)
+    },
+    load: (given, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("load", 2, surplus)
+      return loadRows(writer, given, options)
+    },
+    update: async (key, change, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("update", 2, surplus, "To change a TTL, use expire or upsert")
+      return updateRow(writer, partsOf(key), changing(definition, "update", change)) as Promise<O | undefined>
+    },
+    patch: async (key, fields, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("patch", 2, surplus, "To change a TTL, use expire")
+      return updateRow(writer, partsOf(key), patching(definition, fields)) as Promise<O | undefined>
+    },
+    upsert: (key, change, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("upsert", 3, surplus)
+      return upsertRow(writer, partsOf(key), change, options) as Promise<O>
+    },
+    create: (value, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("create", 2, surplus)
+      return createRow(writer, value, options) as Promise<O>
+    },
+    expire: (key, ttl, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("expire", 2, surplus)
+      return expireRow(writer, partsOf(key), ttl)
+    },
+    delete: async (...args: ReadonlyArray<unknown>) => {
+      const packed = packedKey(rows, definition, keyIn(args))
+      return write(packed, (txn, { target }) => deleteRow(txn, target, packed))
+    },
+    deleteMany: async (keys, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("deleteMany", 1, surplus)
+      const all = listed(collection, "deleteMany", keys, "keys")
+      const writes = new PackedRows(all.length)
+      for (const [index, key] of all.entries()) writes.set(index, packedKey(rows, definition, key))
+      const claim = () => writes.keys()
+      return write(claim, async (txn, { target }) => {
+        let count = 0
+        await writeMany(txn, target, writes, { isOwn, readsRows: true }, async (store, { packed }) => {
+          if (await deleteRow(store, target, packed)) count += 1
+        })
+        return count
+      })
+    },
+    clear: async (keys = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("clear", 1, surplus)
+      checkOptions(collection, keys, ["from", "prefix", "to"])
+      checkBoundsSet(collection, "clear", keys)
+      const range = rangeOf(definition, keys)
+      return access.inOrder(collection, claimOf(rows, range), (turn) => clear(turn, range))
+    },
+    copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("copyFrom", 2, surplus)
+      return copyRows({ definition, isOwn, isStandby: access.isStandby, inOrder: inSteps }, source, options)
+    }
+  }
+}
+
+/** The write awaits the promise when it has its turn. Until then a rejection must not count as unhandled. */
+const reportedInTurn = (): void => {}
+
+const readsRows = (mode: Mode, { indexes }: Target): boolean => mode === "insert" || indexes.length > 0
+
+const deleteRow = async (txn: RowStore, target: Target, packed: Uint8Array): Promise<boolean> => {
+  const previous = await findRow(txn, target.collection, packed)
+  if (previous === undefined) return false
+  await writeRow(txn, target, packed, previous, undefined)
+  return !previous.isExpired
+}
+
+const clearPage = async (txn: KvTransaction, target: Target, range: Range, size: PageSize) => {
+  const keyStart = rowsOf(target.collection).length
+  const { rest, rows } = await readPage(txn, range, size)
+  let count = 0
+  for (const [key, row] of rows) {
+    if (!(await hasExpired(key, row, txn))) count += 1
+    await writeRow(txn, target, partOfBytes(key, keyStart), row, undefined)
+  }
+  return { count, rest }
+}
+
+/** An iterable need not have an end. */
+const listed = <A>(collection: string, call: string, given: Iterable<A>, what: string): Array<A> => {
+  checkIterable(collection, call, given, what)
+  const all: Array<A> = []
+  for (const one of given) {
+    if (all.push(one) <= manyRowsMax) continue
+    throw errorIn(collection, `${call} takes ${manyRowsMax} rows at most; divide them into several calls`)
+  }
+  return all
+}

@@ -1,0 +1,156 @@
+/** Reads the rows of a collection. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
+import { decodeRow, type KeyPart, msOf, rowsOf, unpackKey } from "@reefkv/format"
+import { startingMeter } from "../../common/CallMeter.ts"
+import { valuesOf } from "../../common/quickReads.ts"
+import { hasExpired, rowIn } from "../../common/storedRows.ts"
+import { rowsPerTurn } from "../../common/Turns.ts"
+import type { GivenBound, GivenPrefix } from "../contract/arguments.ts"
+import type { FindOptions, IndexListOptions, List, ListOptions } from "../contract/List.ts"
+import type { TableReader } from "../contract/Table.ts"
+import type { Collection } from "../definitions/Collection.ts"
+import type { IndexFields } from "../definitions/indexEntries.ts"
+import { checkIterable, keyIn, rowKey } from "../keys/rowKeys.ts"
+import { listOf } from "../lists/listOf.ts"
+import { type Selection, selectionOf } from "../lists/selectRows.ts"
+import type { Query } from "../queries/Query.ts"
+import { queryByAny } from "../queries/queryByAny.ts"
+import { queryByIndex } from "../queries/queryByIndex.ts"
+import { queryByKeys } from "../queries/queryByKeys.ts"
+import { searchIndex } from "../queries/searchIndex.ts"
+import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
+import { handedOut } from "../rows/handedOut.ts"
+import { type CopySource, copySource, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+const findOptions = ["cursor", "limit", "offset", "reverse", "where"]
+const rangeOptions = [...findOptions, "from", "startsWith", "to"].sort()
+const prefixOptions = [...rangeOptions, "prefix"].sort()
+
+type Listing = keyof Lists<Key, unknown, unknown>
+
+interface Lists<K extends Key, O, Result> {
+  list(options?: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>>): Result
+  by(fields: IndexFields, value: unknown, options?: FindOptions<K, O>): Result
+  byAny(fields: IndexFields, values: Iterable<unknown>, options?: FindOptions<K, O>): Result
+  listBy(fields: IndexFields, options?: IndexListOptions<unknown, K, O>): Result
+}
+
+/** `writesOf` returns further methods for each list. */
+export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writes extends object = object>(
+  access: ReadAccess,
+  definition: Collection<K, I, O, F>,
+  writesOf?: (query: Query, selection: Selection, options: object) => Writes
+): Omit<TableReader<K, O, F>, Listing> &
+  Lists<K, O, List<K, O> & Writes> & { readonly [copySource]: () => CopySource } => {
+  const { name } = definition
+  const rows = rowsOf(name)
+  const { calls, getNow, reader, shapes } = access
+  const read = <A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> =>
+    readInView(access, async (view) => {
+      const checking = shapes.check(definition)
+      if (checking !== undefined) await checking
+      return use(view)
+    })
+  const listed = (query: Query, options: FindOptions<K, O>): List<K, O> & Writes => {
+    const selection = selectionOf(definition, options)
+    return Object.assign(listOf<K, O>(access, definition, query, selection), writesOf?.(query, selection, options))
+  }
+  const getInView = (key: Uint8Array, checking?: Promise<void>) =>
+    readInView(access, async (view) => {
+      await (checking ?? shapes.check(definition))
+      const row = await rowIn(key, await view.get(key), view)
+      return row && (handedOut(access, definition, row, key) as O)
+    })
+  const list = (options: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>> = {}, ...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("list", 1, surplus)
+    checkOptions(name, options, prefixOptions)
+    return listed(queryByKeys(definition, options), options)
+  }
+
+  return {
+    [copySource]: () => ({ access, definition }),
+    get: async (...args: ReadonlyArray<unknown>) => {
+      const packed = rowKey(rows, definition, keyIn(args))
+      if (calls?.hasEarlier === true) return getInView(packed)
+      const meter = access.meter ?? startingMeter()
+      const checking = shapes.check(definition)
+      if (checking !== undefined) {
+        if (calls !== undefined) return getInView(packed, checking)
+        await checking
+      }
+      const now = getNow(packed)
+      // Each `await` would cost a part of the time that the read takes.
+      const bytes = now === undefined ? await reader().get(packed) : now.value
+      if (bytes === undefined) return undefined
+      if (meter !== undefined) meter.rowsRead += 1
+      const row = decodeRow(bytes)
+      if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, reader()))) return undefined
+      return handedOut(access, definition, row, packed) as O
+    },
+    expiresIn: async (...args: ReadonlyArray<unknown>) => {
+      const key = rowKey(rows, definition, keyIn(args))
+      return read(async (view) => {
+        const expiresMs = (await rowIn(key, await view.get(key), view))?.expiresMs ?? Number.POSITIVE_INFINITY
+        return Number.isFinite(expiresMs) ? expiresMs - msOf(await view.timestamp()) : undefined
+      })
+    },
+    getMany: async (keys, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("getMany", 1, surplus)
+      checkIterable(name, "getMany", keys, "keys")
+      const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
+      return read(async (snapshot) => {
+        const found = await valuesOf(snapshot, packed)
+        const values: Array<O | undefined> = []
+        for (let at = 0; at < packed.length; at += rowsPerTurn) {
+          if (at > 0) await nextTurn()
+          const reading = packed.slice(at, at + rowsPerTurn).map(async (key, i) => {
+            const row = await rowIn(key, found[at + i], snapshot)
+            return row && (handedOut(access, definition, row, key) as O)
+          })
+          values.push(...(await Promise.all(reading)))
+        }
+        return values
+      })
+    },
+    list,
+    count: async (range = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("count", 1, surplus)
+      checkOptions(name, range, ["from", "prefix", "to"])
+      return list(range).count()
+    },
+    getBy: async (fields: IndexFields, value: unknown, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("getBy", 2, surplus)
+      const search = uniqueSearchOf(definition, fields, value)
+      return read(async (view) => {
+        for await (const [first] of searchIndex(shapes, view, search, 1)) {
+          if (first === undefined) continue
+          const [key, row] = first
+          const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
+          const value = handedOut(access, definition, row, key)
+          return [parts as K, (value instanceof Promise ? await value : value) as O] as const
+        }
+        return undefined
+      })
+    },
+    by: (fields, value, options = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("by", 3, surplus)
+      checkOptions(name, options, findOptions)
+      const search = searchOf(definition, fields, { value }, options.reverse)
+      return listed(queryByIndex(shapes, search, options.cursor), options)
+    },
+    byAny: (fields, values, options = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("byAny", 3, surplus)
+      checkOptions(name, options, findOptions)
+      return listed(queryByAny(shapes, definition, fields, values, options), options)
+    },
+    listBy: (fields, options = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("listBy", 2, surplus)
+      checkOptions(name, options, Array.isArray(fields) ? prefixOptions : rangeOptions)
+      const search = searchOf(definition, fields, options, options.reverse)
+      return listed(queryByIndex(shapes, search, options.cursor), options)
+    }
+  }
+}

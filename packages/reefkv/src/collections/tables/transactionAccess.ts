@@ -1,0 +1,50 @@
+/** How tables read and write within one run of a transaction's function. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { frozenView } from "@reefkv/client/internal"
+import { attachMeter, type CallMeter } from "../../common/CallMeter.ts"
+import { CallOrder } from "../../common/CallOrder.ts"
+import { forceCommit } from "../../common/forceCommit.ts"
+import { makeSequence } from "../../common/sequence.ts"
+import { Turns } from "../../common/Turns.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+import type { WriteAccess } from "./makeTable.ts"
+
+export interface TransactionAccess extends WriteAccess {
+  readonly calls: CallOrder
+  /** For a call that may find nothing to write; see forceCommit.ts. */
+  readonly intendWrite: () => void
+}
+
+const turn = { begin: () => {} }
+
+export const transactionAccess = (
+  shapes: Shapes,
+  txn: KvTransaction,
+  isStandby: boolean,
+  meter?: CallMeter
+): TransactionAccess => {
+  attachMeter(txn, meter)
+  const calls = new CallOrder()
+  // The writes that a schema makes are outside the order of the calls. They too must not run during another write,
+  // which reads the row and its index entries first.
+  const alone = makeSequence()
+  const turns = new Turns()
+  const intendWrite = (): void => {
+    if (isStandby) forceCommit(txn)
+  }
+  return {
+    intendWrite,
+    shapes,
+    calls,
+    meter,
+    reader: () => txn,
+    getNow: txn.getNow,
+    view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),
+    write: (change) =>
+      alone(() => {
+        intendWrite()
+        return turns.before(1)?.then(() => change(txn)) ?? change(txn)
+      }),
+    inOrder: (_space, _claim, start) => calls.run(() => start(turn))
+  }
+}

@@ -1,0 +1,70 @@
+/** Changes of the rows of a collection. */
+import { checkSignal, endedBy } from "@reefkv/client"
+import type { ByteStore } from "@reefkv/client/facade"
+import { checkOptions } from "@reefkv/client/internal"
+import { decodeRow, join, type KeyPart, keyBytesMax, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
+import { CollectionError, tooLong } from "../../common/errors.ts"
+import type { GivenPrefix } from "../contract/arguments.ts"
+import type { RowChange, RowWatch, WatchOptions } from "../contract/Table.ts"
+import type { Collection } from "../definitions/Collection.ts"
+import type { IndexFields } from "../definitions/indexEntries.ts"
+import { checkedKey } from "../keys/rowKeys.ts"
+import { handedOut } from "../rows/handedOut.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+
+export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends IndexFields>(
+  { shapes, store }: { readonly shapes: Shapes; readonly store: ByteStore },
+  definition: Collection<K, I, O, F>,
+  options: WatchOptions<K, GivenPrefix<K>> = {}
+): RowWatch<K, O> => {
+  const { keyTypes, name } = definition
+  checkOptions(name, options, ["prefix", "signal", "since"])
+  const { prefix = [], signal, since } = options
+  checkSignal(name, signal)
+  const rows = rowsOf(name)
+  const start = join(rows, packKey(checkedKey(definition, prefix, "prefix")))
+  if (start.length > keyBytesMax) {
+    throw new CollectionError("invalid-key", tooLong("the prefix", start.length, keyBytesMax), { collection: name })
+  }
+  const range = tuplesWith(start)
+  const changes = store.watch({ ...range, ...(since === undefined ? {} : { since }) })
+  // The collection's types hold for everything that was written through it.
+  const changeOf = async (
+    packed: Uint8Array,
+    value: Uint8Array | undefined,
+    revision: bigint
+  ): Promise<RowChange<K, O>> => {
+    const key = unpackKey(packed.subarray(rows.length), keyTypes) as unknown as K
+    if (value === undefined) return { type: "delete", key, value, revision }
+    return {
+      type: "put",
+      key,
+      value: (await handedOut({ shapes }, definition, decodeRow(value), packed)) as O,
+      revision
+    }
+  }
+  const iterate = (): AsyncIterator<RowChange<K, O>> => {
+    const iterator = changes[Symbol.asyncIterator]()
+    return {
+      next: async () => {
+        try {
+          await shapes.check(definition)
+          const next = await iterator.next()
+          if (next.done === true) return next
+          const { key, revision, value } = next.value
+          return { done: false, value: await changeOf(key, value, revision) }
+        } catch (error) {
+          // A loop does not call `return` after an error, and a further `next` would skip the change that could not be read.
+          await iterator.return?.()
+          throw error
+        }
+      },
+      // Not a generator, whose `return` would wait for the next change.
+      return: async () => {
+        await iterator.return?.()
+        return { done: true, value: undefined }
+      }
+    }
+  }
+  return { ready: changes.ready, [Symbol.asyncIterator]: () => endedBy(signal, iterate) }
+}

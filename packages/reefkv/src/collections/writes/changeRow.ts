@@ -1,0 +1,51 @@
+/** The calls that change the row with a given key: `update`, `patch` and `upsert`. */
+import type { KeyPart } from "@reefkv/format"
+import { freshIn } from "../../schemas/rewritten.ts"
+import { validatedNow } from "../../schemas/validated.ts"
+import type { PutOptions } from "../contract/Table.ts"
+import { packedKey } from "../keys/rowKeys.ts"
+import { findRow } from "../rows/writeRow.ts"
+import { putValue } from "./putValue.ts"
+import type { RowWriter } from "./RowWriter.ts"
+import { changing, type Rewrite, rewriteRow } from "./rewriteRow.ts"
+import { expiryIn, ttlOf } from "./rowExpiry.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+/** Resolves with undefined if there is no such row. */
+export const updateRow = (writer: RowWriter, key: Key, rewrite: Rewrite): Promise<unknown> => {
+  const { definition, rows, write } = writer
+  const packed = packedKey(rows, definition, key)
+  return write(packed, async (txn, shape) => {
+    const previous = await findRow(txn, definition.name, packed)
+    if (previous === undefined || previous.isExpired) return undefined
+    return rewriteRow(writer, txn, shape, { packed, previous }, rewrite)
+  })
+}
+
+export const upsertRow = async (
+  writer: RowWriter,
+  key: Key,
+  change: (value: never) => unknown,
+  options: PutOptions | undefined
+): Promise<unknown> => {
+  const { definition, rows, write } = writer
+  const { name, schema } = definition
+  const fresh = freshIn(name, options)
+  const keeping = changing(
+    definition,
+    "upsert",
+    change,
+    async (value, details) => (await putValue(writer, { mode: "insert", fresh }, value, details)).output
+  )
+  const ttlMs = ttlOf(name, options)
+  const rewrite: Rewrite = fresh
+    ? (stored, details) => validatedNow(schema, change(stored as never), details, (output) => output)
+    : keeping
+  const packed = packedKey(rows, definition, key)
+  return write(packed, async (txn, shape) => {
+    const previous = await findRow(txn, name, packed)
+    const expiresMs = ttlMs === undefined ? undefined : await expiryIn(txn, rows, packed, ttlMs)
+    return rewriteRow(writer, txn, shape, { packed, previous, expiresMs }, rewrite)
+  })
+}

@@ -1,0 +1,109 @@
+/**
+ * The last step of every write of the program, in its transaction: the base of a put, the collection's `onWrite`, and then the form in which rows are
+ * written. Restores, copies, migrations and the filling of indexes do not pass here.
+ */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { decodeValue, join, type Row, unpackKey } from "@reefkv/format"
+import { mapKey } from "@reefkv/wire"
+import { CollectionError } from "../../common/errors.ts"
+import { PageSize } from "../../common/PageSize.ts"
+import { rowIn } from "../../common/storedRows.ts"
+import { Turns } from "../../common/Turns.ts"
+import { refusePromise } from "../../schemas/validated.ts"
+import { inWrittenForm } from "../rows/inWrittenForm.ts"
+import type { PackedRow } from "../rows/PackedRows.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import { hasSeveralForms, type NewRow } from "../rows/uniqueAcrossVersions.ts"
+import type { AnyCollection, Shape } from "../shapes/shapes.ts"
+import type { Mode, RowWriter } from "./RowWriter.ts"
+
+/** The most stored rows that one request reads. */
+const pageRowsMax = 512
+
+interface CheckedRow extends NewRow, PackedRow {
+  /** It overrides the mode of the call. */
+  readonly mode?: Mode
+}
+
+export interface FinalRow extends PackedRow {
+  /** The encoded result of `onWrite`, in the newest form. Undefined without `onWrite`. */
+  readonly result?: Uint8Array | undefined
+}
+
+/** Whether checked rows are written as they are, so that a write can skip `finalRows`. */
+export const areFinal = (definition: AnyCollection, shape: Shape): boolean =>
+  definition.onWrite === undefined && !hasSeveralForms(definition, shape)
+
+/** `over` is the mode of the call, or the row that an update has found. Writes no row. */
+export const finalRows = async (
+  writer: RowWriter,
+  txn: KvTransaction,
+  shape: Shape,
+  rows: ReadonlyArray<CheckedRow>,
+  over: Mode | Row
+): Promise<ReadonlyArray<FinalRow>> => {
+  const { definition } = writer
+  const needsStored = definition.onWrite !== undefined || rows.some((row) => row.withBase)
+  const results = needsStored ? await overStored(writer, txn, rows, over) : undefined
+  const written = hasSeveralForms(definition, shape)
+    ? await inWrittenForm(txn, definition, shape, results ?? rows, typeof over === "string" ? undefined : over)
+    : (results ?? rows)
+  return written.map(({ encoded, packed }, at) => ({ packed, encoded, result: results?.[at]?.encoded }))
+}
+
+const overStored = async (
+  writer: RowWriter,
+  txn: KvTransaction,
+  rows: ReadonlyArray<CheckedRow>,
+  over: Mode | Row
+): Promise<ReadonlyArray<NewRow>> => {
+  const { definition } = writer
+  const version = definition.migrations.length
+  const results: Array<NewRow> = []
+  // A call can name a key twice. Its second row then replaces the first.
+  const earlier = new Map<string, Row>()
+  const size = new PageSize(pageRowsMax)
+  const turns = new Turns(0)
+  while (results.length < rows.length) {
+    const page = rows.slice(results.length, results.length + size.rows)
+    await turns.before(page.length)
+    const reads = page.some(({ mode = over }) => mode === "put")
+    const found = reads ? await txn.getMany(page.map(({ packed }) => join(writer.rows, packed))) : []
+    const sizes = page.map(({ encoded }, at) => encoded.length + (found[at]?.length ?? 0))
+    size.cut(sizes, (bytes) => bytes)
+    if (rows.length > 1)
+      txn.allowTimeFor(
+        page.length,
+        sizes.reduce((sum, bytes) => sum + bytes)
+      )
+    for (const [at, row] of page.entries()) {
+      const { mode = over, packed } = row
+      const key = join(writer.rows, packed)
+      const stored = mode === "put" ? (earlier.get(mapKey(packed)) ?? (await rowIn(key, found[at], txn))) : mode
+      const read = async () => (typeof stored === "object" ? valueToStore(definition, stored, key) : undefined)
+      let encoded = row.withBase === undefined ? row.encoded : await row.withBase(await read().catch(asNoBase))
+      if (definition.onWrite !== undefined) encoded = resultOf(writer, { encoded, packed }, await read())
+      earlier.set(mapKey(packed), { encoded, expiresMs: Number.POSITIVE_INFINITY, version })
+      results.push({ ...row, encoded })
+    }
+  }
+  return results
+}
+
+/** A put can replace a row whose migration fails. */
+const asNoBase = (error: unknown): undefined => {
+  if (!(error instanceof CollectionError && error.reason === "invalid-value")) throw error
+}
+
+/** `onWrite` gets a copy, so it may change it although the transaction can run again. */
+const resultOf = ({ definition, encode }: RowWriter, { encoded, packed }: PackedRow, stored: unknown): Uint8Array => {
+  const details = { collection: definition.name, key: unpackKey(packed, definition.keyTypes) }
+  const result: unknown = definition.onWrite?.(decodeValue(encoded), stored)
+  refusePromise(result, "onWrite must be synchronous, but it returns a promise", details)
+  if (result !== undefined) return encode(result, details)
+  throw new CollectionError(
+    "invalid-value",
+    "onWrite must return the value to store, but it returns undefined",
+    details
+  )
+}

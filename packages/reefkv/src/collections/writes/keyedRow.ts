@@ -1,0 +1,24 @@
+/** Checks and encodes a value whose key is in its `keyFields`. */
+import { andThen } from "../../schemas/Part.ts"
+import { keyInInput, keyInOutput } from "../definitions/keyFields.ts"
+import { packedKey } from "../keys/rowKeys.ts"
+import type { PackedRow } from "../rows/PackedRows.ts"
+import { type Putting, putValue } from "./putValue.ts"
+import type { RowWriter } from "./RowWriter.ts"
+
+export interface KeyedRow extends PackedRow {
+  readonly output: unknown
+}
+
+/** The schema's output decides the key. Returns a promise only if `putValue` does. */
+export const keyedRow = (writer: RowWriter, putting: Putting, value: unknown): KeyedRow | Promise<KeyedRow> => {
+  const { definition, rows } = writer
+  const { name: collection } = definition
+  const given = keyInInput(definition, value)
+  // The first output fixes the key, because the base is read under it.
+  let key: typeof given
+  const keyOf = (output: unknown) => (key ??= keyInOutput(definition, output))
+  const encode = (output: unknown) => writer.encode(output, { collection, key: keyOf(output) })
+  const checking = putValue(writer, putting, value, { collection, ...(given && { key: given }) }, encode)
+  return andThen(checking, (row) => ({ ...row, packed: packedKey(rows, definition, keyOf(row.output)) }))
+}

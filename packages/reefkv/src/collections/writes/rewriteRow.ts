@@ -1,0 +1,91 @@
+/** Writes the new value of one row that was found in the transaction, for `update`, `patch` and `upsert`. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { join, type Row, unpackKey } from "@reefkv/format"
+import { type CollectionErrorDetails, errorIn } from "../../common/errors.ts"
+import { attachBases } from "../../schemas/bases.ts"
+import { isUnchecked } from "../../schemas/parts.ts"
+import { checkedPatch, patched } from "../../schemas/patched.ts"
+import { rewritten } from "../../schemas/rewritten.ts"
+import { run } from "../../schemas/steps.ts"
+import { refusePromise } from "../../schemas/validated.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { updatedValue } from "../rows/handedOut.ts"
+import { valueToStore } from "../rows/readValue.ts"
+import { hasSeveralForms } from "../rows/uniqueAcrossVersions.ts"
+import { type RowStore, writeRow } from "../rows/writeRow.ts"
+import type { Shape } from "../shapes/shapes.ts"
+import { areFinal, finalRows } from "./finalRows.ts"
+import type { RowWriter } from "./RowWriter.ts"
+
+/** Returns the value to store, or a promise of it. It may change `stored`, which is undefined for a missing row. */
+export type Rewrite = (stored: unknown, details: CollectionErrorDetails) => unknown
+
+/** Throws if `change` is no function. `call` is named in the error. `checkNew` checks the value for a missing row. */
+export const changing = (
+  definition: AnyCollection,
+  call: string,
+  change: (value: never) => unknown,
+  checkNew?: Rewrite
+): Rewrite => {
+  const { name, schema } = definition
+  if (typeof change !== "function") throw errorIn(name, `${call} needs a function that returns the new value`)
+  const problem = `the function of ${call} must be synchronous, but it returns a promise. To await something, use db.transaction`
+  const changed = (stored: unknown, details: CollectionErrorDetails): unknown => {
+    const next = change(stored as never)
+    refusePromise(next, problem, details)
+    return next
+  }
+  if (isUnchecked(schema)) return changed
+  return (stored, details) => {
+    if (stored === undefined && checkNew !== undefined) return checkNew(changed(stored, details), details)
+    const base = attachBases(definition, stored)
+    return run(rewritten(definition, base, changed(stored, details), { isPut: false }, details))
+  }
+}
+
+/** Checks and copies the fields, so call it before the first `await`. One result serves any number of rows. */
+export const patching = (definition: AnyCollection, fields: unknown): Rewrite => {
+  const own = checkedPatch(definition.schema, fields, { collection: definition.name })
+  return (stored, details) => patched(definition, stored, own, details)
+}
+
+export interface Rewriting {
+  readonly packed: Uint8Array
+  /** The stored row. If it has expired, `rewrite` gets undefined. */
+  readonly previous: (Row & { readonly isExpired?: boolean }) | undefined
+  /** By default the row keeps its expiry time. */
+  readonly expiresMs?: number | undefined
+}
+
+/**
+ * Returns the new value. Call it in a `Body`. If it throws, the row is unchanged. `store` takes the writes; for several
+ * rows, pass the one of `writeMany`.
+ */
+export const rewriteRow = async (
+  writer: RowWriter,
+  txn: KvTransaction,
+  shape: Shape,
+  { expiresMs, packed, previous }: Rewriting,
+  rewrite: Rewrite,
+  store: RowStore = txn
+): Promise<unknown> => {
+  const { definition, encode, rows } = writer
+  const { keyTypes, name: collection, schema } = definition
+  const details = { collection, key: unpackKey(packed, keyTypes) }
+  const alive = previous?.isExpired === true ? undefined : previous
+  const read = () => alive && valueToStore(definition, alive, join(rows, packed))
+  const hasForms = hasSeveralForms(definition, shape)
+  // `rewrite` can change its argument.
+  const before = hasForms ? await read() : undefined
+  const result = rewrite(await read(), details)
+  // Without a schema, the result is the program's own value, and `await` would call its `then`.
+  const next = isUnchecked(schema) ? result : await result
+  const row = { packed, encoded: encode(next, details), before }
+  const [final] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], alive ?? "insert")
+  await writeRow(store, shape.target, packed, previous, {
+    encoded: (final ?? row).encoded,
+    expiresMs: expiresMs ?? alive?.expiresMs ?? Number.POSITIVE_INFINITY,
+    version: shape.version
+  })
+  return updatedValue(definition, final?.result ?? row.encoded, next)
+}

@@ -1,0 +1,47 @@
+/** Sets and changes the expiry time of a row. */
+import { checkOptions } from "@reefkv/client/internal"
+import { join, type KeyPart, msOf } from "@reefkv/format"
+import { type Duration, millisOf } from "../../common/duration.ts"
+import { onOwnExpiry } from "../../common/expiries.ts"
+import type { PutOptions } from "../contract/Table.ts"
+import { packedKey } from "../keys/rowKeys.ts"
+import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"
+import type { RowWriter } from "./RowWriter.ts"
+
+export const ttlOf = (collection: string, options: PutOptions | undefined): number | undefined => {
+  if (options === undefined) return undefined
+  checkOptions(collection, options, ["fresh", "ttl"])
+  return options.ttl === undefined ? undefined : millisOf(`${collection}: ttl`, options.ttl)
+}
+
+export const expiryIn = async (
+  txn: RowStore,
+  rows: Uint8Array,
+  packed: Uint8Array,
+  ttlMs: number | undefined
+): Promise<number> => {
+  if (ttlMs === undefined) return Number.POSITIVE_INFINITY
+  const expiresMs = msOf(await txn.timestamp()) + ttlMs
+  onOwnExpiry(txn, join(rows, packed), expiresMs)
+  return expiresMs
+}
+
+/** The row keeps its bytes and its version, so neither the schema nor a migration runs. */
+export const expireRow = async (
+  { definition, rows, write }: RowWriter,
+  key: ReadonlyArray<KeyPart>,
+  ttl: Duration | null
+): Promise<boolean> => {
+  const { name } = definition
+  const packed = packedKey(rows, definition, key)
+  const ttlMs = ttl === null ? undefined : millisOf(`${name}: expire takes null for no expiry. Otherwise the ttl`, ttl)
+  return write(packed, async (txn, { target }) => {
+    const previous = await findRow(txn, name, packed)
+    if (previous === undefined || previous.isExpired) return false
+    const expiresMs = await expiryIn(txn, rows, packed, ttlMs)
+    if (expiresMs === previous.expiresMs) return true
+    // The row lacks the same fields as before, so its gaps stay. Finding them anew would run the schema.
+    await writeRow(txn, { ...target, defaulted: [] }, packed, previous, { ...previous, expiresMs })
+    return true
+  })
+}

@@ -1,0 +1,48 @@
+/** Counters: a bigint for each key, which can expire. */
+import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { checkOptions } from "@reefkv/client/internal"
+import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/internal"
+import { type Duration, millisOf } from "../common/duration.ts"
+import { CollectionError, tooLong } from "../common/errors.ts"
+import type { GetNow } from "../common/quickReads.ts"
+import { partsOf, storedKey } from "../common/storedKey.ts"
+import { type Change, canExpire, changeCounter, plainTotalNow, readCounter } from "./storedCounter.ts"
+
+type Key = ReadonlyArray<KeyPart> | KeyPart
+
+export interface AddOptions {
+  /**
+   * If this call creates the counter, the counter expires after this time, such as `"30s"` or `"5m"`. An expired
+   * counter is 0, and the next `add` creates it again. The option has no effect on an existing counter, so a counter
+   * that was created without a TTL never expires.
+   */
+  readonly ttl?: Duration
+}
+
+export const checkedChange = (key: Key, amount: bigint, options: AddOptions | undefined): Change => {
+  const packed = storedKey(key, "counter")
+  if (typeof amount !== "bigint") {
+    const problem = `an amount is a bigint, this is ${typeof amount}`
+    throw new CollectionError("invalid-value", problem, { collection: "counter", key: partsOf(key) })
+  }
+  if (options !== undefined) checkOptions("add", options, ["ttl"])
+  const ttlMs = options?.ttl === undefined ? undefined : millisOf("add: ttl", options.ttl)
+  if (ttlMs !== undefined && !canExpire(packed)) {
+    const problem = tooLong("with a ttl the key", packed.length + counterDueExtraBytes, keyBytesMax)
+    throw new CollectionError("invalid-key", problem, { collection: "counter" })
+  }
+  return { packed, amount, ttlMs, mayExpire: ttlMs !== undefined }
+}
+
+export const add = async (txn: KvTransaction, key: Key, amount: bigint, options?: AddOptions): Promise<bigint> =>
+  // Without the lock, transactions that add at the same time would run again and again.
+  (await changeCounter(txn, txn.getForUpdate, checkedChange(key, amount, options))) + amount
+
+/** `getNow` reads the same as `reader()`. */
+export const total = async (reader: () => KvSnapshot, getNow: GetNow, key: Key): Promise<bigint> => {
+  const packed = storedKey(key, "counter")
+  return plainTotalNow(getNow, packed) ?? (await readCounter(reader(), packed)).total
+}
+
+export const expiresIn = async (reader: KvSnapshot, key: Key): Promise<number | undefined> =>
+  (await readCounter(reader, storedKey(key, "counter"))).leftMs

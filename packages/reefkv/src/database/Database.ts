@@ -1,0 +1,413 @@
+/** A database: collections and counters, in transactions or without, and the bytes below them. */
+
+import { hold } from "@reefkv/client"
+import type { ByteStore, KvSnapshot, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
+import {
+  answersOf,
+  callingTransaction,
+  checkingSurplus,
+  checkOfCaller,
+  checkSurplus,
+  throughQueue,
+  WriteQueue
+} from "@reefkv/client/internal"
+import { describeKey, type KeyPart } from "@reefkv/format"
+import type { Backups } from "../backup/BackupCalls.ts"
+import type { LiveTable, Table } from "../collections/contract/Table.ts"
+import type { Collection } from "../collections/definitions/Collection.ts"
+import type { IndexFields } from "../collections/definitions/indexEntries.ts"
+import { orderOfRows } from "../collections/lists/ListWrite.ts"
+import { deleteAtIntervals } from "../collections/rows/deleteExpired.ts"
+import { readInView } from "../collections/rows/ReadAccess.ts"
+import { Indexer } from "../collections/schemaChanges/Indexer.ts"
+import { Shapes } from "../collections/shapes/shapes.ts"
+import { makeTable, type WriteAccess } from "../collections/tables/makeTable.ts"
+import { makeTableReader } from "../collections/tables/makeTableReader.ts"
+import { type TransactionAccess, transactionAccess } from "../collections/tables/transactionAccess.ts"
+import { watchRows } from "../collections/tables/watchRows.ts"
+import { Background } from "../common/Background.ts"
+import type { BackupStatus } from "../common/BackupStatus.ts"
+import { attachMeter, type CallMeter, startingMeter } from "../common/CallMeter.ts"
+import { type Clock, type PeekTime, realClock } from "../common/Clock.ts"
+import { withCaller } from "../common/callerStack.ts"
+import { KvError } from "../common/errors.ts"
+import { guarded, type OnEvent } from "../common/events.ts"
+import { forceCommit, recheckingDuplicates, takeArchive } from "../common/forceCommit.ts"
+import { withNamedKeys } from "../common/namedKeys.ts"
+import type { GetNow } from "../common/quickReads.ts"
+import { withSnapshotIsolation } from "../common/snapshotIsolation.ts"
+import { partsOf, storedKey } from "../common/storedKey.ts"
+import { Adder } from "../counters/Adder.ts"
+import { type AddOptions, add, expiresIn, total } from "../counters/counters.ts"
+import type { DatabaseSnapshot } from "../live/DatabaseSnapshot.ts"
+import type { LiveOptions } from "../live/LiveOptions.ts"
+import { makeLive } from "../live/makeLive.ts"
+import { QueryContext } from "../live/QueryContext.ts"
+import { type Lease, type LockOptions, withLock } from "../locks/lock.ts"
+import { callingJobSignal, inCallingJob } from "../queues/jobContext.ts"
+import type { QueueAccess } from "../queues/QueueAccess.ts"
+import { Queues } from "../queues/Queues.ts"
+import { isQueue, type Queue } from "../queues/queue.ts"
+import type { QueueWriter } from "../queues/send.ts"
+import { argumentCounts } from "./argumentCounts.ts"
+import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
+import { embeddedOf } from "./embeddedOf.ts"
+import { ObservedCalls, withCallers } from "./ObservedCalls.ts"
+import { makeSchemaChanges, type SchemaChanges } from "./SchemaChanges.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+interface Counters {
+  /**
+   * Adds `amount` to the counter and returns the new total. A counter begins at 0. Other transactions that add to the
+   * same counter wait until this transaction ends.
+   */
+  add(key: Key | KeyPart, amount: bigint, options?: AddOptions): Promise<bigint>
+  /** Returns the value of the counter, or 0 if it does not exist or has expired. */
+  total(key: Key | KeyPart): Promise<bigint>
+  /**
+   * Returns the milliseconds until the counter expires, by the database's clock. Returns undefined if the counter has
+   * no TTL or does not exist.
+   */
+  expiresIn(key: Key | KeyPart): Promise<number | undefined>
+}
+
+/**
+ * A running transaction. Its calls take effect in the order in which they are made. A read sees the data as of the
+ * start, and the earlier writes of the transaction. A loop over a list does not see the writes that it makes.
+ */
+export interface DatabaseTransaction extends Counters {
+  /**
+   * This signal is aborted if the transaction times out or the database closes. Pass it to `fetch` and other slow
+   * calls.
+   */
+  readonly signal: AbortSignal
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F, N = never>(
+    collection: Collection<K, I, O, F, U, N>
+  ): Table<K, I, O, F, U, N>
+  in<I, O>(queue: Queue<I, O>): QueueWriter<I>
+  /** Returns the start timestamp of the transaction. */
+  timestamp(): Promise<bigint>
+}
+
+export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposable {
+  /**
+   * Gives access to a collection. Each write is its own transaction, and each read sees the newest data. Writes of the
+   * same row take effect in the order of their calls.
+   */
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F, N = never>(
+    collection: Collection<K, I, O, F, U, N>
+  ): LiveTable<K, I, O, F, U, N>
+  /** Gives access to a queue. */
+  in<I, O>(queue: Queue<I, O>): QueueAccess<I, O>
+  /**
+   * Runs `body` and commits all of its writes, or none. After a conflict with another transaction, `body` runs again,
+   * so it should have no side effects. If `body` throws, nothing is written. Pass `isolation: "serializable"` if what
+   * `body` writes depends on rows that it only reads.
+   */
+  transaction<A>(body: (tx: DatabaseTransaction) => A | Promise<A>, options?: TransactionOptions): Promise<A>
+  /** Returns a read-only view of the data as of this call, or as of an earlier timestamp. It sees no later write of this `db`. */
+  snapshot(options?: SnapshotOptions): DatabaseSnapshot
+  /**
+   * Yields the result of `query`, and then a new result whenever the data that it has read changes. Each result is
+   * computed on one snapshot. A slow reader skips states, and a result that equals the last one is not repeated.
+   *
+   * `query` runs many times. It must read through its argument, and must not write.
+   */
+  live<A>(query: (q: DatabaseSnapshot) => A | Promise<A>, options?: LiveOptions): AsyncIterable<A>
+  /**
+   * Takes the lock with this key, runs `body`, and returns its result. Only one call in all processes holds the lock at
+   * a time. If this process dies, the lock is released after `ttl`.
+   *
+   * Use a lock for work that takes longer than a transaction. Counters and updates of rows need no lock.
+   */
+  lock<A>(key: Key | KeyPart, options: LockOptions, body: (lease: Lease) => A | Promise<A>): Promise<A>
+  /**
+   * Reads and writes keys and values as bytes. Raw keys are separate from collections, but `raw.transaction` and
+   * `raw.snapshot` use the same key space as collections.
+   */
+  readonly raw: ByteStore
+  /**
+   * Returns the state and the lag of the continuous backup, and the times that can be restored. Returns undefined if the
+   * database has no continuous backup.
+   */
+  backupStatus(): Promise<BackupStatus | undefined>
+  /**
+   * Stops the consumers, and then refuses new writes and transactions. Waits up to 5 seconds for running transactions
+   * and up to 30 seconds for other writes (6 if its cluster is down), and closes the files or connections. Later calls fail with `closed`.
+   */
+  close(): Promise<void>
+}
+
+export interface DatabaseOptions {
+  readonly backupStatus?: Database["backupStatus"] | undefined
+  /** With `restoreIfEmpty`: true if a write would ask another database for the archive. */
+  readonly isStandby?: (() => boolean) | undefined
+  /** How long writes may rely on what they know of the indexes; see shapes.ts. */
+  readonly leaseMs: number
+  /** The share of their usual size that the batches of `load` have. Default 1. */
+  readonly batchShare?: number
+  /** The timeout with which the store was opened. */
+  readonly timeoutMs?: number | undefined
+  readonly onEvent: OnEvent
+  readonly slowMs?: number | undefined
+  /** `getNow` of new snapshots, if the store is in this process. */
+  readonly newestNow?: GetNow
+  /** Must run at the speed of the timestamps of the store. Default: the real one. */
+  readonly clock?: Clock
+  /** No other program may come to clean the store, so closing does a little of that. */
+  readonly isEmbedded?: boolean
+  readonly peekTime?: PeekTime | undefined
+  /** A simulated database has none. The signal aborts when the database is closed. */
+  readonly backups?: (closing: AbortSignal) => Promise<Backups>
+}
+
+export const makeDatabase = (
+  raw: ByteStore,
+  {
+    backups = notInSimulation,
+    backupStatus = async () => undefined,
+    batchShare = 1,
+    clock = realClock,
+    isEmbedded = false,
+    isStandby,
+    peekTime,
+    leaseMs,
+    newestNow = () => undefined,
+    onEvent,
+    slowMs,
+    timeoutMs
+  }: DatabaseOptions
+): Database => {
+  const forApplication = withNamedKeys(isStandby === undefined ? raw : recheckingDuplicates(raw, isStandby))
+  const store = withSnapshotIsolation(forApplication)
+  const background = new Background(clock)
+  const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
+  const work = { store, shapes, leaseMs, clock, signal: background.signal }
+  const indexer: Indexer = new Indexer(work, background, onEvent)
+  const expiry = once(() =>
+    background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime, isStandby))
+  )
+  const writes = new WriteQueue(clock, timeoutMs)
+  const inRowOrder = orderOfRows(writes)
+  const observed = new ObservedCalls(slowMs, clock, guarded(onEvent))
+  const adder = new Adder(store, writes)
+  const checkCaller = checkOfCaller()
+  const queries = new QueryContext()
+  const reader = queries.outside("a read of db", () => store.snapshot())
+  const getNow = queries.outside("a read of db", newestNow)
+  const writeAsStandby: ByteStore["transaction"] = (body, options) =>
+    store.transaction((txn) => {
+      if (isStandby?.() === true) forceCommit(txn)
+      return body(txn)
+    }, options)
+  const tables: WriteAccess = {
+    batchShare,
+    shapes,
+    reader,
+    getNow,
+    isStandby,
+    write: isStandby === undefined ? store.transaction : writeAsStandby,
+    inOrder: (space, claim, start) => {
+      queries.checkOutside("a write of db")
+      const meter = startingMeter()
+      if (meter === undefined) return inRowOrder(space, claim, start)
+      return inRowOrder(space, claim, (turn) => {
+        const own = { begin: () => turn.begin() }
+        attachMeter(own, meter)
+        return start(own)
+      })
+    }
+  }
+  const closeNow = async (): Promise<void> => {
+    // Running jobs may still write. Without consumers, the very next call is refused.
+    const stopping = queues.close()
+    if (stopping !== undefined) await stopping
+    await writes.close(isEmbedded ? undefined : answersOf(store))
+    await background.close()
+    await store.close()
+  }
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => (closing ??= hold(closeNow()))
+
+  const transactionOf = (txn: KvTransaction, access: TransactionAccess): DatabaseTransaction => {
+    const { calls, write } = access
+    const tx: DatabaseTransaction = {
+      in: <K extends Key, I, O, F extends IndexFields>(
+        definition: Collection<K, I, O, F> | Queue<I, O>,
+        ...surplus: ReadonlyArray<unknown>
+      ) => {
+        checkSurplus("tx.in", 1, surplus)
+        expiry()
+        const table = isQueue(definition)
+          ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
+          : makeTable(access, definition)
+        return observed.tableIn(access.meter, definition.name, table) as Table<K, I, O, F> & QueueWriter<I>
+      },
+      add: (key, amount, options, ...surplus: ReadonlyArray<unknown>) => {
+        checkSurplus("tx.add", 3, surplus)
+        if (options !== undefined) expiry()
+        return withCaller(
+          calls.run(() => write(() => add(txn, key, amount, options))),
+          true
+        )
+      },
+      expiresIn: (key, ...surplus: ReadonlyArray<unknown>) => {
+        checkSurplus("tx.expiresIn", 1, surplus)
+        return withCaller(
+          readInView(access, (view) => expiresIn(view, key)),
+          true
+        )
+      },
+      total: (key, ...surplus: ReadonlyArray<unknown>) => {
+        checkSurplus("tx.total", 1, surplus)
+        return withCaller(
+          readInView(access, (view) => total(() => view, view.getNow, key)),
+          true
+        )
+      },
+      timestamp: txn.timestamp,
+      get signal() {
+        return txn.signal
+      }
+    }
+    return tx
+  }
+  const transactionIn =
+    (given: ByteStore) =>
+    async <A>(body: (tx: DatabaseTransaction) => A | Promise<A>, options?: TransactionOptions, meter?: CallMeter) => {
+      if (typeof body !== "function") {
+        const message = `transaction needs a function, this is ${typeof body}`
+        throw new KvError({ reason: "invalid-argument", message })
+      }
+      queries.checkOutside("a transaction of db")
+      let runs = 0
+      return given.transaction(async (txn) => {
+        if (meter !== undefined) meter.attempts = ++runs
+        const access = transactionAccess(shapes, txn, isStandby?.() === true, meter)
+        const result = await body(transactionOf(txn, access))
+        // Otherwise the commit would have only some of the writes that the function has not awaited.
+        const settling = access.calls.settled()
+        if (settling !== undefined) await settling
+        if (writes.snapshots !== undefined) await writes.snapshots
+        if (given === forApplication) writes.checkNotGivenUp()
+        return result
+      }, options)
+    }
+  const transaction = transactionIn(store)
+  const applicationTransaction = transactionIn(forApplication)
+
+  const snapshotOf = (snapshot: KvSnapshot): DatabaseSnapshot => {
+    const view: DatabaseSnapshot = {
+      in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
+      total: (key) => total(() => snapshot, snapshot.getNow, key),
+      expiresIn: (key) => expiresIn(snapshot, key),
+      timestamp: snapshot.timestamp
+    }
+    return checkingSurplus(view, argumentCounts.snapshot)
+  }
+  const write = transactionIn({ ...store, transaction: isStandby === undefined ? store.transaction : writeAsStandby })
+  const queues: Queues = new Queues(
+    { store, shapes, background, onEvent, transaction, write, snapshot: () => snapshotOf(store.snapshot()) },
+    writes
+  )
+
+  const liveTables = new WeakMap<object, object>()
+  /** Each call gets a copy, so that a program which replaces a method changes only its own table. */
+  const liveTableOf = <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F>): object => {
+    const table = liveTables.get(definition) ?? observed.table(definition.name, newLiveTable(definition))
+    liveTables.set(definition, table)
+    return { ...table }
+  }
+  const newLiveTable = <K extends Key, I, O, F extends IndexFields>(
+    definition: Collection<K, I, O, F>
+  ): LiveTable<K, I, O, F> => ({
+    ...makeTable(tables, definition),
+    watch: (options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("watch", 1, surplus)
+      return watchRows({ shapes, store }, definition, options)
+    }
+  })
+
+  const run: CompoundWrite<Database["transaction"]> = (collection, claim, write) =>
+    tables.inOrder(collection, claim, (turn) => {
+      turn.begin()
+      // It may list the rows that it deletes outside its transactions.
+      if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
+      return write(applicationTransaction)
+    })
+  const queued = throughQueue(raw, writes)
+  const orderedRaw = { ...observed.table("raw", { ...queued }), [compoundWrite]: { run } }
+  const embedded = embeddedOf.get(raw)
+  if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
+
+  const database: Database = {
+    in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
+      checkCaller()
+      queries.checkOutside("db.in")
+      expiry()
+      return (
+        isQueue(definition)
+          ? observed.table(definition.name, checkingSurplus(queues.access(definition), argumentCounts.queue))
+          : liveTableOf(definition)
+      ) as LiveTable<K, I, O, F> & QueueAccess<I, O>
+    },
+    add: (key, amount, options) => {
+      queries.checkOutside("db.add")
+      if (options !== undefined) expiry()
+      // Inside a transaction the call may wait for that transaction's lock. It must not share this fate with other callers.
+      return adder.add(key, amount, options, callingTransaction())
+    },
+    total: (key) => total(reader, getNow, key),
+    expiresIn: (key) => expiresIn(reader(), key),
+    // With options it does not count as one of the package's own transactions.
+    transaction: (body, options = {}) => {
+      const signal = options?.signal === undefined ? callingJobSignal() : undefined
+      const all = signal === undefined ? options : { ...options, signal }
+      const inJob = inCallingJob(body)
+      return observed.transaction((meter) =>
+        writes.track("transactions", () => applicationTransaction(inJob, all, meter))
+      )
+    },
+    snapshot: (options) => {
+      const view = snapshotOf(queued.snapshot(options))
+      const within: DatabaseSnapshot["in"] = (collection, ...surplus) => {
+        const table = view.in(collection, ...surplus)
+        return observed.table(collection.name, table)
+      }
+      return withCallers({ ...view, in: within })
+    },
+    live: makeLive({ store, shapes, clock, context: queries }, background.signal),
+    ...makeSchemaChanges(work, indexer),
+    lock: async (key, options, body) => {
+      queries.checkOutside("db.lock")
+      const packed = storedKey(key, "lock")
+      const locking = withLock(store, packed, describeKey(partsOf(key)), options, background, body)
+      // Closing waits a moment for the release. Otherwise the next process would wait until the lease has ended.
+      background.run(async () => {
+        await Promise.allSettled([locking])
+      })
+      return hold(locking)
+    },
+    backup: async (folder, options) => (await hold(backups(background.signal))).backup(folder, options),
+    restore: async (folder, options) => (await hold(backups(background.signal))).restore(folder, options),
+    backupStatus: () => hold(backupStatus()),
+    raw: orderedRaw,
+    close,
+    [Symbol.asyncDispose]: close
+  }
+  return observed.database(checkingSurplus(database, argumentCounts.database))
+}
+
+const notInSimulation = (): Promise<Backups> => {
+  const message = "a simulated database cannot be backed up or restored"
+  return Promise.reject(new KvError({ reason: "refused", message }))
+}
+
+const once = (start: () => void): (() => void) => {
+  let isStarted = false
+  return () => {
+    if (!isStarted) start()
+    isStarted = true
+  }
+}

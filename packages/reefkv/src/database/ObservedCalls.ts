@@ -1,0 +1,142 @@
+/** The last layer between a program and its database. It gives errors the caller's lines, and reports slow calls. */
+import { shown } from "@reefkv/format"
+import { CallMeter, startWith } from "../common/CallMeter.ts"
+import type { Clock } from "../common/Clock.ts"
+import { withCaller } from "../common/callerStack.ts"
+import { errorIn } from "../common/errors.ts"
+import type { OnEvent } from "../common/events.ts"
+
+type Method = (...args: ReadonlyArray<unknown>) => unknown
+
+/** These run a function of the program. */
+const passOn: ReadonlySet<string> = new Set(["lock", "transaction"])
+/** These end only when the program says so, or report their own progress. */
+const untimed: ReadonlySet<string> = new Set(["consume", "live", "load", "lock", "watch"])
+/** The most names in the event of a transaction. */
+const collectionsMax = 8
+
+export const checkSlowMs = (where: string, slowMs: unknown): void => {
+  if (slowMs === undefined || (typeof slowMs === "number" && slowMs >= 0)) return
+  throw errorIn(where, `slowMs must be a number of milliseconds from 0 on, this is ${shown(slowMs)}`)
+}
+
+/** Replaces each method of `calls`, none of which may use `this`. */
+const wrapping = <A extends object>(calls: A, wrap: (name: string, method: Method) => Method): A => {
+  for (const name of Object.keys(calls)) {
+    // A list's `cursor` is a getter.
+    const method: unknown = name === "cursor" ? undefined : Reflect.get(calls, name)
+    if (typeof method === "function") Reflect.set(calls, name, wrap(name, method as Method))
+  }
+  return calls
+}
+
+const isList = (result: unknown): result is AsyncIterable<unknown> =>
+  typeof result === "object" && result !== null && "toArray" in result
+
+/** For the methods of `calls`, and of the lists that they return. The calls of a transaction share its error. */
+export const withCallers = <A extends object>(calls: A, isInTransaction = false): A =>
+  wrapping(calls, (name, method) => (...args) => {
+    const result = method(...args)
+    if (result instanceof Promise) return withCaller(result, isInTransaction || passOn.has(name))
+    return isList(result) ? withCallers(result, isInTransaction) : result
+  })
+
+export class ObservedCalls {
+  private readonly slowMs: number | undefined
+  private readonly clock: Clock
+  private readonly onEvent: OnEvent
+
+  constructor(slowMs: number | undefined, clock: Clock, onEvent: OnEvent) {
+    this.slowMs = slowMs
+    this.clock = clock
+    this.onEvent = onEvent
+  }
+
+  /** A table, a queue or the raw keys outside a transaction. */
+  table<A extends object>(collection: string, calls: A): A {
+    return withCallers(this.slowMs === undefined ? calls : this.timedAll(collection, "", calls))
+  }
+
+  /** The calls of `db` itself. Its transactions have meters of their own. */
+  database<A extends { readonly transaction: unknown }>(calls: A): A {
+    const { transaction } = calls
+    return withCallers(this.slowMs === undefined ? calls : { ...this.timedAll("db", "", calls), transaction })
+  }
+
+  /** Its calls are part of the transaction that has the meter. */
+  tableIn<A extends object>(meter: CallMeter | undefined, collection: string, calls: A): A {
+    if (meter !== undefined && meter.collections.size < collectionsMax) meter.collections.add(collection)
+    return withCallers(calls, true)
+  }
+
+  /** `run` gets the meter, if slow calls are reported. */
+  transaction<A>(run: (meter: CallMeter | undefined) => Promise<A>): Promise<A> {
+    if (this.slowMs === undefined) return run(undefined)
+    const meter = new CallMeter()
+    return this.timed("transaction", meter, this.clock.nowMs(), run(meter))
+  }
+
+  private timedAll<A extends object>(collection: string, prefix: string, calls: A): A {
+    return wrapping(calls, (name, method) => {
+      if (untimed.has(name)) return method
+      return (...args) => {
+        const [meter, startMs] = [meterFor(collection), this.clock.nowMs()]
+        const result = startWith(meter, () => method(...args))
+        if (result instanceof Promise) return this.timed(prefix + name, meter, startMs, result)
+        if (name === "snapshot") return this.timedAll(collection, "snapshot.", result as object)
+        return isList(result) ? this.timedLoop(collection, name, this.timedAll(collection, `${name}.`, result)) : result
+      }
+    })
+  }
+
+  private async timed<A>(call: string, meter: CallMeter, startMs: number, result: Promise<A>): Promise<A> {
+    try {
+      return await result
+    } finally {
+      this.report(call, meter, this.clock.nowMs() - startMs)
+    }
+  }
+
+  /** Only the waits for the next row count, and not the body of the loop. */
+  private timedLoop(collection: string, call: string, list: AsyncIterable<unknown>): AsyncIterable<unknown> {
+    const iterate = list[Symbol.asyncIterator]
+    const loop = (): AsyncIterableIterator<unknown> => {
+      const [meter, rows] = [meterFor(collection), iterate.call(list)]
+      let ms = 0
+      let isOver = false
+      const step = async (take: () => Promise<IteratorResult<unknown>>) => {
+        const startMs = this.clock.nowMs()
+        let result: IteratorResult<unknown> | undefined
+        try {
+          result = await startWith(meter, take)
+          return result
+        } finally {
+          ms += this.clock.nowMs() - startMs
+          const isLast = result === undefined || result.done === true
+          if (isLast && !isOver) this.report(call, meter, ms)
+          isOver ||= isLast
+        }
+      }
+      const timed: AsyncIterableIterator<unknown> = {
+        next: () => step(() => rows.next()),
+        return: () => step(async () => (await rows.return?.()) ?? { done: true, value: undefined }),
+        throw: (error) => step(() => rows.throw?.(error) ?? Promise.reject(error)),
+        [Symbol.asyncIterator]: () => timed
+      }
+      return timed
+    }
+    return Object.assign(list, { [Symbol.asyncIterator]: loop })
+  }
+
+  private report(call: string, { attempts, collections, rowsRead }: CallMeter, ms: number): void {
+    if (this.slowMs === undefined || ms < this.slowMs) return
+    const collection = [...collections].join(", ")
+    this.onEvent({ type: "slow-call", collection, call, rowsRead, attempts, ms: Math.round(ms) })
+  }
+}
+
+const meterFor = (collection: string): CallMeter => {
+  const meter = new CallMeter()
+  meter.collections.add(collection)
+  return meter
+}

@@ -1,0 +1,100 @@
+/** The calls with which an application completes a change of its definitions, or takes it back; docs/guide/deploys.md. */
+
+import { hold } from "@reefkv/client"
+import { checkOptions } from "@reefkv/client/internal"
+import { type KeyPart, shown } from "@reefkv/format"
+import type { IndexReport } from "@reefkv/format/internal"
+import type { Collection } from "../collections/definitions/Collection.ts"
+import type { IndexFields } from "../collections/definitions/indexEntries.ts"
+import {
+  type DowngradeOptions,
+  downgrade,
+  downgradeTargetOf,
+  upgrade
+} from "../collections/schemaChanges/changeVersion.ts"
+import type { Indexer } from "../collections/schemaChanges/Indexer.ts"
+import { loadIndexCheck } from "../collections/schemaChanges/loadIndexCheck.ts"
+import type { ShapeWork } from "../collections/schemaChanges/ShapeWork.ts"
+import type { AnyCollection } from "../collections/shapes/shapes.ts"
+import { errorIn } from "../common/errors.ts"
+import { downgradeQueue, upgradeQueue } from "../queues/messageForm.ts"
+import { isQueue, type Queue } from "../queues/queue.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+/** These methods work while other programs read and write. After an interruption, call the method again. */
+export interface SchemaChanges {
+  /**
+   * Adds the indexes that the collection declares, including dropped ones, and resolves when they are filled. Rejects
+   * with CollectionError if the rows do not fit an index. Like a write, this call stores new migrations, so a migration
+   * without `down` locks older programs out.
+   */
+  indexed<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): Promise<void>
+  /**
+   * Compares the indexes and expiry entries of the collection with its rows, as the definition reads them. With `repair`,
+   * it corrects the entries, and stores each row with the values of its defaults and migrations. Storing a row is a
+   * write by the definition, so it also stores new migrations.
+   */
+  checkIndexes<K extends Key, I, O, F extends IndexFields>(
+    collection: Collection<K, I, O, F>,
+    options?: { readonly repair?: boolean | undefined }
+  ): Promise<IndexReport>
+  /**
+   * Deletes a stored index that the definition does not declare. If the definition lists the fields in `index`, only
+   * the unique constraint is removed. Indexes on the same fields with other options than the declared ones are
+   * deleted. Returns false if there is nothing to remove. If another program still declares the index, its writes do
+   * not add the index again.
+   */
+  dropIndex<K extends Key, I, O, F extends IndexFields>(
+    collection: Collection<K, I, O, F>,
+    fields: string | ReadonlyArray<string>
+  ): Promise<boolean>
+  /**
+   * Completes the migrations that have a `down`: later writes store the new form, and the indexes of the new form are
+   * filled. Afterwards a program with fewer migrations cannot use the collection, and cannot consume new messages of
+   * the queue. The call also declares that programs with other defaults, or with `reefkv` 0.4 or older, are gone.
+   */
+  upgrade<K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>): Promise<void>
+  /**
+   * Rewrites the rows or messages through `down`, so that a program with `options.migrations` migrations can use them
+   * again. Rejects with CollectionError if the old form cannot hold a row or message.
+   */
+  downgrade<K extends Key, I, O, F extends IndexFields>(
+    definition: Collection<K, I, O, F> | Queue<I, O>,
+    options: DowngradeOptions
+  ): Promise<void>
+}
+
+export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer): SchemaChanges => ({
+  indexed: async (collection) => hold(indexer.indexed(checked("indexed", collection))),
+  checkIndexes: async (collection, options = {}) => {
+    const definition = checked("checkIndexes", collection)
+    checkOptions("checkIndexes", options, ["repair"])
+    const { repair = false } = options
+    if (typeof repair !== "boolean")
+      throw errorIn("checkIndexes", `repair must be true or false, this is ${shown(repair)}`)
+    const { verifyIndexes } = await loadIndexCheck()
+    return hold(verifyIndexes(work, definition, repair))
+  },
+  dropIndex: async (collection, fields) => hold(indexer.drop(checked("dropIndex", collection), fields)),
+  upgrade: async (given) => {
+    const definition = checkedOrQueue("upgrade", given)
+    await hold(isQueue(definition) ? upgradeQueue(work, definition) : upgrade(work, indexer, definition))
+  },
+  downgrade: async (given, options) => {
+    const definition = checkedOrQueue("downgrade", given)
+    const target = downgradeTargetOf(definition.name, definition.migrations, options)
+    await hold(isQueue(definition) ? downgradeQueue(work, definition, target) : downgrade(indexer, definition, target))
+  }
+})
+
+const has = (given: unknown, property: string): boolean =>
+  typeof given === "object" && given !== null && property in given
+
+const checked = (call: string, given: unknown): AnyCollection => {
+  if (has(given, "keyTypes")) return given as AnyCollection
+  throw errorIn(call, "the first argument must be a definition, as collection() returns it")
+}
+
+const checkedOrQueue = (call: string, given: unknown): AnyCollection | Queue<unknown, unknown> =>
+  has(given, "messages") ? (given as Queue<unknown, unknown>) : checked(call, given)

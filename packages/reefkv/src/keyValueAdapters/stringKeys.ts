@@ -1,0 +1,61 @@
+/** Collections whose keys are one string, by the beginning of that string. */
+
+import { encodeValue, packKey } from "@reefkv/format"
+import type { Collection } from "../collections/definitions/Collection.ts"
+import { textsWith } from "../collections/keys/rowKeys.ts"
+import { afterDeletes } from "../common/errors.ts"
+import { pageBytesMax } from "../common/PageSize.ts"
+import { compoundWriteOf } from "../database/compoundWrite.ts"
+import type { Database } from "../database/Database.ts"
+
+/** The most rows that one transaction deletes. */
+const deletedAtOnce = 256
+
+type IsWanted = (key: string) => boolean
+
+/** Not atomic if there are many rows. `choose` runs after the earlier writes of these rows, and before the later ones. */
+export const deletePrefix = <Value>(
+  db: Database,
+  definition: Collection<[string], Value, Value, never>,
+  prefix: string,
+  choose: () => Promise<IsWanted | undefined>
+): Promise<void> => {
+  return compoundWriteOf(db)(definition.name, textsWith(packKey([prefix])), async (transaction) => {
+    const isWanted = await choose()
+    const where = isWanted && ((_: Value, [key]: [string]) => isWanted(key))
+    return deleteRows(transaction, definition, db.in(definition).list({ startsWith: prefix, where }))
+  })
+}
+
+const deleteRows = async <Value>(
+  transaction: Database["transaction"],
+  definition: Collection<[string], Value, Value, never>,
+  rows: AsyncIterable<readonly [readonly [string], Value]>
+): Promise<void> => {
+  let count = 0
+  const deletePage = async (keys: ReadonlyArray<string>) => {
+    await transaction(
+      async (tx) => {
+        for (const key of keys) await tx.in(definition).delete(key)
+      },
+      { isolation: "snapshot" }
+    )
+    count += keys.length
+  }
+  let page: Array<string> = []
+  let bytes = 0
+  try {
+    for await (const [[key], value] of rows) {
+      page.push(key)
+      // A deletion reads its row.
+      bytes += key.length + encodeValue(value).length
+      if (page.length < deletedAtOnce && bytes < pageBytesMax) continue
+      await deletePage(page)
+      page = []
+      bytes = 0
+    }
+    if (page.length > 0) await deletePage(page)
+  } catch (error) {
+    throw afterDeletes(error, count)
+  }
+}

@@ -1,0 +1,20 @@
+/** What `db.snapshot` returns, and what the function of a live query gets. */
+import type { KeyPart } from "@reefkv/format"
+import type { TableReader } from "../collections/contract/Table.ts"
+import type { Collection } from "../collections/definitions/Collection.ts"
+import type { IndexFields } from "../collections/definitions/indexEntries.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+/** A read-only view of the data as of one moment. Later writes do not change what it reads. */
+export interface DatabaseSnapshot {
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
+    collection: Collection<K, I, O, F, U>
+  ): TableReader<K, O, F, U>
+  total(key: Key | KeyPart): Promise<bigint>
+  expiresIn(key: Key | KeyPart): Promise<number | undefined>
+  /**
+   * Returns the timestamp of the snapshot. Any process can pass it to `snapshot({ timestamp })` to read the same data.
+   */
+  timestamp(): Promise<bigint>
+}

@@ -1,0 +1,30 @@
+/**
+ * A process that is paused for longer than its lease still believes that it has a lock. Its signal is aborted only when
+ * the next renewal fails, and by then it may have written entries of an index that another process has dropped.
+ */
+import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
+import { later } from "@reefkv/format"
+import { errorIn } from "../common/errors.ts"
+import { recordOf } from "./lock.ts"
+
+/** Returns a store whose transactions commit only while no other process has taken the lock. `name` is for errors. */
+export const fenced = (store: ByteStore, key: Uint8Array, name: string, token: bigint): ByteStore => {
+  /** The last timestamp at which this process certainly has the lock, or 0 if it has lost it. */
+  const heldUntil = async (reader: KvSnapshot): Promise<bigint> => {
+    const record = recordOf(await reader.get(key))
+    if (record.token !== token) return 0n
+    // A lease that has ended still counts until another process takes the lock.
+    const [leaseEnd, now] = [later(0n, record.until) - 1n, await reader.timestamp()]
+    return leaseEnd > now ? leaseEnd : now
+  }
+  return {
+    ...store,
+    transaction: (body, options) =>
+      store.transaction(async (txn) => {
+        const timestamp = await heldUntil(txn)
+        if (timestamp === 0n) throw errorIn(`lock ${name}`, "another process has taken it. Repeat the call", "deadline")
+        txn.limitCommit({ timestamp, renew: () => heldUntil(store.snapshot()) })
+        return body(txn)
+      }, options)
+  }
+}

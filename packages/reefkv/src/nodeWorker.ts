@@ -1,0 +1,98 @@
+/** The program of the node's thread. It is an entry of the package, and shares its chunks with the command `reefkv`. */
+import { parentPort, workerData } from "node:worker_threads"
+import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
+import { BackupSecrets, layerQueueControl, OnBackupIncomplete } from "@reefkv/process/internal"
+import { Cause, Effect, Exit, Predicate } from "effect"
+import { dashboardFiles } from "./cli/dashboardFiles.ts"
+import { withFunction } from "./cluster/credentialCalls.ts"
+import type { FromNode, NodeStart, ToNode } from "./cluster/messages.ts"
+import { codeOf } from "./common/codeOf.ts"
+import type { KvErrorReason } from "./common/errors.ts"
+
+if (parentPort === null) throw new Error("nodeWorker runs as a thread of `open` only")
+const port = parentPort
+const send = (message: FromNode): void => port.postMessage(message)
+
+const askEveryMs = 50
+/** While the node starts, or if replicas take long, the answer only explains the wait. */
+const explainEveryMs = 500
+const quickAsks = 40
+/** Messages queue up while the application's thread is busy. Further lines of a second are counted. */
+const linesPerSecondMax = 100
+
+const makeLogSender = () => {
+  let second = 0
+  let lines = 0
+  return (level: Extract<FromNode, { type: "log" }>["level"], message: string): void => {
+    const now = Math.floor(performance.now() / 1_000)
+    if (now !== second) {
+      const lost = lines - linesPerSecondMax
+      if (lost > 0) send({ type: "log", level: "warning", message: `${lost} lines of the log were left out` })
+      second = now
+      lines = 0
+    }
+    if (++lines <= linesPerSecondMax) send({ type: "log", level, message })
+  }
+}
+
+const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
+  const values = yield* decodeNodeFlags(flags)
+  const serve = Effect.gen(function* () {
+    const status = yield* makeNodeStatus(values)
+    const explain = Effect.map(status, ({ waitsFor = "the node's store is starting" }) =>
+      send({ type: "waits", reason: waitsFor })
+    )
+    const node = yield* Effect.raceFirst(
+      startNodeWith(values, dashboardFiles()),
+      Effect.forever(Effect.delay(explain, explainEveryMs))
+    )
+    const report = Effect.gen(function* () {
+      for (let asks = 0, isServing = false; ; asks++) {
+        const { failure, serves, waitsFor: ofCluster } = yield* status
+        if (failure !== undefined && !isServing) {
+          // The other nodes must read the cause too, and this one may be their leader.
+          return yield* Effect.delay(Effect.fail({ reason: "refused", message: failure }), 4 * explainEveryMs)
+        }
+        if (serves && !isServing) send({ type: "serves", endpoints: node.endpoints })
+        isServing ||= serves
+        const waitsFor = ofCluster ?? (yield* node.whyBehind)
+        if (waitsFor === undefined) return send({ type: "replicated" })
+        send({ type: "waits", reason: waitsFor })
+        yield* Effect.sleep(asks < quickAsks ? askEveryMs : explainEveryMs)
+      }
+    })
+    return yield* Effect.raceFirst(node.failed, Effect.andThen(report, Effect.never))
+  }).pipe(
+    Effect.provide(layerQueueControl(() => import("./cli/openQueueControl.ts"))),
+    Effect.provideService(BackupSecrets, backupSecrets),
+    Effect.provideService(OnBackupIncomplete, (message) =>
+      Effect.sync(() => send({ type: "backup-incomplete", message }))
+    )
+  )
+  return yield* Effect.provide(Effect.scoped(serve), layerLogTo(values.log.level, makeLogSender()))
+})
+
+const reasonOf = (error: unknown): KvErrorReason => {
+  if (Predicate.isTagged(error, "ConfigProblems") || Predicate.isTagged(error, "StoreConfigError")) {
+    return "invalid-argument"
+  }
+  // Another process may release the port or the directory.
+  const reason = Predicate.hasProperty(error, "reason") ? error.reason : undefined
+  return reason === "in-use" || reason === "locked" || reason === "unavailable" ? "unavailable" : "refused"
+}
+
+const messageOf = (error: unknown): string => {
+  if (Predicate.hasProperty(error, "problems") && Array.isArray(error.problems)) return error.problems.join("; ")
+  return Predicate.hasProperty(error, "message") ? String(error.message) : String(error)
+}
+
+const fiber = Effect.runFork(run(withFunction(workerData, port)))
+port.on("message", (message: ToNode) => {
+  if (message === "stop") fiber.interruptUnsafe()
+})
+fiber.addObserver((exit) => {
+  if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return send({ type: "ended" })
+  const error = Cause.squash(exit.cause)
+  const message = Cause.hasFails(exit.cause) ? messageOf(error) : Cause.pretty(exit.cause)
+  send({ type: "ended", failure: { reason: reasonOf(error), code: codeOf(error), message } })
+})

@@ -1,0 +1,297 @@
+/** Opens a database: in this process, or on a cluster. */
+
+import { existsSync } from "node:fs"
+import { join, resolve } from "node:path"
+import type { NetworkClientOptions } from "@reefkv/client"
+import {
+  checkOptions,
+  checkSurplus,
+  connectStore,
+  localProcess,
+  openStore,
+  type PdClient,
+  planOfOption,
+  schedulers,
+  warnOfArgument
+} from "@reefkv/client/internal"
+import { runCall } from "@reefkv/client/parts"
+import type { BackupOptions } from "../backup/BackupOptions.ts"
+import { clusterReader, withoutBackup } from "../backup/statusReaders.ts"
+import type { ClusterOptions } from "../cluster/ClusterOptions.ts"
+import { makeRealClock } from "../common/Clock.ts"
+import { errorIn } from "../common/errors.ts"
+import { makeWarn } from "../common/events.ts"
+import { refuseOldNode } from "../common/oldNode.ts"
+import { type Database, makeDatabase } from "../database/Database.ts"
+import { embeddedOf } from "../database/embeddedOf.ts"
+import { checkSlowMs } from "../database/ObservedCalls.ts"
+import type { CommonOptions } from "./CommonOptions.ts"
+import { checkHalfRestored } from "./checkHalfRestored.ts"
+import { simulatedOpenOf } from "./simulatedOpen.ts"
+
+export interface OpenOptions extends CommonOptions {
+  /**
+   * The data directory, which is created if it does not exist. Several processes on one machine can open it. By default
+   * the data is in memory.
+   */
+  readonly directory?: string
+  /**
+   * The storage engine: a built-in one, the path or package name of a module that exports `engineFactory`, or that factory.
+   * The default is `"sqlite"` with a directory. A directory opens only with the engine that has written it.
+   */
+  readonly engine?:
+    | "sqlite"
+    | "rocksdb"
+    | "memory"
+    | (string & {})
+    | { readonly kind: string; readonly durable: boolean }
+    | undefined
+  /**
+   * How long old versions are kept for snapshots and watches, in milliseconds. The default is 10 minutes, or a longer
+   * time that the directory remembers from an earlier `open`.
+   */
+  readonly historyMs?: number
+  /**
+   * The memory of the whole process, as a size such as `"256MiB"` or in bytes. Caches, memtables and batches are sized for
+   * it. By default they follow the limit of a small container.
+   */
+  readonly memory?: string | number | undefined
+  /** Makes this process a node of a cluster, with its replicas in `directory`. */
+  readonly cluster?: ClusterOptions
+  /** Keeps a copy in a folder or in S3 that is seconds old, and from which any moment can be restored. */
+  readonly backup?: BackupOptions | undefined
+}
+
+export interface ConnectOptions extends CommonOptions {
+  /**
+   * How long `connect` tries to reach the cluster, in milliseconds. The default is 10,000, or half a second if all
+   * addresses refuse the connection. Set this option to wait for a cluster that is still starting.
+   */
+  readonly connectTimeoutMs?: number
+  /**
+   * By default the client asks the cluster for its API version. A `V1` cluster holds either transactional data or raw
+   * keys, but not both.
+   */
+  readonly apiVersion?: "V1" | "V2"
+  /** The keyspace to use with API version `V2`. Default `DEFAULT`. */
+  readonly keyspace?: string
+  /**
+   * TiKV deletes old versions only if a client asks for it. With this option the client does so in the background, and
+   * keeps the versions of this many milliseconds: 60,000 or more. Give it to all processes: they take turns, and the
+   * longest time counts. Backups, TiCDC and a TiDB keep what they need. A failure is the event `failed`. A ReefKV
+   * cluster collects by itself, after its `gc-life-time`.
+   */
+  readonly tikvHistoryMs?: number | undefined
+  /**
+   * Sends traces of a sample of the requests to an OpenTelemetry collector:
+   * `{ url: "http://127.0.0.1:4318/v1/traces" }`. `ratio` is the share of requests, 0.01 by default.
+   */
+  readonly tracing?: { readonly url: string; readonly ratio?: number }
+  /** The certificates for a cluster that uses TLS. */
+  readonly tls?: TlsOptions
+  /**
+   * The access token, for a cluster that grants rights by tokens. If you pass a function, the client calls it for a new
+   * token whenever the last token has expired.
+   */
+  readonly token?: string | (() => string | Promise<string>)
+}
+
+/** Each option is the path or the content of a PEM file. Files are read again when they change. */
+export interface TlsOptions {
+  /**
+   * The certificate authority that signed the cluster's certificates. By default the system's authorities are trusted.
+   */
+  readonly ca?: string
+  /** The client certificate, for a cluster that requires one. `key` is its private key. */
+  readonly cert?: string
+  readonly key?: string
+}
+
+/**
+ * How long writes rely on what they have read of the indexes. Each process reads it twice in that time if it writes, and an index that
+ * is added waits twice for that time. All programs of a cluster must have the same.
+ */
+export const clusterLeaseMs = 5_000
+/** Reading it costs less in process. */
+export const embeddedLeaseMs = 200
+
+/** As in SQLite and Deno KV. */
+export const inMemory = ":memory:"
+
+const backupsOfCluster = (client: NetworkClientOptions, pd?: PdClient) => ({
+  backups: async (closing: AbortSignal) => (await import("../backup/backups.ts")).clusterBackups(client, closing),
+  backupStatus: clusterReader(client, pd)
+})
+
+type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
+
+const openOptionNames = [
+  "backup",
+  "cluster",
+  "engine",
+  "historyMs",
+  "isolation",
+  "memory",
+  "onEvent",
+  "slowMs",
+  "timeoutMs"
+]
+
+const optionsOf = (args: OpenArguments): OpenOptions => {
+  const [first, second] = args
+  if (second === undefined || typeof second === "number") {
+    // `directories.map(open)` passes an index and the array.
+    if (second !== undefined && args.length === 2)
+      warnOfArgument("open", "a number in place of the options is not used")
+    const options = typeof first === "string" ? { directory: first } : (first ?? {})
+    checkOptions("open", options, ["directory", ...openOptionNames])
+    return options
+  }
+  if (first !== undefined && typeof first !== "string") {
+    throw errorIn("open", "with two arguments, the first must be the directory")
+  }
+  checkOptions("open", second, openOptionNames)
+  return first === undefined ? second : { ...second, directory: first }
+}
+
+/**
+ * Opens an embedded database. `open("some/directory")` keeps the data in files in that directory. `open()` and
+ * `open(":memory:")` keep it in memory. If the directory is undefined, for example from an unset environment variable,
+ * the data is also in memory, and you get a warning.
+ *
+ * Options can follow the directory: `open("app.db", { cluster: { host, peers } })`. Rejects with KvError.
+ */
+export const open = async (...args: OpenArguments): Promise<Database> => {
+  checkSurplus("open", 2, args.slice(2))
+  const [given] = args
+  const { backup, cluster, engine, slowMs, ...options } = optionsOf(args)
+  checkSlowMs("open", slowMs)
+  const simulated = simulatedOpenOf.get(localProcess)
+  if (simulated !== undefined) {
+    const place = options.directory && options.directory !== inMemory ? resolve(options.directory) : undefined
+    return simulated("open", place, { ...options, slowMs })
+  }
+  const { directory, onEvent = makeWarn(), ...others } = options
+  if (cluster !== undefined) {
+    refuseOldNode("open")
+    const { openNode } = await import("../cluster/openNode.ts")
+    const plan = await runCall(planOfOption(options.memory, true))
+    const { client, store } = await openNode({ ...options, plan, backup, cluster, engine, onEvent })
+    return makeDatabase(store, {
+      leaseMs: clusterLeaseMs,
+      batchShare: plan.batchShare,
+      timeoutMs: options.timeoutMs,
+      slowMs,
+      onEvent,
+      ...backupsOfCluster(client)
+    })
+  }
+  const report = (message: string) => onEvent({ type: "location", message })
+  if (directory === undefined && ("directory" in options || (args.length > 0 && !given))) {
+    report(
+      `the directory is undefined, so the data is in memory and is lost at the end. If that is meant, open("${inMemory}")`
+    )
+  }
+  // A store with files in a directory of this name must not be hidden by an empty one.
+  const hasFiles = directory === inMemory ? existsSync(join(inMemory, "store")) : directory !== undefined
+  if (hasFiles && directory === inMemory) {
+    report(
+      `the directory ${resolve(inMemory)} has a database, which is opened. Rename or delete it to get one in memory`
+    )
+  }
+  const storeOptions = hasFiles && directory !== undefined ? { ...others, directory } : others
+  const path = hasFiles && directory ? resolve(directory) : undefined
+  const plan = await runCall(planOfOption(options.memory, hasFiles))
+  const openAlone = () =>
+    openStore({
+      ...storeOptions,
+      ...(engine === undefined ? {} : { engine }),
+      onDamage: (message) => onEvent({ type: "damaged", message }),
+      onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
+      onClockWarning: (message) => onEvent({ type: "clock-set", message })
+    })
+  const { store, ...ofBackup } =
+    backup === undefined
+      ? await withoutBackup(await openAlone(), path, onEvent)
+      : await (await import("../backup/openWithBackup.ts")).openWithBackup(
+          backup,
+          path,
+          openAlone,
+          onEvent,
+          plan,
+          engine
+        )
+  const { newestNow } = store.txnClient
+  const backups = async (closing: AbortSignal) => (await import("../backup/backups.ts")).embeddedBackups(store, closing)
+  if (hasFiles) await checkHalfRestored(store, onEvent)
+  const clock = makeRealClock()
+  embeddedOf.set(store, {
+    directory: path,
+    advanceClock: (ms) => {
+      if (!store.embedded.advanceClock(ms)) return false
+      clock.advance(ms)
+      return true
+    }
+  })
+  return makeDatabase(store, {
+    leaseMs: embeddedLeaseMs,
+    batchShare: plan.batchShare,
+    timeoutMs: options.timeoutMs,
+    slowMs,
+    isEmbedded: directory !== undefined,
+    onEvent,
+    newestNow,
+    peekTime: store.embedded.peekTime,
+    clock,
+    ...ofBackup,
+    backups
+  })
+}
+
+/**
+ * Connects to a cluster. `endpoints` is the address of its scheduler, such as `"127.0.0.1:2379"`, or a list of such
+ * addresses.
+ */
+export const connect = async (
+  endpoints: string | ReadonlyArray<string>,
+  options: ConnectOptions = {},
+  ...surplus: []
+): Promise<Database> => {
+  refuseOldNode("connect")
+  checkSurplus("connect", 2, surplus)
+  checkOptions("connect", options, [
+    "apiVersion",
+    "connectTimeoutMs",
+    "isolation",
+    "keyspace",
+    "onEvent",
+    "slowMs",
+    "tikvHistoryMs",
+    "timeoutMs",
+    "tls",
+    "token",
+    "tracing"
+  ])
+  const { onEvent = makeWarn(), slowMs, ...storeOptions } = options
+  checkSlowMs("connect", slowMs)
+  const simulated = simulatedOpenOf.get(localProcess)
+  if (simulated !== undefined) {
+    const addresses = [endpoints].flat().sort().join()
+    return simulated("connect", addresses === "" ? undefined : `${addresses}/${options.keyspace ?? "DEFAULT"}`, options)
+  }
+  const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
+  const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
+  const store = await connectStore(
+    endpoints,
+    { ...storeOptions, onCertificateWarning, onWatchWarning },
+    (work, error) => onEvent({ type: "failed", work, error })
+  )
+  await (await import("./refuseWhileFollowing.ts")).refuseWhileFollowing(store, onEvent, options.connectTimeoutMs)
+  return makeDatabase(store, {
+    leaseMs: clusterLeaseMs,
+    timeoutMs: options.timeoutMs,
+    slowMs,
+    onEvent,
+    ...backupsOfCluster({ ...storeOptions, endpoints }, schedulers.get(store.txnClient.watch)?.pd)
+  })
+}

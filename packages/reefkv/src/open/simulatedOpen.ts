@@ -1,0 +1,10 @@
+/** How `open` and `connect` find the simulation, without loading it. */
+import type { LocalProcess } from "@reefkv/client/internal"
+import type { Database } from "../database/Database.ts"
+import type { CommonOptions } from "./CommonOptions.ts"
+
+/** `place` tells databases apart. It is undefined if the call names no directory or address. */
+export type SimulatedOpen = (call: string, place: string | undefined, options: CommonOptions) => Database
+
+/** Only simulated processes have an entry. */
+export const simulatedOpenOf = new WeakMap<LocalProcess, SimulatedOpen>()
