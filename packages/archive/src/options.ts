@@ -23,6 +23,10 @@ export interface S3Options {
   readonly sessionToken?: string | undefined
   /** Takes the place of the three values above. It is called again for each renewal. */
   readonly credentials?: ((options: { forceRefresh: boolean }) => Credentials | PromiseLike<Credentials>) | undefined
+  /** Default: `REEFKV_S3_SERVER_SIDE_ENCRYPTION`, or "aws:kms" with a KMS key. */
+  readonly serverSideEncryption?: "AES256" | "aws:kms" | "aws:kms:dsse" | undefined
+  /** Default: `REEFKV_S3_KMS_KEY_ID`. */
+  readonly kmsKeyId?: string | undefined
 }
 
 export interface ArchiveOptions {

@@ -50,6 +50,8 @@ const othersVariables: ReadonlySet<string> = new Set([
   "REEFKV_TOKEN",
   "REEFKV_BACKUP_KEY",
   "REEFKV_BACKUP_OLD_KEYS",
+  "REEFKV_S3_SERVER_SIDE_ENCRYPTION",
+  "REEFKV_S3_KMS_KEY_ID",
   "REEFKV_KV_CONNECT_TOKEN"
 ])
 

@@ -24,6 +24,9 @@ const tellEveryMs = 10_000
 const firstPauseMs = 400
 /** The first attempt gives up below this speed. Each further one accepts half of it, so that a slow line still succeeds. */
 const uploadBytesPerMsMin = 256
+const smallBytesMax = 512 * 1024
+/** Cloudflare R2 answers 429 to a second write to one name within this time. */
+const throttledMs = 1_000
 /** A body is hashed in slices, so that the thread can serve a store in between. */
 const hashSliceBytes = 1024 * 1024
 /** aws4fetch keeps a signing key for each day and region. */
@@ -122,12 +125,15 @@ export class Bucket {
       // A compressed answer would not have the bytes that its range names. Proxies change this header, so it is not signed.
       headers.set("accept-encoding", "identity")
       const uploadMs = ((body?.length ?? 0) / uploadBytesPerMsMin) * 2 ** failures
+      // A POST is not idempotent. The last attempts are sent alone, because copies would share a slow line.
+      const mayRepeat = method !== "POST" && (body?.length ?? 0) <= smallBytesMax && failures < attemptsMax / 2
       const answer = yield* Effect.mapError(
         exchange(
           url.href,
           { method, headers, body: (body as Uint8Array<ArrayBuffer>) ?? null },
           uploadMs,
-          this.tellSilence(url)
+          this.tellSilence(url),
+          mayRepeat
         ),
         ({ isForbidden, why }) =>
           this.failure(isForbidden ? "denied" : "unreachable", action, `${url.origin} cannot be reached: ${quote(why)}`)
@@ -141,6 +147,7 @@ export class Bucket {
       const expected = request.onRefusal?.(status, code)
       if (expected !== undefined) return expected
       this.learn(answer, error, yield* Clock.currentTimeMillis)
+      if (status === 429) yield* Effect.sleep(throttledMs)
       const { advice, reason } = meaningOf(status, code)
       // A backup without the right to delete is denied that all the time, and a revoked session is denied everything.
       const isOfCredentials = reason === "denied" && !(code === "AccessDenied" && method === "DELETE")

@@ -35,6 +35,16 @@ const checked = (source: string, given: unknown): Effect.Effect<Credentials, Arc
   return Effect.succeed({ accessKeyId, secretAccessKey, sessionToken, expiration })
 }
 
+const warned = new WeakSet<Environment>()
+
+const warnOfProfile = (environment: Environment): void => {
+  if (firstOf(environment["AWS_PROFILE"]) === undefined || warned.has(environment)) return
+  warned.add(environment)
+  process.emitWarning(
+    "reefkv: both AWS_PROFILE and AWS_ACCESS_KEY_ID are set. Backups use the access key, but the AWS SDK for JavaScript uses the profile. Unset one of them"
+  )
+}
+
 /** The values of one key belong together, so they never come from two sources. */
 export const credentialSourceOf = Effect.fnUntraced(function* (
   name: string,
@@ -59,6 +69,7 @@ export const credentialSourceOf = Effect.fnUntraced(function* (
   const secretAccessKey = firstOf(isGiven ? options.secretAccessKey : environment["AWS_SECRET_ACCESS_KEY"])
   const sessionToken = firstOf(options.sessionToken, isGiven ? undefined : environment["AWS_SESSION_TOKEN"])
   if (accessKeyId !== undefined && secretAccessKey !== undefined) {
+    if (!isGiven) warnOfProfile(environment)
     return {
       load: Effect.succeed(yield* checked(name, { accessKeyId, secretAccessKey, sessionToken })),
       mayBeAbsent: false

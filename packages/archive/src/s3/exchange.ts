@@ -6,6 +6,8 @@ import { Effect } from "effect"
 export const silenceMsMax = 15_000
 /** A wait of this length is reported. */
 export const silenceMsTold = 5_000
+/** When a small request without an answer is sent again. Source: "Performance design patterns for Amazon S3". */
+const repeatAfterMs = [2_000, 6_000]
 /** Reads ask for ranges and lists for pages, so only a server that ignores these limits sends more. */
 const answerBytesMax = 64 * 1024 * 1024
 
@@ -32,9 +34,11 @@ const failureOf = (error: unknown): NoAnswer => {
   return { why: text.includes(code) ? text : `${code} ${text}`.trim(), isForbidden: isDenied(cause) }
 }
 
-const within = <A>(extraMs: number, onSilence: Effect.Effect<void>, call: () => Promise<A>) =>
+const calling = <A>(call: () => Promise<A>) => Effect.tryPromise({ try: call, catch: failureOf })
+
+const within = <A>(extraMs: number, onSilence: Effect.Effect<void>, call: Effect.Effect<A, NoAnswer>) =>
   Effect.raceFirst(
-    Effect.tryPromise({ try: call, catch: failureOf }),
+    call,
     Effect.gen(function* () {
       yield* Effect.delay(onSilence, silenceMsTold + extraMs)
       yield* Effect.sleep(silenceMsMax - silenceMsTold)
@@ -47,17 +51,23 @@ export const exchange = Effect.fnUntraced(function* (
   url: string,
   request: RequestInit,
   uploadMs: number,
-  onSilence: Effect.Effect<void>
+  onSilence: Effect.Effect<void>,
+  mayRepeat: boolean
 ) {
   const signal = yield* Effect.abortSignal
   // A redirect is never followed: the data and the session token must reach only the configured server.
-  const { body, headers, status } = yield* within(uploadMs, onSilence, () =>
-    fetch(url, { ...request, redirect: "manual", signal })
-  )
+  const send = calling(() => fetch(url, { ...request, redirect: "manual", signal }))
+  // The first request stays open, so a server that is only slow can still answer it.
+  const repeats = mayRepeat ? repeatAfterMs.map((ms) => Effect.delay(send, ms + uploadMs)) : []
+  const { body, headers, status } = yield* within(uploadMs, onSilence, Effect.raceAllFirst([send, ...repeats]))
   const reader = body?.getReader()
   const pieces: Array<Uint8Array> = []
   for (let bytes = 0; reader !== undefined; ) {
-    const { done, value } = yield* within(0, onSilence, () => reader.read())
+    const { done, value } = yield* within(
+      0,
+      onSilence,
+      calling(() => reader.read())
+    )
     if (done) break
     pieces.push(value)
     bytes += value.length

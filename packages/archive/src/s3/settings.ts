@@ -14,9 +14,20 @@ export interface S3Settings {
   readonly url: string | undefined
   readonly region: string
   readonly credentials: CredentialSource
+  /** For the request that begins an object. S3 refuses them in a read or a part. */
+  readonly encryptionHeaders: Readonly<Record<string, string | undefined>>
 }
 
-const optionNames = ["endpoint", "region", "accessKeyId", "secretAccessKey", "sessionToken"]
+const optionNames = [
+  "endpoint",
+  "region",
+  "accessKeyId",
+  "secretAccessKey",
+  "sessionToken",
+  "serverSideEncryption",
+  "kmsKeyId"
+]
+const encryptions = ["AES256", "aws:kms", "aws:kms:dsse"]
 
 /** A region becomes a part of a host name. */
 export const isRegion = (text: string): boolean => /^[\w-]{1,32}$/.test(text)
@@ -38,6 +49,22 @@ const urlAt = (endpoint: string, bucket: string): Effect.Effect<string, ArchiveE
   }
   return Effect.succeed(url.href.replace(/\/+$/, "") + (endpoint.includes("{bucket}") ? "" : `/${bucket}`))
 }
+
+const encryptionHeadersOf = Effect.fnUntraced(function* (name: string, options: S3Options, environment: Environment) {
+  const keyId = firstOf(options.kmsKeyId, environment["REEFKV_S3_KMS_KEY_ID"])
+  const kind = firstOf(
+    options.serverSideEncryption,
+    environment["REEFKV_S3_SERVER_SIDE_ENCRYPTION"],
+    keyId && "aws:kms"
+  )
+  if (kind !== undefined && !encryptions.includes(kind)) {
+    return yield* invalidOption(`${name}: the server-side encryption must be one of ${encryptions.join(", ")}`)
+  }
+  if (keyId !== undefined && (kind === "AES256" || /[^!-~]/.test(keyId))) {
+    return yield* invalidOption(`${name}: a KMS key must be an id, an alias or an ARN, and cannot be used with AES256`)
+  }
+  return { "x-amz-server-side-encryption": kind, "x-amz-server-side-encryption-aws-kms-key-id": keyId }
+})
 
 export const s3SettingsOf = Effect.fnUntraced(function* (
   location: string,
@@ -74,6 +101,7 @@ export const s3SettingsOf = Effect.fnUntraced(function* (
     prefix: path === "" ? "" : `${path}/`,
     url: endpoint === undefined ? undefined : yield* urlAt(endpoint, bucket),
     region,
+    encryptionHeaders: yield* encryptionHeadersOf(name, options, environment),
     credentials: yield* credentialSourceOf(name, region, options, environment)
   }
 })

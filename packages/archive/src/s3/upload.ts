@@ -44,6 +44,7 @@ const put = (bucket: Bucket, name: string, body: Uint8Array) =>
     action: `write ${name}`,
     method: "PUT",
     name,
+    headers: bucket.settings.encryptionHeaders,
     body,
     // A server that answers 200 to everything has stored nothing.
     onSuccess: ({ headers }) => (headers.has("etag") ? "created" : undefined),
@@ -102,6 +103,7 @@ const putInParts = Effect.fnUntraced(function* <E>(
     method: "POST",
     name,
     query: { uploads: "" },
+    headers: bucket.settings.encryptionHeaders,
     onSuccess: ({ body }) => textOf(rootOf(body), "UploadId")
   })
   // The parts cost money until they are removed. If that fails too, `removeUnfinished` finds them later.

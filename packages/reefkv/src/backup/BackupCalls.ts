@@ -23,6 +23,8 @@ export interface ArchiveAccess {
         readonly accessKeyId?: string | undefined
         readonly secretAccessKey?: string | undefined
         readonly sessionToken?: string | undefined
+        readonly serverSideEncryption?: "AES256" | "aws:kms" | "aws:kms:dsse" | undefined
+        readonly kmsKeyId?: string | undefined
         readonly credentials?:
           | ((options: { forceRefresh: boolean }) => S3Credentials | PromiseLike<S3Credentials>)
           | undefined
