@@ -18,6 +18,8 @@ export const headerBytes = sumAt + sumBytes
 /** The content of each frame but the last, which is shorter and can be empty. */
 export const frameBytes = 256 * 1024
 export const tagBytes = 16
+/** What encryption adds to an object of one frame. */
+export const encryptionBytes = headerBytes + tagBytes
 
 export interface Header {
   readonly version: number

@@ -88,6 +88,7 @@ export class Follower {
       // Repeated attempts would otherwise fill the archive.
       yield* Effect.tapError(copy, () => Stream.runForEach(folder.list(""), ({ name }) => folder.delete(name)))
       const message = `another database has taken over ${archive.name} before this one had sent its changes of ${plural(count, "key")}. This database continues without them. To get them back, restore ${folder.name} into an empty database`
+      this.parts.onSetAside(message)
       options.onEvent?.({ type: "gap", message })
     }
     yield* this.adopt(timeline)

@@ -42,6 +42,10 @@ const takeoverOf =
       : { type: "refuse", message: `another writer has continued the backup in ${name}` }
 
 export class Handover implements WritePolicy {
+  /** Set if the archive will never have some acknowledged writes. */
+  droppedBecause: string | undefined
+  /** While it is set, a flush does not wait for a chance to send the writes of a standby. */
+  isClosing = false
   private readonly options: HandoverOptions
   private role: Standby | Tenure | undefined
   private rank: string | undefined
@@ -68,6 +72,10 @@ export class Handover implements WritePolicy {
     if (this.refusal !== undefined && !this.isHolding) return { isFinal: true, message: this.refusal }
     if (this.role !== undefined) return obstacle
     return waitBecause(`this database checks that it holds its archive${this.problem ? `: ${this.problem}` : ""}`)
+  }
+
+  askIfVacant(): void {
+    if (this.role instanceof Standby) this.role.askIfVacant()
   }
 
   mayAcknowledge(): boolean {
@@ -103,6 +111,9 @@ export class Handover implements WritePolicy {
         this.rank ??= rankOf(lastNumber, openedMs, chance)
         return this.rank
       }
+      const onSetAside = (message: string): void => {
+        if (!this.options.isDurable) this.droppedBecause = message
+      }
       const stopped = Deferred.makeUnsafe<void>()
       let problem: string | undefined
       const stop = (why: string) => {
@@ -111,7 +122,9 @@ export class Handover implements WritePolicy {
         this.role = undefined
         return Deferred.succeed(stopped, undefined)
       }
-      yield* abandonable(this.alternate({ ...this.options, archive, endpoint, options, nowMs, wallMs, rankAt })).pipe(
+      yield* abandonable(
+        this.alternate({ ...this.options, archive, endpoint, options, nowMs, wallMs, rankAt, onSetAside })
+      ).pipe(
         Effect.catchCause((cause) => Effect.succeed(messageOf(Cause.squash(cause)))),
         Effect.flatMap(stop),
         Effect.forkScoped
@@ -143,7 +156,7 @@ export class Handover implements WritePolicy {
 
   private tryFlush(): Effect.Effect<boolean> {
     const { role } = this
-    if (role instanceof Standby) return Effect.succeed(role.tryFlush())
+    if (role instanceof Standby) return Effect.succeed(role.tryFlush(this.isClosing))
     return role?.writer === undefined ? Effect.succeed(false) : Effect.isSuccess(role.writer.flush)
   }
 
@@ -170,7 +183,13 @@ export class Handover implements WritePolicy {
         if (claim.refusal !== undefined) return claim.refusal
       }
       const isEmpty = !wasHolder && !claim.timeline?.bases.length && (yield* firstKeyOf(endpoint)) === undefined
-      const tenure = new Tenure(parts, { takeover: takeoverOf(archive, claim), wasHolder, isEmpty })
+      const onBegun = (): void => {
+        if (claim.isFromSilent !== true) return
+        const loss = claim.timeline?.last.holder?.isDurable ? "" : ". Any writes that it had not sent are missing here"
+        const message = `this database has taken the archive ${archive.name} from a holder that did not answer${loss}`
+        parts.options.onEvent?.({ type: "taken", message })
+      }
+      const tenure = new Tenure(parts, { takeover: takeoverOf(archive, claim), wasHolder, isEmpty, onBegun })
       this.role = tenure
       const problem = yield* tenure.run
       this.isUnrelated = this.isUnguarded
@@ -178,6 +197,11 @@ export class Handover implements WritePolicy {
       if (this.isHolding) this.refusal = undefined
       place = yield* readPlace(endpoint)
       release = problem === undefined ? tenure.timeline : undefined
+      const tellLoss = (): void => {
+        const message = `another database has taken over the archive ${archive.name}, so this one is a standby`
+        parts.options.onEvent?.({ type: "superseded", message })
+      }
+      if (release !== undefined && release.last.holder?.rank !== "") tellLoss()
       if (problem === undefined) continue
       // An archive that cannot be read may have a successor with another key.
       const last = (yield* Effect.catchIf(
@@ -190,6 +214,7 @@ export class Handover implements WritePolicy {
       this.isUnrelated = this.refusal === undefined && (last === undefined || !isOwnLog)
       if (this.isUnrelated) gate.sealedTs = undefined
       if (last === undefined || !isOwnLog || last.sha256 === claim.timeline?.last.sha256) return problem
+      if ((this.isHolding || wasHolder) && last.run !== tenure.timeline?.last.run) tellLoss()
     }
   })
 }

@@ -16,6 +16,8 @@ export interface HandoverParts {
   readonly options: WriterOptions
   /** The rank of this database. The first call fixes it, with the number of the last log object. */
   readonly rankAt: (lastNumber: number) => string
+  /** The database has dropped writes that the archive lacks. */
+  readonly onSetAside: (message: string) => void
   /** Monotonic. */
   readonly nowMs: () => number
   readonly wallMs: () => number

@@ -14,7 +14,7 @@ import type { WriterError } from "../writer/WriterError.ts"
 import { Follower, isLostObject, newestTsOf } from "./Follower.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
 import type { Place, Position } from "./Place.ts"
-import { hasLogObject, requestName, sendRequest } from "./requests.ts"
+import { hasLogObject, lowestRank, requestName, sendRequest } from "./requests.ts"
 import { awayMs, pollEveryMs, silenceMsMax } from "./timing.ts"
 
 const urgentPollMs = 100
@@ -31,8 +31,10 @@ const polledObjectsMax = 4
 const pollGapMsMax = 5_000
 /** After a longer catch-up, the archive may have many new changes. */
 const behindMsMax = 250
-/** Every holder declines a request with this rank, and so shows that it lives. */
-const lowestRank = "0"
+/** Background work asks whether the holder lives if the log has not grown for this long. Each answer costs two uploads. */
+const quietMs = 5_000
+/** A standby whose polls are on time reports no lag. */
+const onTimeMs = 2 * pollEveryMs
 const never = Number.NEGATIVE_INFINITY
 
 /** The database may try to create the next object. */
@@ -43,6 +45,8 @@ export interface Claim {
   readonly takeover?: Takeover
   /** The claim ends if the log grows, because another database has then taken the archive. */
   readonly isFree?: boolean
+  /** The holder has not released the archive. */
+  readonly isFromSilent?: boolean
   /** Why this database can neither follow nor continue the log. */
   readonly refusal?: string
   /** Why no database can hold the archive: its server has no conditional writes. */
@@ -62,10 +66,14 @@ export class Standby {
   private sentRequest: string | undefined
   /** A user has restored the database to an earlier time, or has written to it since. Following would undo that. */
   private isDiverged: boolean
+  private hasSentRank = false
   private isClosing = false
   private hasConditions: boolean
   private hasFailed = false
   private demandAtMs = never
+  private backgroundAtMs = never
+  /** The database has all that the archive had at this time. */
+  private currentAtMs: number
   private objectAtMs = never
   private refusedAtMs = never
   private polledAtMs: number
@@ -87,6 +95,7 @@ export class Standby {
     this.release = past.release
     this.timeline = past.release
     this.polledAtMs = parts.nowMs()
+    this.currentAtMs = parts.nowMs()
     if (past.hasHeld) this.predecessor = String(parts.endpoint.clusterId)
     if (past.release !== undefined) this.objectAtMs = parts.nowMs()
   }
@@ -104,28 +113,40 @@ export class Standby {
     const cannotAsk = this.timeline !== undefined && this.timeline.last.holder === undefined
     const why = cannotAsk
       ? "its writer cannot hand it over, because it runs without restoreIfEmpty, in a cluster, or with ReefKV 0.4. Stop that writer"
-      : "the database that holds it has not handed it over yet"
+      : this.timeline?.last.holder?.isDurable === true
+        ? "a durable database holds it until it has closed. So readiness must not await a write, such as db.indexed of a new index, unless the platform stops the old container first"
+        : "the database that holds it has not handed it over yet"
     return waitBecause(`this database writes only when it holds the archive ${archive.name}: ${this.problem ?? why}`)
+  }
+
+  /** Background work waits. It gets the archive only from a holder that has closed or is silent. */
+  askIfVacant(): void {
+    // A copy of an earlier time would roll the archive back.
+    if (this.isDiverged) return
+    const { isWanted } = this
+    this.backgroundAtMs = this.parts.nowMs()
+    if (!isWanted) this.wanted.openUnsafe()
   }
 
   status(): BackupStatus {
     const { archive, nowMs } = this.parts
     const { timeline } = this
+    const ageMs = Math.round(nowMs() - this.currentAtMs)
     const hasRefused = nowMs() - this.refusedAtMs < refusalShownMs
     const problem =
       this.problem ?? this.refusal(this.isDiverged ? Number.POSITIVE_INFINITY : hasRefused ? refusalShownMs : 0)
     return {
       to: archive.name,
       state: problem !== undefined ? "failing" : this.hasSentAll ? "following" : "starting",
-      lagMs: 0,
+      lagMs: ageMs < onTimeMs ? 0 : ageMs,
       restorable: timeline === undefined ? [] : restorableOf(timeline),
       ...(problem !== undefined && { problem })
     }
   }
 
-  /** True if the archive has all writes of this database. Otherwise they are sent or set aside as soon as possible. */
-  tryFlush(): boolean {
-    this.isClosing = true
+  /** True if the archive has all writes of this database. Otherwise a database that closes sets them aside if it cannot send them. */
+  tryFlush(isClosing: boolean): boolean {
+    this.isClosing ||= isClosing
     return this.hasSentAll
   }
 
@@ -155,6 +176,10 @@ export class Standby {
 
   private get hasDemand(): boolean {
     return this.parts.nowMs() - this.demandAtMs < demandMs || this.follower?.hasUnsent === true
+  }
+
+  private get isWanted(): boolean {
+    return this.hasDemand || (!this.isDiverged && this.parts.nowMs() - this.backgroundAtMs < demandMs)
   }
 
   private isOutranked({ holder, number }: LogHead): boolean {
@@ -194,7 +219,10 @@ export class Standby {
     if (timeline === undefined || (log !== undefined && timeline.last.log !== log)) return { timeline }
     const { last } = timeline
     // A database that closes stays the last holder, so that its next start does not need the archive.
-    if (timeline === this.release && last.holder?.rank === "" && !this.hasDemand) return undefined
+    if (timeline === this.release && last.holder?.rank === "" && !this.isWanted) {
+      this.currentAtMs = beganMs
+      return undefined
+    }
     const restored = this.place?.restored
     if (restored && last.number < (this.place?.position?.number ?? 0) && restored.content !== contentOf(timeline)) {
       const refusal = `this database accepts no writes, because the archive ${archive.name} lacks changes that it had at the restore. Name another archive`
@@ -220,6 +248,7 @@ export class Standby {
     if (this.isDiverged && last.holder === undefined) return { timeline }
     const { follower } = this
     if (follower !== undefined) yield* follower.catchUp(timeline)
+    this.currentAtMs = beganMs
     const isFree = last.holder?.isReleased === true && !this.isOutranked(last)
     if (follower?.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
       yield* follower.setAside(timeline)
@@ -229,7 +258,7 @@ export class Standby {
     const isGaining = behindMs > behindMsMax && (behindMs < this.behindMs || this.behindMs <= behindMsMax)
     this.behindMs = behindMs
     if (this.isReplacedForGood(last)) return undefined
-    if (this.hasDemand && !this.hasConditions) {
+    if (this.isWanted && !this.hasConditions) {
       const unusable = yield* Effect.catchIf(
         checkConditions(archive),
         ({ reason }) => reason === "unsupported",
@@ -242,12 +271,18 @@ export class Standby {
     const isSilent = this.silentMs >= silenceMsMax && (hasAsked || last.holder === undefined)
     // A copy that is only read must not roll the archive back when a holder that it has met closes for a deploy.
     const isReplacement = this.isDiverged && this.objectAtMs === never
-    if ((isFree || isSilent) && (this.hasDemand || hasAsked || isReplacement)) {
-      return { timeline, isFree: true, ...(follower && { takeover: yield* follower.takeover(timeline) }) }
+    const isVacant = isSilent || (isFree && (last.holder?.rank === "" || last.holder?.rank === rank))
+    const insists = this.hasDemand || (hasAsked && this.hasSentRank) || isReplacement
+    if (insists ? isFree || isSilent : isVacant && this.isWanted) {
+      const isFromSilent = last.holder?.isReleased !== true
+      return { timeline, isFree: true, isFromSilent, ...(follower && { takeover: yield* follower.takeover(timeline) }) }
     }
-    const isAnswerKnown = this.isOutranked(last) && nowMs() - this.objectAtMs < aliveMs / 2
-    if (this.hasDemand && !hasAsked && !isAnswerKnown && !isGaining && last.holder !== undefined) {
-      if (last.holder.isReleased !== true) yield* sendRequest(archive, last, this.isDiverged ? lowestRank : rank)
+    const willDecline = this.isOutranked(last) || last.holder?.isDurable === true
+    const isAnswerKnown = nowMs() - this.objectAtMs < (this.hasDemand ? (willDecline ? aliveMs / 2 : 0) : quietMs)
+    if (this.isWanted && !hasAsked && !isAnswerKnown && !isGaining && last.holder !== undefined) {
+      this.hasSentRank = this.hasDemand
+      const sentRank = this.hasSentRank && !this.isDiverged ? rank : lowestRank
+      if (last.holder.isReleased !== true) yield* sendRequest(archive, last, sentRank)
       this.sentRequest = requestName(last)
       this.silentMs = 0
       this.polledAtMs = nowMs()

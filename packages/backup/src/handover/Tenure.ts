@@ -29,6 +29,8 @@ export interface TenureOptions {
   readonly wasHolder: boolean
   /** The database and the archive are both empty. */
   readonly isEmpty: boolean
+  /** Called after the first object. */
+  readonly onBegun: () => void
 }
 
 const until = Effect.fnUntraced(function* (isTrue: () => boolean) {
@@ -42,6 +44,7 @@ export class Tenure implements TenureHooks, WritePolicy {
   timeline: Timeline | undefined
   private readonly parts: HandoverParts
   private readonly wasHolder: boolean
+  private readonly onBegun: () => void
   private readonly closing = Deferred.makeUnsafe<string>()
   private readonly pollNow = Latch.makeUnsafe(false)
   private readonly begun = Latch.makeUnsafe(false)
@@ -60,9 +63,10 @@ export class Tenure implements TenureHooks, WritePolicy {
   /** An object with at least this number is due. */
   private dueNumber = 0
 
-  constructor(parts: HandoverParts, { isEmpty, takeover, wasHolder }: TenureOptions) {
+  constructor(parts: HandoverParts, { isEmpty, onBegun, takeover, wasHolder }: TenureOptions) {
     this.parts = parts
     this.takeover = takeover
+    this.onBegun = onBegun
     this.wasHolder = wasHolder
     this.isEmpty = isEmpty
     this.answeredAtMs = parts.nowMs()
@@ -86,7 +90,8 @@ export class Tenure implements TenureHooks, WritePolicy {
     const last = this.timeline?.last.holder
     const turn = last === undefined || last.turn === this.declinedTurn ? number : last.turn
     if (this.heir !== undefined) return { rank: this.heir, turn, isReleased: true }
-    return { rank: this.parts.rankAt(number - 1), turn, ...(this.isEmpty && { isEmpty: true }) }
+    const { isDurable, rankAt } = this.parts
+    return { rank: rankAt(number - 1), turn, ...(isDurable && { isDurable }), ...(this.isEmpty && { isEmpty: true }) }
   }
 
   isObjectDue(): boolean {
@@ -137,7 +142,7 @@ export class Tenure implements TenureHooks, WritePolicy {
     this.parts.gate.settle(true)
   }
 
-  /** An archive that is away stops no write of its holder. */
+  /** An archive that is away stops no write of its holder, unless that is durable. */
   private readonly tick = Effect.fnUntraced({ self: this }, function* (writer: Writer) {
     const { endpoint, nowMs, wallMs } = this.parts
     for (;;) {
@@ -148,23 +153,26 @@ export class Tenure implements TenureHooks, WritePolicy {
       const isFailing = this.timeline === undefined && writer.status().state === "failing"
       const sinceMs = isFailing ? this.doubt.sinceMs : Math.max(this.doubt.sinceMs, this.answeredAtMs)
       const isHolder = this.wasHolder || (this.hasBegun && !this.isEmpty)
-      if (isHolder && nowMs() - sinceMs >= awayMs) this.endDoubt()
+      if (isHolder && !this.parts.isDurable && nowMs() - sinceMs >= awayMs) this.endDoubt()
       // The writer waits for the end of `db.restore`, which needs its writes.
       else if (isFailing && (yield* readRestoreMark(endpoint)) !== undefined) this.endDoubt()
     }
   })
 
   private readonly serve = Effect.fnUntraced({ self: this }, function* (writer: Writer) {
-    const { archive, endpoint, rankAt } = this.parts
+    const { archive, endpoint, isDurable, rankAt } = this.parts
     yield* Effect.raceFirst(this.begun.await, this.watchArchive())
     const rank = rankAt(this.last.number)
     yield* savePlace(endpoint, { log: this.last.log, rank })
     this.hasBegun = true
+    this.onBegun()
+    // The upload of each commit checks that the database holds the archive.
+    if (isDurable && !this.isEmpty) this.endDoubt()
     for (;;) {
       const heir = yield* Effect.raceFirst(Deferred.await(this.closing), this.awaitRequest(writer))
       const asked = this.last
       const answer = Effect.gen({ self: this }, function* () {
-        if ((heir === "" || heir > rank) && (yield* this.sendRest(writer))) this.heir = heir
+        if ((heir === "" || (heir > rank && !isDurable)) && (yield* this.sendRest(writer))) this.heir = heir
         else this.declinedTurn = asked.holder?.turn
         writer.wake()
         yield* until(() => !this.isObjectDue())

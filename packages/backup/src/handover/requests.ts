@@ -1,6 +1,6 @@
 /** A request for the archive is a small object with the rank of its sender. Each turn of a holder has one name for it. */
-import { type Archive, readWhole } from "@reefkv/archive/internal"
-import { Effect } from "effect"
+import { type Archive, encryptionBytes, readWhole } from "@reefkv/archive/internal"
+import { Effect, Stream } from "effect"
 import type { LogHead } from "../log/LogObject.ts"
 import { logName } from "../log/readLog.ts"
 
@@ -8,19 +8,30 @@ import { logName } from "../log/readLog.ts"
 export const rankOf = (lastNumber: number, openedMs: number, chance: number): string =>
   [lastNumber, openedMs, chance * 1e9].map((part) => String(Math.floor(part)).padStart(14, "0")).join("-")
 
+/** Every holder declines a request with this rank, and so shows that it lives. */
+export const lowestRank = "0"
+
 export const requestName = ({ holder, log, number }: LogHead): string => `handover/${log}-${holder?.turn ?? number}`
 
 /** If the name is taken, the holder answers the other request. That begins a new turn, in which the sender asks again. */
 export const sendRequest = (archive: Archive, last: LogHead, rank: string) =>
   archive.create(requestName(last), new TextEncoder().encode(rank))
 
-/** Returns the sender's rank. A request with an unknown key is from a deploy that rotates the key, so it ranks just above the holder. */
+/** A request with an unknown key is from a deploy that rotates the key. It ranks just above the holder, unless it has the lowest rank's size. */
+const rankBySize = (archive: Archive, last: LogHead) =>
+  Effect.map(Stream.runCollect(archive.list(requestName(last), { limit: 1 })), ([found]) =>
+    [0, encryptionBytes].some((added) => found?.bytes === lowestRank.length + added)
+      ? lowestRank
+      : `${last.holder?.rank}+`
+  )
+
+/** Returns the sender's rank. */
 export const readRequest = (archive: Archive, last: LogHead) =>
   readWhole(archive, requestName(last)).pipe(
     Effect.map((bytes) => bytes && new TextDecoder().decode(bytes)),
     Effect.catchIf(
       ({ reason }) => reason === "wrong-key" || reason === "damaged",
-      () => Effect.succeed(`${last.holder?.rank}+`)
+      () => rankBySize(archive, last)
     )
   )
 

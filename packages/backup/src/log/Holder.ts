@@ -8,6 +8,8 @@ export const Holder = Schema.Struct({
   turn: Schema.Int,
   /** The archive has every write that the holder has acknowledged, and the holder acknowledges no more. */
   isReleased: Schema.optionalKey(Schema.Boolean),
+  /** The holder declines every request, and releases the archive only when it closes. */
+  isDurable: Schema.optionalKey(Schema.Boolean),
   /** The database has no keys, and accepts no write before its first base is complete. */
   isEmpty: Schema.optionalKey(Schema.Boolean)
 })

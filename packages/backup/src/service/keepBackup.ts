@@ -39,6 +39,7 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
 
 /** Something that the writer has done. A warning means that some times cannot be restored. */
 export interface BackupNotice {
+  readonly type?: "base" | "gap" | "superseded" | "taken"
   readonly isWarning: boolean
   readonly message: string
 }
@@ -100,7 +101,8 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
 
   const onEvent = ({ message, type }: WriterEvent): void => {
     // The other events are changes of the state, which the report shows.
-    if (type === "base" || type === "gap") options.onNotice({ isWarning: type === "gap", message })
+    if (type === "base" || type === "gap" || type === "superseded" || type === "taken")
+      options.onNotice({ type, isWarning: type === "gap", message })
   }
   const attempt = Effect.gen(function* () {
     attempts++
@@ -159,6 +161,11 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     return `${work} within ${flushMsMax / 1_000} s`
   })
   const inTime = Effect.timeoutOrElse({ duration: flushMsMax, orElse: () => whyNot })
-  const finish = Effect.tap(flush(), (why) => (why === undefined && options.handover?.release) || Effect.void)
+  const setClosing = (isClosing: boolean) =>
+    Effect.sync(() => {
+      if (options.handover !== undefined) options.handover.isClosing = isClosing
+    })
+  const lastFlush = Effect.ensuring(Effect.andThen(setClosing(true), flush()), setClosing(false))
+  const finish = Effect.tap(lastFlush, (why) => (why === undefined && options.handover?.release) || Effect.void)
   return { report, flush: inTime(flush()), flushAll: inTime(flush("flushAll")), finish: inTime(finish) }
 })

@@ -3,6 +3,7 @@
  * writer and saves its reports. A guest asks the owner for the status and for a flush, and starts
  * the writer when it becomes the owner.
  */
+import { randomUUID } from "node:crypto"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { gateOf } from "@reefkv/client/internal/embedded"
 import {
@@ -18,6 +19,7 @@ import { flushMsMax, type KeepOptions, type KeptBackup, keepBackup } from "./kee
 import { ReportSaver } from "./ReportSaver.ts"
 import { createFlushFile, type FlushFile, flushFilesIn } from "./releasedFlush.ts"
 import { readReports, writeReport } from "./reportFiles.ts"
+import { StayingGuests } from "./StayingGuests.ts"
 
 const checkEveryMs = 500
 /** If the owner is blocked for longer, a guest takes the saved report. */
@@ -42,6 +44,10 @@ export interface DirectoryBackupOptions
 export interface DirectoryBackup {
   /** True if another database may hold the archive. A guest knows it from the owner's last answer. */
   readonly isStandby: () => boolean
+  /** The same for background work, which must wait then. While it calls this, the database takes an archive that has no living holder. */
+  readonly defersWork: () => boolean
+  /** Waits until the archive has all commits so far, or returns the reason why it has not. */
+  readonly flush: Effect.Effect<string | undefined>
   /** Soon after the start it waits until the writer has accepted or refused the archive. */
   readonly settledReport: Effect.Effect<BackupReport>
   /** Call it before the scope closes. It waits until the archive has all commits, or returns the reason why it has not. */
@@ -63,6 +69,20 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const handover = options.handsOver && new Handover({ ...options.handsOver, gate, wasGuest })
   let isOwnerStandby = true
   const isStandby = (): boolean => (kept === undefined ? isOwnerStandby : handover?.isStandby === true)
+  let hasDeferredWork = false
+  const defersWork = (): boolean => {
+    if (!isStandby()) return false
+    hasDeferredWork = true
+    handover?.askIfVacant()
+    return true
+  }
+  const isDurable = options.handsOver?.isDurable === true
+  const id = randomUUID()
+  let isLeaving = false
+  const guests = new StayingGuests(nowMs)
+  /** The owner closes without a release. A guest that closes too must become the owner, and release the archive. */
+  let leavesToGuest = false
+  let droppedByOwner: string | undefined
   /** What `finish` has found. */
   let end: Partial<BackupReport> = { problem: "the database was closed" }
   const openedMs = nowMs()
@@ -83,8 +103,15 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
 
   const answerOf = (own: KeptBackup, request: BackupRequest): Effect.Effect<BackupAnswer> =>
     Effect.map(request === "flush" ? own.flush : Effect.undefined, (unsentBecause) => {
+      if (request === "vacancy") handover?.askIfVacant()
+      guests.onRequest(request)
       withFiles(() => saver.save(own.report(), { isUrgent: request === "flush" }))
-      return { report: saver.continued(own.report()), unsentBecause, isStandby: isStandby() }
+      return {
+        report: saver.continued(own.report()),
+        unsentBecause,
+        droppedBecause: handover?.droppedBecause,
+        isStandby: isStandby()
+      }
     })
   const startIfOwner = Effect.gen(function* () {
     const slot = embedded.backupSlot?.()
@@ -93,10 +120,12 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     const ready = Deferred.makeUnsafe<KeptBackup>()
     const closed = Deferred.makeUnsafe<"no-writer">()
     slot.answer = (request) =>
-      Effect.raceFirst(
-        Deferred.await(closed),
-        Effect.flatMap(Deferred.await(ready), (own) => answerOf(own, request))
-      )
+      leavesToGuest && request === "flush"
+        ? Effect.succeed("no-writer")
+        : Effect.raceFirst(
+            Deferred.await(closed),
+            Effect.flatMap(Deferred.await(ready), (own) => answerOf(own, request))
+          )
     yield* Effect.addFinalizer(() => {
       slot.answer = undefined
       return Deferred.succeed(closed, "no-writer" as const)
@@ -152,7 +181,10 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   }
   const report = Effect.gen(function* () {
     if (kept !== undefined) return saver.continued(kept.report())
-    const answer = yield* ask("status", statusMsMax)
+    if (hasDeferredWork) yield* ask("vacancy", statusMsMax)
+    hasDeferredWork = false
+    const answer = yield* ask(isDurable && !isLeaving ? `stay ${id}` : "status", statusMsMax)
+    if (typeof answer !== "string") droppedByOwner ??= answer.droppedBecause
     // An owner that is starting has no writer yet.
     isOwnerStandby =
       typeof answer === "string" ? isOwnerStandby && nowMs() - openedMs < ownerStartMs : answer.isStandby === true
@@ -190,6 +222,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     while (kept === undefined) {
       const answer = yield* ask("flush", flushMsMax + checkEveryMs - waitedMs())
       const flushed = typeof answer === "string" ? undefined : answer
+      droppedByOwner ??= flushed?.droppedBecause
       const { problem, state } = guestReport(shared, flushed?.report)
       // An owner with another option has sent the changes to its own archive.
       if (flushed !== undefined || file?.exists() === false)
@@ -202,11 +235,21 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     return undefined
   }, Effect.scoped)
 
+  const flushAsGuest = Effect.flatMap(startIfOwner, () =>
+    kept === undefined && directory !== undefined ? askOwner(directory) : Effect.undefined
+  )
+  const flush = Effect.gen(function* () {
+    const ofOwner = yield* flushAsGuest
+    const why = kept === undefined ? ofOwner : yield* kept.flush
+    return handover?.droppedBecause ?? droppedByOwner ?? why
+  })
   const finish = Effect.gen(function* () {
-    yield* startIfOwner
-    const ofOwner = kept === undefined && directory !== undefined ? yield* askOwner(directory) : undefined
+    isLeaving = true
+    if (isDurable && kept === undefined) yield* ask(`leave ${id}`, statusMsMax)
+    const ofOwner = yield* flushAsGuest
     if (kept === undefined) return ofOwner
-    const why = yield* kept.finish
+    leavesToGuest = isDurable && !isStandby() && guests.hasAny()
+    const why = yield* leavesToGuest ? kept.flush : kept.finish
     end =
       why === undefined
         ? { is_complete: true, lag_ms: 0 }
@@ -223,5 +266,5 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       yield* Effect.sleep(closeCheckMs)
     }
   })
-  return { settledReport, finish, isStandby }
+  return { settledReport, finish, flush, isStandby, defersWork }
 })

@@ -23,7 +23,7 @@ export interface BackupStatus {
 }
 
 export interface WriterEvent {
-  readonly type: "base" | "gap" | "failing" | "recovered" | "stopped"
+  readonly type: "base" | "gap" | "failing" | "recovered" | "stopped" | "superseded" | "taken"
   readonly message: string
   /** Another writer has continued the archive, so this one has stopped. */
   readonly isSuperseded?: true

@@ -1,15 +1,20 @@
 import { KvError, type NetworkClientOptions } from "@reefkv/client"
 import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
 import { Effect } from "effect"
-import { askReports } from "./askLeader.ts"
+import { askLeader, askReports } from "./askLeader.ts"
 
-/** Returns the effect that reads the reports of a cluster's backups, with the options of a client of that cluster. */
-export const makeReportReader = Effect.fnUntraced(
-  function* (options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">) {
+type ClientOptions = Pick<NetworkClientOptions, "endpoints" | "tls" | "token">
+
+/** The leader answers a flush within 8 seconds. */
+const flushAnswerMs = 10_000
+
+/** Returns the effect that sends a request with the options of a client of the cluster. */
+const asClient = Effect.fnUntraced(
+  function* <A>(options: ClientOptions, ask: (addresses: ReadonlyArray<string>) => Effect.Effect<A, KvError>) {
     const addresses = [options.endpoints].flat().flatMap((text) => text.split(",").map((one) => one.trim()))
     const tls = options.tls && (yield* makeTls(options.tls))
     const token = options.token === undefined ? undefined : yield* makeTokenSource(options.token)
-    const read = Effect.provideService(askReports(addresses.filter((one) => one !== "")), Security, { tls, token })
+    const read = Effect.provideService(ask(addresses.filter((one) => one !== "")), Security, { tls, token })
     if (token?.renew === undefined) return read
     const renew = Effect.mapError(token.renew, ({ message }) => new KvError({ reason: "denied", message }))
     return Effect.catchIf(
@@ -20,3 +25,10 @@ export const makeReportReader = Effect.fnUntraced(
   },
   Effect.mapError(({ message }) => new KvError({ reason: "denied", message }))
 )
+
+export const makeReportReader = (options: ClientOptions) => asClient(options, askReports)
+
+export const flushClusterBackup = (options: ClientOptions): Effect.Effect<void, KvError> =>
+  asClient(options, (addresses) =>
+    askLeader(addresses, { method: "POST", path: "/backups/flush", timeoutMs: flushAnswerMs })
+  ).pipe(Effect.flatten, Effect.asVoid)

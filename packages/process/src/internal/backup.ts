@@ -1,2 +1,2 @@
 export { askLeader, askReports, sendReport } from "../backup/askLeader.ts"
-export { makeReportReader } from "../backup/makeReportReader.ts"
+export { flushClusterBackup, makeReportReader } from "../backup/makeReportReader.ts"

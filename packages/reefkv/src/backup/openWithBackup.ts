@@ -64,7 +64,9 @@ export const openWithBackup = async (
 ): Promise<{
   readonly store: Store
   readonly backupStatus: () => Promise<BackupStatus>
+  readonly flushBackup: () => Promise<void>
   readonly isStandby?: () => boolean
+  readonly defersWork?: () => boolean
 }> => {
   const {
     intervalMs,
@@ -120,8 +122,8 @@ export const openWithBackup = async (
         keepMs,
         embedded: store.embedded,
         onReport: (report) => alarm.check(statusOf(report, "directory"), performance.now()),
-        onNotice: ({ isWarning, message }: BackupNotice) =>
-          tell({ type: isWarning ? "backup-gap" : "backup-base", message: terminalLine(message) }),
+        onNotice: ({ message, type = "base" }: BackupNotice) =>
+          tell({ type: `backup-${type}`, message: terminalLine(message) }),
         onFailure: (error) => tell({ type: "failed", work: "saving the status of the backup", error })
       }).pipe(withPlan)
     )
@@ -152,10 +154,17 @@ export const openWithBackup = async (
       alarm.check(status, performance.now())
       return status
     }
+    const flushBackup = async (): Promise<void> => {
+      const why = await runCall(kept.flush)
+      if (why === undefined) return
+      if (closing !== undefined) throw errorIn("flushBackup", "the database is closed", "closed")
+      throw errorIn("flushBackup", `the backup to ${archive.name} may lack changes: ${why}`, "refused")
+    }
     return {
       store: { ...store, close, [Symbol.asyncDispose]: close },
       backupStatus,
-      ...(mayRestore && { isStandby: kept.isStandby })
+      flushBackup,
+      ...(mayRestore && { isStandby: kept.isStandby, defersWork: kept.defersWork })
     }
   } catch (error) {
     await closeStore()

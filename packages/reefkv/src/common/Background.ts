@@ -9,6 +9,9 @@ import { KvError } from "./errors.ts"
 /** How long closing waits for a step that is under way. */
 const closeMsMax = 1_000
 
+/** How soon deferred work looks again. */
+export const deferredMs = 100
+
 /** How work waits, and when it has to end. */
 export interface Lifetime {
   readonly clock: Clock
@@ -17,10 +20,13 @@ export interface Lifetime {
 
 export class Background implements Lifetime {
   readonly clock: Clock
+  /** True while another database holds the archive of `restoreIfEmpty`. Work must not begin then, because a write would take it. */
+  readonly isDeferred: () => boolean
   private readonly closing = new AbortController()
   private readonly tasks = new Set<Promise<unknown>>()
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, isDeferred: () => boolean = () => false) {
+    this.isDeferred = isDeferred
     this.clock = clock
   }
 

@@ -76,6 +76,10 @@ export type DatabaseEvent =
   | { readonly type: "backup-base"; readonly message: string }
   /** The archive of an embedded database cannot restore some times, or unsent writes were set aside. The message says why. */
   | { readonly type: "backup-gap"; readonly message: string }
+  /** Another database has taken over the archive, so this one is a standby. */
+  | { readonly type: "backup-superseded"; readonly message: string }
+  /** This database has taken the archive from a holder that did not answer. */
+  | { readonly type: "backup-taken"; readonly message: string }
   /** The progress of `restoreIfEmpty` in an embedded database, every five seconds. */
   | { readonly type: "backup-restoring"; readonly message: string }
   /** `restoreIfEmpty` has filled the database from the archive. */
@@ -134,6 +138,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "certificate-ends" || event.type === "half-restored") print(event.message)
   if (event.type === "backup-stalled" || event.type === "backup-incomplete") print(event.message)
   if (event.type === "backup-restoring" || event.type === "backup-restored") print(event.message)
+  if (event.type === "backup-superseded" || event.type === "backup-taken") print(event.message)
   if (event.type === "backup-gap" || event.type === "watch-waits") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls go on if enough other nodes run`)

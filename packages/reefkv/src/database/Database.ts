@@ -133,6 +133,11 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
    */
   backupStatus(): Promise<BackupStatus | undefined>
   /**
+   * Waits until the archive of the option `backup`, or of a cluster's `backup.to`, has all commits so far. Rejects with
+   * `refused` and the cause if it does not have them after 8 seconds, or if there is no such archive.
+   */
+  flushBackup(): Promise<void>
+  /**
    * Stops the consumers, and then refuses new writes and transactions. Waits up to 5 seconds for running transactions
    * and up to 30 seconds for other writes (6 if its cluster is down), and closes the files or connections. Later calls fail with `closed`.
    */
@@ -141,6 +146,9 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
 
 export interface DatabaseOptions {
   readonly backupStatus?: Database["backupStatus"] | undefined
+  readonly flushBackup?: Database["flushBackup"] | undefined
+  /** See `Background.isDeferred`. */
+  readonly defersWork?: (() => boolean) | undefined
   /** With `restoreIfEmpty`: true if a write would ask another database for the archive. */
   readonly isStandby?: (() => boolean) | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
@@ -169,6 +177,8 @@ export const makeDatabase = (
     backupStatus = async () => undefined,
     batchShare = 1,
     clock = realClock,
+    defersWork,
+    flushBackup = noBackup,
     isEmbedded = false,
     isStandby,
     peekTime,
@@ -181,7 +191,7 @@ export const makeDatabase = (
 ): Database => {
   const forApplication = withNamedKeys(isStandby === undefined ? raw : recheckingDuplicates(raw, isStandby))
   const store = withSnapshotIsolation(forApplication)
-  const background = new Background(clock)
+  const background = new Background(clock, defersWork)
   const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
   const work = { store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)
@@ -308,7 +318,7 @@ export const makeDatabase = (
   }
   const write = transactionIn({ ...store, transaction: isStandby === undefined ? store.transaction : writeAsStandby })
   const queues: Queues = new Queues(
-    { store, shapes, background, onEvent, transaction, write, snapshot: () => snapshotOf(store.snapshot()) },
+    { store, shapes, background, isStandby, onEvent, transaction, write, snapshot: () => snapshotOf(store.snapshot()) },
     writes
   )
 
@@ -392,12 +402,21 @@ export const makeDatabase = (
     backup: async (folder, options) => (await hold(backups(background.signal))).backup(folder, options),
     restore: async (folder, options) => (await hold(backups(background.signal))).restore(folder, options),
     backupStatus: () => hold(backupStatus()),
+    flushBackup: async () => {
+      background.signal.throwIfAborted()
+      return hold(flushBackup())
+    },
     raw: orderedRaw,
     close,
     [Symbol.asyncDispose]: close
   }
   return observed.database(checkingSurplus(database, argumentCounts.database))
 }
+
+const noBackup = (): Promise<void> =>
+  Promise.reject(
+    new KvError({ reason: "refused", message: "flushBackup: the database was opened without the option backup" })
+  )
 
 const notInSimulation = (): Promise<Backups> => {
   const message = "a simulated database cannot be backed up or restored"

@@ -4,6 +4,7 @@ export const argumentCounts = {
     add: 3,
     backup: 2,
     backupStatus: 0,
+    flushBackup: 0,
     checkIndexes: 2,
     close: 0,
     downgrade: 2,

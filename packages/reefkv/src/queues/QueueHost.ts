@@ -20,6 +20,7 @@ export interface QueueHost {
   readonly shapes: Shapes
   readonly background: Background
   readonly restoreGate: RestoreGate
+  readonly isStandby?: (() => boolean) | undefined
   readonly onEvent: OnEvent
   readonly transaction: Transact
   /** For the changes that a program asks for. On a standby it takes the archive even if it finds nothing to change. */

@@ -5,6 +5,7 @@
 import { checkSignal, hold } from "@reefkv/client"
 import { checkingSurplus, checkOptions } from "@reefkv/client/internal"
 import { generatedId, serialOf, shown } from "@reefkv/format/internal"
+import { deferredMs } from "../common/Background.ts"
 import { type Duration, millisOf, msMax } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { Acknowledger, type Finished } from "./Acknowledger.ts"
@@ -154,7 +155,12 @@ export const consume = <Input, Output>(
     const { waiting } = acknowledger
     while (!stopped.aborted || running.size > 0) {
       const finished = waiting.splice(0, messagesAtOnce)
-      const mayTake = !stopped.aborted && isolation.isOpen
+      const isDeferred = !stopped.aborted && background.isDeferred()
+      if (isDeferred && finished.length === 0) {
+        await clock.pause(deferredMs, stopped)
+        continue
+      }
+      const mayTake = !stopped.aborted && !isDeferred && isolation.isOpen
       const free = mayTake ? Math.min(messagesAtOnce, concurrency - working.size - waiting.length) : 0
       if (free === 0 && finished.length === 0) {
         await new Promise<void>((resolve) => {

@@ -7,6 +7,7 @@ import { checkOptions } from "@reefkv/client/internal"
 import { allSchedules, queueKeys, type Schedule, type Serial, scheduleNameOf, shown } from "@reefkv/format/internal"
 import { terminalLine } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
+import { isEqual } from "../schemas/compare.ts"
 import { dueOccurrences, type NextAfter, parseCron } from "./cron.ts"
 import { doubtsOf } from "./cronDoubts.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
@@ -98,7 +99,9 @@ export const makeSchedules = <Input, Output>(
         const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(await rows.nowMs())
         const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
         const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
-        await replace(rows, name, before, { ...stored, ...lane, ...ofOverlap, cron, timeZone, nextMs, serial })
+        const schedule = { ...stored, ...lane, ...ofOverlap, cron, timeZone, nextMs, serial }
+        // Programs repeat their schedules at each start, and a write of a standby would take the archive.
+        if (host.isStandby?.() !== true || !isEqual(before, schedule)) await replace(rows, name, before, schedule)
         return rows.nowMs()
       })
       const doubts = doubtsOf({ cron, timeZone }, nowMs)

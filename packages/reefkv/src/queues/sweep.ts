@@ -30,7 +30,7 @@ export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSi
     await host.background.clock.pause(intervalMs, signal)
     if (signal.aborted) return
     try {
-      if (!(await host.restoreGate.isOpen(messages.name))) continue
+      if (host.isStandby?.() === true || !(await host.restoreGate.isOpen(messages.name))) continue
       for (let kept: From | undefined = ["kept"]; kept !== undefined && !signal.aborted; ) {
         const from: From = kept
         kept = await step((rows) => deleteKeptIds(rows, from))

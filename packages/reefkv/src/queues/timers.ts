@@ -2,6 +2,7 @@
 import { msOf, type QueueKey } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Alarm } from "../common/Alarm.ts"
+import { deferredMs } from "../common/Background.ts"
 import { overlapMs } from "./Bookmarks.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
@@ -58,6 +59,7 @@ export const sendOccurrences = async (
         .list({ from, to: ["timer", Number.POSITIVE_INFINITY], limit: pageRows + 1 })
         .toArray()
       const due = page.slice(0, pageRows).filter(([[, atMs]]) => atMs <= nowMs)
+      if (due.length > 0 && host.background.isDeferred()) return deferredMs
       await Promise.all(
         due.map(async ([[, atMs], name]) => {
           if (await send(name)) hasSent = true

@@ -153,13 +153,20 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
   )
 }
 
-/** What a process can ask of the writer in a directory's owner. `flush` is answered when the archive has all earlier commits. */
-export type BackupRequest = "status" | "flush"
+/**
+ * What a process can ask of the writer in a directory's owner. An earlier release answers an unknown request like `status`.
+ * - `flush` is answered when the archive has all earlier commits.
+ * - `vacancy`: background work waits for the archive.
+ * - `stay` and `leave`: the `open` with this id would continue a durable backup after the owner, or is closing.
+ */
+export type BackupRequest = "status" | "flush" | "vacancy" | `${"stay" | "leave"} ${string}`
 
 export interface BackupAnswer {
   readonly report: BackupReport
   /** Another database may hold the archive, so a write would ask for it. */
   readonly isStandby?: boolean
+  /** Set if the archive will never have some acknowledged writes. */
+  readonly droppedBecause?: string | undefined
   /** Why a flush has failed. */
   readonly unsentBecause?: string | undefined
 }

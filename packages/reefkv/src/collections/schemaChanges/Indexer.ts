@@ -1,7 +1,7 @@
 /** Fills added indexes and removes dropped ones: in one process of a cluster at a time, and once for each definition. */
 
 import { type FieldNames, fillerKey, plainNameOf, shown } from "@reefkv/format/internal"
-import type { Background } from "../../common/Background.ts"
+import { type Background, deferredMs } from "../../common/Background.ts"
 import { CollectionError, errorIn, isOutsideRights } from "../../common/errors.ts"
 import type { OnEvent } from "../../common/events.ts"
 import { refuseWhileRestoring } from "../../common/isRestoring.ts"
@@ -105,6 +105,10 @@ export class Indexer {
     const { clock, signal } = this.background
     this.background.run(async () => {
       while (!signal.aborted) {
+        if (this.background.isDeferred()) {
+          await clock.pause(deferredMs, signal)
+          continue
+        }
         try {
           await this.complete(definition)
           this.onEvent({ type: "indexes-filled", collection })
