@@ -56,7 +56,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
   hunt: [
     "bench/test/ycsb.test.ts",
     "packages/client/test/tikv/variants.test.ts",
-    "packages/reefkv/test/backup/{guideCluster,outages,secured,twentyDeploys}.test.ts",
+    "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
     "packages/reefkv/test/{judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",

@@ -194,7 +194,7 @@ aging
   --svg FILE             also draws each measure of each workload, to WORKLOAD-MEASURE-FILE
 
 backup
-  --only LIST            manual, continuous, or parts of continuous: embedded, nodes, sizes, restore,
+  --only LIST            manual, continuous, or parts of continuous: embedded, nodes, durable, sizes, restore,
                          restore-open, restore-cluster, bytes, day (default: all). The last five take --against
   --engine NAME          ${engineKinds.join(" or ")} (default ${backupDefaults.engine})
   --megabytes N          size of the data (default ${backupDefaults.megabytes})

@@ -18,11 +18,12 @@ import { type Cell, environment, environmentLine, table, writeJson } from "../re
 import { loop } from "../txn/loop.ts"
 import type { BackupOptions } from "./backup.ts"
 import { costParts, measureCosts } from "./costs.ts"
+import { measureDurable } from "./durable.ts"
 import { filesIn, lagsOf, type Period } from "./lags.ts"
 import { measureRestores, restoreParts } from "./restores.ts"
 import { measureSizes } from "./sizes.ts"
 
-export const continuousParts = ["embedded", "nodes", "sizes", ...restoreParts, ...costParts] as const
+export const continuousParts = ["embedded", "nodes", "durable", "sizes", ...restoreParts, ...costParts] as const
 
 const keys = 20_000
 const valueBytes = 256
@@ -164,6 +165,7 @@ export const benchContinuous = async (options: BackupOptions, parts: ReadonlyArr
       `at least ${timelyShareGoal}`
     ])
   }
+  if (parts.includes("durable")) rows.push(...(await measureDurable(directory, options.rounds)))
   if (parts.includes("sizes")) rows.push(...(await measureSizes(directory, options.megabytes)))
   rows.push(...(await measureRestores(directory, parts, options)))
   rows.push(...(await measureCosts(parts, options.against)))
