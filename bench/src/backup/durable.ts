@@ -3,7 +3,7 @@ import { join } from "node:path"
 import { openArchive } from "@reefkv/archive/internal"
 import { minioPath, startMinio, startProxy } from "@reefkv/archive/internal/testing"
 import { Effect } from "effect"
-import { collection, type Database, open, unchecked } from "reefkv"
+import { collection, type Database, type OpenOptions, open, unchecked } from "reefkv"
 import { median } from "../cluster/closedLoop.ts"
 import type { Cell } from "../report.ts"
 
@@ -14,6 +14,10 @@ const manyCallers = 64
 const pairsPerRound = 40
 const value = "x".repeat(256)
 const notes = collection("notes", { key: [Number], value: unchecked<string>() })
+
+const onEvent: OpenOptions["onEvent"] = (event) => {
+  if (event.type === "backup-stalled" || event.type === "backup-incomplete") console.error(event.message)
+}
 
 let nextId = 0
 const put = (db: Database): Promise<unknown> => db.in(notes).put([nextId++], value)
@@ -53,7 +57,7 @@ export const measureDurable = async (parent: string, rounds: number): Promise<Ar
   const s3 = { ...minio.s3, endpoint: proxy.endpoint }
   const start = async (durable: boolean): Promise<Database> => {
     const backup = { to: minio.location(durable ? "durable" : "usual"), s3, durable, restoreIfEmpty: true }
-    return stack.use(await open(join(parent, `container-${nextId++}`), { backup }))
+    return stack.use(await open(join(parent, `container-${nextId++}`), { backup, onEvent }))
   }
 
   let holder = await start(true)

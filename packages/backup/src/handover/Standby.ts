@@ -70,6 +70,8 @@ export class Standby {
   private isClosing = false
   private hasConditions: boolean
   private hasFailed = false
+  /** A durable holder can create objects faster than they are read one by one. */
+  private isLogBusy = false
   private demandAtMs = never
   private backgroundAtMs = never
   /** The database has all that the archive had at this time. */
@@ -294,7 +296,8 @@ export class Standby {
     const { archive, nowMs } = this.parts
     const before = this.timeline
     const isRecent = before !== undefined && !this.hasFailed && nowMs() - this.polledAtMs < pollGapMsMax
-    const timeline = yield* isRecent ? this.readAfter(before) : readTimeline(archive)
+    const timeline = yield* isRecent && !this.isLogBusy ? this.readAfter(before) : readTimeline(archive)
+    this.isLogBusy = isRecent && (timeline?.last.number ?? 0) - before.last.number > polledObjectsMax
     const isSame = timeline?.last.sha256 === before?.last.sha256
     const gapMs = nowMs() - this.polledAtMs
     // An outage may have kept the holder from answering too.
