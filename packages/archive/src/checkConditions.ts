@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { type Archive, ArchiveError } from "./Archive.ts"
 
-const name = ".probe"
+const name = ".probe-conditions"
 
 /**
  * Fails as `unsupported` if the archive overwrites an object. Some S3 servers ignore the condition `If-None-Match`, and two writers

@@ -34,7 +34,7 @@ test("the first check of conditions waits a second after a 429, and a later chec
   await s3.run(checkConditions(s3.archive))
   expect([s3.requests.length, s3.pausesMs[0]]).toEqual([3, 1_000])
   await s3.run(checkConditions(s3.archive))
-  expect(s3.requests.map(({ path }) => path)).toEqual(Array(4).fill("/bucket/shop/.probe"))
+  expect(s3.requests.map(({ path }) => path)).toEqual(Array(4).fill("/bucket/shop/.probe-conditions"))
 })
 
 test.each([
