@@ -11,7 +11,7 @@
  * would forget what it has acknowledged. So an incomplete directory, or one with parts of two stores, is not opened.
  */
 import { randomUUID } from "node:crypto"
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import {
   adoptFiles,
@@ -78,9 +78,12 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     }
     const isComplete = readDirectoryMarker(directory) !== undefined
     if (isComplete) checkParts(directory, folders)
-    else for (const folder of folders) ensureFolder(join(directory, folder))
-    // RocksDB must write to this file at each start. Its other files it only reads, replaces or deletes.
-    if (!isComplete) ensureFile(join(directory, dataFolder, "LOCK"))
+    else {
+      for (const folder of folders) ensureFolder(join(directory, folder))
+      discardUnfinishedCreation(join(directory, dataFolder))
+      // RocksDB must write to this file at each start. Its other files it only reads, replaces or deletes.
+      ensureFile(join(directory, dataFolder, "LOCK"))
+    }
     return {
       complete: () => (isComplete ? undefined : complete(directory, folders)),
       adoptFiles: () => adoptFiles(join(directory, dataFolder), (name) => name !== "LOCK"),
@@ -90,6 +93,20 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     release()
     throw toEngineError(cause, "opening the directory", directory)
   }
+}
+
+/** What RocksDB writes while it creates a database. Its own write-ahead log is off, so none of these files has a row. */
+const creationFile = /^(LOCK|LOG(\.old\.\d+)?|IDENTITY|CURRENT|MANIFEST-\d+|OPTIONS-\d+|\d+\.log|.+\.dbtmp)$/
+
+/**
+ * After a crash during the creation, the binding can refuse the folder for good: it needs an OPTIONS file, which RocksDB writes last.
+ * A store that has only lost its marker stays as it is, because it has `pair` or files with rows.
+ */
+const discardUnfinishedCreation = (folder: string): void => {
+  const names = readdirSync(folder)
+  const hasJournal = [0, 1].some((number) => existsSync(`${folder}.journal${number}`))
+  if (hasJournal || !names.every((name) => creationFile.test(name))) return
+  for (const name of names) rmSync(join(folder, name))
 }
 
 const pairFile = (directory: string, folder: Folder): string => join(directory, folder, "pair")
