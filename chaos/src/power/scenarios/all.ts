@@ -1,0 +1,25 @@
+import { backups } from "./backups.ts"
+import { cluster } from "./cluster.ts"
+import { controls } from "./controls.ts"
+import { embedded, shrinking } from "./embedded.ts"
+import type { Scenario, Scenarios } from "./Scenario.ts"
+
+const groups: Readonly<Record<string, Scenarios>> = {
+  control: controls,
+  sqlite: { ...embedded("sqlite"), ...cluster("sqlite") },
+  rocksdb: { ...embedded("rocksdb"), ...cluster("rocksdb") },
+  shrink: shrinking,
+  backup: backups
+}
+
+/** Each has the form `group/name`. */
+export const scenarioNames: ReadonlyArray<string> = Object.entries(groups).flatMap(([group, scenarios]) =>
+  Object.keys(scenarios).map((name) => `${group}/${name}`)
+)
+
+export const scenarioNamed = (fullName: string): Scenario => {
+  const [group = "", name = ""] = fullName.split("/")
+  const scenario = groups[group]?.[name]
+  if (scenario === undefined) throw new Error(`there is no scenario ${fullName}`)
+  return scenario
+}
