@@ -8,7 +8,7 @@
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { Rows } from "./Rows.ts"
-import { toEngineError } from "./rocksdbError.ts"
+import { isSyncFailure, toEngineError } from "./rocksdbError.ts"
 
 type Result = Effect.Effect<void, EngineError>
 
@@ -19,6 +19,7 @@ export class Flusher {
   /** The callers that the next flush covers. */
   private next: Array<(result: Result) => void> = []
   private onIdle: (() => void) | undefined
+  syncFailure: EngineError | undefined
 
   /** With `threaded` false a flush blocks the calling thread. */
   constructor(rows: Rows, threaded: boolean) {
@@ -61,7 +62,9 @@ export class Flusher {
   }
 
   private failed(cause: unknown): Result {
-    return Effect.fail(toEngineError(cause, "writing the data to its files", this.rows.path))
+    const error = toEngineError(cause, "writing the data to its files", this.rows.path)
+    if (isSyncFailure(error)) this.syncFailure ??= error
+    return Effect.fail(error)
   }
 
   /** Calls `last` after all requested flushes. */

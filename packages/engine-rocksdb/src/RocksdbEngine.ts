@@ -28,7 +28,14 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { closedError, type FlushFailure, fittingVolume, LayeredView, sizeSource } from "@reefkv/engine/internal"
+import {
+  closedError,
+  type FlushFailure,
+  fittingVolume,
+  LayeredView,
+  type Syncing,
+  sizeSource
+} from "@reefkv/engine/internal"
 import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
 import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
@@ -42,13 +49,13 @@ import { RocksdbJournal, replayJournal } from "./RocksdbJournal.ts"
 import { isRangeDelete, RocksdbMemTables } from "./RocksdbMemTables.ts"
 import { RocksdbView, type State } from "./RocksdbView.ts"
 import { Rows } from "./Rows.ts"
-import { isDefect, toEngineError } from "./rocksdbError.ts"
+import { isDefect, isSyncFailure, toEngineError } from "./rocksdbError.ts"
 import { Snapshots } from "./Snapshots.ts"
 import { rangesOf } from "./Sweeper.ts"
 import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
 
-export interface RocksdbEngineHandle extends EngineService {
+export interface RocksdbEngineHandle extends EngineService, Syncing {
   /** One step of giving disk space back. */
   readonly reclaim: Reclaim
   /** Waits for a running write and sync, and closes the files. A second close does nothing. */
@@ -89,6 +96,7 @@ class RocksdbEngineState {
   /** The number of the last batch that RocksDB has. */
   private lastBatch: number
   private readonly threaded: boolean
+  private closeFailure: EngineError | undefined
   private closed = false
   private hasClosedFiles = false
 
@@ -185,6 +193,7 @@ class RocksdbEngineState {
       },
       checkpoint: (target) => Effect.suspend(() => this.copyTo(target)),
       stats: () => this.stats(),
+      syncFailure: () => this.journal.failed ?? this.flusher.syncFailure ?? this.closeFailure,
       close: this.alone(() => this.close())
     }
   }
@@ -347,7 +356,10 @@ class RocksdbEngineState {
       catch: (cause) => toEngineError(cause, "closing", this.rows.path)
     })
     const succeeds = (step: Effect.Effect<void, EngineError>) =>
-      Effect.catch(Effect.as(step, true), (error) => Effect.as(Effect.logWarning(error.message), false))
+      Effect.catch(Effect.as(step, true), (error) => {
+        if (isSyncFailure(error)) this.closeFailure ??= error
+        return Effect.as(Effect.logWarning(error.message), false)
+      })
     // If RocksDB cannot write its files, the journal stays, and the next open replays it.
     return succeeds(this.flush).pipe(
       Effect.ensuring(this.journal.close),

@@ -117,6 +117,11 @@ export class RocksdbJournal {
     }
   }
 
+  /** The first failed sync. */
+  get failed(): EngineError | undefined {
+    return this.journal.failed
+  }
+
   get sizeBytes(): number {
     return this.journal.sizeBytes
   }

@@ -2,6 +2,8 @@
  * Maps errors of RocksDB, of its binding and of the file system to EngineError. RocksDB's statuses arrive as text in the
  * message, for example "Get failed: Corruption: block checksum mismatch".
  */
+
+import { isSyncError } from "@reefkv/disk"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
 
 const reasons: ReadonlyArray<readonly [words: RegExp, reason: EngineErrorReason]> = [
@@ -25,6 +27,10 @@ export const isDefect = (cause: unknown): boolean =>
   cause instanceof TypeError ||
   cause instanceof RangeError ||
   cause instanceof ReferenceError
+
+/** True for a failed sync of ours, or of RocksDB, which names the system call. */
+export const isSyncFailure = ({ cause, message }: EngineError): boolean =>
+  isSyncError(cause) || /While f(data)?sync|F_FULLFSYNC|FlushFileBuffers/i.test(message)
 
 /** `what` names the operation, for the message. Throws a defect again. */
 export const toEngineError = (cause: unknown, what: string, path: string): EngineError => {

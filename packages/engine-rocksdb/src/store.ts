@@ -13,6 +13,7 @@ import {
   type Reclaim,
   reclaimSpace
 } from "@reefkv/engine"
+import { reportFailedSync, type Syncing } from "@reefkv/engine/internal"
 import { makeSqliteRaftLog } from "@reefkv/engine-sqlite/internal/embedded"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
@@ -25,7 +26,7 @@ import { dataFolder, type Folder, openDirectory, raftFolder } from "./storeDirec
 
 export interface RocksdbStore {
   readonly engine: RocksdbEngineHandle
-  readonly raftLog: RaftLogService & { readonly reclaim: Reclaim }
+  readonly raftLog: RaftLogService & Syncing & { readonly reclaim: Reclaim }
 }
 
 const attempt = <A>(options: RocksdbOptions, open: () => A): Effect.Effect<A, EngineError> =>
@@ -71,14 +72,18 @@ export const RocksdbEngine = {
   layer: (options: RocksdbOptions): Layer.Layer<Engine, EngineError> =>
     Layer.effect(
       Engine,
-      Effect.tap(makeRocksdbEngine(options), ({ reclaim }) => reclaimSpace(reclaim))
+      Effect.tap(
+        reportFailedSync(makeRocksdbEngine(options), (engine) => [engine]),
+        ({ reclaim }) => reclaimSpace(reclaim)
+      )
     )
 }
 
 export const rocksdbStoreLayer = (options: RocksdbOptions): Layer.Layer<Engine | RaftLog, EngineError> =>
   Layer.effectContext(
     Effect.gen(function* () {
-      const { engine, raftLog } = yield* makeRocksdbStore(options)
+      const open = makeRocksdbStore(options)
+      const { engine, raftLog } = yield* reportFailedSync(open, (store) => [store.engine, store.raftLog])
       yield* reclaimSpace(engine.reclaim)
       yield* reclaimSpace(raftLog.reclaim)
       return Context.make(Engine, engine).pipe(Context.add(RaftLog, raftLog))

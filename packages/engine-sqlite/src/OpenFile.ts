@@ -4,7 +4,7 @@ import { type ByteRange, lockDescriptor } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
 import { connect } from "./connection.ts"
 import { type FileSchema, migrate } from "./migrate.ts"
-import { WriteAheadLog } from "./WriteAheadLog.ts"
+import { isSyncFailure, WriteAheadLog } from "./WriteAheadLog.ts"
 
 /** The bytes on which each connection has a shared lock: https://sqlite.org/walformat.html, section 2.3. */
 const sharedBytes: ByteRange = { start: 0x4000_0002, length: 510 }
@@ -57,15 +57,29 @@ export class OpenFile {
   /**
    * All other connections must be closed. A checkpoint copies the write-ahead log into the file and deletes it. After a failed sync
    * that is wrong: it would trust the next sync, and does not check the pages that it reads.
+   * If a sync of the checkpoint fails, the file is closed with its log, and that failure is thrown.
    */
   close({ checkpoint }: { readonly checkpoint: boolean }): void {
+    const failure = checkpoint ? this.tryCheckpoint() : undefined
     this.wal.close()
     for (const release of this.releases.splice(0)) release()
     // SQLite runs the checkpoint when its last connection closes, unless that one is read-only.
-    const last = checkpoint ? undefined : this.openReader()
+    const last = checkpoint && failure === undefined ? undefined : this.openReader()
     // This also ends an open read transaction. A commit would do so too, but it throws if the file is corrupt.
     this.db.close()
     last?.close()
+    if (failure !== undefined) throw failure
+  }
+
+  /** Returns a failed sync, which SQLite's own checkpoint at the close would hide. After any other failure SQLite keeps the log. */
+  private tryCheckpoint(): unknown {
+    try {
+      if (this.db.inTransaction) this.db.exec("ROLLBACK")
+      this.db.pragma("wal_checkpoint(PASSIVE)")
+      return undefined
+    } catch (cause) {
+      return isSyncFailure(cause) ? cause : undefined
+    }
   }
 
   private openReader(): Database | undefined {

@@ -23,7 +23,7 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { closedError, fittingVolume, LayeredView } from "@reefkv/engine/internal"
+import { closedError, fittingVolume, LayeredView, type Syncing } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
 import { DataFile } from "./DataFile.ts"
@@ -42,7 +42,7 @@ import { SqliteMemTables } from "./table/SqliteMemTables.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
 import { failureOf } from "./workerProtocol.ts"
 
-export interface SqliteEngineHandle extends EngineService {
+export interface SqliteEngineHandle extends EngineService, Syncing {
   /** Writes everything that was written until now to the file, where other programs can read it. */
   readonly flush: Effect.Effect<void, EngineError>
   /** One step of giving disk space back. */
@@ -162,9 +162,9 @@ class SqliteEngineState {
   }
 
   private replaceFile(): void {
-    this.file.close({ checkpoint: true })
     try {
       try {
+        this.file.close({ checkpoint: true })
         replaceByDraft(this.path)
       } finally {
         this.file = this.openFile()
@@ -202,6 +202,7 @@ class SqliteEngineState {
       },
       lostFile: () => (this.file.isLost() ? this.path : undefined),
       reclaim: this.inTurn(() => (this.closed ? Effect.succeed("idle") : this.reclaim())),
+      syncFailure: () => this.journal.failed ?? (isSyncFailure(this.fileFailure?.cause) ? this.fileFailure : undefined),
       close: Effect.suspend(() => this.close())
     }
   }
@@ -342,10 +343,14 @@ class SqliteEngineState {
         yield* Effect.callback<void>((resume) =>
           this.file.endThreads(() => this.journal.close(() => resume(Effect.void)))
         )
-        const isSound = this.fileFailure === undefined
-        this.file.close({ checkpoint: isSound })
+        try {
+          this.file.close({ checkpoint: this.fileFailure === undefined })
+        } catch (cause) {
+          if (!isSyncFailure(cause)) throw cause
+          this.fileFailure = toEngineError(cause, "closing data.db", this.path)
+        }
         // If the memtables could not be written, the journal has them.
-        if (isWritten && isSound) removeJournal(this.path)
+        if (isWritten && this.fileFailure === undefined) removeJournal(this.path)
       })
     )
   }

@@ -3,6 +3,7 @@
  * it opens the file, and releases the lock last.
  */
 import { Engine, type EngineError, type EngineFactory, RaftLog, type Reclaim, reclaimSpace } from "@reefkv/engine"
+import { reportFailedSync, type Syncing } from "@reefkv/engine/internal"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { kind } from "./kind.ts"
 import { openSqliteRaftLog, type SqliteRaftLogHandle } from "./log/SqliteRaftLog.ts"
@@ -56,10 +57,14 @@ export const makeSqliteStore = (options: SqliteOptions): Effect.Effect<SqliteSto
   })
 
 /** Opens a part that gives its disk space back by itself. Without this the caller decides when `reclaim` runs. */
-const reclaiming = <Part extends { readonly reclaim: Reclaim }>(
+const reclaiming = <Part extends Syncing & { readonly reclaim: Reclaim }>(
   make: (options: SqliteOptions) => Effect.Effect<Part, EngineError, Scope.Scope>,
   options: SqliteOptions
-) => Effect.tap(make({ ...layerOptions, ...options }), ({ reclaim }) => reclaimSpace(reclaim))
+) =>
+  Effect.tap(
+    reportFailedSync(make({ ...layerOptions, ...options }), (part) => [part]),
+    ({ reclaim }) => reclaimSpace(reclaim)
+  )
 
 export const SqliteEngine = {
   layer: (options: SqliteOptions): Layer.Layer<Engine, EngineError> =>
@@ -74,7 +79,8 @@ export const SqliteRaftLog = {
 export const sqliteStoreLayer = (options: SqliteOptions): Layer.Layer<Engine | RaftLog, EngineError> =>
   Layer.effectContext(
     Effect.gen(function* () {
-      const store = yield* makeSqliteStore({ ...layerOptions, ...options })
+      const open = makeSqliteStore({ ...layerOptions, ...options })
+      const store = yield* reportFailedSync(open, (parts) => [parts.engine, parts.raftLog])
       yield* reclaimSpace(store.engine.reclaim)
       yield* reclaimSpace(store.raftLog.reclaim)
       return Context.make(Engine, store.engine).pipe(Context.add(RaftLog, store.raftLog))

@@ -93,6 +93,7 @@ port.on("message", (message: ToNode) => {
 fiber.addObserver((exit) => {
   if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return send({ type: "ended" })
   const error = Cause.squash(exit.cause)
-  const message = Cause.hasFails(exit.cause) ? messageOf(error) : Cause.pretty(exit.cause)
+  const isExpected = Cause.hasFails(exit.cause) || Predicate.isTagged(error, "EngineError")
+  const message = isExpected ? messageOf(error) : Cause.pretty(exit.cause)
   send({ type: "ended", failure: { reason: reasonOf(error), code: codeOf(error), message } })
 })

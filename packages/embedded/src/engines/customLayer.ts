@@ -8,6 +8,7 @@ import {
   type RaftLog,
   type StoreFiles
 } from "@reefkv/engine"
+import { reportFailedSync, type Syncing } from "@reefkv/engine/internal"
 import { Context, Effect, Layer, Predicate, type Scope } from "effect"
 
 export type CustomFactory = EngineFactory | DataEngineFactory
@@ -24,6 +25,9 @@ export const asEngineErrors =
       return new EngineError({ reason: "io", message, path: directory || undefined, cause })
     })
 
+/** True for the engines of `defineEngine`. */
+const isSyncing = (engine: object): engine is Syncing => "syncFailure" in engine
+
 /** `raftLog` is built only for a factory that has none. */
 export const openCustom = <Log extends RaftLog>(
   factory: CustomFactory,
@@ -31,9 +35,8 @@ export const openCustom = <Log extends RaftLog>(
   raftLog: Layer.Layer<Log, EngineError>
 ): Effect.Effect<Context.Context<Engine | Log>, EngineError, Scope.Scope> => {
   if ("layer" in factory) return Layer.build(factory.layer(files))
-  return Effect.flatMap(factory.openEngine(files), (engine) =>
-    Effect.map(Layer.build(raftLog), Context.add(Engine, engine))
-  )
+  const open = reportFailedSync(factory.openEngine(files), (engine) => (isSyncing(engine) ? [engine] : []))
+  return Effect.flatMap(open, (engine) => Effect.map(Layer.build(raftLog), Context.add(Engine, engine)))
 }
 
 /** It refuses the directory of another engine, because an empty store in its place would look as if all data were lost. */

@@ -29,7 +29,7 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
   const { cacheBytes } = yield* Memory
   const file = yield* Effect.acquireRelease(
     changeFiles(problem, () => new BulkLoad(join(directory, "store"), cacheBytes)),
-    (opened, exit) => Effect.sync(() => opened.close({ checkpoint: Exit.isSuccess(exit) }))
+    (opened, exit) => Effect.orDie(changeFiles(problem, () => opened.close({ checkpoint: Exit.isSuccess(exit) })))
   )
   const warn = (message: string) => process.emitWarning(`reefkv: ${message}`)
   const scheduler = yield* makeSingleStoreScheduler.pipe(

@@ -64,7 +64,7 @@ export class LogFlush {
   private older: Move | undefined
   private isClosed = false
   private failure: EngineError | undefined
-  private syncFailure: EngineError | undefined
+  syncFailure: EngineError | undefined
 
   /** A file of the journal is full at `fileBytes`. */
   constructor(log: LogGroups, file: RaftFile, journal: LogJournal, worker: LogWorker, fileBytes: number) {

@@ -23,7 +23,7 @@ import {
   type Reclaim,
   type TruncationMark
 } from "@reefkv/engine"
-import { closedError, onVolume } from "@reefkv/engine/internal"
+import { closedError, onVolume, type Syncing } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { FileWorker } from "../FileWorker.ts"
 import { removeJournal } from "../journal/JournalFiles.ts"
@@ -33,6 +33,7 @@ import { capacityOf, sizeOf } from "../space/fileSpace.ts"
 import { LogReclaimer } from "../space/LogReclaimer.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { filePath, raftRole } from "../storeFile.ts"
+import { isSyncFailure } from "../WriteAheadLog.ts"
 import { EntryCache } from "./EntryCache.ts"
 import { GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
@@ -42,7 +43,7 @@ import { LogWorker } from "./LogWorker.ts"
 import type { LogChange } from "./logChange.ts"
 import { RaftFile } from "./RaftFile.ts"
 
-export interface SqliteRaftLogHandle extends RaftLogService {
+export interface SqliteRaftLogHandle extends RaftLogService, Syncing {
   /** One step of giving disk space back. */
   readonly reclaim: Reclaim
   /** Writes everything to `raft.db`, waits for the worker and closes the files. A second close does nothing. */
@@ -134,6 +135,7 @@ class SqliteRaftLogState {
       },
       stats: () => this.stats(),
       reclaim: Effect.suspend(() => (this.writeRefusal() === undefined ? this.reclaimer.step : Effect.succeed("idle"))),
+      syncFailure: () => this.journal.failed ?? this.flush.syncFailure,
       close: Effect.suspend(() => this.close())
     }
   }
@@ -331,23 +333,24 @@ class SqliteRaftLogState {
       this.flush.close()
       this.reclaimer.close()
       this.worker.close(() => {
-        const isMoved = this.journal.failed === undefined && this.moveAll()
-        if (isMoved) this.reclaimer.finish(this.reclaimAtCloseMs)
+        const isMoved = this.journal.failed === undefined && this.succeeds(() => this.flush.moveAll())
+        if (isMoved) this.succeeds(() => this.reclaimer.finish(this.reclaimAtCloseMs))
         this.journal.close(() => {
-          this.file.close({ checkpoint: isMoved })
-          if (isMoved) removeJournal(this.path)
+          const checkpoint = isMoved && this.flush.syncFailure === undefined
+          if (this.succeeds(() => this.file.close({ checkpoint })) && checkpoint) removeJournal(this.path)
           resume(Effect.void)
         })
       })
     })
   }
 
-  /** False if `raft.db` cannot be written: then the journal has everything. */
-  private moveAll(): boolean {
+  /** False if `raft.db` cannot be written. That loses nothing, so the close continues, and only a failed sync is recorded. */
+  private succeeds(step: () => void): boolean {
     try {
-      this.flush.moveAll()
+      step()
       return true
-    } catch {
+    } catch (cause) {
+      if (isSyncFailure(cause)) this.flush.errorOf(cause, "closing raft.db")
       return false
     }
   }

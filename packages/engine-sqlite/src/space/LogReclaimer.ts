@@ -85,13 +85,9 @@ export class LogReclaimer {
     this.isClosed = true
   }
 
-  /** When the log closes, after its journal was moved and synced. */
+  /** When the log closes, after its journal was moved and synced. A step that throws has changed nothing. */
   finish(ms: number): void {
-    try {
-      for (const untilMs = performance.now() + ms; performance.now() < untilMs && this.stepFile(); );
-    } catch {
-      // The transaction has changed nothing. The steps of the next process meet the cause again, and report it.
-    }
+    for (const untilMs = performance.now() + ms; performance.now() < untilMs && this.stepFile(); );
   }
 
   private stepJournal(): boolean {

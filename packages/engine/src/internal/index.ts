@@ -5,6 +5,7 @@ export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"
 export { peekOfView } from "../Peek.ts"
 export { openPlainEngine } from "../plain/openPlainEngine.ts"
+export { reportFailedSync, type Syncing } from "../reportFailedSync.ts"
 export { sizeSource } from "../sizeSource.ts"
 export { newBytes } from "../slab.ts"
 export {

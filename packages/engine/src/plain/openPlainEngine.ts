@@ -57,6 +57,7 @@ class PlainService implements EngineService {
   private isClosed = false
   /** A failed write may be half applied, and a second fsync can succeed although the first has lost data. So both are final. */
   private failure: EngineError | undefined
+  private failedSync: EngineError | undefined
 
   constructor({ durable, kind }: DefinedEngine, engine: PlainEngine, directory: string) {
     this.kind = kind
@@ -82,9 +83,13 @@ class PlainService implements EngineService {
 
   private fail(what: string, cause: unknown): EngineError {
     const error = errorOf(this.kind, this.directory, what, cause)
-    if (error.reason !== "closed") this.failure ??= error
+    if (error.reason === "closed") return error
+    if (what === "sync" && this.failure === undefined) this.failedSync = error
+    this.failure ??= error
     return error
   }
+
+  readonly syncFailure = (): EngineError | undefined => this.failedSync
 
   readonly snapshot: EngineService["snapshot"] = Effect.acquireRelease(
     Effect.try({

@@ -94,12 +94,14 @@ export const runFurtherStore = Effect.fnUntraced(function* (
     child.on("exit", (code, signal) => end(`has ended with ${signal ?? `exit code ${code}`}`))
     return child
   })
-  yield* Effect.acquireRelease(start, (child) =>
-    Effect.andThen(
-      Effect.sync(() => child.kill("SIGTERM")),
-      Effect.flip(Deferred.await(ended))
+  yield* Effect.acquireRelease(start, (child) => {
+    const hasEnded = Deferred.isDoneUnsafe(ended)
+    child.kill("SIGTERM")
+    // If the stop fails, for example in a sync, the node's exit code must show that.
+    return Effect.catch(Deferred.await(ended), (error) =>
+      !hasEnded && child.exitCode ? Effect.die(error) : Effect.void
     )
-  )
+  })
   yield* Effect.raceFirst(Deferred.await(serves), Deferred.await(ended))
   return Deferred.await(ended)
 })

@@ -91,12 +91,20 @@ export const runProcess = <
   })
 }
 
+/** A finalizer can fail only with a defect. These errors of an engine, a database or a further store are no bugs. */
+const isFailedClose = (defect: unknown): boolean =>
+  ["EngineError", "KvError", "StartError"].some((tag) => Predicate.isTagged(defect, tag))
+
+const errorOf = (reason: Cause.Reason<unknown>): unknown => {
+  if (reason._tag === "Fail") return reason.error
+  return reason._tag === "Die" && isFailedClose(reason.defect) ? reason.defect : undefined
+}
+
 /** Prints the error for the user and returns the exit code. */
 export const printFailure = (cause: Cause.Cause<unknown>): number => {
   if (Cause.hasInterruptsOnly(cause)) return exitCodes.done
   for (const reason of cause.reasons) {
-    if (reason._tag !== "Fail") continue
-    const { error } = reason
+    const error = errorOf(reason)
     if (!Predicate.hasProperty(error, "_tag")) continue
     // The command line library has already printed the error and the help text.
     if (error._tag === "ShowHelp") return exitCodes.usage

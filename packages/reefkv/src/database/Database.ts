@@ -140,6 +140,7 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
   /**
    * Stops the consumers, and then refuses new writes and transactions. Waits up to 5 seconds for running transactions
    * and up to 30 seconds for other writes (6 if its cluster is down), and closes the files or connections. Later calls fail with `closed`.
+   * If a sync to the disk has failed, it closes the files and then rejects with `refused`.
    */
   close(): Promise<void>
 }

@@ -6,8 +6,8 @@
 import { realpathSync } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
 import { fileIdentity } from "@reefkv/disk/internal"
-import { checkDirectoryMarker, type EngineFactory } from "@reefkv/engine"
-import { type KvError, monotonicMs } from "@reefkv/network-client/internal"
+import { checkDirectoryMarker, EngineError, type EngineFactory } from "@reefkv/engine"
+import { KvError, monotonicMs } from "@reefkv/network-client/internal"
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
 import type { HostedPart, HostOptions } from "../../host/Host.ts"
@@ -75,6 +75,14 @@ const openShared = Effect.fnUntraced(function* (
   return yield* followOwner(options, inFlight, first, own)
 })
 
+/** An engine reports a failed sync when it closes. Users get a KvError, as from every other call. */
+const closeStore = (scope: Scope.Closeable, directory: string): Effect.Effect<void> =>
+  Effect.catchDefect(Scope.close(scope, Exit.void), (cause) => {
+    if (!(cause instanceof EngineError)) return Effect.die(cause)
+    const message = `the store in ${directory} has closed with an error: ${cause.message}`
+    return Effect.die(new KvError({ reason: "refused", message, cause }))
+  })
+
 const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): Effect.fn.Return<Entry> {
   const users = new Set<User>([first])
   const scope = Scope.makeUnsafe()
@@ -106,7 +114,7 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
     users,
     gate: first.gate,
     opened: Fiber.join(fiber),
-    close: Effect.andThen(Fiber.interrupt(fiber), Scope.close(scope, Exit.void)),
+    close: Effect.andThen(Fiber.interrupt(fiber), closeStore(scope, first.directory)),
     isCurrent: () => !isOpen || identity === storeIdentity(first.directory)
   }
 })
