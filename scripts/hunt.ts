@@ -1,7 +1,7 @@
 /**
  * `bun run hunt [--minutes M] [--seed N]`: searches for faults that the tests with fixed seeds cannot find. It runs the
  * properties and the simulator with new seeds, every workload twice to compare the runs, all planted bugs, lives of an application,
- * and chaos. The simulator, the lives and chaos get M minutes each. A failure that it finds becomes a scenario, or a test with that seed.
+ * power losses and chaos. The simulator, the lives and chaos get M minutes each. A failure that it finds becomes a scenario, or a test with that seed.
  */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
@@ -49,6 +49,7 @@ finish([
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
   await run("packages/reefkv/test/life/main.ts", "--minutes", minutes, "--seed", seed),
+  await run("chaos:power", "--seed", seed),
   await run("chaos", "--minutes", minutes, "--seed", seed),
   await run("chaos", "--nodes", "--minutes", minutes, "--seed", seed)
 ])

@@ -1,0 +1,22 @@
+/** A short run of `bun run chaos:power`. */
+import { expect } from "bun:test"
+import { play } from "../src/power/play.ts"
+import { tracedTest } from "./tracedTest.ts"
+
+const options = { seed: "test", states: 6 }
+
+for (const scenario of ["control/sqlite-full", "sqlite/first-open", "rocksdb/first-open"]) {
+  tracedTest(`${scenario} loses nothing in a power loss`, async () => {
+    const { errors, states } = await play(scenario, options)
+    expect(errors).toEqual([])
+    expect(states).toBeGreaterThanOrEqual(12)
+  })
+}
+
+for (const scenario of ["control/sqlite-off", "control/no-syncs"]) {
+  tracedTest(`${scenario} loses acknowledged writes, and the check finds that`, async () => {
+    const { errors, failedStates } = await play(scenario, options)
+    expect(errors).toEqual([])
+    expect(failedStates).toBeGreaterThan(0)
+  })
+}
