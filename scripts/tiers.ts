@@ -55,6 +55,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
   ],
   hunt: [
     "bench/test/ycsb.test.ts",
+    "chaos/test/moreFailedStops.test.ts",
     "packages/client/test/tikv/variants.test.ts",
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",

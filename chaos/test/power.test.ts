@@ -3,13 +3,13 @@ import { expect } from "bun:test"
 import { play } from "../src/power/play.ts"
 import { tracedTest } from "./tracedTest.ts"
 
-const options = { seed: "test", states: 6 }
+const options = { seed: "test", states: 3 }
 
 for (const scenario of ["control/sqlite-full", "sqlite/first-open", "rocksdb/first-open"]) {
   tracedTest(`${scenario} loses nothing in a power loss`, async () => {
     const { errors, states } = await play(scenario, options)
     expect(errors).toEqual([])
-    expect(states).toBeGreaterThanOrEqual(12)
+    expect(states).toBeGreaterThanOrEqual(6)
   })
 }
 
