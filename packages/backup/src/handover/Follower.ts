@@ -19,6 +19,7 @@ import type { WriterError } from "../writer/WriterError.ts"
 import { type ArchivedState, baseAt, emptyState, stateAt } from "./ArchivedState.ts"
 import { adoptRawKeys, adoptTransactionalKeys, appliedBytesMax, countOwnKeys, mayHaveCommits } from "./differences.ts"
 import type { HandoverParts } from "./HandoverParts.ts"
+import { hideOldHistory } from "./hideOldHistory.ts"
 import { type Position, savePlace } from "./Place.ts"
 
 /** A write relies for 200 ms on what its process has read of the indexes, and the last changes may have added an index. */
@@ -54,7 +55,7 @@ export class Follower {
   constructor(parts: HandoverParts, position: Position, isClean: boolean) {
     this.parts = parts
     this.position = position
-    this.hasUnsent = isClean ? false : undefined
+    this.hasUnsent = isClean || parts.gate.barrier?.isClean === true ? false : undefined
   }
 
   /** Unsent writes stay until the archive gets other changes, because the database may yet take the archive and send them. */
@@ -74,6 +75,7 @@ export class Follower {
       }
     }
     this.completed = timeline
+    this.parts.gate.barrier?.onFollowing()
   })
 
   /** Saves a copy of the database with its unsent writes, and then gives the database the state of the archive. */
@@ -134,8 +136,18 @@ export class Follower {
   private readonly begin = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     yield* this.findReached(timeline)
     yield* this.save(timeline)
+    if (this.parts.isDurable === true && this.hasUnsent === undefined) yield* this.dropUnsent(timeline)
     this.hasUnsent ??=
       (yield* mayHaveCommits(this.parts.endpoint, this.position.cleanTs)) && (yield* this.countOwn([])) > 0
+  })
+
+  /** A durable database cannot show the keys of its unsent commits, so it does not keep them for a later takeover. */
+  private readonly dropUnsent = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const { endpoint, gate } = this.parts
+    // Commits from before this start may have been acknowledged without the option, so they get a copy.
+    if (gate.barrier?.isConfirmed === true) yield* this.adopt(timeline)
+    else if (yield* mayHaveCommits(endpoint, this.position.cleanTs)) yield* this.setAside(timeline)
+    this.hasUnsent = false
   })
 
   /** If retention has deleted the state of the position, every key counts as changed since. */
@@ -155,6 +167,10 @@ export class Follower {
     const { endpoint } = this.parts
     yield* this.applying(timeline, adoptTransactionalKeys(endpoint, this.stateOf(timeline)))
     yield* adoptRawKeys(endpoint, this.stateOf(timeline))
+    if (this.parts.isDurable === true && this.hasUnsent !== false) {
+      yield* markHistoryStart(endpoint)
+      yield* hideOldHistory(this.parts)
+    }
     this.next = undefined
     yield* this.moveTo(timeline)
   })

@@ -4,7 +4,7 @@
  *   standby ──a write, and the holder has released or is silent──▶ tenure ──released, or fenced──▶ standby
  */
 import type { Archive } from "@reefkv/archive/internal"
-import type { WritePolicy } from "@reefkv/client/internal/embedded"
+import { CommitBarrier, type WritePolicy } from "@reefkv/client/internal/embedded"
 import { Cause, Clock, Deferred, Effect, Random, type Scope } from "effect"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError, messageOf } from "../common/BackupError.ts"
@@ -17,6 +17,7 @@ import type { Writer } from "../writer/runWriter.ts"
 import type { Takeover } from "../writer/TenureHooks.ts"
 import type { WriterOptions } from "../writer/WriterState.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
+import { hideOldHistory } from "./hideOldHistory.ts"
 import { readPlace } from "./Place.ts"
 import { rankOf } from "./requests.ts"
 import { type Claim, Standby } from "./Standby.ts"
@@ -59,6 +60,7 @@ export class Handover implements WritePolicy {
 
   constructor(options: HandoverOptions) {
     this.options = options
+    if (options.isDurable === true) options.gate.makeDurable(new CommitBarrier())
   }
 
   get isStandby(): boolean {
@@ -79,6 +81,8 @@ export class Handover implements WritePolicy {
   }
 
   mayAcknowledge(): boolean {
+    // The barrier holds the reply until the archive has the commit, which no pause of this process can make wrong.
+    if (this.options.isDurable === true) return true
     return this.isUnguarded || !(this.role instanceof Tenure) || this.role.mayAcknowledge()
   }
 
@@ -135,6 +139,8 @@ export class Handover implements WritePolicy {
         const found = this.role instanceof Tenure ? this.role.writer?.status() : this.role?.status()
         return found === undefined || found.state === "stopped" ? { ...nothing, state: "starting" } : found
       }
+      const { barrier } = this.options.gate
+      if (barrier !== undefined) barrier.explain = () => status().problem
       const flush = Effect.gen({ self: this }, function* () {
         while (!(yield* this.tryFlush())) {
           if (problem !== undefined) return yield* new BackupError({ message: problem })
@@ -146,6 +152,7 @@ export class Handover implements WritePolicy {
   )
 
   private get isUnguarded(): boolean {
+    if (this.options.isDurable === true) return false
     if (this.unusable !== undefined) return true
     return this.isUnrelated && !this.isHolding
   }
@@ -164,6 +171,7 @@ export class Handover implements WritePolicy {
   private readonly alternate = Effect.fnUntraced({ self: this }, function* (parts: HandoverParts) {
     const { archive, endpoint, gate } = parts
     if (this.unusable !== undefined) return this.unusable
+    if (gate.barrier?.isConfirmed === false) yield* hideOldHistory(parts)
     let place = yield* readPlace(endpoint)
     if (this.options.wasGuest) this.rank ??= place?.rank
     const isNew = place === undefined && (yield* isBlank(parts))

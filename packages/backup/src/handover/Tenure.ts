@@ -117,7 +117,7 @@ export class Tenure implements TenureHooks, WritePolicy {
   readonly run = Effect.gen({ self: this }, function* () {
     const { archive, endpoint, gate, options } = this.parts
     gate.sealedTs = undefined
-    const writer = yield* runWriter(endpoint, archive, { ...options, tenure: this })
+    const writer = yield* runWriter(endpoint, archive, { ...options, tenure: this, barrier: gate.barrier })
     this.writer = writer
     const stopped = Effect.map(writer.stopped, () => writer.status().problem ?? "the writer has stopped")
     const problem = yield* Effect.raceAllFirst([stopped, this.serve(writer), this.tick(writer)])

@@ -110,12 +110,15 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
         report: saver.continued(own.report()),
         unsentBecause,
         droppedBecause: handover?.droppedBecause,
+        isDurable,
         isStandby: isStandby()
       }
     })
   const startIfOwner = Effect.gen(function* () {
     const slot = embedded.backupSlot?.()
     if (slot === undefined || slot.answer !== undefined || kept !== undefined) return
+    // Another `open` of this thread has made the store durable, and only such a one can run its writer.
+    if (gate.barrier !== undefined && !isDurable) return
     // The slot is filled in the same step in which it was found free, and is emptied after the writer has stopped.
     const ready = Deferred.makeUnsafe<KeptBackup>()
     const closed = Deferred.makeUnsafe<"no-writer">()

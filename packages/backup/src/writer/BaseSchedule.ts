@@ -133,6 +133,11 @@ export class BaseSchedule {
     }
   )
 
+  /** True if the log continues a base that is not known to be damaged. */
+  get hasBase(): boolean {
+    return this.rawKeys !== undefined && !this.isForced
+  }
+
   /** True if the current base is enough for this flush. */
   hasBaseFor(flush: Flush): boolean {
     return this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)

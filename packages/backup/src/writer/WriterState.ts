@@ -1,4 +1,5 @@
 /** What the fibers of one writer share: the facts behind its status, the waiting calls of `flush`, and one way to wait and retry. */
+import type { CommitBarrier } from "@reefkv/client/internal/embedded"
 import { physicalMsOf } from "@reefkv/wire"
 import { type Clock, Deferred, Effect, Random, Result } from "effect"
 import { BackupError } from "../common/BackupError.ts"
@@ -8,6 +9,8 @@ import type { TenureHooks } from "./TenureHooks.ts"
 
 const firstPauseMs = 200
 const pauseMsMax = 10_000
+/** No write succeeds during a pause of a durable log. */
+const durablePauseMsMax = 1_000
 /** A step of the log that takes longer is reported. A network volume whose server is away can hang without an error. */
 const silenceMsMax = 60_000
 /** A flush gives a merge this much time. Otherwise the log of containers with short lives would never be merged. */
@@ -26,6 +29,8 @@ export interface WriterOptions {
   readonly onStatus?: (status: BackupStatus) => void
   readonly onEvent?: (event: WriterEvent) => void
   readonly tenure?: TenureHooks
+  /** With the option `durable`, commits wait there for this writer. */
+  readonly barrier?: CommitBarrier | undefined
 }
 
 /** The parts of the writer that fail and recover independently, the most important first. */
@@ -53,6 +58,7 @@ export class WriterState {
   private readonly waiters = new Set<() => void>()
   private timeline: Timeline | undefined
   private stoppedBecause: string | undefined
+  private hasBase = false
   private flushCalls = 0
   private offsetMs: number
   private startedMs: number
@@ -100,6 +106,10 @@ export class WriterState {
     this.options.onEvent?.({ type, message })
   }
   private report(): void {
+    const noBase = this.hasBase
+      ? undefined
+      : (this.problems.get("base") ?? `${this.to} has no base yet that this database continues`)
+    this.options.barrier?.onProblem(this.stoppedBecause ?? this.problems.get("log") ?? noBase)
     this.options.onStatus?.(this.status())
   }
 
@@ -107,6 +117,17 @@ export class WriterState {
     this.timeline = timeline
     this.report()
     this.wake()
+  }
+
+  /** A restore has all commits up to `ts`. It is undefined while the log continues no base. */
+  onRestorable(ts: bigint | undefined): void {
+    const { barrier } = this.options
+    if (barrier === undefined) return
+    if (this.hasBase !== (ts !== undefined)) {
+      this.hasBase = ts !== undefined
+      this.report()
+    }
+    if (ts !== undefined) barrier.onArchived(ts)
   }
 
   isFailing(task: Task): boolean {
@@ -178,7 +199,8 @@ export class WriterState {
   /** The pause after the given number of failures in a row. A call of `flush` ends it. */
   readonly pause = Effect.fnUntraced({ self: this }, function* (failures: number) {
     const { flushCalls } = this
-    const ms = Math.min(pauseMsMax, firstPauseMs * 2 ** (failures - 1)) * (0.5 + (yield* Random.next) / 2)
+    const msMax = this.options.barrier !== undefined && this.isFailing("log") ? durablePauseMsMax : pauseMsMax
+    const ms = Math.min(msMax, firstPauseMs * 2 ** (failures - 1)) * (0.5 + (yield* Random.next) / 2)
     yield* this.waitUntil(() => this.flushCalls > flushCalls, ms)
   })
 

@@ -19,6 +19,8 @@ import { isFinal, type WriterError } from "./WriterError.ts"
 const idleRoundMs = 15_000
 /** A round waits this long for the stores. It then sends the commits that are complete. */
 const patienceMs = 1_000
+/** The commits that are complete have callers that wait. */
+const durablePatienceMs = 100
 const stalledMs = 30_000
 const stalled = "the stores do not send their commits: a region has no leader, or a transaction is stuck"
 
@@ -28,7 +30,7 @@ export const newTimestamp = ({ endpoint, state }: WriterParts): Effect.Effect<bi
 /** Fails with KvError `too-old` if the log cannot be continued without a gap. */
 export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, isRestored: boolean) {
   const { endpoint, state } = parts
-  const { intervalMs = backupIntervalMs.default } = state.options
+  const { barrier, intervalMs = backupIntervalMs.default } = state.options
   const { openCommitFeed } = endpoint.data
   if (openCommitFeed === undefined) return yield* new BackupError({ message: "this client has no feed of commits" })
   const feed = yield* openCommitFeed(log.untilTs, state.wake)
@@ -43,7 +45,11 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
   )
   const isObjectDue = (): boolean => state.options.tenure?.isObjectDue() === true
   const isUrgent = (): boolean =>
-    feed.hasFailed() || isObjectDue() || schedule.hasNews || [...state.flushes].some(({ ts }) => ts === undefined)
+    feed.hasFailed() ||
+    barrier?.isWaiting === true ||
+    isObjectDue() ||
+    schedule.hasNews ||
+    [...state.flushes].some(({ ts }) => ts === undefined)
   let sentMs = Number.NEGATIVE_INFINITY
   /** Since when the writer waits for the stores' next commits. */
   let readingSinceMs = state.monotonicMs()
@@ -55,10 +61,11 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     const flushes = [...state.flushes]
     const finished = schedule.look()
     const ts = yield* newTimestamp(parts)
+    barrier?.onRound(ts)
     for (const flush of flushes) flush.ts ??= ts
     yield* schedule.maybeStart(ts)
     feed.demand(ts)
-    yield* state.waitUntil(() => feed.hasReached(ts), patienceMs)
+    yield* state.waitUntil(() => feed.hasReached(ts), barrier === undefined ? patienceMs : durablePatienceMs)
     const wasFull = feed.isFull()
     const { changes, untilTs } = yield* feed.take
     const isCurrent = untilTs >= ts
@@ -87,6 +94,8 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     }
     log.untilTs = untilTs
     if (added !== undefined) schedule.onAnnounced(added)
+    state.onRestorable(schedule.hasBase ? untilTs : undefined)
+    if (!hasAdvanced) barrier?.onStall()
 
     if (isCurrent) state.behindSinceMs = feed.waitingBytes() > 0 ? physicalMsOf(untilTs) : undefined
     else if (changes.length > 0) state.behindSinceMs = physicalMsOf(untilTs)

@@ -1,6 +1,6 @@
 /**
  * The writer of a continuous backup (docs/decisions/0042-continuous-backup.md). It only reads the database, so an archive that is
- * slow or away never holds up a write.
+ * slow or away holds up no write, unless the database has the option `durable`.
  *
  *   join the archive ─▶ follow the commits, and write a base when one is due ──changes are lost──▶ record a gap ─▶ follow …
  *
@@ -164,6 +164,7 @@ export const runWriter = Effect.fnUntraced(function* (
   options: WriterOptions
 ): Effect.fn.Return<Writer & Pick<WriterState, "retryNow" | "wake">, never, Scope.Scope> {
   const state = new WriterState(archive.name, yield* Clock.Clock, options)
+  if (options.barrier !== undefined) yield* options.barrier.attach(state.wake)
   yield* Effect.addFinalizer(() => Effect.sync(() => state.stop("the backup was closed")))
   const onEnd = (cause: Cause.Cause<WriterError>) =>
     Effect.sync(() => {

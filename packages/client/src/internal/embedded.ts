@@ -9,6 +9,7 @@ export {
   type WriteGate,
   type WritePolicy
 } from "@reefkv/embedded/internal"
+export { CommitBarrier } from "@reefkv/embedded/internal/durable"
 export {
   hasDatabase,
   hasStage,

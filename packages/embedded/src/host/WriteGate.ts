@@ -3,16 +3,12 @@
  * storage commands, so it covers every client, and the guests of a shared directory. It has no queue: a write that must wait gets a
  * region error, and its client repeats it until the call's timeout.
  */
-import type { BatchReply, BatchRequest, Command, CommandRequest, Storage } from "@reefkv/storage"
+import type { BatchReply, BatchRequest, Storage } from "@reefkv/storage"
 import { errorpb, kvrpcpb, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { rawWrites } from "../inProcess/InProcessLane.ts"
-
-export interface Obstacle {
-  /** The write fails at once. Otherwise its client repeats it. */
-  readonly isFinal: boolean
-  readonly message: string
-}
+import type { CommitBarrier, Doors } from "./durable/CommitBarrier.ts"
+import { type Obstacle, type Reply, regionError, replyTo } from "./gateReplies.ts"
 
 export interface WritePolicy {
   /** Called before each write. */
@@ -28,16 +24,6 @@ const transactionsMax = 65_536
 const noPolicy: Obstacle = { isFinal: false, message: "the backup has not checked its archive yet" }
 const lostText = "another database has taken over the archive during this write"
 
-type Reply = <Request extends CommandRequest, Response>(command: Command<Request, Response>) => Response
-
-const regionError =
-  (fields: Partial<errorpb.Error>): Reply =>
-  (command) =>
-    command.regionError(errorpb.Error.create(fields))
-const replyTo = ({ isFinal, message }: Obstacle): Reply =>
-  isFinal
-    ? (command) => command.refused(message)
-    : regionError({ message, recoveryInProgress: errorpb.RecoveryInProgress.create() })
 const undetermined = regionError({ message: lostText, undeterminedResult: errorpb.UndeterminedResult.create() })
 /** After a refusal in the reply itself, the client would look its transaction up in this store, and report a success. */
 const noRepetition = regionError({ message: lostText, flashbackInProgress: errorpb.FlashbackInProgress.create() })
@@ -59,6 +45,8 @@ export class WriteGate {
   sealedTs: bigint | undefined
   /** The writes that the store has begun and not ended. */
   running = 0
+  /** Set by `makeDurable`. */
+  barrier: CommitBarrier | undefined
   private policy: WritePolicy | undefined
   private guards = 0
   /** The transactions between their two phases. They may finish while new writes wait. */
@@ -75,6 +63,12 @@ export class WriteGate {
   guard(): () => void {
     this.guards++
     return () => void this.guards--
+  }
+
+  /** It lasts until the store closes, because guests rely on it. */
+  makeDurable(barrier: CommitBarrier): void {
+    this.barrier ??= barrier
+    this.guards++
   }
 
   /** The policy decides until the scope closes. */
@@ -94,6 +88,24 @@ export class WriteGate {
   }
 
   wrap(storage: Storage): Storage {
+    const admitted = this.admitting(storage)
+    let durable: Doors | undefined
+    const current = (): Doors => {
+      durable ??= this.barrier?.wrap(admitted)
+      return durable ?? admitted
+    }
+    const { checkLeader, cleaned, config, expiredKeysDeleted, safeTs, stats, waits } = storage
+    // Each member is named, so that a new way into the store cannot pass by unseen.
+    return {
+      ...{ checkLeader, cleaned, config, expiredKeysDeleted, safeTs, stats, waits },
+      run: (command, request, deadlineMs, done, trace) => current().run(command, request, deadlineMs, done, trace),
+      runBatched: (request, deadlineMs, done, instead) => current().runBatched(request, deadlineMs, done, instead),
+      newestNow: (key) => current().newestNow(key),
+      openFeed: (output) => current().openFeed(output)
+    }
+  }
+
+  private admitting(storage: Storage): Storage {
     return {
       ...storage,
       run: (command, request, deadlineMs, done, trace) => {

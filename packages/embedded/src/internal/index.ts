@@ -6,4 +6,5 @@ export {
   engineOfDirectory,
   loadEngine
 } from "../engines/loadEngine.ts"
-export type { Obstacle, WriteGate, WritePolicy } from "../host/WriteGate.ts"
+export type { Obstacle } from "../host/gateReplies.ts"
+export type { WriteGate, WritePolicy } from "../host/WriteGate.ts"

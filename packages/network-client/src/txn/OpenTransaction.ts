@@ -351,10 +351,10 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   }
 
   /** Reads for the check of a serializable transaction. They are not recorded, and they ignore its own locks. */
-  readsAt(ts: bigint, giveWay?: ReadOptions["giveWay"]): SnapshotReads {
+  readsAt(ts: bigint, options?: Pick<ReadOptions, "giveWay" | "isCheck">): SnapshotReads {
     const deadlineMs = () => this.deadlineMs
     const at = new ReadTimestamp(this.parts, deadlineMs, ts, this.lockTsMs)
-    return new SnapshotReads(this.parts, this.clearLocks, at, deadlineMs, { ownTs: this.lockTs, giveWay })
+    return new SnapshotReads(this.parts, this.clearLocks, at, deadlineMs, { ownTs: this.lockTs, ...options })
   }
 
   /** TiKV accepts a transaction from below the safe point, although the records of its conflicts may be deleted. */

@@ -42,6 +42,8 @@ const absent: FoundNow = { value: undefined }
 const nothing = (): void => {}
 
 export interface ReadOptions {
+  /** The results are only compared with earlier ones (checkReads.ts). */
+  readonly isCheck?: boolean
   readonly isReplicaRead?: boolean
   readonly isStale?: boolean
   /** The start timestamp of the transaction that reads. It reads past its own locks. */
@@ -88,6 +90,7 @@ export class SnapshotReads {
   private readonly deadlineMs: () => number
   private readonly isReplicaRead: boolean
   private readonly isStale: boolean
+  private readonly isCheck: boolean
   private readonly giveWay: ReadOptions["giveWay"]
   private readonly ignored = new Set<bigint>()
   private readonly committed = new Set<bigint>()
@@ -99,7 +102,7 @@ export class SnapshotReads {
     clearLocks: ClearLocks,
     ts: ReadTimestamp,
     deadlineMs: () => number,
-    { giveWay, isReplicaRead = false, isStale = false, ownTs }: ReadOptions = {}
+    { giveWay, isCheck = false, isReplicaRead = false, isStale = false, ownTs }: ReadOptions = {}
   ) {
     this.parts = parts
     this.clearLocks = clearLocks
@@ -107,6 +110,7 @@ export class SnapshotReads {
     this.deadlineMs = deadlineMs
     this.isReplicaRead = isReplicaRead
     this.isStale = isStale
+    this.isCheck = isCheck && parts.routing.stores.isEmbedded === true
     this.giveWay = giveWay
     if (ownTs !== undefined) this.ignored.add(ownTs)
   }
@@ -205,7 +209,14 @@ export class SnapshotReads {
     if (this.ts.known === undefined) this.ts.takeAtOnce(nothing, nothing)
     const ts = this.ts.known
     if (ts === undefined) return undefined
-    return { ts, ignored: this.ignored, committed: this.committed, isReplicaRead: false, isStale: false }
+    return {
+      ts,
+      ignored: this.ignored,
+      committed: this.committed,
+      isCheck: this.isCheck,
+      isReplicaRead: false,
+      isStale: false
+    }
   }
 
   /** As `get`, without a fiber, unless a lock is in the way. */
@@ -235,8 +246,16 @@ export class SnapshotReads {
   }
 
   private pointAt(ts: bigint): ReadPoint {
-    const { committed, ignored, isReplicaRead, isStale } = this
-    return { ts, ignored, committed, isReplicaRead, isStale, isStaleOnce: isStale && !isReefKv(this.parts.routing) }
+    const { committed, ignored, isCheck, isReplicaRead, isStale } = this
+    return {
+      ts,
+      ignored,
+      committed,
+      isCheck,
+      isReplicaRead,
+      isStale,
+      isStaleOnce: isStale && !isReefKv(this.parts.routing)
+    }
   }
 
   private checkKept(ts: bigint, deadlineMs: number): Effect.Effect<void, KvError> {

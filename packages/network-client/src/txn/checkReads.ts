@@ -147,7 +147,7 @@ class ReadCheck {
       open.contended = scanStart
       return conflictAt(open.parts.routing.codec.decodeKey(newer.key), "was read, and is locked by a newer transaction")
     }
-    return open.readsAt(this.ts, giveWay)
+    return open.readsAt(this.ts, { giveWay, isCheck: this.isPrewritten })
   }
 }
 

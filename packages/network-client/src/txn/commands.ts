@@ -1,6 +1,6 @@
 /** The transactional commands for one region. All of them can be sent again: a store recognizes what it has done before. */
 import { EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
-import { RERUN_SOURCE, RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import { CHECK_SOURCE, RERUN_SOURCE, RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { encodeKeys, type KeyItem, type Range, requestBounds } from "../contract/keys.ts"
 import { type BatchCommand, batchCommand, type Command, type RegionReply } from "../routing/Command.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
@@ -98,6 +98,8 @@ export interface ReadPoint {
   readonly isStale: boolean
   /** A leader of TiKV without a lease refuses a stale read too. So only the first attempt asks for one. */
   readonly isStaleOnce?: boolean
+  /** See CHECK_SOURCE. */
+  readonly isCheck?: boolean
 }
 const none: ReadonlySet<bigint> = new Set()
 /** From the leader, and past no lock. */
@@ -112,12 +114,18 @@ export const plainRead = (ts: bigint): ReadPoint => ({
 const kindOf = ({ isReplicaRead }: ReadPoint): Kind => ({ write: false, isReplicaRead })
 export const reading = (
   { context }: CachedRegion,
-  { committed, ignored, isReplicaRead, isStale, isStaleOnce }: ReadPoint
+  { committed, ignored, isCheck, isReplicaRead, isStale, isStaleOnce }: ReadPoint
 ): kvrpcpb.Context => {
   const staleRead = isReplicaRead && isStale && (!isStaleOnce || context.replicaRead)
   return ignored.size === 0 && committed.size === 0 && !staleRead
     ? context
-    : { ...context, resolvedLocks: [...ignored], committedLocks: [...committed], staleRead }
+    : {
+        ...context,
+        resolvedLocks: [...ignored],
+        committedLocks: [...committed],
+        staleRead,
+        ...(isCheck && { requestSource: CHECK_SOURCE })
+      }
 }
 
 export const getRequest = (codec: KeyCodec, key: Uint8Array, at: ReadPoint, region: CachedRegion): kvrpcpb.GetRequest =>

@@ -1,11 +1,14 @@
 /** The errors with which a store's answer ends a watch. */
 import type { cdcpb } from "@reefkv/wire"
+import { droppedText } from "@reefkv/wire/internal"
 import { KvError } from "../contract/KvError.ts"
 import type { Registration } from "./Registration.ts"
 
 /** Undefined if the span can register again. */
 export const finalError = ({ span, stream }: Registration, error: cdcpb.Error): KvError | undefined => {
   if (error.rangeDeleted !== undefined) return rangeDeletionError(span.resolvedTs)
+  if (error.commitsDropped)
+    return new KvError({ reason: "too-old", code: "history-restored", message: `watch: ${droppedText}` })
   const { clusterIdMismatch: ids, compatibility, congested, epochNotMatch, notLeader, regionNotFound } = error
   if ((congested ?? epochNotMatch ?? notLeader ?? regionNotFound ?? error.serverIsBusy) !== undefined) return undefined
   const why =

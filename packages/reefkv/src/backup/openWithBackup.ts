@@ -1,7 +1,10 @@
 /** `open` with the option `backup`, for an embedded database. It is imported only by such a call. */
 
 import {
+  awaitDurable,
   type BackupNotice,
+  checkConditions,
+  checkDurableOwner,
   describeRestored,
   embeddedEndpoint,
   keepDirectoryBackup,
@@ -77,6 +80,8 @@ export const openWithBackup = async (
     secrets
   } = checkBackup(options, directory)
   const archive = await run(openLocation(location, secrets))
+  // It also fails if the archive is away. The database could then neither write nor tell which commits it may show.
+  if (isDurable) await run(checkConditions(archive))
   const withPlan = Effect.provideService(Memory, plan)
   const tell = guarded(onEvent)
   const tellRestored = (restored: Parameters<typeof describeRestored>[0] | undefined): void => {
@@ -108,6 +113,7 @@ export const openWithBackup = async (
           : restoreOpenIfEmpty(directory, endpoint, archive, { onProgress })
       )
       tellRestored(await run(withPlan(Effect.scoped(restoring))))
+      if (isDurable) await run(checkDurableOwner(store.embedded, archive))
       endGuard = gate.guard()
     }
     const openFolder = (folder: string) => openLocation(`${archive.name.replace(/\/$/, "")}/${folder}`, secrets)
@@ -127,6 +133,7 @@ export const openWithBackup = async (
         onFailure: (error) => tell({ type: "failed", work: "saving the status of the backup", error })
       }).pipe(withPlan)
     )
+    if (isDurable) await runCall(awaitDurable(store.embedded, kept))
     const sendRest = async (): Promise<void> => {
       const why = await runCall(kept.finish)
       if (why === undefined) return

@@ -44,6 +44,12 @@ export const openNode = async (
     options.backup === undefined
       ? undefined
       : (await import("../backup/checkBackup.ts")).checkBackup(options.backup, directory)
+  if (backup?.isDurable === true) {
+    throw errorIn(
+      "open: backup",
+      "durable is only for an embedded database. A cluster keeps each commit on the disks of several nodes"
+    )
+  }
   const flags = withEngine(withMemory(nodeFlags(directory, cluster, historyMs, backup), options.memory), options.engine)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
   if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {

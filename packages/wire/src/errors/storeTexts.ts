@@ -10,9 +10,14 @@ import { REPLY_TOO_LARGE } from "./replyTooLarge.ts"
 export const isOverLimit = (text: string): boolean =>
   /^(max (key|value) size exceeded|a request of \d+ bytes exceeds the limit|Error\(KeyTooLarge)/.test(text)
 
+/** Only an embedded store with `backup.durable` says it. */
+export const droppedText =
+  "the database has returned to the state of its archive since this read began. Read the data again with a new snapshot"
+
 /** Only the start of a text counts, because the rest can quote a user's key. */
 export const codeOfText = (text: string): KvErrorCode | undefined => {
   if (text.startsWith(PERMISSION_DENIED)) return "missing-right"
+  if (text === droppedText) return "history-restored"
   if (isOverLimit(text) || text.startsWith(REPLY_TOO_LARGE)) return "too-large"
   return /^the data at timestamp \d+ was garbage collected/.test(text) ? "history-collected" : undefined
 }

@@ -326,6 +326,8 @@ export interface Error {
   congested: Congested | undefined
   /** ReefKV's own: a part of the range was deleted without a transaction after checkpoint_ts. */
   rangeDeleted: RangeDeleted | undefined
+  /** ReefKV's own, only in an embedded store with backup.durable: it has dropped commits after checkpoint_ts. */
+  commitsDropped: boolean
 }
 
 function makeError(partial: Partial<Error> = {}): Error {
@@ -338,11 +340,16 @@ function makeError(partial: Partial<Error> = {}): Error {
     clusterIdMismatch: partial.clusterIdMismatch,
     serverIsBusy: partial.serverIsBusy,
     congested: partial.congested,
-    rangeDeleted: partial.rangeDeleted
+    rangeDeleted: partial.rangeDeleted,
+    commitsDropped: partial.commitsDropped ?? false
   }
 }
 
 export function writeError(m: Error, w: Writer): void {
+  if (m.commitsDropped) {
+    w.bool(m.commitsDropped)
+    w.tag(16008)
+  }
   if (m.rangeDeleted !== undefined) {
     const start = w.mark()
     writeRangeDeleted(m.rangeDeleted, w)
@@ -409,7 +416,8 @@ export function readError(r: Reader, end: number): Error {
     clusterIdMismatch: undefined,
     serverIsBusy: undefined,
     congested: undefined,
-    rangeDeleted: undefined
+    rangeDeleted: undefined,
+    commitsDropped: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -468,8 +476,11 @@ export function readError(r: Reader, end: number): Error {
         r.leave(to)
         break
       }
+      case 16008:
+        m.commitsDropped = r.bool()
+        break
       default:
-        r.unknown(tag, "cdcpb.Error", [1, 2, 3, 4, 5, 6, 7, 8, 2000])
+        r.unknown(tag, "cdcpb.Error", [1, 2, 3, 4, 5, 6, 7, 8, 2000, 2001])
     }
   }
   return m

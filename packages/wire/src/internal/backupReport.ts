@@ -167,6 +167,8 @@ export interface BackupAnswer {
   readonly isStandby?: boolean
   /** Set if the archive will never have some acknowledged writes. */
   readonly droppedBecause?: string | undefined
+  /** The owner acknowledges a commit only when the archive has it. */
+  readonly isDurable?: boolean
   /** Why a flush has failed. */
   readonly unsentBecause?: string | undefined
 }

@@ -93,8 +93,25 @@ export const followOwner = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => Deferred.fail(next, closed))
   yield* Effect.forkScoped(Effect.catch(follow, giveUp))
 
+  /** With `durable`, a guest uses the store only of an owner that has the option too. */
+  let durableOwner: Access | undefined
+  const mayUse = (one: Access | undefined): boolean =>
+    options.gate.barrier === undefined || one?.role === "owner" || one === durableOwner
+  const usable = Effect.gen(function* () {
+    const found = yield* settled
+    if (mayUse(found)) return found
+    const asking = found.parts.at(-1)?.pd.askBackupWriter?.("status", monotonicMs(clock) + resolveMs)
+    const answer = asking && (yield* asking)
+    if (typeof answer !== "object" || answer.isDurable !== true) {
+      const message = `the process that owns ${directory} has opened it without backup.durable`
+      return yield* new KvError({ reason: "unavailable", message })
+    }
+    durableOwner = found
+    return found
+  })
+
   const partAt = ({ apiVersion, pd }: StorePart, index: number): StorePart => {
-    const now = (): StorePart | undefined => access()?.parts[index]
+    const now = (): StorePart | undefined => (mayUse(access()) ? access()?.parts[index] : undefined)
     const askOnce: AskPd = (method, args) =>
       Effect.flatMap(settled, ({ parts }) => askPd(parts[index]!.pd, method, args)).pipe(
         Effect.catchIf(
@@ -113,7 +130,7 @@ export const followOwner = Effect.fnUntraced(function* (
     const stores: Stores = {
       connected: (id) => now()?.stores.connected(id),
       resolve: (id, done) => {
-        const found = Effect.timeoutOrElse(settled, { duration: resolveMs, orElse: () => noAnswer })
+        const found = Effect.timeoutOrElse(usable, { duration: resolveMs, orElse: () => noAnswer })
         fork(
           Effect.match(found, {
             onSuccess: ({ parts }) => parts[index]!.stores.resolve(id, done),

@@ -1,0 +1,39 @@
+/** The steps that the option `durable` adds to `open`. */
+import type { Archive } from "@reefkv/archive/internal"
+import type { EmbeddedStore } from "@reefkv/client/embedded"
+import { gateOf } from "@reefkv/client/internal/embedded"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { answerDeadline } from "../endpoint/schedulerCalls.ts"
+import type { DirectoryBackup } from "./keepDirectoryBackup.ts"
+
+const checkEveryMs = 10
+const askEveryMs = 100
+/** For an owner that has just opened the directory, and has not started its writer yet. */
+const asksMax = 50
+
+/** Fails if another `open` decides about the commits of this store, and does not wait for this archive. */
+export const checkDurableOwner = Effect.fnUntraced(function* (embedded: EmbeddedStore, archive: Archive) {
+  const refuse = (how: string) =>
+    new BackupError({ message: `the directory is already open ${how}. Give the same option backup to each open` })
+  for (let asks = 0; asks < asksMax; asks++) {
+    const asking = embedded.parts.at(-1)?.pd.askBackupWriter?.("status", yield* answerDeadline)
+    const answer = asking && (yield* asking)
+    if (typeof answer === "object") {
+      if (answer.isDurable !== true) break
+      return answer.report.to === archive.name ? undefined : yield* refuse(`with a backup to ${answer.report.to}`)
+    }
+    if (embedded.isOwner?.() === true) return
+    yield* Effect.sleep(askEveryMs)
+  }
+  return yield* refuse("without durable")
+})
+
+/** Waits until the store can show its data, for which it may need a first base. After a failure, its calls name the problem. */
+export const awaitDurable = Effect.fnUntraced(function* (embedded: EmbeddedStore, backup: DirectoryBackup) {
+  const { barrier } = gateOf(embedded).gate
+  while (embedded.isOwner?.() === true && barrier?.isConfirmed === false) {
+    if ((yield* backup.settledReport).problem !== undefined) return
+    yield* Effect.sleep(checkEveryMs)
+  }
+})

@@ -1,0 +1,21 @@
+/** The replies that the gate gives in place of the store. */
+import type { Command, CommandRequest } from "@reefkv/storage"
+import { errorpb } from "@reefkv/wire"
+
+export interface Obstacle {
+  /** The request fails at once. Otherwise its client repeats it. */
+  readonly isFinal: boolean
+  readonly message: string
+}
+
+export type Reply = <Request extends CommandRequest, Response>(command: Command<Request, Response>) => Response
+
+export const regionError =
+  (fields: Partial<errorpb.Error>): Reply =>
+  (command) =>
+    command.regionError(errorpb.Error.create(fields))
+
+export const replyTo = ({ isFinal, message }: Obstacle): Reply =>
+  isFinal
+    ? (command) => command.refused(message)
+    : regionError({ message, recoveryInProgress: errorpb.RecoveryInProgress.create() })

@@ -1,0 +1,1 @@
+export { CommitBarrier } from "../host/durable/CommitBarrier.ts"
