@@ -17,6 +17,9 @@ const padded = (number: number, digits: number): string => String(number).padSta
 export const logName = (number: number): string =>
   `${logPrefix}${padded(Math.floor(number / objectsPerFolder), 8)}/${padded(number, 12)}`
 
+/** An empty object which says that an object of the log must stay for ever. These names sort before those of the log. */
+export const fenceName = (number: number): string => `${logPrefix}-fence-${padded(number, 12)}`
+
 /** The single objects after `after`, ascending, with their stored sizes. Other files are ignored. */
 export const listSingles = (archive: Archive, after: number) =>
   archive.list(logPrefix, { after: logName(after) }).pipe(

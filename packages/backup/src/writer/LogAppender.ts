@@ -8,13 +8,14 @@
  * A name can also be free because the object was deleted. Writer A freezes before it creates object 8. Writer B takes over, and
  * weeks later its retention deletes the objects up to 500. A wakes and creates 8. So a run checks at intervals, and after every
  * pause, that the object before its newest one exists and that none follows. Readers never look below the oldest base.
+ * That check depends on clocks, which is not enough if A is durable. So B marks 8 as a fence first, and nothing deletes it.
  * mergeBlock.ts explains why the names that a merge frees let no writer in.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { Clock, Effect, Stream } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { type BaseEntry, encodedBytesOf, encodeLogObject, type LogChange, type LogHead } from "../log/LogObject.ts"
-import { findMissing, listNumbers, logName, readLogObject } from "../log/readLog.ts"
+import { fenceName, findMissing, listNumbers, logName, readLogObject } from "../log/readLog.ts"
 import { currentBaseOf, type Timeline } from "../log/Timeline.ts"
 import { checkTimeline, looksIntact } from "./losses.ts"
 import { claimOf, forgetLog, readMarks, restoredName } from "./marks.ts"
@@ -161,12 +162,14 @@ export class LogAppender implements Timeline {
         },
         changes
       )
+      const isFence = !hasWritten && last.holder?.isDurable === true && last.holder.isReleased !== true
       const attempt = Effect.gen({ self: this }, function* () {
+        if (isFence) yield* archive.create(fenceName(number), new Uint8Array())
         const answer = yield* archive.create(logName(number), bytes)
         if (answer === "exists" && (yield* readLogObject(archive, number)).sha256 !== head.sha256) {
           return yield* this.lost(number)
         }
-        yield* this.checkNeighbors(number)
+        yield* this.checkNeighbors(number, isFence)
       })
       // Without the condition, a request that arrives late would replace a newer claim, and the database would look older.
       const claim = claimOf(head)
@@ -193,7 +196,7 @@ export class LogAppender implements Timeline {
     return new Fenced({ reason: "damaged", message: `objects were deleted from ${this.parts.archive.name}` })
   }
 
-  private readonly checkNeighbors = Effect.fnUntraced({ self: this }, function* (number: number) {
+  private readonly checkNeighbors = Effect.fnUntraced({ self: this }, function* (number: number, isFence: boolean) {
     const { archive, state } = this.parts
     const { checkedAt } = this
     // The monotonic clock stands still while a machine is suspended, and the wall clock can be set back.
@@ -206,7 +209,7 @@ export class LogAppender implements Timeline {
     const isStray = isAlone && (yield* findMissing(archive, number - 1, number - 1)) < number
     // The object would otherwise look like the end of a damaged log, if the whole archive was deleted.
     // Without the right to delete, the next run treats it as that.
-    if (isStray)
+    if (isStray && !isFence)
       yield* Effect.catchIf(
         archive.delete(logName(number)),
         ({ reason }) => reason === "denied",

@@ -9,7 +9,7 @@ import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { listMerged, mergedName } from "../log/mergedObjects.ts"
-import { listNumbers, logName, readLogObject } from "../log/readLog.ts"
+import { fenceName, logName, logPrefix, readLogObject } from "../log/readLog.ts"
 import { basesPrefix } from "../log/Timeline.ts"
 import type { LogAppender } from "./LogAppender.ts"
 
@@ -25,6 +25,19 @@ export const keptBases = (bases: ReadonlyArray<BaseEntry>, nowMs: number, keepMs
 
 const deleteAll = (archive: Archive, names: Stream.Stream<string, ArchiveError>) =>
   Stream.runDrain(Stream.mapEffect(names, (name) => archive.delete(name), { concurrency: deletesAtOnce }))
+
+/** The single objects of the log, except the fences against durable writers (LogAppender.ts). */
+const listDeletable = (archive: Archive): Stream.Stream<number, ArchiveError> => {
+  const fences = new Set<number>()
+  return archive.list(logPrefix).pipe(
+    Stream.map(({ name }) => ({ name, number: Number(/\d{12}$/.exec(name)?.[0] ?? -1) })),
+    Stream.filter(({ name, number }) => {
+      if (name === fenceName(number)) fences.add(number)
+      return number > 0 && name === logName(number) && !fences.has(number)
+    }),
+    Stream.map(({ number }) => number)
+  )
+}
 
 /** For a base or a raw copy that was given up, and that no catalog has. */
 export const deleteBase = (archive: Archive, prefix: string) =>
@@ -56,7 +69,7 @@ export const sweep = Effect.fnUntraced(function* (
   }
   const files = Stream.map(archive.list(basesPrefix), ({ name }) => name).pipe(Stream.filter(isGarbage))
   const firstLog = sparedUntil > 0n ? 0 : (bases[0]?.firstLog ?? 0)
-  const objects = Stream.takeWhile(listNumbers(archive, 0), (number) => number < firstLog).pipe(Stream.map(logName))
+  const objects = Stream.takeWhile(listDeletable(archive), (number) => number < firstLog).pipe(Stream.map(logName))
   const merged = Stream.takeWhile(listMerged(archive, 0), (range) => range.last < firstLog).pipe(Stream.map(mergedName))
   yield* deleteAll(archive, files.pipe(Stream.concat(objects), Stream.concat(merged)))
   yield* Effect.catch(archive.removeUnfinished("", unfinishedMs), ({ message }) =>

@@ -56,6 +56,27 @@ export const inBackups: MutantsByName = {
     in: "LogAppender.create",
     from: "return yield* this.lost(number)"
   },
+  "durable-commit-does-not-wait": {
+    what: "a durable database acknowledges a commit before the archive has it",
+    workload: "durable",
+    in: "CommitBarrier.decide",
+    from: "this.after([commit],",
+    to: "this.after([],"
+  },
+  "durable-read-does-not-wait": {
+    what: "a read of a durable database shows a commit that the archive lacks",
+    workload: "durable",
+    in: "CommitBarrier.read",
+    from: "this.unarchived.shownBy(needs, readTs)",
+    to: "[]"
+  },
+  "durable-watch-does-not-wait": {
+    what: "a watch of a durable database shows a commit that the archive lacks",
+    workload: "durable",
+    in: "CommitBarrier.mayShow",
+    from: "this.unarchived.commits.has(startTs)",
+    to: "false"
+  },
   "restore-passes-its-time": {
     what: "a restore applies the whole last object, also the commits after its time",
     workload: "backup",

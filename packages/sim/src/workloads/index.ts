@@ -3,9 +3,9 @@
 import type { Workload } from "../Workload.ts"
 import { backup } from "./backup/index.ts"
 import { clusterWorkloads } from "./clusterWorkloads.ts"
-import { deploys } from "./deploys/index.ts"
+import { deploys, durable } from "./deploys/index.ts"
 
-export const workloads: ReadonlyArray<Workload> = [...clusterWorkloads, backup, deploys]
+export const workloads: ReadonlyArray<Workload> = [...clusterWorkloads, backup, deploys, durable]
 
 /** Whether `name` is that of the workload or of its folder: `scenario` means every `scenario/…`. */
 export const isNamed = (workload: { readonly name: string }, name: string): boolean =>

@@ -57,7 +57,7 @@ const readTsOf = (request: object): bigint =>
 /** The members of a store that show data. */
 export type Doors = Pick<Storage, "newestNow" | "openFeed" | "run" | "runBatched">
 
-/** A request on its way through the barrier. */
+/** A prewrite or a commit on its way through the barrier. */
 interface Write {
   readonly storage: Storage
   readonly send: (request: BatchRequest, done: Done<BatchReply>) => void
@@ -158,12 +158,20 @@ export class CommitBarrier implements FeedRules {
   }
 
   wrap(storage: Storage): Doors {
-    const members = new Map<string, (member: BatchRequest, write: Write) => void>()
+    const members = new Map<string, (member: BatchRequest, deadlineMs: number, done: Done<BatchReply>) => void>()
     everyCommand((command, batch) => {
       if (batch === undefined) return
-      members.set(batch.case, (member, { answer, done, send }) =>
+      members.set(batch.case, (member, deadlineMs, done) => {
+        const send: Write["send"] = (request, onReply) => storage.runBatched(request, deadlineMs, onReply)
+        const answer: Write["answer"] = (reply) => done(batch.replyWith(reply(command)))
+        if (member.case === "prewrite") return this.prewrite(member.value, { answer, done, send, storage })
+        if (member.case === "commit") return this.commit(member.value, { answer, done, send, storage })
+        if (member.case === "batchRollback") this.prewritten.forget(member.value.startVersion)
+        // With this request a client looks its own commit up.
+        if (member.case === "checkSecondaryLocks" && member.value.startVersion < this.floorTs)
+          return answer(never(lostText))
         this.read(command, batch.requestOf(member)!, (onReply) => send(member, onReply), done, answer)
-      )
+      })
     })
     return {
       run: (command, request, deadlineMs, done, trace) =>
@@ -175,19 +183,7 @@ export class CommitBarrier implements FeedRules {
           (reply) => done(reply(command))
         ),
       runBatched: (member, deadlineMs, done) => {
-        const write: Write = {
-          storage,
-          send: (request, onReply) => storage.runBatched(request, deadlineMs, onReply),
-          done,
-          answer: (reply) => storage.runBatched(member, deadlineMs, done, reply)
-        }
-        if (member.case === "batchRollback") this.prewritten.forget(member.value.startVersion)
-        if (member.case === "prewrite") this.prewrite(member.value, write)
-        else if (member.case === "commit") this.commit(member.value, write)
-        // With this request a client looks its own commit up.
-        else if (member.case === "checkSecondaryLocks" && member.value.startVersion < this.floorTs)
-          write.answer(never(lostText))
-        else members.get(member.case)?.(member, write)
+        members.get(member.case)?.(member, deadlineMs, done)
         return members.has(member.case)
       },
       newestNow: (key) =>

@@ -1,12 +1,12 @@
 /** A container without a volume: an embedded store in memory with `restoreIfEmpty`, and a program that writes to it. */
-import { type Archive, type MemoryArchive, makeMemoryArchive, within } from "@reefkv/archive/internal"
+import { type Archive, ArchiveError, type MemoryArchive, makeMemoryArchive, within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
 import type { Clients } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
 import * as memoryEngine from "@reefkv/engine-memory"
 import { Host, type Rng } from "@reefkv/sim-world/internal"
-import { Effect, Option } from "effect"
+import { Effect, Option, Stream } from "effect"
 import type { Run } from "../../Run.ts"
 import { textOf } from "../backup/Witness.ts"
 import { type Objects, start } from "../backup/Writers.ts"
@@ -26,6 +26,7 @@ export interface ContainerPlan {
   /** It is killed at this step. Each creation of an object has two: before and after it. */
   readonly lastStep?: number | undefined
   readonly faultRate: number
+  readonly isDurable: boolean
 }
 
 export interface Span {
@@ -36,6 +37,8 @@ export interface Span {
 export class Container {
   readonly host: Host
   readonly acknowledged: Array<Acknowledged> = []
+  /** With `durable`: the keys of the writes that a read or a watch has shown. */
+  readonly shown = new Set<string>()
   readonly warnings: Array<string> = []
   /** The times in which it was frozen or cut off for so long that it may count as killed. */
   readonly absences: Array<Span & { readonly isCut: boolean }> = []
@@ -47,6 +50,8 @@ export class Container {
   private readonly rng: Rng
   private readonly connection: MemoryArchive
   private steps = 0
+  /** Its uploads arrive, and their answers do not. */
+  private isDeaf = false
 
   constructor(run: Run, name: string, objects: Objects, plan: ContainerPlan) {
     const { faultRate: rate } = plan
@@ -55,7 +60,12 @@ export class Container {
     this.rng = run.world.rng(name)
     this.host = new Host(run.world, name)
     this.host.wallSkewMs = this.rng.pick([0, 0, 300, -20_000, 20_000])
-    const faults = { failureRate: rate, lostAnswerRate: rate, lateRate: rate, lateMsMax: 1_000 }
+    const faults = {
+      failureRate: rate,
+      lostAnswerRate: rate,
+      lateRate: rate,
+      lateMsMax: plan.isDurable ? 20_000 : 1_000
+    }
     this.connection = makeMemoryArchive({ objects, ...faults, delayMsMax: this.rng.pick([1, 20]) })
     start(this.host, Effect.provideService(this.open(), LoadedMemoryEngine, memoryEngine), () => {
       this.isOpen = true
@@ -73,10 +83,17 @@ export class Container {
     const { cluster, world } = this.run
     this.absences.push({ fromMs: world.nowMs, toMs: world.nowMs + ms, isCut })
     world.log(`${this.host.name} is ${isCut ? "cut off" : "frozen"} for ${ms} ms`)
-    if (isCut) this.connection.faults.isAway = true
-    else this.host.pause()
+    const { faults } = this.connection
+    const { delayMsMax } = faults
+    const cut = this.plan.isDurable ? this.rng.pick(["away", "deaf", "slow"]) : "away"
+    if (!isCut) this.host.pause()
+    else if (cut === "away") faults.isAway = true
+    else if (cut === "deaf") this.isDeaf = true
+    else faults.delayMsMax = ms
+    if (this.plan.isDurable) this.host.wallSkewMs += this.rng.pick([0, 0, -ms, -3_600_000, 30_000])
     world.after(ms, cluster.clients, () => {
-      this.connection.faults.isAway = false
+      Object.assign(faults, { delayMsMax, isAway: false })
+      this.isDeaf = false
       this.host.resume()
     })
   }
@@ -93,7 +110,11 @@ export class Container {
       step.pipe(
         Effect.andThen(connection.create(name, content)),
         Effect.tap((answer) => Effect.sync(() => host.world.log(`${host.name}: ${name} ${answer}`))),
-        Effect.tap(step)
+        Effect.tap(step),
+        Effect.filterOrFail(
+          () => !this.isDeaf,
+          () => new ArchiveError({ reason: "unreachable", message: "no answer" })
+        )
       )
     const archive = { ...connection, create }
     const clients = yield* makeEmbeddedClient({ onClockWarning: (message) => host.world.log(message) })
@@ -103,6 +124,7 @@ export class Container {
     gate.guard()
     const handover = new Handover({
       gate,
+      isDurable: this.plan.isDurable,
       wasGuest: false,
       openFolder: (name) => Effect.succeed(within(archive, name))
     })
@@ -115,15 +137,31 @@ export class Container {
       }
     })
     yield* Effect.addFinalizer(() => Effect.map(kept.finish, (why) => why && host.world.fail(`${host.name}: ${why}`)))
+    if (this.plan.isDurable) yield* Effect.forkScoped(this.keepReading(clients))
     if (Number.isFinite(this.plan.quietMs)) {
       for (const kind of ["order", "look", "raw"] as const) yield* Effect.forkScoped(this.keepWriting(clients, kind))
     }
   })
 
+  private keepReading({ txn }: Clients): Effect.Effect<unknown> {
+    const note = (value: Uint8Array | undefined) => Effect.sync(() => value && this.shown.add(textOf(value)))
+    const range = { start: "newest", end: "newest0" }
+    const reads: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+      Effect.suspend(() => note(txn.newestNow(new TextEncoder().encode("newest/order"))?.value)),
+      Effect.suspend(() => Effect.flatMap(txn.snapshot().get("newest/look"), note)),
+      Effect.suspend(() => Stream.runForEach(txn.snapshot().scan(range), ([, value]) => note(value))),
+      Stream.runForEach(txn.watch(range), (change) => note(change.type === "put" ? change.value : undefined))
+    ]
+    // A read may fail. It must only not show what can be lost.
+    return Effect.forEach(reads, (read) => Effect.forever(Effect.delay(Effect.ignore(read), 400)), {
+      concurrency: reads.length
+    })
+  }
+
   private readonly keepWriting = Effect.fnUntraced(
     { self: this },
     function* ({ raw, txn }: Clients, kind: Acknowledged["kind"]) {
-      const { host, rng, run } = this
+      const { host, plan, rng, run } = this
       yield* Effect.sleep(this.plan.quietMs)
       this.hasAttempted = true
       for (let number = 0; ; number++) {
@@ -135,6 +173,7 @@ export class Container {
             const counter = (stored === undefined ? 0 : Number(textOf(stored))) + (kind === "order" ? 1 : 0)
             if (kind === "order") own.put("counter", String(counter))
             own.put(key, String(counter))
+            if (plan.isDurable) own.put(`newest/${kind}`, key)
             // With these keys the commit has two phases.
             if (rng.chance(0.1)) for (const end of "abc") own.put(end.padStart(1_500, kind), "")
             return counter

@@ -26,14 +26,16 @@ const isOfAbsence = ({ absences }: Container, write: Acknowledged): boolean =>
 export const checkWrites = Effect.fnUntraced(function* (
   run: Run,
   objects: Objects,
-  containers: ReadonlyArray<Container>
+  containers: ReadonlyArray<Container>,
+  isDurable: boolean
 ) {
   const archive = makeMemoryArchive({ objects })
   const { endpoint, raw, txn } = mapEndpoint()
   yield* restoreAt(archive, endpoint)
   const kept: Array<Acknowledged> = []
   for (const container of containers) {
-    const { absences, acknowledged, killedAtMs = -1, warnings } = container
+    const { absences, acknowledged, killedAtMs = -1, shown, warnings } = container
+    for (const key of shown) run.assert(txn.has(key), `${key} was shown by ${container.host.name}, and is lost`)
     const setAside = new Set<string>()
     for (const folder of warnings.flatMap((text) => /unsent\/\d+/.exec(text) ?? [])) {
       const copy = mapEndpoint()
@@ -44,12 +46,12 @@ export const checkWrites = Effect.fnUntraced(function* (
     }
     for (const write of acknowledged) {
       if ((write.kind === "raw" ? raw : txn).get(write.key) === String(write.counter)) kept.push(write)
-      else if (!isInLag(write, killedAtMs)) {
+      else if (isDurable || !isInLag(write, killedAtMs)) {
         const what = `${write.key} was acknowledged at ${Math.round(write.atMs)} ms`
         const hasDiedAbsent = absences.some(
           ({ fromMs, toMs }) => killedAtMs >= fromMs && killedAtMs < toMs + recoveryMsMax
         )
-        run.assert(isOfAbsence(container, write), `${what}, and is lost`)
+        run.assert(!isDurable && isOfAbsence(container, write), `${what}, and is lost`)
         run.assert(setAside.has(write.key) || hasDiedAbsent, `${what}, and has vanished without a warning`)
       }
     }

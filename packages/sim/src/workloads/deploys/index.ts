@@ -20,14 +20,19 @@ const stepMsMax = 60_000
 /** Far less than the wait for a killed holder. */
 const coldStartMsMax = 4_000
 
-const play = (run: Run): void => {
+const play = (run: Run, isDurable: boolean): void => {
   const { options, rng, world } = run
   const objects: Objects = new Map()
   const all: Array<Container> = []
   const faultRate = rng.pick([0, 0.005])
   const living = () => all.filter(({ host }) => host.isUp)
   const deploy = (plan: Partial<ContainerPlan>): Container => {
-    const container = new Container(run, `container ${all.length + 1}`, objects, { quietMs: 0, faultRate, ...plan })
+    const container = new Container(run, `container ${all.length + 1}`, objects, {
+      quietMs: 0,
+      faultRate,
+      isDurable,
+      ...plan
+    })
     all.push(container)
     return container
   }
@@ -81,7 +86,7 @@ const play = (run: Run): void => {
     run.until("a new container writes", () => (hasOrder() ? undefined : "it waits"), boundMs)
     stop(next)
   }
-  const check = Effect.as(checkWrites(run, objects, all), true)
+  const check = Effect.as(checkWrites(run, objects, all, isDurable), true)
   run.wait("the restore", (done) => start(new Host(world, "restore"), check, done), stepMsMax)
   // Every run ends with the checks of its cluster, which the containers do not use.
   run.start()
@@ -91,5 +96,12 @@ export const deploys: Workload = {
   name: "deploys",
   what: "overlapping containers with restoreIfEmpty hand one archive over, and lose no acknowledged write",
   options: (seed) => calmOptions(seed),
-  play
+  play: (run) => play(run, false)
+}
+
+export const durable: Workload = {
+  name: "durable",
+  what: "the same with backup.durable: whatever was acknowledged, read or watched is restored, after any fault",
+  options: deploys.options,
+  play: (run) => play(run, true)
 }

@@ -1,0 +1,204 @@
+/** `backup: { durable: true }` on virtual time. The simulator's workload `durable` adds random faults. */
+import { expect, test } from "bun:test"
+import { within } from "@reefkv/archive/internal"
+import {
+  embeddedEndpoint,
+  Handover,
+  keepBackup,
+  logName,
+  readTimeline,
+  restoreIfEmpty,
+  verifyArchive
+} from "@reefkv/backup/internal"
+import { gateOf } from "@reefkv/client/internal/embedded"
+import { Clock, Effect, Fiber, Stream } from "effect"
+import { dayMs, gated, inWorld, keysAt, namesIn, openStore, until, viewOf } from "../writerWorld.ts"
+
+/** While `link.isStalled` is set, an upload to the log waits for the latch. */
+const start = Effect.fnUntraced(function* (shared, volume?) {
+  const link = { isStalled: false }
+  const archive = gated(viewOf(shared), (name) => link.isStalled && name.startsWith("log/"))
+  const store = volume ?? (yield* openStore())
+  const { gate, ungatedClients } = gateOf(store.embedded)
+  yield* restoreIfEmpty(store.endpoint, archive)
+  const openFolder = (name) => Effect.succeed(within(archive, name))
+  const handover = new Handover({ gate, isDurable: true, wasGuest: false, openFolder })
+  const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded))
+  yield* gate.control(handover)
+  yield* keepBackup({ archive, connect, handover, keepMs: dayMs, onNotice() {}, source: "option", writer: "test" })
+  const get = (key) =>
+    Effect.suspend(() => store.txn.snapshot().get(key)).pipe(Effect.map((value) => value && textOf(value)))
+  return { ...store, archive, get, link }
+})
+
+const textOf = (bytes) => Buffer.from(bytes).toString()
+const soon = (work) => Effect.tap(Effect.forkScoped(work), Effect.sleep(50))
+const isRunning = (fiber) => fiber.pollUnsafe() === undefined
+const msOf = Effect.fnUntraced(function* (work) {
+  const beganMs = yield* Clock.currentTimeMillis
+  yield* work
+  return (yield* Clock.currentTimeMillis) - beganMs
+})
+const watching = Effect.fnUntraced(function* ({ txn }) {
+  const keys: Array<string> = []
+  const fiber = yield* soon(Stream.runForEach(txn.watch(), ({ key }) => Effect.sync(() => keys.push(textOf(key)))))
+  return { keys, fiber }
+})
+
+const commits = {
+  "one phase": (db) => db.write({ b: "1", c: "1" }),
+  // With so many reads, they are checked between the two phases.
+  "two phases": (db) =>
+    db.txn.transaction(
+      Effect.fnUntraced(function* (own) {
+        yield* own.batchGet(Array.from({ length: 600 }, (_, i) => `r${i}`))
+        own.put("b", "1")
+        own.put("c", "1")
+      }),
+      { isolation: "serializable" }
+    )
+}
+
+for (const [name, commit] of Object.entries(commits)) {
+  test(
+    `a commit in ${name}, and all that would show it, wait for its upload`,
+    inWorld(function* ({ archive }) {
+      const db = yield* start(archive)
+      yield* db.write({ a: "1" })
+      const watch = yield* watching(db)
+      db.link.isStalled = true
+      const write = yield* soon(commit(db))
+      expect(db.archive.waiting).toHaveLength(1)
+      const insert = Effect.flip(db.txn.transaction((own) => Effect.sync(() => own.insert("c", "2"))))
+      const locked = db.txn.transaction((own) => Effect.map(own.getForUpdate("b"), textOf))
+      const reads = yield* Effect.forEach([db.get("c"), db.all, insert, locked], soon)
+      yield* Effect.sleep(2_000)
+      expect([write, ...reads].map(isRunning)).not.toContain(false)
+      expect([watch.keys, db.txn.newestNow(Buffer.from("c")), yield* db.get("a")]).toEqual([[], undefined, "1"])
+      yield* Effect.andThen(db.archive.latch.open, Fiber.join(write))
+      const all = { a: "1", b: "1", c: "1" }
+      expect(yield* keysAt(archive)).toEqual(all)
+      expect(yield* Effect.forEach(reads, Fiber.join)).toMatchObject(["1", all, { reason: "exists" }, "1"])
+      yield* Effect.sleep(100)
+      expect(watch.keys).toEqual(["b", "c"])
+    })
+  )
+
+  test(
+    `a commit in ${name} of a fenced holder is undetermined, and is never shown`,
+    inWorld(function* ({ archive }) {
+      const old = yield* start(archive)
+      yield* old.write({ a: "1" })
+      const watch = yield* watching(old)
+      old.link.isStalled = true
+      const write = yield* soon(Effect.flip(commit(old)))
+      const read = yield* soon(Effect.flip(old.get("c")))
+      yield* (yield* start(archive)).write({ d: "1" })
+      yield* old.archive.latch.open
+      expect(yield* Fiber.join(write)).toMatchObject({ reason: "undetermined" })
+      expect(yield* Fiber.join(read)).toMatchObject({ code: "history-restored" })
+      expect(yield* Effect.flip(Fiber.join(watch.fiber))).toMatchObject({ reason: "too-old" })
+      expect([watch.keys, yield* old.all, namesIn(archive, "unsent/")]).toEqual([[], { a: "1", d: "1" }, []])
+    })
+  )
+
+  test(
+    `in an outage a commit in ${name} is undetermined, later ones fail, and other rows can be read`,
+    inWorld(function* ({ archive }) {
+      const db = yield* start(archive)
+      yield* db.write({ a: "1" })
+      db.archive.faults.isAway = true
+      const message = expect.stringContaining("the archive is away")
+      expect(yield* Effect.flip(commit(db))).toMatchObject({ reason: "undetermined", message })
+      for (const call of [db.write({ a: "2" }), db.get("c")]) {
+        expect(yield* Effect.flip(call)).toMatchObject({ reason: "deadline", message })
+      }
+      expect(yield* db.get("a")).toBe("1")
+      db.archive.faults.isAway = false
+      expect(yield* db.all).toEqual({ a: "1", b: "1", c: "1" })
+    })
+  )
+}
+
+test(
+  "commits share uploads, and an idle database uploads nothing",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ a: "1" })
+    db.archive.faults.delayMsMax = 10
+    const before = db.archive.requests.create
+    const writes = Array.from({ length: 64 }, (_, i) => db.write({ [`k${i}`]: "1" }))
+    expect(yield* msOf(Effect.all(writes, { concurrency: 64 }))).toBeLessThan(100)
+    yield* Effect.sleep(60_000)
+    expect(db.archive.requests.create - before).toBeLessThanOrEqual(2)
+  })
+)
+
+test(
+  "the check of a transaction's reads does not wait for a commit that its own locks hold back",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ r: "0" })
+    db.link.isStalled = true
+    yield* soon(db.write({ a: "1" }))
+    const copy = Effect.fnUntraced(function* (own) {
+      own.put("copy", yield* own.get("r"))
+      yield* Effect.sleep(75)
+    })
+    const copying = yield* soon(db.txn.transaction(copy, { isolation: "serializable" }))
+    yield* soon(db.write({ r: "1" }))
+    yield* db.archive.latch.open
+    expect(yield* msOf(Fiber.join(copying))).toBeLessThan(500)
+    expect(yield* keysAt(archive)).toEqual({ a: "1", copy: "1", r: "1" })
+  })
+)
+
+test(
+  "raw writes are refused",
+  inWorld(function* ({ archive }) {
+    const { raw, write } = yield* start(archive)
+    yield* write({ a: "1" })
+    for (const call of [
+      raw.put("k", "1"),
+      raw.delete("k"),
+      raw.compareAndSwap("k", undefined, "1"),
+      raw.deleteRange({ start: "a", end: "z" })
+    ]) {
+      expect(yield* Effect.flip(call)).toMatchObject({
+        reason: "refused",
+        message: expect.stringContaining("raw writes")
+      })
+    }
+    expect(yield* raw.get("k")).toBeUndefined()
+  })
+)
+
+test(
+  "the data of a volume is shown only when the archive has it",
+  inWorld(function* ({ archive, store }) {
+    yield* store.write({ a: "1" })
+    const db = yield* start(archive, store)
+    db.link.isStalled = true
+    expect(yield* Effect.flip(db.get("a"))).toMatchObject({ reason: "deadline" })
+    yield* db.archive.latch.open
+    expect([yield* db.all, yield* keysAt(archive)]).toEqual([{ a: "1" }, { a: "1" }])
+  })
+)
+
+test(
+  "retention keeps the object that has fenced a durable writer",
+  inWorld(function* ({ archive, skip }) {
+    const old = yield* start(archive)
+    yield* old.write({ a: "1" })
+    const { number } = (yield* readTimeline(archive))!.last
+    old.link.isStalled = true
+    yield* soon(Effect.flip(old.write({ b: "1" })))
+    const next = yield* start(archive)
+    for (const c of "123") yield* Effect.andThen(next.write({ c }), skip(2 * dayMs))
+    yield* until("retention", () => !archive.objects.has(logName(number)))
+    expect([1, 2].map((ahead) => archive.objects.has(logName(number + ahead)))).toEqual([true, false])
+    yield* Effect.andThen(old.archive.latch.open, Effect.sleep(2_000))
+    for (const db of [old, yield* start(archive)]) expect(yield* db.all).toEqual({ a: "1", c: "3" })
+    expect(yield* verifyArchive(archive)).toMatchObject({ problems: [] })
+  })
+)
