@@ -1,0 +1,47 @@
+/** The rooms and calls in the map of the package `reefkv` are those of the code. */
+import { expect, test } from "bun:test"
+import { readdirSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { root } from "./tiers.ts"
+
+interface Rule {
+  readonly from: { readonly path?: string }
+  readonly to: { readonly pathNot?: ReadonlyArray<string> }
+}
+
+const source = "packages/reefkv/src"
+const read = (path: string): string => readFileSync(join(root, source, path), "utf8")
+const [ofPackage = "", ofCollections = "", put = "", search = ""] = read("README.md").split(/^## /m)
+const rules: ReadonlyArray<Rule> = require("../.dependency-cruiser.cjs").forbidden
+
+test.each([
+  [source, ofPackage],
+  [`${source}/collections`, ofCollections]
+])("the map has each folder of %s, in the enforced order", (house, table) => {
+  const rows = Array.from(table.matchAll(/^\| `(.*?)` \|/gm), ([, rooms = ""]) => rooms.split("`, `"))
+  const entries = readdirSync(join(root, house), { withFileTypes: true })
+  const rooms = entries.filter((entry) => entry.isDirectory() || house !== source).map(({ name }) => name)
+  expect(rows.flat().sort()).toEqual(rooms.sort())
+  const pathOf = (room: string): string => `^${house}/${room}/`
+  for (const [level, row] of rows.entries()) {
+    for (const room of row) {
+      const rule = rules.find(({ from }) => from.path === pathOf(room))
+      expect(rule?.to.pathNot).toEqual([room, ...rows.slice(0, level).flat()].map(pathOf))
+    }
+  }
+})
+
+test.each([
+  ["put", put],
+  ["search", search]
+])("each step of a %s is in the linked file, and the file of the outer step calls it", (_, walk) => {
+  const steps = [...walk.matchAll(/^( *)- \[`(\w+)`\]\((.*?)\)/gm)]
+  expect(steps.length).toBeGreaterThan(5)
+  const callers = [read("database/Database.ts")]
+  for (const [, indent = "", name, path = ""] of steps) {
+    const depth = indent.length / 2
+    expect(read(path)).toContain(`export const ${name} =`)
+    expect(callers[depth]).toMatch(new RegExp(`\\b${name}[(<]`))
+    callers[depth + 1] = read(path)
+  }
+})
