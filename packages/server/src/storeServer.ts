@@ -8,7 +8,7 @@
  *   scope closes ─▶ the store transfers its leaders and answers accepted requests; ports and links are still open
  *     ─▶ the gRPC server ends its streams ─▶ store ─▶ links to other stores ─▶ ports; the owner of the engine closes it
  *
- * `gracefulShutdownMs` is the timeout of the whole stop. See docs/decisions/0011-stopping-a-store.md.
+ * `gracefulShutdownMs` is the timeout of the whole stop. See gracefulStop.ts in core.
  */
 
 import {

@@ -7,6 +7,12 @@
  *
  * Ids grow over restarts too, because the first one comes from the clock. So a listener that goes on behind the last id that it
  * has seen gets everything that a restarted process still has.
+ *
+ * A store sends at most 50 transaction steps per second. It samples by start timestamp, so all stores choose the same
+ * transactions.
+ *
+ * Events are not on disk, because the process log has them. Stores do not push them, because heartbeats would queue
+ * behind them. They travel as server-sent events, which browsers resume by themselves.
  */
 
 /** How many events are kept. They are small: at most the descriptions of the regions that a split has made. */

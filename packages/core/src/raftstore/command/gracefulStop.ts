@@ -15,6 +15,15 @@
  *
  * `continueStop` runs at the end of each pass of the loop. There is no timeout in this file: the caller closes the scope
  * when it has waited long enough.
+ *
+ * Our client learns which requests were not run, and sends them again. The store says so by a notice on its stream
+ * (`drainNotice.ts`), a trailer or GOAWAY.
+ *
+ * Rejected:
+ *
+ * - The scheduler moves the leaders, as in TiKV. A store must be able to stop while the scheduler is down.
+ * - A command without a reply counts as not run. grpc-js discards unread replies when a stream fails.
+ * - Peers of a stopping store never become leaders. They may be the only voters whose logs are complete.
  */
 
 import { metapb, type PeerId, type RegionId, raft_serverpb, type StoreId } from "@reefkv/wire"

@@ -18,6 +18,13 @@
  * The pass yields at 4, 7 and 9. Other fibers may then fill the mailbox and read by lease, but they must not change a peer, a
  * region, a position or a snapshot record (`StoreState.assertInLoop`). So what the loop read before a yield still holds after
  * it.
+ *
+ * Rules for the path of a write, which `bun run bench path --against ../before` measures:
+ *
+ * - Send messages before writing to disk. Only votes and append responses must wait for the sync.
+ * - Send answers before the messages that no client waits for.
+ * - Give no request its own fiber, promise or timer.
+ * - In each pass, write once to each receiver's socket, and allocate no large buffer.
  */
 
 import type { EngineError, GroupAppend } from "@reefkv/engine"

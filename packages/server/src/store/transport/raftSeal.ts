@@ -4,6 +4,9 @@
  *
  * The sender announces the checksums in a request header. Then a message with a wrong or missing checksum ends the
  * stream, and Raft sends it again. TiKV's stores neither send nor check it; they ignore the additional field.
+ *
+ * TCP's checksum has only 16 bits, and TLS is optional. The checksum is not in each entry, because TiKV's entries have
+ * none.
  */
 import type { Call } from "@reefkv/grpc"
 import { type Codec, sealed, services, WireError } from "@reefkv/wire"

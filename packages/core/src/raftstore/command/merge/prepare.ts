@@ -10,7 +10,16 @@
  *    replica reports that the merge has failed, and RollbackMerge, in the source's log, ends the freeze.
  *
  * The source never rolls back on a timer: the target may have taken over its keys on another store. This file has the source's
- * entries. Reasons: docs/decisions/0029-merge.md. Source: tikv raftstore `exec_prepare_merge`, `exec_rollback_merge`.
+ * entries. Source: tikv raftstore `exec_prepare_merge`, `exec_rollback_merge`.
+ *
+ * Rejected: sending the source's missing entries inside CommitMerge, as TiKV does. The target's apply would have to
+ * wait for them.
+ *
+ * Limits:
+ *
+ * - A source stays frozen while its target has no quorum.
+ * - A source also stays frozen if one of its stores is lost, and the other stores lost their replica of the target
+ *   before its epoch advanced.
  */
 import { cloneRegion, epochOf, formatEpoch, type metapb, sameEpoch, whyNotMergeable } from "@reefkv/wire"
 import type { AdminCommand, CommandHeader } from "../../codec/commandCodec.ts"
