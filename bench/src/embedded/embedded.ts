@@ -1,6 +1,10 @@
 /**
  * `bench embedded`: the package `reefkv` in this process, in memory and with files, beside Deno KV and lmdb. The rounds of the stores
  * alternate. Every write waits until it is on the disk, except in memory.
+ *
+ * With lmdb the benchmark waits for `flushed`. Rows are objects in each library's default encoding, or in the runtime's
+ * serializer for Deno KV on Bun. ReefKV runs as the built package, because importing the sources is several times
+ * slower.
  */
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"

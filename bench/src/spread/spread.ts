@@ -4,6 +4,10 @@
  * - `default`: puts on nodes with default settings after a long load, beside nodes that keep one region.
  * - `regions`: puts into 16 and 256 regions with three leaders, beside one region.
  * - `fill`: scattered keys into new stores with default settings, beside another checkout.
+ *
+ * `bench spread` starts three nodes for each number of regions, with the same number of leaders on each node. The
+ * clusters take turns, and the others are frozen meanwhile, because their heartbeats would take CPU time. Each cluster
+ * first gets 15 s of load, so that its hot code is compiled.
  */
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"

@@ -11,8 +11,8 @@ const examples = [...readme.matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => ma
 const root = mkdtempSync(join(tmpdir(), "reefkv-readme-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 
-test("there are seven examples of at most 15 lines", () => {
-  expect(examples.length).toBe(7)
+test("there are four examples of at most 15 lines", () => {
+  expect(examples.length).toBe(4)
   for (const example of examples) expect(example.split("\n").length).toBeLessThanOrEqual(15)
 })
 

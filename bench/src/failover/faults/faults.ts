@@ -1,4 +1,22 @@
-/** `bench failover --faults`: what a half-broken machine costs a client, beside a dead one. bench/README.md has the method. */
+/**
+ * `bench failover --faults`: what a half-broken machine costs a client, beside a dead one.
+ *
+ * `bench failover --faults` needs Linux, root, and the packages `iproute2`, `nftables` and `strace`. The client and the
+ * three servers run in temporary network namespaces, where packets are dropped. To slow a disk, `strace` delays each
+ * sync by 600 ms, which also makes other system calls dearer.
+ *
+ * - The cluster. Each fault gets a new cluster with 16 regions, API V2 and otherwise default settings. The faulty node
+ *   leads all regions and the schedulers. For etcd, the faulty member is the leader. A fault lasts 25 s.
+ * - The load. Eight callers write small values to 1,000 keys, and each waits 10 ms between writes. For ReefKV, each
+ *   write is a transaction. With this light load, throughput reflects the latency of a write, not the cluster's
+ *   capacity.
+ * - A pause is the longest time between two successful writes of one caller, or between two changes in a watch of all
+ *   keys.
+ * - The clients. etcd gets a better client than its own: this client uses a healthy member, and repeats a put every 200
+ *   ms until one is answered. ReefKV's client gets all three addresses, and must find the working ones by itself.
+ *
+ * The results of `loss` vary widely between runs, because TCP doubles its timeout after each lost packet.
+ */
 import { rmSync } from "node:fs"
 import { mkdtemp } from "node:fs/promises"
 import { tmpdir } from "node:os"

@@ -1,9 +1,17 @@
 /**
- * Decides the steps by which the engine gives disk space back (docs/sqlite-engine.md):
+ * Decides the steps by which the engine gives disk space back:
  *
  * 1. A memtable is written before it is full, if that frees pages of the file or much of the journal.
  * 2. The file shrinks: at once if it has little data, otherwise by moving pages from its end, or by a copy (Draft.ts).
  * 3. The write-ahead log and the journal are truncated.
+ *
+ * The engine and the log free space in small steps, with pauses seven times as long.
+ *
+ * - The engine flushes a memtable early if it deletes much data, mostly overwrites keys, or is a minute old.
+ * - When a fifth of a file is free, `incremental_vacuum` moves 4 MiB per step. `VACUUM` rewrites only small files,
+ *   because it blocks writes and needs twice the data's size in free space.
+ * - A file without `auto_vacuum`, or with very many free pages, is copied to `data.db.next` in steps. If the disk has
+ *   no room for the copy above its reserve, new data reuses the free pages instead.
  */
 import { existsSync, statfsSync } from "node:fs"
 import { dirname } from "node:path"

@@ -13,6 +13,15 @@
  *
  * A violation of the protocol ends the stream or the connection, as RFC 9113 defines. A client can make the server keep
  * at most: `streamsMax` streams, one incomplete frame, and `headerBytesMax` of an incomplete header block.
+ *
+ * Why the server has its own HTTP/2: the runtime's HTTP/2 with a gRPC library creates a stream object, several event
+ * emitters and a dozen callbacks for each call. Without them, a unary get takes a fifth of the CPU time and a put a
+ * third (`bench cluster`). The client uses @grpc/grpc-js, because it must work with many kinds of servers.
+ *
+ * HTTP/2 has a history of denial-of-service attacks. So everything that a client can make the server keep in memory has
+ * a named limit. After a change, test the server with `h2spec`, grpc-go, gRPC's C core and grpc-js.
+ *
+ * Rejected: a native add-on. Users should need to install only the runtime.
  */
 import type { Duplex } from "node:stream"
 import { FrameReader } from "./FrameReader.ts"
