@@ -1,4 +1,10 @@
-/** Reads the table `store_info` of either file. */
+/**
+ * Reads the table `store_info` of either file.
+ *
+ * In `raft.db`, `last_record` is the last journal record that `raft_group` reflects. `unmoved_records` counts the
+ * records, ending with that one, whose entries are only in the journal. `next_seq` is the sequence number of the first
+ * of those entries. Rows from it on are left from an interrupted transfer, and are ignored.
+ */
 import type { Database } from "better-sqlite3"
 import { allInfo } from "./generated/statements.ts"
 import { prepareRows } from "./prepareRows.ts"

@@ -9,6 +9,14 @@
  *     ─▶ the gRPC server ends its streams ─▶ store ─▶ links to other stores ─▶ ports; the owner of the engine closes it
  *
  * `gracefulShutdownMs` is the timeout of the whole stop. See gracefulStop.ts in core.
+ *
+ * How the port reports failures:
+ *
+ * - an unsupported method: UNIMPLEMENTED; in BatchCommands an error reply, because a status would end the stream
+ * - a wrong cluster id: INVALID_ARGUMENT, which also ends a BatchCommands stream
+ * - a wrong API version, column family or key: `error` in the response
+ * - a failure of forwarding: UNAVAILABLE
+ * - a Raft message for another store: FAILED_PRECONDITION, so that the sender asks the scheduler for the address again
  */
 
 import {

@@ -1,6 +1,10 @@
 /**
  * The front without sockets, before an embedded store, for tests on virtual time. An embedded store has API version V2. The client is
  * told that it has TiKV, and gets regions and timestamps directly. All its other requests pass the codecs and the front.
+ *
+ * `testOnTikv` loads a test file a second time, and `virtualStore` then puts the front before its store. Regions split
+ * at the keys that the test writes. `notOnTikv` marks a test that cannot apply, with the reason. Tests of `simulate`
+ * cannot use the front, because their cluster is simulated.
  */
 import { type CallOptions, type GrpcChannel, GrpcCode, GrpcError } from "@reefkv/grpc"
 import { decode, encode, pdpb } from "@reefkv/wire"

@@ -1,6 +1,25 @@
 /**
  * Plays the life of a seed, and prints its steps. With `--minutes` it goes on with the next seeds, and prints a line for each.
  * Without `--from` the seed chooses the origin, and without `--only` the life has all episodes.
+ *
+ * This test looks for bugs that appear where two features meet. From a seed, it plays the life of an application
+ * through the public API, with real files and up to four processes on one directory. After each step, the database must
+ * contain exactly what a model in a plain map contains. The test also fails on an unexpected event, a warning, any
+ * output, or a process that does not exit after `close`.
+ *
+ * `bun packages/reefkv/test/life/main.ts --seed 7 --from new --only audit,killOwner`
+ *
+ * A failure prints its steps and the command that repeats them. To shorten the run, choose episodes with `--only`. The
+ * seed fixes the calls but not their timing, so a bug may need several runs to appear.
+ *
+ * Read `plan.ts` first, which has the episodes. `Model.ts` says what the database must contain, and `excuses.ts` which
+ * events and errors are expected.
+ *
+ * `app/thresholds.ts` lowers internal thresholds, so that splits, merges, GC and the shrinking of files happen within
+ * seconds.
+ *
+ * To add a kind of write, add a function with the same name to both `app/writeCalls.ts` and `Model.ts`. Then call it
+ * from `randomWrites.ts` or from an episode.
  */
 import { parseArgs } from "node:util"
 import { live } from "./live.ts"
