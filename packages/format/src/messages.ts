@@ -9,13 +9,14 @@
  *    ("place", 0, sent, number)         → Place       the `due` of a message with `hasPlace`
  *    ("id:" + id, 0, 0, 0)              → IdClaim     the message that has an id of the program
  *    ("id:", 0, 0, 0)                   → Pause       consumers take no message while this row exists
+ *    ("id:", due, sent, number)         → GivenDate   the date of a message, if the database was ahead of its clock
  *    ("dead:" + id, 0, sent, number)    → true        a dead letter that has an id of the program
  *    ("schedule:" + name, 0, 0, 0)      → Schedule
  *    ("timer", next, sent, number)      → name        when a schedule is due
  *    ("kept", until, sent, number)      → id          when the IdClaim of a message that is done can be deleted
  *
- * Times are milliseconds by the clock of the database. `sent` is the timestamp of the transaction that has sent the message, and
- * `number` orders the messages of one transaction.
+ * Times are milliseconds of the database's time, but those of schedules and failures are dates. `sent` is the timestamp of the
+ * transaction that has sent the message, and `number` orders the messages of one transaction.
  *
  * Older packages share a queue with this one. They know only the first two kinds of rows, and take every row from `waiting` on for a
  * message, so all other kinds must sort before it. They move and delete messages without the other rows, and copy the fields that they
@@ -109,6 +110,14 @@ export interface Schedule extends Pick<Message, "group" | "priority" | "value" |
   readonly overlap?: "skip"
   /** The latest message that it has sent, which has a place. */
   readonly last?: Serial
+  /** Earlier values of `nextMs`, from which the schedule has gone back with the clock. The occurrence before each is not sent again. */
+  readonly rewoundMs?: ReadonlyArray<number>
+}
+
+/** A date for which a message waits, and the lead of the database when the program gave it. */
+export interface GivenDate {
+  readonly atMs: number
+  readonly leadMs: number
 }
 
 const idPrefix = "id:"
@@ -124,6 +133,7 @@ export const queueKeys = {
    * the kind of the first row, and would show a paused queue as a collection.
    */
   paused: (): QueueKey => [idPrefix, 0, 0n, 0],
+  givenDate: (dueMs: number, serial: Serial): QueueKey => [idPrefix, dueMs, ...serial],
   deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
   schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],
   /** It has no kind of its own for the same reason: 0.4 leaves it behind when it ends the message. */

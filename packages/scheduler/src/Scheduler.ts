@@ -238,6 +238,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     allocId: (count = 1) => ids.alloc(count),
     tso: (count) => tso.next(count),
     tsoUnsafe: (count) => tso.nextUnsafe(count),
+    leadMs: tso.aheadMs,
     raiseTimestamps: (above) => tso.raise(above),
 
     isBootstrapped: Effect.sync(() => cluster.bootstrapped),
@@ -313,7 +314,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         isHalfRestored: gc.isHalfRestored(),
         config,
         nowMs: nowMs(),
-        aheadOfClockMs: tso.aheadMs(),
+        aheadOfClockMs: tso.newAheadMs(),
         gc: gc.automatic.status(),
         backups: backups.all(),
         stores: presentStores(parts.view()),

@@ -122,77 +122,6 @@ describe("the time of timestamps", () => {
       })
     ))
 
-  test("it runs on when a step forward is taken back, and a later step counts beyond its lead", () =>
-    run(
-      Effect.gen(function* () {
-        const host = yield* machine
-        const tso = yield* tsoOn(host, new MemoryDisk())
-        host.skewMs = hour
-        const { physical } = yield* tso.ask
-        host.skewMs = 0
-        yield* TestClock.adjust(1_000)
-        expect((yield* tso.ask).physical - physical).toBe(1_000)
-        yield* TestClock.adjust(1_000)
-        expect((yield* tso.ask).physical - physical).toBe(1_990)
-        host.skewMs = 8 * hour
-        expect((yield* tso.ask).errorMs).toBe(8 * hour)
-      })
-    ))
-
-  test("a step back is reported once, and made up slowly", () =>
-    run(
-      Effect.gen(function* () {
-        const host = yield* machine
-        const tso = yield* tsoOn(host, new MemoryDisk())
-        host.skewMs = -hour
-        for (let i = 0; i < 10; i++) {
-          yield* tso.checkClock
-          yield* TestClock.adjust(5 * hour)
-        }
-        expect(tso.aheadMs()).toBe(hour / 2)
-        expect(host.warnings).toEqual([expect.stringContaining("60 min ahead of the clock")])
-        yield* TestClock.adjust(50 * hour)
-        expect(tso.aheadMs()).toBe(0)
-      })
-    ))
-
-  test("a clock that is set back during a stop loses only the stop, and that is reported", () =>
-    run(
-      Effect.gen(function* () {
-        const host = yield* machine
-        const disk = new MemoryDisk()
-        yield* (yield* tsoOn(host, disk)).close
-        yield* TestClock.adjust(5_000)
-        host.skewMs = -hour
-        const tso = yield* tsoOn(host, disk)
-        const before = yield* tso.ask
-        expect(before.errorMs).toBe(-5_000)
-        yield* TestClock.adjust(1_000)
-        expect((yield* tso.ask).physical - before.physical).toBe(990)
-        expect(host.warnings[0]).toContain("the length of the stop is not known")
-
-        // The correction, during another stop, is no elapsed time.
-        yield* tso.close
-        host.skewMs = 0
-        expect((yield* (yield* tsoOn(host, disk)).ask).errorMs).toBe(0)
-      })
-    ))
-
-  test("it runs on from the limit of an older release that is far ahead", () =>
-    run(
-      Effect.gen(function* () {
-        const host = yield* machine
-        const disk = new MemoryDisk()
-        yield* (yield* tsoOn(host, disk)).close
-        const untilMs = epochMs + 78_000
-        yield* makeCommandLog(makeMemoryEngine({ disk })).write([{ type: "tsoWindow", untilMs }], { sync: true })
-        const tso = yield* tsoOn(host, disk)
-        expect(yield* tso.ask).toMatchObject({ physical: untilMs, waitedMs: 0 })
-        yield* TestClock.adjust(1_000)
-        expect((yield* tso.ask).physical).toBe(untilMs + 990)
-      })
-    ))
-
   test("no timestamp follows the close, because the limit was lowered", () =>
     run(
       Effect.gen(function* () {
@@ -246,8 +175,6 @@ describe("a step of a machine's clock", () => {
     expect(stepOf({ sleptMs: hour - 900, stepMs: hour })).toBe(hour)
     expect(stepOf({ sleptMs: hour, stepMs: 3 * hour })).toBe(hour)
   })
-  test("counts if the clock was never set", () =>
-    expect(stepOf({ sleptMs: 0, stepMs: epochMs, fromMs: 9 })).toBe(epochMs))
   test("counts if a test has stopped the clock", () =>
     expect(stepOf({ sleptMs: 0, stepMs: hour, isStill: true })).toBe(hour))
 })

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto"
 import { type Archive, readWhole } from "@reefkv/archive/internal"
-import { apiVersions, textOfFile } from "@reefkv/wire"
+import { apiVersions, physicalMsOf, textOfFile } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { DataKind, Kind } from "../common/Kind.ts"
@@ -51,6 +51,8 @@ export const Manifest = Schema.Struct({
   keyspace: Schema.optionalKey(Schema.String),
   /** All transactional data is as of this timestamp. */
   timestamp: Schema.String,
+  /** How far that timestamp was ahead of the clock. Absent means 0. */
+  leadMs: Schema.optionalKey(Schema.Int),
   /** An incremental backup has only what has changed since this one. */
   since: Schema.optionalKey(Since),
   /** What the source had and the backup does not. Each is a text that continues "Left out: ". */
@@ -59,6 +61,9 @@ export const Manifest = Schema.Struct({
   files: Schema.Array(FileEntry)
 })
 export type Manifest = typeof Manifest.Type
+
+/** The date of a backup, in Unix milliseconds. */
+export const dateOfBackup = ({ leadMs = 0, timestamp }: Manifest): number => physicalMsOf(BigInt(timestamp)) - leadMs
 
 /** Earlier releases know only two kinds in `files`. The other files have a list of their own, which those releases ignore. */
 const Stored = Schema.Struct({ ...Manifest.fields, moreFiles: Schema.optionalKey(Schema.Array(FileEntry)) })

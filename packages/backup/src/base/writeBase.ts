@@ -16,7 +16,7 @@ import type { KindData } from "../endpoint/clusterData.ts"
 import { type BaseError, withArchiveRetries } from "./BaseError.ts"
 import { type Chunks, checkDataFile, decoded, describeDataFile, encoded, writeDataFile } from "./dataFile.ts"
 import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
-import { type FileEntry, type Layer, readManifest, writeManifest } from "./Manifest.ts"
+import { dateOfBackup, type FileEntry, type Layer, readManifest, writeManifest } from "./Manifest.ts"
 import {
   type Begun,
   discardFile,
@@ -57,6 +57,7 @@ export interface WriteBaseOptions {
 export interface WrittenBase {
   /** The checksum of the manifest. */
   readonly sha256: string
+  readonly dateMs: number
   /** Of all kinds. */
   readonly items: number
   readonly rawItems: number
@@ -66,11 +67,13 @@ export interface WrittenBase {
   readonly leftOut: ReadonlyArray<string>
 }
 
-const summaryOf = ({ manifest: { files, leftOut = [] }, sha256 }: Layer): WrittenBase => {
+const summaryOf = ({ manifest, sha256 }: Layer): WrittenBase => {
+  const { files, leftOut = [] } = manifest
   const itemsOf = (isMeant: (kind: DataKind) => boolean) =>
     files.reduce((sum, { items, kind }) => sum + (isMeant(kind) ? items : 0), 0)
   return {
     sha256,
+    dateMs: dateOfBackup(manifest),
     items: itemsOf(() => true),
     rawItems: itemsOf(isRaw),
     etcdItems: itemsOf((kind) => kind === "etcd"),
@@ -87,12 +90,14 @@ const beginPlan = Effect.fnUntraced(function* (
 ) {
   const { apiVersion, keyspace } = endpoint.data.form
   const leftOut = yield* endpoint.leftOut
+  const leadMs = yield* endpoint.data.leadMs ?? Effect.succeed(0)
   const plan: Plan = {
     format: isCompressed ? 3 : 2,
     cluster: String(endpoint.clusterId),
     apiVersion,
     ...(keyspace && { keyspace: keyspace.name }),
     timestamp: String(timestamp),
+    ...(leadMs !== 0 && { leadMs }),
     ...(since && { since: { folder: since.folder, sha256: since.base[0].sha256 } }),
     ...(leftOut.length > 0 && { leftOut }),
     parts: (yield* partsOf(endpoint, timestamp)).filter(({ kind }) => !isRawCopy || kind !== "txn")

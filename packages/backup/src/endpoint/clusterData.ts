@@ -76,6 +76,8 @@ export interface ClusterData {
   /** The further column families of raw keys, if the API version has them. With V1 they belong to either kind. */
   readonly families: ReadonlyArray<KindData<DataKind>>
   readonly timestamp: Effect.Effect<bigint, KvError>
+  /** How far the newest timestamp is ahead of the clock. Absent means 0. */
+  readonly leadMs?: Effect.Effect<number, KvError>
   /** A new timestamp, whose versions in the range are kept until the scope closes. */
   readonly heldTimestamp: (range: KeyRange) => Effect.Effect<bigint, KvError, Scope.Scope>
   /** For a continuous backup. Undefined if the client is not one of ours. */
@@ -260,6 +262,7 @@ export const dataOf = Effect.fnUntraced(function* (
       ...rawData(raw, hasTtl, nowSeconds, { columnFamily })
     })),
     timestamp,
+    leadMs: withRetries(Effect.suspend(() => txn.snapshot().leadMs ?? Effect.succeed(0))),
     heldTimestamp: ({ start }) =>
       Effect.suspend(() => {
         const snapshot = txn.snapshot()

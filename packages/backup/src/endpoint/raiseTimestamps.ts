@@ -2,7 +2,7 @@
  * Makes the timestamps of a restore's target greater than those of the backup. Restored data contains timestamps: the tokens of
  * locks, the order of queues, and users' own keys. If the source's clock was ahead, new ones would be smaller.
  *
- * A small gap is waited out. For a larger one the scheduler moves its time ahead, and then approaches its clock slowly.
+ * A small gap is waited out. For a larger one the scheduler moves its time ahead of its clock.
  */
 import type { KvError } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"

@@ -7,6 +7,7 @@
  * If the log does not lead on from the target's position, after a gap, retention or damage, a round compares all keys with the
  * newest base and writes the differences, as a standby does (Follower.ts).
  */
+
 import type { Archive } from "@reefkv/archive/internal"
 import { Clock, Effect, Fiber, Schedule } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
@@ -15,6 +16,7 @@ import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { halfRestored } from "../endpoint/restoreMark.ts"
+import { dateOf } from "../log/calendar.ts"
 import { currentBaseOf, endOf } from "../log/Timeline.ts"
 import { newSource, type ReplayOptions, requireLog } from "../replay/chooseSource.ts"
 import { fenced, restoreRestOfBase } from "../replay/journaledBase.ts"
@@ -43,6 +45,7 @@ const quietMs = 2_000
 export interface Followed {
   /** The target has all transactions up to this timestamp. */
   readonly timestamp: bigint
+  readonly dateMs: number
   /** How long after their upload the round's changes were applied, at most. It is 0 if there were none. */
   readonly lagMs: number
   /** Why the archive itself lacks the later changes, until its next base. */
@@ -166,7 +169,7 @@ export const followRestore = Effect.fnUntraced(function* <E, R>(
     const lagMs = replay === before ? 0 : (yield* Clock.currentTimeMillis) - lookedMs
     lookedMs = beganMs
     isFirst = false
-    return { timestamp: source.target, lagMs, gap: gapOf(source) }
+    return { timestamp: source.target, dateMs: dateOf(source.timeline.last, source.target), lagMs, gap: gapOf(source) }
   }).pipe(
     Effect.mapError(toBackupError),
     Effect.tapError((error) => Effect.sync(() => canPass(error) && options.onProgress?.(waiting(error.message)))),

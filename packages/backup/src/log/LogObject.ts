@@ -26,12 +26,18 @@ const BaseEntry = Schema.Struct({
   firstLog: Schema.Int,
   bytes: Schema.Int,
   items: Schema.Int,
+  /** The `ranMs` of the object that has announced it. */
+  ranMs: Schema.optionalKey(Schema.Int),
   /** The timestamps of its raw copies, oldest first (base/rawCopies.ts). */
   raw: Schema.optionalKey(Schema.Array(Timestamp)),
   /** The log continues this base only up to this timestamp. A gap follows, for this reason. */
   end: Schema.optionalKey(Schema.Struct({ timestamp: Timestamp, reason: Schema.String }))
 })
 export type BaseEntry = typeof BaseEntry.Type
+
+/** From `fromMs` until `untilMs`, the database's time was `leadMs` ahead of the clock (calendar.ts). */
+const Span = Schema.Struct({ fromMs: Schema.Int, untilMs: Schema.Int, leadMs: Schema.Int })
+export type Span = typeof Span.Type
 
 const Head = Schema.Struct({
   /** The objects of a log are numbered from 1, without holes. */
@@ -58,6 +64,10 @@ const Head = Schema.Struct({
   baseLogBytes: Schema.Int,
   /** When a writer has last found objects missing. Older objects may be worth having although no catalog names them. */
   damagedAt: Schema.optionalKey(Timestamp),
+  /** For how long all writers of this log have run, by their monotonic clocks. */
+  ranMs: Schema.optionalKey(Schema.Int),
+  /** Oldest first. */
+  spans: Schema.optionalKey(Schema.Array(Span)),
   /** The number of the newest object that has a catalog. */
   catalogAt: Schema.Int,
   /** All bases that can be restored, oldest first. An object has it only if it has changed. */

@@ -3,10 +3,12 @@
  *
  *   base ──── log ──── base ──── log ────┤ gap ├ base ──── log ────▶ `to` of the last object
  */
+
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError, isDamage } from "../common/BackupError.ts"
+import { dateOf, datesOf, type Interval, timesOf } from "./calendar.ts"
 import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"
 import { findLastNumber, logName, readLogObject } from "./readLog.ts"
 
@@ -23,11 +25,7 @@ export interface Timeline {
   readonly catalogDamage?: string
 }
 
-/** Unix milliseconds. Both ends can be restored. */
-export interface Interval {
-  readonly from: number
-  readonly until: number
-}
+export type { Interval }
 
 /** Undefined if the archive has no log. It reads the last object, and the object with the newest catalog. */
 export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
@@ -90,7 +88,7 @@ export const restorableOf = (timeline: Timeline): ReadonlyArray<Interval> => {
     if (before !== undefined && from <= before.until) intervals[intervals.length - 1] = { from: before.from, until }
     else intervals.push({ from, until })
   }
-  return intervals
+  return intervals.flatMap((interval) => datesOf(timeline.last, interval))
 }
 
 /** `ctl restore --at` accepts this text, so users can copy a time from a message. */
@@ -110,7 +108,16 @@ export const restorableText = (intervals: ReadonlyArray<Interval>): string => {
     : `The archive can restore the times ${times.join(", and ")}`
 }
 
-/** `at` is a time in milliseconds, which includes all their commits, or an exact timestamp. Without it, the newest state is planned. */
+const lastOf = (ms: number): bigint => composeTimestamp(ms + 1, 0) - 1n
+
+/** The times of the database that a date can mean. One before the oldest base counts only if there is no other. */
+export const meaningsOf = ({ bases, last }: Timeline, dateMs: number): ReadonlyArray<number> => {
+  const times = timesOf(last, Math.floor(dateMs))
+  const kept = times.filter((ms) => lastOf(ms) >= (bases[0]?.timestamp ?? 0n))
+  return kept.length > 0 ? kept : times.slice(0, 1)
+}
+
+/** `at` is a date in milliseconds, which includes all their commits, or an exact timestamp. Without it, the newest state is planned. */
 export const planRestore = (
   timeline: Timeline,
   at: number | bigint | undefined
@@ -119,10 +126,15 @@ export const planRestore = (
   const newest = timeline.bases.at(-1)
   if (newest === undefined) return fail("the archive has nothing to restore, because its first base was not completed")
   if (at === undefined) return Effect.succeed({ base: newest, target: endOf(timeline, newest) })
-  const [first, last] =
-    typeof at === "bigint"
-      ? [at, at]
-      : [composeTimestamp(Math.floor(at), 0), composeTimestamp(Math.floor(at) + 1, 0) - 1n]
+  const [ms = 0, ...others] = typeof at === "bigint" ? [] : meaningsOf(timeline, at)
+  if (others.length > 0) {
+    const { to } = timeline.last
+    const choices = [ms, ...others].map((one) => (one < physicalMsOf(to) ? lastOf(one) : to)).join(" or ")
+    return fail(
+      `${timeText(Number(at))} is ambiguous, because the database's clock was set back. Instead of the date, give one of its timestamps, of which the first is the earliest: ${choices}`
+    )
+  }
+  const [first, last] = typeof at === "bigint" ? [at, at] : [composeTimestamp(ms, 0), lastOf(ms)]
   const base = timeline.bases.findLast(({ timestamp }) => timestamp <= last)
   if (base !== undefined && first <= endOf(timeline, base)) {
     const end = endOf(timeline, base)
@@ -134,6 +146,6 @@ export const planRestore = (
       : base.end === undefined
         ? "after the archive's last entry (without a time, a restore gives the newest state)"
         : `in a gap of the archive, because ${base.end.reason}`
-  const asked = typeof at === "bigint" ? `the timestamp ${at} (${timeText(physicalMsOf(at))})` : timeText(at)
+  const asked = typeof at === "bigint" ? `the timestamp ${at} (${timeText(dateOf(timeline.last, at))})` : timeText(at)
   return fail(`${asked} is ${where}. ${restorableText(restorableOf(timeline))}`)
 }

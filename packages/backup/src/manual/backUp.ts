@@ -1,7 +1,6 @@
 /** The command `backup`: checks its place, keeps the versions of one timestamp, and writes a base. */
 import type { Archive } from "@reefkv/archive/internal"
 import { makeDirectory } from "@reefkv/disk"
-import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { manifestName } from "../base/Manifest.ts"
 import { journalName, readPlan } from "../base/Plan.ts"
@@ -100,7 +99,7 @@ const run = Effect.fnUntraced(function* <E, R>(
   return {
     folder,
     timestamp: String(timestamp),
-    time: new Date(physicalMsOf(timestamp)).toISOString(),
+    time: new Date(written.dateMs).toISOString(),
     ...(since === undefined ? {} : { since }),
     items: written.items,
     raw_items: written.rawItems,

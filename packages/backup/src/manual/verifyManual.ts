@@ -1,5 +1,7 @@
 /** Reads a manual backup through, and those that it builds on. */
+
 import { Effect } from "effect"
+import { dateOfBackup } from "../base/Manifest.ts"
 import { damageError, findDamagedFiles } from "../base/readBase.ts"
 import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { type Access, manualLocation, readBackup, withErrorsAt } from "./locations.ts"
@@ -13,6 +15,6 @@ export const verifyManual = (location: string, access: Access | undefined, progr
       const problems = yield* findDamagedFiles(base, progress)
       if (problems.length > 0) return yield* damageError(problems)
       const files = base.reduce((sum, { manifest }) => sum + manifest.files.length, 0)
-      return { files, timestamp: BigInt(base[0].manifest.timestamp) }
+      return { files, dateMs: dateOfBackup(base[0].manifest), timestamp: BigInt(base[0].manifest.timestamp) }
     })
   )

@@ -1,8 +1,9 @@
 /** The result of a restore from a continuous archive. */
-import { physicalMsOf } from "@reefkv/wire"
+
 import type { Base } from "../base/readBase.ts"
 import { isRaw } from "../common/Kind.ts"
 import { plural } from "../common/units.ts"
+import { dateOf } from "../log/calendar.ts"
 import { timeText } from "../log/Timeline.ts"
 import { rawAtOf, type Source } from "./Source.ts"
 
@@ -22,6 +23,8 @@ export interface Restored {
   readonly changes: number
   /** The timestamp of the raw keys and of etcd's keys. */
   readonly rawTimestamp: bigint
+  /** The dates of `timestamp`, `rawTimestamp` and `completeUntil`, in Unix milliseconds. */
+  readonly dates: { readonly at: number; readonly rawKeysAt: number; readonly completeUntil: number }
   /** Each text names data that is not restored. */
   readonly leftOut: ReadonlyArray<string>
   /** Sentences about that data, and about the data that is not as of `timestamp`. */
@@ -40,12 +43,18 @@ export const restoredOf = (
 ): Restored => {
   const { archive, avoided: damaged = [], base, target, timeline } = source
   const rawTimestamp = rawAtOf(source)
+  const { last } = timeline
+  const dates = {
+    at: dateOf(last, target),
+    rawKeysAt: dateOf(last, rawTimestamp),
+    completeUntil: dateOf(last, completeUntil)
+  }
   const { files } = manifest
   const { end, timestamp: baseTimestamp } = base
   // A base without raw keys needs the note too, because raw keys may have been written after it.
   const rawKeys = files.reduce((sum, { items, kind }) => sum + (isRaw(kind) ? items : 0), 0)
   const what = files.some(({ kind }) => kind === "etcd") ? "Raw keys and the keys of etcd's API" : "Raw keys"
-  const asOfBase = `${what} are as of ${timeText(physicalMsOf(rawTimestamp))}, because the log has only transactions. That copy has ${plural(rawKeys, "raw key")}.`
+  const asOfBase = `${what} are as of ${timeText(dates.rawKeysAt)}, because the log has only transactions. That copy has ${plural(rawKeys, "raw key")}.`
   const isBeforeGap = end?.timestamp === target && timeline.bases.every(({ timestamp }) => timestamp <= target)
   const gap = `Later changes are missing: the archive ends in a gap, because ${end?.reason}, and no base was completed afterwards.`
   const afterwards = lacksLaterObject
@@ -53,7 +62,7 @@ export const restoredOf = (
     : end === undefined
       ? "After that, the database was idle or its backup had stopped."
       : "A gap follows."
-  const complete = `The archive is known to be complete until ${timeText(physicalMsOf(completeUntil))}. ${afterwards}`
+  const complete = `The archive is known to be complete until ${timeText(dates.completeUntil)}. ${afterwards}`
   const detours = damaged.map(
     (problem) => `The restore went around damage, and has all transactions of its time: ${problem}.`
   )
@@ -70,6 +79,7 @@ export const restoredOf = (
     timestamp: target,
     rawTimestamp,
     completeUntil,
+    dates,
     damaged,
     baseTimestamp,
     changes,
@@ -80,12 +90,12 @@ export const restoredOf = (
 
 /** One line, and then a line for each note. */
 export const describeRestored = ({
+  dates,
   from,
   keys,
-  notes,
-  timestamp
+  notes
 }: Omit<Restored, "keys"> & { readonly keys: number | undefined }): string =>
   [
-    `${keys === undefined ? "all keys" : plural(keys, "key")} restored from ${from}, as of ${timeText(physicalMsOf(timestamp))}`,
+    `${keys === undefined ? "all keys" : plural(keys, "key")} restored from ${from}, as of ${timeText(dates.at)}`,
     ...notes
   ].join("\n")

@@ -1,4 +1,5 @@
 /** Decides what a restore reads: the moment that the user asks for, or the moment of the restore that it continues. */
+
 import type { Archive } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Option, Result, Stream } from "effect"
@@ -7,11 +8,13 @@ import { manifestName } from "../base/Manifest.ts"
 import { rawTimestampOf } from "../base/rawCopies.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { dateOf } from "../log/calendar.ts"
 import { type FoundTimeline, findTimeline } from "../log/findTimeline.ts"
 import {
   basesPrefix,
   currentBaseOf,
   endOf,
+  meaningsOf,
   planRestore,
   restorableOf,
   restorableText,
@@ -62,9 +65,10 @@ export const newSource = Effect.fnUntraced(function* (
   at: Moment | undefined
 ): Effect.fn.Return<Source, BackupError> {
   // An idle database writes nothing, so the end of an intact log is also the state of each later time, as far as anything is known.
-  const atMs = typeof at === "bigint" ? physicalMsOf(at) : (at ?? 0)
+  const atMs = typeof at === "bigint" ? dateOf(timeline.last, at) : (at ?? 0)
   const { to } = timeline.last
-  const isAfterEnd = typeof at === "bigint" ? at > to : atMs > physicalMsOf(to)
+  const isAfterEnd =
+    typeof at === "bigint" ? at > to : at !== undefined && meaningsOf(timeline, at).every((ms) => ms > physicalMsOf(to))
   if (isAfterEnd && atMs > (yield* Clock.currentTimeMillis)) {
     const future = `${archive.name}: ${timeText(atMs)} is in the future, after the archive's last entry`
     return yield* new BackupError({ message: sentences(future, restorableText(restorableOf(timeline))) })
@@ -98,8 +102,10 @@ export const resumedSource = Effect.fnUntraced(function* (
   const base = timeline.bases.find(({ timestamp }) => timestamp === journal.base)
   if (damage !== undefined && (base === undefined || journal.target > timeline.last.to)) return yield* refuse(damage)
   if (base === undefined) return yield* refuse(deletedText(timeline), `The ${noun} has a part of the data, so ${orNew}`)
-  const targetMs = physicalMsOf(journal.target)
-  const isSame = at === journal.target || at === targetMs || (asked !== undefined && asked === journal.asked)
+  const targetMs = dateOf(timeline.last, journal.target)
+  const isSameDate = typeof at === "number" && meaningsOf(timeline, at).includes(physicalMsOf(journal.target))
+  const isSame =
+    at === journal.target || at === targetMs || isSameDate || (asked !== undefined && asked === journal.asked)
   // A program that starts must get the time that its operator chose. An operator who names no time means the newest state.
   if (at === undefined ? journal.asked !== undefined && !isAutomatic : !isSame) {
     return yield* refuse(`${has} to the time ${timeText(targetMs)}`, `Finish it with that time, or ${orNew}`)

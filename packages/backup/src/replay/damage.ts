@@ -1,5 +1,7 @@
 /** What is left of an archive that has missing or damaged objects. */
+
 import { physicalMsOf } from "@reefkv/wire"
+import { datesOf } from "../log/calendar.ts"
 import { endOf, type Interval, type Timeline } from "../log/Timeline.ts"
 
 export interface Damage {
@@ -28,5 +30,5 @@ export const restorableDespite = (timeline: Timeline, { bases, objects }: Damage
       intervals[intervals.length - 1] = { from: before.from, until: Math.max(until, before.until) }
     else intervals.push({ from, until })
   }
-  return intervals
+  return intervals.flatMap((interval) => datesOf(timeline.last, interval))
 }

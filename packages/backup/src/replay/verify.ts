@@ -1,10 +1,12 @@
 /** Reads all that a restore could need from a continuous archive, and tells which times can be restored. It changes nothing. */
+
 import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect, Result } from "effect"
 import { readRawCopy } from "../base/rawCopies.ts"
 import { findDamagedFiles, neededFiles, withFiles } from "../base/readBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
+import { dateOf } from "../log/calendar.ts"
 import { isDamage } from "../log/findTimeline.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { basePrefix, type Interval, restorableOf, type Timeline } from "../log/Timeline.ts"
@@ -25,7 +27,7 @@ export interface Verified {
   /** With damage, these are the times whose transactions need no damaged object. */
   readonly restorable: ReadonlyArray<Interval>
   /** The timestamps at which the log was interrupted. A gap is no damage. */
-  readonly gaps: ReadonlyArray<{ readonly timestamp: bigint; readonly reason: string }>
+  readonly gaps: ReadonlyArray<{ readonly timestamp: bigint; readonly dateMs: number; readonly reason: string }>
   /** It is empty if the archive is intact. */
   readonly problems: ReadonlyArray<string>
 }
@@ -120,7 +122,9 @@ export const verifyArchive = Effect.fnUntraced(
       changes: log.changes,
       restorable:
         problems.length === 0 ? restorableOf(timeline) : restorableDespite(timeline, { bases: lostBases, objects }),
-      gaps: ends.filter(({ timestamp }, index) => timestamp !== ends[index - 1]?.timestamp),
+      gaps: ends
+        .filter(({ timestamp }, index) => timestamp !== ends[index - 1]?.timestamp)
+        .map((end) => ({ ...end, dateMs: dateOf(timeline.last, end.timestamp) })),
       problems:
         problems.length <= problemsMax
           ? problems

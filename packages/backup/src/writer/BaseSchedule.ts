@@ -101,7 +101,7 @@ export class BaseSchedule {
       this.log.damagedAt = entry.timestamp
       state.emit("gap", `${archive.name} cannot restore its oldest times, because objects were deleted from it`)
     }
-    return [...bases.slice(first), entry]
+    return [...bases.slice(first), { ...entry, ranMs: this.log.ranMs }]
   })
 
   /** Call it once, before `maybeStart`. */

@@ -11,10 +11,20 @@
  * That check depends on clocks, which is not enough if A is durable. So B marks 8 as a fence first, and nothing deletes it.
  * mergeBlock.ts explains why the names that a merge frees let no writer in.
  */
+
 import type { Archive } from "@reefkv/archive/internal"
+import { physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Stream } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import { type BaseEntry, encodedBytesOf, encodeLogObject, type LogChange, type LogHead } from "../log/LogObject.ts"
+import { isSameLead, spansSince, withReading } from "../log/calendar.ts"
+import {
+  type BaseEntry,
+  encodedBytesOf,
+  encodeLogObject,
+  type LogChange,
+  type LogHead,
+  type Span
+} from "../log/LogObject.ts"
 import { fenceName, findMissing, listNumbers, logName, readLogObject } from "../log/readLog.ts"
 import { currentBaseOf, type Timeline } from "../log/Timeline.ts"
 import { checkTimeline, looksIntact } from "./losses.ts"
@@ -56,6 +66,11 @@ export class LogAppender implements Timeline {
   runningBaseTs: bigint | undefined
   /** See `LogHead.damagedAt`. */
   damagedAt: bigint | undefined
+  /** See `LogHead.ranMs`. */
+  ranMs: number
+  private spans: ReadonlyArray<Span>
+  /** The monotonic time of the last `readTime`. */
+  private readAtMs: number | undefined
   private readonly parts: WriterParts
   private readonly run: string
   /** The claims of earlier runs, if the archive has lost objects. They can be above the end of its log. */
@@ -72,6 +87,8 @@ export class LogAppender implements Timeline {
     this.untilTs = untilTs
     this.baseLogBytes = last.baseLogBytes
     this.damagedAt = last.damagedAt
+    this.ranMs = last.ranMs ?? 0
+    this.spans = last.spans ?? []
     this.verified = { number: last.number, atMs: parts.state.monotonicMs() }
     this.listed = this.verified
   }
@@ -91,6 +108,26 @@ export class LogAppender implements Timeline {
       ? Number.POSITIVE_INFINITY
       : atMs + verifyEveryMs - this.parts.state.monotonicMs()
   }
+
+  /** The clock was set since the last object. A restore needs to know that, also if no data has changed. */
+  get hasNewLead(): boolean {
+    return !isSameLead(this.spans.at(-1)?.leadMs ?? 0, this.last.spans?.at(-1)?.leadMs ?? 0)
+  }
+
+  /** Returns a new timestamp, and notes its date and the running time for the next object. */
+  readonly readTime = Effect.fnUntraced({ self: this }, function* () {
+    const { endpoint, state } = this.parts
+    const { leadMs: lead = Effect.succeed(0), timestamp } = endpoint.data
+    const [ts, leadMs] = yield* state.retrying("log", Effect.zip(timestamp, lead), isFinal)
+    state.onTimestamp(ts)
+    const atMs = Math.floor(state.monotonicMs())
+    const measuredMs = atMs - (this.readAtMs ?? atMs)
+    this.readAtMs = atMs
+    this.ranMs += measuredMs
+    const needed = spansSince(this.spans, this.bases[0]?.timestamp ?? 0n)
+    this.spans = withReading(needed, { nowMs: physicalMsOf(ts), leadMs, measuredMs })
+    return ts
+  })
 
   /** The archive has lost objects. Call it before the `skipTo` that begins the run. */
   onDamage(earlierClaims: ReadonlyArray<string>): void {
@@ -156,6 +193,8 @@ export class LogAppender implements Timeline {
           logBytes: changes.reduce((sum, change) => sum + encodedBytesOf(change), last.logBytes),
           baseLogBytes: this.baseLogBytes,
           ...(this.damagedAt !== undefined && { damagedAt: this.damagedAt }),
+          ranMs: this.ranMs,
+          spans: this.spans,
           catalogAt: catalog === undefined ? last.catalogAt : number,
           ...(catalog && { catalog }),
           ...(catalog === undefined && last.catalogAt === last.number && { catalogCopy: this.bases })

@@ -80,8 +80,11 @@ export class WriterState {
     return this.monotonicMs() + this.offsetMs
   }
   onTimestamp(ts: bigint): void {
-    this.offsetMs = physicalMsOf(ts) - this.monotonicMs()
-    this.startedMs = Math.min(this.startedMs, physicalMsOf(ts))
+    const stepMs = physicalMsOf(ts) - this.nowMs()
+    this.offsetMs += stepMs
+    // Neither a lead of the database nor a step of its time is a lag.
+    this.startedMs += stepMs
+    if (this.behindSinceMs !== undefined) this.behindSinceMs += stepMs
   }
 
   status(): BackupStatus {

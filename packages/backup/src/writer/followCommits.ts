@@ -13,7 +13,6 @@ import { BaseSchedule } from "./BaseSchedule.ts"
 import { CatchUp } from "./CatchUp.ts"
 import { type LogAppender, objectBytesMax, type WriterParts } from "./LogAppender.ts"
 import { keptBases } from "./retention.ts"
-import { isFinal, type WriterError } from "./WriterError.ts"
 
 /** Between two rounds of an idle database. */
 const idleRoundMs = 15_000
@@ -23,9 +22,6 @@ const patienceMs = 1_000
 const durablePatienceMs = 100
 const stalledMs = 30_000
 const stalled = "the stores do not send their commits: a region has no leader, or a transaction is stuck"
-
-export const newTimestamp = ({ endpoint, state }: WriterParts): Effect.Effect<bigint, WriterError> =>
-  Effect.tap(state.retrying("log", endpoint.data.timestamp, isFinal), (ts) => Effect.sync(() => state.onTimestamp(ts)))
 
 /** Fails with KvError `too-old` if the log cannot be continued without a gap. */
 export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, isRestored: boolean) {
@@ -60,7 +56,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
   for (;;) {
     const flushes = [...state.flushes]
     const finished = schedule.look()
-    const ts = yield* newTimestamp(parts)
+    const ts = yield* log.readTime()
     barrier?.onRound(ts)
     for (const flush of flushes) flush.ts ??= ts
     yield* schedule.maybeStart(ts)
@@ -84,11 +80,17 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     // A range deletion during the base fails the feed before it has passed the end of the base.
     const added = finished !== undefined && untilTs >= finished.endTs ? finished : undefined
     const all = added === undefined ? log.bases : yield* schedule.catalogWith(added)
-    const kept = keptBases(all, physicalMsOf(ts), state.options.keepMs)
+    const kept = keptBases(all, { nowMs: physicalMsOf(ts), ranMs: log.ranMs }, state.options.keepMs)
     const catalog = kept === log.bases ? undefined : kept
     const due = flushes.filter((flush) => flush.ts !== undefined && flush.ts <= untilTs)
     if (added !== undefined) log.baseLogBytes = added.logBytes
-    if (changes.length > 0 || catalog !== undefined || isObjectDue() || (due.length > 0 && hasWrittenSinceFlush)) {
+    if (
+      changes.length > 0 ||
+      catalog !== undefined ||
+      log.hasNewLead ||
+      isObjectDue() ||
+      (due.length > 0 && hasWrittenSinceFlush)
+    ) {
       yield* log.append({ changes, to: untilTs, catalog })
       hasWrittenSinceFlush = due.length === 0
     }

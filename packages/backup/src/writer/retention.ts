@@ -17,9 +17,41 @@ const deletesAtOnce = 8
 /** No upload of one object takes this long. */
 const unfinishedMs = 86_400_000
 
+const dayMs = 86_400_000
+
+interface Now {
+  /** The database's time. */
+  readonly nowMs: number
+  /** See `LogHead.ranMs`. */
+  readonly ranMs: number
+}
+
+/** How many bases follow `base` at distances of at least a day. A step of the clock adds one, however far it goes. */
+const daysAfter = (base: BaseEntry, bases: ReadonlyArray<BaseEntry>): number => {
+  let days = 0
+  let lastMs = physicalMsOf(base.timestamp)
+  for (const { timestamp } of bases) {
+    if (physicalMsOf(timestamp) - lastMs < dayMs) continue
+    days++
+    lastMs = physicalMsOf(timestamp)
+  }
+  return days
+}
+
+/**
+ * The index of the newest base that is older than `keepMs`, or -1. The database's time follows a wrong clock, so a second witness
+ * must agree: the running time of the writers, or the later bases for a program that seldom runs.
+ */
+const lastOldIndex = (bases: ReadonlyArray<BaseEntry>, { nowMs, ranMs }: Now, keepMs: number): number =>
+  bases.findLastIndex(
+    (base) =>
+      physicalMsOf(base.timestamp) <= nowMs - keepMs &&
+      (ranMs - (base.ranMs ?? 0) >= keepMs || (daysAfter(base, bases) - 1) * dayMs >= keepMs)
+  )
+
 /** The newest base that is older than `keepMs` stays, because the times after it need it. */
-export const keptBases = (bases: ReadonlyArray<BaseEntry>, nowMs: number, keepMs: number): ReadonlyArray<BaseEntry> => {
-  const first = bases.findLastIndex(({ timestamp }) => physicalMsOf(timestamp) <= nowMs - keepMs)
+export const keptBases = (bases: ReadonlyArray<BaseEntry>, now: Now, keepMs: number): ReadonlyArray<BaseEntry> => {
+  const first = lastOldIndex(bases, now, keepMs)
   return first <= 0 ? bases : bases.slice(first)
 }
 
@@ -60,7 +92,8 @@ export const sweep = Effect.fnUntraced(function* (
   const needed = new Set([runningBaseTs, ...bases.flatMap(({ raw = [], timestamp }) => [timestamp, ...raw])])
   // What a damaged archive still has may be the only copy of its time, so it stays for as long as any other time.
   const { damagedAt = 0n } = last
-  const sparedUntil = physicalMsOf(damagedAt) > physicalMsOf(last.to) - keepMs ? damagedAt : 0n
+  const old = bases[lastOldIndex(bases, { nowMs: physicalMsOf(last.to), ranMs: last.ranMs ?? 0 }, keepMs)]
+  const sparedUntil = damagedAt > (old?.timestamp ?? 0n) ? damagedAt : 0n
   const isGarbage = (name: string): boolean => {
     const [, base, rawCopy] = /^(\d+)\/(?:raw\/(\d+)\/)?/.exec(name.slice(basesPrefix.length)) ?? []
     if (base === undefined) return false

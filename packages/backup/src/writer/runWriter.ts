@@ -13,7 +13,7 @@ import { type BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { abandonable } from "./abandonable.ts"
 import type { BackupStatus } from "./BackupStatus.ts"
-import { followCommits, newTimestamp } from "./followCommits.ts"
+import { followCommits } from "./followCommits.ts"
 import { joinArchive } from "./joinArchive.ts"
 import { keepMerging } from "./keepMerging.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
@@ -86,8 +86,9 @@ const beginAfterGap = Effect.fnUntraced(function* (parts: WriterParts, log: LogA
   const { archive, endpoint, state } = parts
   const hadBase = log.currentBase !== undefined
   // The archive may have gone on after this database was restored from it, by the clock of another machine.
-  if ((yield* newTimestamp(parts)) <= log.last.to) yield* endpoint.raiseTimestamps(log.last.to)
-  yield* log.skipTo(yield* newTimestamp(parts), reason)
+  const now = yield* state.retrying("log", endpoint.data.timestamp, isFinal)
+  if (now <= log.last.to) yield* endpoint.raiseTimestamps(log.last.to)
+  yield* log.skipTo(yield* log.readTime(), reason)
   if (hadBase) state.emit("gap", `the backup in ${archive.name} has a gap until its next base, because ${reason}`)
 })
 

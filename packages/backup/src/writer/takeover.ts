@@ -9,9 +9,11 @@
  * | changes were added during or just after a cluster's `restoreIfEmpty` | continues after a gap, because it has replaced the old database |
  * | any other changes were added | is refused, because the old database is still in use |
  */
+
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { dateOf } from "../log/calendar.ts"
 import { readLogObject } from "../log/readLog.ts"
 import { currentBaseOf, endOf, type Timeline, timeText } from "../log/Timeline.ts"
 import type { WriterParts } from "./LogAppender.ts"
@@ -78,7 +80,7 @@ export const planTakeover = Effect.fnUntraced(function* (
   const reason = `a restored ${noun} has taken over the archive`
   if (mark.content !== contentOf(timeline)) {
     if (mark.isAutomatic && physicalMsOf(last.to) - physicalMsOf(mark.endTs) <= overlapMsMax) {
-      const lacking = `without the changes that the old one has sent after ${timeText(physicalMsOf(mark.target))}`
+      const lacking = `without the changes that the old one has sent after ${timeText(dateOf(last, mark.target))}`
       return { type: "gap", reason: `${reason}, ${lacking}` }
     }
     return {

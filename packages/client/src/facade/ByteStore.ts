@@ -54,6 +54,11 @@ export interface KvSnapshot {
   /** The timestamp of the data, for `snapshot({ timestamp })` of this or another client. */
   timestamp(): Promise<bigint>
   /**
+   * How many milliseconds the database's time is ahead of its system clock, which has then been set back. Ask after
+   * `timestamp`. Only the result of `snapshot` has it.
+   */
+  leadMs?(): Promise<number>
+  /**
    * Protects the snapshot's versions from garbage collection until you call `release`. Scans and transactions do not
    * need this call.
    */

@@ -50,6 +50,7 @@ const promisedReads = (snapshot: Snapshot): KvSnapshot => ({
     return scanOf(snapshot.scan(options))
   },
   timestamp: () => run(snapshot.timestamp),
+  leadMs: () => run(snapshot.leadMs ?? Effect.succeed(0)),
   hold: () => snapshot.hold?.() ?? noHold
 })
 

@@ -12,7 +12,8 @@ export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
   "pdpb.ReportMinResolvedTsRequest": ["gc"],
   "pdpb.ReportMinResolvedTsResponse": ["gc"],
   "pdpb.StoreHeartbeatResponse": ["token_time_ms"],
-  "pdpb.StoreStats": ["run", "health", "cpu"]
+  "pdpb.StoreStats": ["run", "health", "cpu"],
+  "pdpb.TsoResponse": ["lead_ms"]
 }
 
 /** By enum. */

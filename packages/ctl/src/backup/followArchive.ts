@@ -1,6 +1,6 @@
 /** `restore --follow`: shows the lag at intervals. */
 import type { Archive, Followed } from "@reefkv/backup/internal"
-import { physicalMsOf, terminalLine } from "@reefkv/wire"
+import { terminalLine } from "@reefkv/wire"
 import { lagText } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import { backups, openEndpoint } from "../openEndpoint.ts"
@@ -13,8 +13,8 @@ export const followArchive = Effect.fnUntraced(function* (archive: Archive, jobs
   const { followRestore } = yield* backups
   const target = yield* openEndpoint()
   let shown = { atMs: Number.NEGATIVE_INFINITY, text: "" }
-  const show = ({ gap, lagMs, timestamp }: Followed) => {
-    const time = new Date(physicalMsOf(timestamp)).toISOString()
+  const show = ({ dateMs, gap, lagMs, timestamp }: Followed) => {
+    const time = new Date(dateMs).toISOString()
     const state = lagMs === 0 ? "has all of the archive" : `${lagText(lagMs)} behind the archive`
     const text = `following: ${state}, as of ${time}${gap === undefined ? "" : `. The archive has a gap until its next base, because ${gap}`}`
     const atMs = performance.now()

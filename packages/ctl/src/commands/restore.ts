@@ -1,7 +1,7 @@
 /** `restore <folder>`, for a manual backup and for the archive of a continuous one. */
 
 import { plural } from "@reefkv/backup/internal/data"
-import { physicalMsOf, terminalLine } from "@reefkv/wire"
+import { terminalLine } from "@reefkv/wire"
 import { Clock, Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { accessOf, archiveFlags } from "../archiveFlags.ts"
@@ -95,14 +95,14 @@ export const restore = Command.make(
         })
       )
       yield* noteWrite
-      const { baseTimestamp, changes, completeUntil, damaged, keys, leftOut, notes, timestamp } = restored
+      const { baseTimestamp, changes, damaged, dates, keys, leftOut, notes, timestamp } = restored
       const result = {
         folder,
         keys,
-        time: new Date(physicalMsOf(timestamp)).toISOString(),
+        time: new Date(dates.at).toISOString(),
         timestamp: String(timestamp),
         base_timestamp: String(baseTimestamp),
-        complete_until: new Date(physicalMsOf(completeUntil)).toISOString(),
+        complete_until: new Date(dates.completeUntil).toISOString(),
         damaged,
         changes,
         left_out: leftOut,

@@ -1,7 +1,7 @@
 /** `backup verify <folder>`. It needs no cluster and no database. */
 import type { Access } from "@reefkv/backup/internal"
 import { plural } from "@reefkv/backup/internal/data"
-import { physicalMsOf, terminalLine } from "@reefkv/wire"
+import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { progressOf } from "../backup/copying.ts"
 import { showSteps } from "../backup/showSteps.ts"
@@ -12,8 +12,8 @@ import { print } from "../root.ts"
 const timeOf = (ms: number): string => new Date(ms).toISOString()
 
 const verifyManual = Effect.fnUntraced(function* (folder: string, access: Access) {
-  const { files, timestamp } = yield* (yield* backups).verifyManual(folder, access, progressOf("check"))
-  const time = timeOf(physicalMsOf(timestamp))
+  const { dateMs, files } = yield* (yield* backups).verifyManual(folder, access, progressOf("check"))
+  const time = timeOf(dateMs)
   yield* print(
     { folder, intact: true, files, restorable: [{ from: time, until: time }] },
     () => `The manual backup of ${time} is intact: ${plural(files, "file")}`
@@ -26,7 +26,7 @@ export const verifyBackup = Effect.fnUntraced(function* (folder: string, access:
   if (archive === undefined) return yield* verifyManual(folder, access)
   const { bases, changes, objects, problems, ...found } = yield* showSteps((show) => verifyArchive(archive, show))
   const restorable = found.restorable.map(({ from, until }) => ({ from: timeOf(from), until: timeOf(until) }))
-  const gaps = found.gaps.map(({ reason, timestamp }) => ({ after: timeOf(physicalMsOf(timestamp)), reason }))
+  const gaps = found.gaps.map(({ dateMs, reason }) => ({ after: timeOf(dateMs), reason }))
   const intact = problems.length === 0
   const lines = [
     `The archive is ${intact ? "intact" : "damaged"}: ${plural(bases, "base")}, ${plural(objects, "log object")}, ${plural(changes, "change")}`,

@@ -147,7 +147,7 @@ const start = Effect.fnUntraced(function* (
     config,
     meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
     apiVersion,
-    time: makeEmbeddedTime(engine, scheduler.time.nowMs),
+    time: makeEmbeddedTime(engine, scheduler.time.nowMs, !(yield* Effect.orDie(scheduler.client.isBootstrapped))),
     storage: {
       cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs,
       trustsTimestamps: true

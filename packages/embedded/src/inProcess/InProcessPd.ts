@@ -83,6 +83,7 @@ export const makeInProcessPd = (
       else onTimestamp(ts)
     },
     timestamp: () => asked(scheduler.client.timestamp),
+    leadMs: () => Effect.sync(scheduler.time.aheadMs),
     raiseTimestamps: (above) => asked(Effect.as(scheduler.time.raise(above), true)),
     advanceTxnSafePoint: (target) => asked(scheduler.advanceTxnSafePoint(target)),
     gcSafePoint: () => asked(scheduler.client.gcSafePoint),

@@ -1,4 +1,5 @@
 /** Reads the messages, dead letters and schedules of a queue. */
+
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Option, Stream } from "effect"
 import { type KeyPart, packKey, problemOf } from "../key.ts"
@@ -9,7 +10,7 @@ import { msOf } from "../timestamps.ts"
 import { collectionNamed, isQueue } from "./collections.ts"
 import { countMessages, rangeOfState } from "./counts.ts"
 import { progressOf } from "./queueStatus.ts"
-import { firstKeyIn, isIn, isPositionIn, type Paging, type Reads, scanRanges, valueAt } from "./ranges.ts"
+import { firstKeyIn, isIn, isPositionIn, leadOf, type Paging, type Reads, scanRanges, valueAt } from "./ranges.ts"
 import { fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
 import { packedIn } from "./storedRow.ts"
 
@@ -78,7 +79,8 @@ export const messagesIn = (
         return yield* invalidArgument(`the page does not begin at a message of ${queue}`)
       }
       const entries = scanRanges(reads, [rangeOfState(queue, state, nowMs)], paging)
-      return Stream.map(entries, ([key, bytes]) => storedMessage(queue, key, bytes, nowMs))
+      const leadMs = yield* leadOf(reads)
+      return Stream.map(entries, ([key, bytes]) => storedMessage(queue, key, bytes, nowMs, leadMs))
     })
   )
 
@@ -156,7 +158,7 @@ export const messageAt = Effect.fnUntraced(function* (
   const at = Effect.fnUntraced(function* (key: Uint8Array | undefined) {
     if (key === undefined || !ranges.some((range) => isIn(range, key))) return undefined
     const bytes = yield* valueAt(reads, key)
-    const message = bytes && storedMessage(queue, key, bytes, nowMs)
+    const message = bytes && storedMessage(queue, key, bytes, nowMs, yield* leadOf(reads))
     return message?.id === id ? message : undefined
   })
   const unmoved = yield* at(position ?? packedIn(rowsOf(queue), id))

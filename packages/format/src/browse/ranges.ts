@@ -9,11 +9,16 @@ import type { Meaning } from "./typedInput.ts"
 /** The reads of a snapshot or a transaction of `@reefkv/client`. */
 export interface Reads {
   readonly timestamp: Effect.Effect<bigint, KvError>
+  readonly leadMs?: Effect.Effect<number, KvError>
   readonly get: (key: Uint8Array) => Effect.Effect<Uint8Array | undefined, KvError>
   readonly scan: (
     options: Range & { readonly limit?: number; readonly reverse?: boolean; readonly keysOnly?: boolean }
   ) => Stream.Stream<readonly [key: Uint8Array, value: Uint8Array], KvError>
 }
+
+/** Tools show dates, which are the database's time minus this lead. */
+export const leadOf = ({ leadMs = Effect.succeed(0), timestamp }: Reads): Effect.Effect<number, KvError> =>
+  Effect.andThen(timestamp, leadMs)
 
 export interface Paging {
   /** The `position` of the last row of the page before. */

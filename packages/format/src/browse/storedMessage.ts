@@ -84,7 +84,13 @@ const failureIn = ({ causes, failedMs, stack }: Message) => ({
   failedMs: typeof failedMs === "number" ? failedMs : Number.NaN
 })
 
-export const storedMessage = (queue: string, position: Uint8Array, bytes: Uint8Array, nowMs: number): StoredMessage => {
+export const storedMessage = (
+  queue: string,
+  position: Uint8Array,
+  bytes: Uint8Array,
+  nowMs: number,
+  leadMs = 0
+): StoredMessage => {
   const key = queueKeyIn(queue, position)
   const decoded = key && messageIn(bytes)
   const message = decoded ?? { value: bytes, attempts: 0 }
@@ -103,8 +109,8 @@ export const storedMessage = (queue: string, position: Uint8Array, bytes: Uint8A
   }
   if (key !== undefined) {
     const state = stateOf(key, message, nowMs)
-    const dueMs = state === "dead" ? Number.NaN : dueMsOf(key, message)
-    return { ...common, id: messageId(key, message), state, sentMs: msOf(key[2]), dueMs }
+    const dueMs = state === "dead" ? Number.NaN : dueMsOf(key, message) - leadMs
+    return { ...common, id: messageId(key, message), state, sentMs: msOf(key[2]) - leadMs, dueMs }
   }
   const isBefore = (...parts: ReadonlyArray<string | number>) =>
     compareBytes(position, join(rowsOf(queue), packKey(parts))) < 0

@@ -198,6 +198,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     throw error instanceof Thrown ? error.error : error
   }
 
+  const leadMs = Effect.suspend(() => routing.pd.leadMs(runner.nowMs() + settings.timeoutMs))
+
   return {
     transactionAsync,
     transaction: (body, options) =>
@@ -223,6 +225,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       return {
         [directReads]: new DirectReads(runner, () => reads),
         timestamp: timestamp === undefined ? ts.take : Effect.succeed(timestamp),
+        leadMs,
         get: (key) => runner.started(() => reads.get(toKey(key))),
         getAsync: async (key) => reads.getAsync(toKey(key)),
         getNow: (key) => {

@@ -61,6 +61,11 @@ export interface PdClient {
   readonly timestamp: (deadlineMs: number) => Effect.Effect<bigint, KvError>
   /** `timestamp` for the most frequent calls, without a fiber. `onFail`: nothing was found out, so ask `timestamp`. */
   readonly timestampAtOnce: (onTimestamp: (ts: bigint) => void, onFail: () => void) => void
+  /**
+   * How far timestamps are ahead of the scheduler's clock, as of this client's newest timestamp or later. It is 0 if the scheduler
+   * does not tell: it is PD, or of an earlier release.
+   */
+  readonly leadMs: (deadlineMs: number) => Effect.Effect<number, KvError>
   /** Makes all later timestamps greater than `above`. False if the scheduler cannot: it is PD, or of an earlier release. */
   readonly raiseTimestamps: (above: bigint, deadlineMs: number) => Effect.Effect<boolean, KvError>
   /**
@@ -109,6 +114,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
     const before = timestamps
     const defer = (task: () => void) => turns.scheduleTask(task, 0)
     const stream = new TimestampStream(leader.channel, leader.header, fork, defer, attemptMs)
+    stream.leadMs = before?.stream.leadMs ?? 0
     timestamps = { leader, stream }
     const why = "another scheduler is the leader"
     before?.stream.reset(why)
@@ -277,6 +283,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
     clusterId,
     call,
     timestamp,
+    leadMs: () => Effect.sync(() => timestamps?.stream.leadMs ?? 0),
     timestampAtOnce: (onTimestamp, onFail) => {
       const leader = connection.current()
       if (leader === undefined) onFail()

@@ -20,6 +20,8 @@ export interface TimestampTaker {
 }
 
 export class TimestampStream {
+  /** See `PdClient.leadMs`. */
+  leadMs = 0
   private readonly channel: PdChannel
   private readonly header: pdpb.RequestHeader
   private stream: RequestStream<pdpb.TsoRequest> | undefined
@@ -96,13 +98,14 @@ export class TimestampStream {
     return stream
   }
 
-  private onAnswer({ count, timestamp }: pdpb.TsoResponse): void {
+  private onAnswer({ count, leadMs, timestamp }: pdpb.TsoResponse): void {
     const { asked } = this
     if (timestamp === undefined || count !== asked.length) {
       this.reset(`the scheduler gave ${count} timestamps instead of ${asked.length}`)
       return
     }
     this.asked = []
+    this.leadMs = leadMs
     // The reply has the largest timestamp of the batch.
     let ts = composeTimestamp(timestamp.physical, timestamp.logical) - BigInt(count)
     for (const taker of asked) taker.onTimestamp(++ts)

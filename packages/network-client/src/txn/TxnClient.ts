@@ -28,6 +28,11 @@ import type {
  */
 export interface Snapshot {
   readonly timestamp: Effect.Effect<bigint, KvError>
+  /**
+   * How many milliseconds the database's time is ahead of its system clock, which has then been set back. Ask after
+   * `timestamp`. Only the result of `snapshot` has it.
+   */
+  readonly leadMs?: Effect.Effect<number, KvError>
   readonly get: (key: Bytes) => Effect.Effect<Uint8Array | undefined, KvError>
   /** `get` for the most frequent calls. It rejects with KvError. */
   readonly getAsync: (key: Bytes) => Promise<Uint8Array | undefined>

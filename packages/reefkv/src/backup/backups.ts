@@ -19,7 +19,7 @@ import type { Kv, NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { checkOptions, endpointsOf, warnOfArgument, withSecurity } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
-import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
+import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import { codeOf } from "../common/codeOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
@@ -62,8 +62,6 @@ const momentOf = (at: unknown): Moment | undefined => {
     at instanceof Date ? "an invalid Date, or one before 1970" : typeof at === "bigint" ? "out of range" : typeof at
   throw errorIn("restore", `at must be a Date, or a timestamp as a bigint, this is ${found}`)
 }
-
-const dateOf = (timestamp: bigint): Date => new Date(physicalMsOf(timestamp))
 
 const ifAny = (leftOut: ReadonlyArray<string>) => (leftOut.length > 0 ? { leftOut } : {})
 
@@ -112,20 +110,16 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
           return { keys, ...ifAny(left_out) }
         }
         if (progressDir !== undefined) warnOfArgument("restore", "progressDir is not used for a continuous backup")
-        const { completeUntil, damaged, keys, leftOut, rawTimestamp, timestamp } = yield* restoreAt(
-          archive,
-          yield* endpoint,
-          {
-            at,
-            jobs,
-            onProgress: options.onProgress
-          }
-        )
+        const { damaged, dates, keys, leftOut } = yield* restoreAt(archive, yield* endpoint, {
+          at,
+          jobs,
+          onProgress: options.onProgress
+        })
         return {
           keys,
-          at: dateOf(timestamp),
-          rawKeysAt: dateOf(rawTimestamp),
-          completeUntil: dateOf(completeUntil),
+          at: new Date(dates.at),
+          rawKeysAt: new Date(dates.rawKeysAt),
+          completeUntil: new Date(dates.completeUntil),
           ...(damaged.length > 0 && { damaged }),
           ...ifAny(leftOut)
         }

@@ -231,13 +231,13 @@ export class Attempt<Output> {
   ): Promise<void> {
     const { name } = this.worker.queue
     checkSurplus("job.postpone", 2, surplus)
-    const dueMsAt = dueTimeOf(`${name}: the time of postpone`, until)
+    const due = dueTimeOf(`${name}: the time of postpone`, until)
     // A `Database` has `in` too, but would delete the message and write it in two transactions.
     if (tx !== undefined && (typeof tx?.in !== "function" || "transaction" in tx)) {
       throw errorIn(name, "the second argument of postpone must be the tx of db.transaction")
     }
     if (this.refusal !== undefined) throw this.refusal
-    await this.held.postpone(dueMsAt, tx)
+    await this.held.postpone(due, tx)
   }
 
   private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {

@@ -6,6 +6,7 @@
  * `Attempt` decides whether a return is a success.
  */
 
+import type { ByteStore } from "@reefkv/client/facade"
 import {
   hasLane,
   later,
@@ -18,8 +19,10 @@ import {
 } from "@reefkv/format/internal"
 import type { Clock } from "../common/Clock.ts"
 import { errorIn, type KvError } from "../common/errors.ts"
+import { leadOf } from "../common/leadOf.ts"
 import { hasTimeLeft, Renewals } from "../common/Renewals.ts"
 import { makeSequence } from "../common/sequence.ts"
+import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
 import type { Messages, QueueTransaction, Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
@@ -37,6 +40,7 @@ export interface Taken {
 }
 
 export interface Holder {
+  readonly store: ByteStore
   readonly messages: Messages
   readonly leaseMs: number
   readonly clock: Clock
@@ -127,7 +131,7 @@ export class Held {
   }
 
   /** Lets the message wait again without a counted attempt, in a transaction of the program or in one of its own. */
-  async postpone(dueMsAt: (nowMs: number) => number, tx: Pick<QueueTransaction, "in"> | undefined): Promise<void> {
+  async postpone({ atMs, delayMs }: Due, tx: Pick<QueueTransaction, "in"> | undefined): Promise<void> {
     this.isDone = true
     this.isPostponed = true
     const { messages, transaction } = this.holder
@@ -135,14 +139,16 @@ export class Held {
       const own = await this.findOwn(rows)
       if (own === undefined) throw errorIn(messages.name, "the job no longer has its message", "conflict")
       const nowMs = await rows.nowMs()
+      const date = atMs === undefined ? undefined : { atMs, leadMs: await leadOf(this.holder.store) }
       // A message that is due would go into its lane, under another key.
-      const key = queueKeys.waiting(Math.max(nowMs + 1, dueMsAt(nowMs)), this.serial)
+      const key = queueKeys.waiting(Math.max(nowMs + 1, nowMs + delayMs, timeOfDate(date)), this.serial)
       const rest = without(this.taken.message, "isSuspect", "lease")
       const message: Message = { ...rest, hasPlace: true, ...(hasLane(rest) && { isPostponed: true }) }
       await rows.unlink([[own, this.message]])
       // Both begin at once, so a transaction that has not awaited this call cannot commit the delete alone.
       await Promise.all([rows.messages.delete(...own), rows.messages.put(key, message)])
       await rows.put([[key, message]])
+      if (date !== undefined) await noteDate(rows, key, date)
     }
     if (tx !== undefined) return putBack(this.rowsIn(tx))
     return this.inOrder(() => transaction((own) => putBack(new QueueRows(own, messages))))
@@ -192,7 +198,9 @@ export class Held {
 
   /** Makes the message a dead letter. Returns false if another consumer has taken it. */
   kill(message: Message): Promise<boolean> {
-    return this.move((rows) => rows.putDead([this.key, { ...message, hasPlace: true }]))
+    return this.move(async (rows) =>
+      rows.putDead([this.key, { ...message, hasPlace: true }], await leadOf(this.holder.store))
+    )
   }
 
   private renew(options: { timeoutMs?: number } = {}): Promise<boolean> {

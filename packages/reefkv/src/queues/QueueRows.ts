@@ -6,6 +6,7 @@
  */
 import {
   attemptsOf,
+  type GivenDate,
   hasLane,
   type IdClaim,
   isInLane,
@@ -81,6 +82,7 @@ export class QueueRows {
   readonly names: Rows<string>
   readonly deadIds: Rows<true>
   readonly promotions: Rows<true>
+  readonly dates: Rows<GivenDate>
   readonly slots: Rows<Slot>
   readonly timestamp: () => Promise<bigint>
 
@@ -94,6 +96,7 @@ export class QueueRows {
     this.names = table as Rows<string>
     this.deadIds = table as Rows<true>
     this.promotions = table as Rows<true>
+    this.dates = table as Rows<GivenDate>
     this.slots = table as Rows<Slot>
     this.timestamp = () => tx.timestamp()
   }
@@ -180,11 +183,11 @@ export class QueueRows {
   }
 
   /** Writes a dead letter, and frees its id. Its earlier key must be deleted. */
-  async putDead([key, message]: Stored): Promise<void> {
+  async putDead([key, message]: Stored, leadMs: number): Promise<void> {
     const serial = serialOf(key)
     const letter = without(message, "hasPlace", "interrupted", "isSuspect", "lease")
     await this.forget([[key, message]], "dropped")
-    const failedMs = await this.nowMs()
+    const failedMs = (await this.nowMs()) - leadMs
     await this.messages.put(queueKeys.dead(serial), { ...letter, attempts: attemptsOf(message), failedMs })
     if (message.id !== undefined) await this.deadIds.put(queueKeys.deadId(message.id, serial), true)
   }

@@ -60,7 +60,7 @@ export class Queues {
   /** For `db.in(queue)`. */
   access<Input, Output>(queue: Queue<Input, Output>): QueueAccess<Input, Output> {
     const { host } = this
-    const { nextNumber, shapes, snapshot, write } = host
+    const { nextNumber, shapes, snapshot, store, write } = host
     const inOrder: InOrder = (id, call) =>
       id === undefined
         ? this.writes.track("writes", call)
@@ -69,7 +69,7 @@ export class Queues {
             return call()
           })
     return {
-      ...makeWriter(queue, { nextNumber, shapes, write, inOrder }),
+      ...makeWriter(queue, { nextNumber, shapes, store, write, inOrder }),
       ...makeDeadLetters(host, queue, inOrder),
       ...makePausing(host, queue.messages, inOrder),
       ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),
@@ -93,6 +93,7 @@ export class Queues {
     return makeWriter(queue, {
       nextNumber: this.host.nextNumber,
       shapes: this.host.shapes,
+      store: this.host.store,
       write: (body) => {
         intendWrite()
         return body(tx)

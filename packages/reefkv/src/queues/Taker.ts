@@ -2,7 +2,8 @@
  * The transaction of one consumer that deletes the messages of finished jobs and takes the next ones. It also decides what becomes of a
  * message whose lease has ended.
  */
-import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+
+import type { KvTransaction } from "@reefkv/client/facade"
 import {
   attemptsOf,
   dueMsOf,
@@ -22,6 +23,7 @@ import { makeTable } from "../collections/tables/makeTable.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { errorIn } from "../common/errors.ts"
 import type { DatabaseEvent } from "../common/events.ts"
+import { leadOf } from "../common/leadOf.ts"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"
 import { Bookmarks } from "./Bookmarks.ts"
 import { Choice, type Chosen } from "./Choice.ts"
@@ -51,7 +53,6 @@ const promotionAt = (timeMs: number): QueueKey => queueKeys.promote(timeMs, [0n,
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
 
 export interface TakerOptions extends Holder {
-  readonly store: ByteStore
   readonly shapes: Shapes
   readonly attemptsMax: number
   readonly groupConcurrency: number | undefined
@@ -249,7 +250,7 @@ export class Taker {
         events.push({ type: "job-failed", ...failure })
         if (after.attempts >= attemptsMax) {
           events.push({ type: "job-dead", ...failure })
-          await rows.putDead([key, after])
+          await rows.putDead([key, after], await leadOf(this.options.store))
           continue
         }
       }

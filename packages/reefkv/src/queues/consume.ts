@@ -92,8 +92,8 @@ export const consume = <Input, Output>(
   const stopped = AbortSignal.any([stopping.signal, closing, ...(options.signal === undefined ? [] : [options.signal])])
   const changes = new QueueWatch(store, name, clock)
   const failed = (work: string, error: unknown): void => reportFailure(host, `${work} ${name}`, error)
-  const holder = { ...limits, messages, clock, transaction, failed }
-  const taker = new Taker({ ...holder, processed, shapes, store, version: migrations.length })
+  const holder = { ...limits, messages, clock, store, transaction, failed }
+  const taker = new Taker({ ...holder, processed, shapes, version: migrations.length })
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
   const acknowledger = new Acknowledger((key) => {

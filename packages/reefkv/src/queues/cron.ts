@@ -80,6 +80,10 @@ export const dueOccurrences = (nextAfter: NextAfter, firstMs: number, nowMs: num
   return { due, nextMs }
 }
 
+/** True if the clock was set back since `firstMs` became the next occurrence. A small step is waited out, so nothing runs twice. */
+export const isSetBack = (nextAfter: NextAfter, firstMs: number, nowMs: number): boolean =>
+  firstMs > nowMs + lateMsMax && nextAfter(nowMs + lateMsMax) < firstMs
+
 /** A binary search, because a year without a process can have millions of occurrences. */
 const latestUntil = (nextAfter: NextAfter, firstMs: number, nowMs: number): number => {
   let latestMs = firstMs

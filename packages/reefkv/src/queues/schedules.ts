@@ -1,14 +1,16 @@
 /**
  * Jobs that repeat. A schedule stores its first occurrence that was not sent. The transaction that sends it also advances the schedule, so
- * of all processes that try, one commits. timers.ts starts these transactions.
+ * of all processes that try, one commits. timers.ts starts these transactions. Occurrences are dates, so a schedule follows the
+ * system clock of the database, also backwards.
  */
 
 import { checkOptions } from "@reefkv/client/internal"
 import { allSchedules, queueKeys, type Schedule, type Serial, scheduleNameOf, shown } from "@reefkv/format/internal"
 import { terminalLine } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
+import { leadOf } from "../common/leadOf.ts"
 import { isEqual } from "../schemas/compare.ts"
-import { dueOccurrences, type NextAfter, parseCron } from "./cron.ts"
+import { dueOccurrences, isSetBack, type NextAfter, parseCron } from "./cron.ts"
 import { doubtsOf } from "./cronDoubts.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import type { QueueHost } from "./QueueHost.ts"
@@ -59,6 +61,9 @@ export interface ScheduleHost extends QueueHost {
   readonly nextNumber: () => number
 }
 
+/** A schedule remembers this many steps back of the clock. */
+const rewindsMax = 4
+
 const whereOf = (queue: string, name: string): string => `${queue}: the schedule ${shown(name)}`
 
 const nextRuns = (nextAfter: NextAfter, nowMs: number): string => {
@@ -96,13 +101,15 @@ export const makeSchedules = <Input, Output>(
         const isSameTime = before?.cron === cron && before.timeZone === timeZone
         // What is due by the old expression is not lost.
         if (!isSameTime) before = await sendDue(host, queue.name, rows, name)
-        const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(await rows.nowMs())
+        const dateMs = (await rows.nowMs()) - (await leadOf(host.store))
+        const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(dateMs)
         const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
         const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
-        const schedule = { ...stored, ...lane, ...ofOverlap, cron, timeZone, nextMs, serial }
+        const ofClock = isSameTime && before?.rewoundMs && { rewoundMs: before.rewoundMs }
+        const schedule = { ...stored, ...lane, ...ofOverlap, ...ofClock, cron, timeZone, nextMs, serial }
         // Programs repeat their schedules at each start, and a write of a standby would take the archive.
         if (host.isStandby?.() !== true || !isEqual(before, schedule)) await replace(rows, name, before, schedule)
-        return rows.nowMs()
+        return dateMs
       })
       const doubts = doubtsOf({ cron, timeZone }, nowMs)
       if (doubts.length === 0) return
@@ -139,20 +146,35 @@ export const makeSchedules = <Input, Output>(
 
 /** Sends the occurrences of a schedule that are due, and advances it. Returns the schedule as it is stored afterwards. */
 export const sendDue = async (
-  { nextNumber }: ScheduleHost,
+  { nextNumber, store }: ScheduleHost,
   queue: string,
   rows: QueueRows,
   name: string
 ): Promise<Schedule | undefined> => {
   const schedule = await rows.schedules.get(...queueKeys.schedule(name))
   const nowMs = await rows.nowMs()
-  if (schedule === undefined || schedule.nextMs > nowMs) return schedule
-  const { due, nextMs } = dueOccurrences(await parseCron(whereOf(queue, name), schedule), schedule.nextMs, nowMs)
+  const leadMs = await leadOf(store)
+  if (schedule === undefined || (leadMs === 0 && schedule.nextMs > nowMs)) return schedule
+  const dateMs = nowMs - leadMs
+  const nextAfter = await parseCron(whereOf(queue, name), schedule)
+  const { rewoundMs = [] } = schedule
+  if (isSetBack(nextAfter, schedule.nextMs, dateMs)) {
+    const rewound = {
+      ...schedule,
+      nextMs: nextAfter(dateMs),
+      rewoundMs: [...rewoundMs, schedule.nextMs].slice(-rewindsMax)
+    }
+    await replace(rows, name, schedule, rewound)
+    return rewound
+  }
+  if (schedule.nextMs > dateMs) return schedule
+  const { due, nextMs } = dueOccurrences(nextAfter, schedule.nextMs, dateMs)
+  const unsent = rewoundMs.length === 0 ? due : due.filter((atMs) => !rewoundMs.includes(nextAfter(atMs)))
   const { value, version } = schedule
   const message = { value, ...(version === undefined ? {} : { version }), ...laneFields(queue, schedule), attempts: 0 }
   const sent = await rows.timestamp()
   let { last } = schedule
-  for (const atMs of await withoutOverlap(rows, schedule, due)) {
+  for (const atMs of await withoutOverlap(rows, schedule, unsent)) {
     last = [sent, nextNumber()]
     // Each has a place, because a later `repeat` can turn `overlap` on while it runs.
     await rows.add(queueKeys.waiting(nowMs, last), { ...message, occurrence: { name, atMs } })

@@ -1,5 +1,6 @@
 /** Sends messages and cancels them, in a transaction of the program or in one of their own. */
 
+import type { ByteStore } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import {
   generatedId,
@@ -15,7 +16,9 @@ import {
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
+import { leadOf } from "../common/leadOf.ts"
 import { freshIn } from "../schemas/rewritten.ts"
+import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { callingJobSerial } from "./jobContext.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
@@ -25,7 +28,7 @@ import { retryMsMax } from "./retries.ts"
 export interface SendOptions extends LaneOptions {
   /** How long the message is hidden from consumers, such as `"10s"`. */
   readonly delay?: Duration
-  /** The time at which the message becomes due, by the database's clock. A time in the past means now. */
+  /** The time at which the message becomes due, by the system clock of the database. A time in the past means now. */
   readonly at?: Date
   /**
    * An id that prevents duplicates, of at most 512 bytes. While a message with this id waits or runs, `send` only
@@ -58,6 +61,7 @@ export interface QueueWriter<Input> extends QueueSender<Input> {
 export type InOrder = <A>(id: string | undefined, call: () => Promise<A>) => Promise<A>
 
 export interface SenderHost {
+  readonly store: ByteStore
   readonly shapes: Shapes
   readonly write: Transact
   readonly inOrder: InOrder
@@ -73,7 +77,7 @@ const keysAtOnce = 4_096
 
 export const makeWriter = <Input, Output>(
   queue: Queue<Input, Output>,
-  { inOrder, nextNumber, shapes, write }: SenderHost
+  { inOrder, nextNumber, shapes, store, write }: SenderHost
 ): QueueWriter<Input> => ({
   send: async (value, options = {}) => {
     const { atMs, delayMs, fields } = checked(queue.name, options)
@@ -87,8 +91,9 @@ export const makeWriter = <Input, Output>(
       write(async (tx) => {
         const serial: Serial = [await tx.timestamp(), number]
         const sentMs = msOf(serial[0])
+        const date = atMs === undefined ? undefined : { atMs, leadMs: await leadOf(store) }
         // Consumers do not look far into the past.
-        const key = queueKeys.waiting(Math.max(sentMs + delayMs, atMs), serial)
+        const key = queueKeys.waiting(Math.max(sentMs + delayMs, timeOfDate(date)), serial)
         if (id === undefined && key[1] === sentMs && !hasLane(message)) {
           await tx.in(queue.messages).put(key, message)
           return generatedId(serial)
@@ -97,6 +102,7 @@ export const makeWriter = <Input, Output>(
         const passed = id === undefined || caller === undefined ? undefined : await rows.passOn(id, caller)
         if (id !== undefined && passed === undefined && (await rows.isInUse(id))) return id
         await rows.add(key, { ...(passed?.keepMs && { keepMs: passed.keepMs }), ...message }, passed?.earlier)
+        if (date !== undefined) await noteDate(rows, key, date)
         return id ?? generatedId(serial)
       })
     return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }))
@@ -156,12 +162,12 @@ const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | 
 /** `instanceof` would refuse the dates of a test runner's sandbox. */
 const isDate = (value: unknown): value is Date => Object.prototype.toString.call(value) === "[object Date]"
 
-/** Checks a delay or a time. The result tells when the message is due, from the time of the database. */
-export const dueTimeOf = (option: string, until: Duration | Date): ((nowMs: number) => number) => {
-  const atMs = isDate(until) ? Number(until) : 0
+/** Checks a delay or a date. */
+export const dueTimeOf = (option: string, until: Duration | Date): Due => {
+  const atMs = isDate(until) ? Number(until) : undefined
   if (Number.isNaN(atMs)) throw errorIn(option, "this is an invalid Date")
   const delayMs = isDate(until) ? 0 : millisOf(option, until, 0)
-  return (nowMs) => Math.max(nowMs + delayMs, atMs)
+  return { atMs, delayMs }
 }
 
 const checked = (name: string, options: SendOptions) => {
@@ -177,5 +183,5 @@ const checked = (name: string, options: SendOptions) => {
     ...(id === undefined ? {} : { id }),
     ...(keepId === undefined ? {} : { keepMs: millisOf(`${name}: keepId`, keepId) })
   }
-  return { atMs: at === undefined ? 0 : atMs, delayMs: millisOf(`${name}: delay`, delay ?? "0s", 0), fields }
+  return { atMs: at === undefined ? undefined : atMs, delayMs: millisOf(`${name}: delay`, delay ?? "0s", 0), fields }
 }

@@ -1,5 +1,7 @@
 /** Deletes the rows of a queue that lead to no message. No call depends on it; it only gives back space. */
+
 import { generatedId, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import { followDates } from "./givenDates.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
 import { movedMsMax, QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
@@ -35,6 +37,7 @@ export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSi
         const from: From = kept
         kept = await step((rows) => deleteKeptIds(rows, from))
       }
+      await followDates(host, messages, "due", signal)
       const firstSlot: From = slots
       slots = await step<From>((rows) => deleteEndedSlots(rows, firstSlot))
       // Most places belong to a message, so the next page is read only at the next interval, unless this one had some to delete.

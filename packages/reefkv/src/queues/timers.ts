@@ -1,9 +1,12 @@
-/** Sends the occurrences of a queue's schedules when they are due. */
+/** Sends the occurrences of a queue's schedules when they are due, and lets its dates follow a clock that is set. */
+
 import { msOf, type QueueKey } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Alarm } from "../common/Alarm.ts"
 import { deferredMs } from "../common/Background.ts"
+import { leadOf } from "../common/leadOf.ts"
 import { overlapMs } from "./Bookmarks.ts"
+import { followDates } from "./givenDates.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
@@ -30,6 +33,8 @@ export const sendOccurrences = async (
   let lookedAtAllMs = Number.NEGATIVE_INFINITY
   /** A scan passes the remains of deleted timers, so it begins at the very first one only at intervals. */
   let fromMs = 0
+  /** The lead to which all dates of the queue were last adjusted. */
+  let followedLeadMs: number | undefined
 
   const send = (name: string): Promise<boolean> =>
     host
@@ -47,9 +52,15 @@ export const sendOccurrences = async (
   const step = async (): Promise<number> => {
     const snapshot = host.snapshot()
     const table = snapshot.in(names)
-    const nowMs = msOf(await snapshot.timestamp())
+    const timestamp = await snapshot.timestamp()
     const startMs = clock.nowMs()
-    const looksAtAll = nowMs - lookedAtAllMs > overlapMs
+    const leadMs = await leadOf(host.store)
+    const nowMs = msOf(timestamp) - leadMs
+    const isNewLead = leadMs !== followedLeadMs
+    // After a step back of the clock, any schedule can be too far ahead.
+    const untilMs = isNewLead && leadMs > 0 ? Number.POSITIVE_INFINITY : nowMs
+    let hasFailed = false
+    const looksAtAll = isNewLead || nowMs - lookedAtAllMs > overlapMs
     let from: [string, number] | QueueKey = ["timer", looksAtAll ? 0 : fromMs]
     let firstFailedMs = nowMs
     let next: QueueKey | undefined
@@ -58,19 +69,25 @@ export const sendOccurrences = async (
       const page: Array<readonly [QueueKey, string]> = await table
         .list({ from, to: ["timer", Number.POSITIVE_INFINITY], limit: pageRows + 1 })
         .toArray()
-      const due = page.slice(0, pageRows).filter(([[, atMs]]) => atMs <= nowMs)
+      const due = page.slice(0, pageRows).filter(([[, atMs]]) => atMs <= untilMs)
       if (due.length > 0 && host.background.isDeferred()) return deferredMs
       await Promise.all(
         due.map(async ([[, atMs], name]) => {
           if (await send(name)) hasSent = true
+          else if (atMs > nowMs) hasFailed = true
           else firstFailedMs = Math.min(firstFailedMs, atMs)
         })
       )
       next = page[due.length]?.[0]
       from = next ?? from
-    } while (next !== undefined && next[1] <= nowMs && !signal.aborted)
+    } while (next !== undefined && next[1] <= untilMs && !signal.aborted)
     fromMs = firstFailedMs - overlapMs
     if (looksAtAll) lookedAtAllMs = nowMs
+    if (isNewLead && !host.background.isDeferred()) {
+      await followDates(host, messages, "all", signal)
+      if (hasFailed) return lookAgainMs
+      followedLeadMs = leadMs
+    }
     // The snapshot does not have the new times of those schedules.
     if (hasSent) return 0
     return (next?.[1] ?? Number.POSITIVE_INFINITY) - nowMs - (clock.nowMs() - startMs)

@@ -42,6 +42,7 @@ const pagesOf = async function* (
   const prefix = rowsOf(name)
   for (let range: Range | undefined = tuplesWith(prefix); range !== undefined; ) {
     const { rest, rows } = await readPage(snapshot, range, size)
+    const leadMs = (await snapshot.leadMs?.()) ?? 0
     const page: Array<ExportedRow> = []
     for (const [stored, row] of rows) {
       if (await hasExpired(stored, row, snapshot)) continue
@@ -55,7 +56,7 @@ const pagesOf = async function* (
           key,
           value,
           digests,
-          expiresMs: row.expiresMs,
+          expiresMs: row.expiresMs - leadMs,
           version: definition?.migrations.length ?? row.version
         })
       } catch (error) {

@@ -1,4 +1,5 @@
 /** Stores the rows of a file in their order. After a bad row, exactly the rows before it are stored. */
+
 import type { ImportOptions, RowStore } from "@reefkv/ctl/internal"
 import { copyOf, msOf } from "@reefkv/format"
 import { TextError } from "@reefkv/wire"
@@ -9,6 +10,7 @@ import { Shapes } from "../collections/shapes/shapes.ts"
 import { realClock } from "../common/Clock.ts"
 import { CollectionError, KvError } from "../common/errors.ts"
 import { makeWarn } from "../common/events.ts"
+import { leadOf } from "../common/leadOf.ts"
 import { type Database, makeDatabase } from "../database/Database.ts"
 import { clusterLeaseMs, embeddedLeaseMs } from "../open/open.ts"
 import { BadInput, type Entry, type FileRow } from "./FileRow.ts"
@@ -51,7 +53,10 @@ export const importRows = async (
     const writer = new StoredWriter({ store, shapes, name, definition, overwrite })
     const lacksIndexes =
       shape !== undefined && definition !== undefined && !isComplete(shape, await demandsOf(definition))
-    await new Import(db, definition, writer, new SerialIds(store, name, definition), options, lacksIndexes).run(entries)
+    await new Import(db, definition, writer, new SerialIds(store, name, definition), options, lacksIndexes).run(
+      entries,
+      await leadOf(store)
+    )
   } finally {
     await db.close()
   }
@@ -86,11 +91,12 @@ class Import {
     this.lacksIndexes = lacksIndexes
   }
 
-  async run(entries: AsyncIterable<Entry>): Promise<void> {
+  /** The file has dates, which `leadMs` turns into the database's time. */
+  async run(entries: AsyncIterable<Entry>, leadMs: number): Promise<void> {
     let isFirst = true
     try {
       for await (const entry of entries) {
-        if (entry.line >= this.options.fromLine) await this.add(entry)
+        if (entry.line >= this.options.fromLine) await this.add(entry, leadMs)
         else if (isFirst) this.noteSkipped(entry)
         isFirst = false
       }
@@ -117,10 +123,11 @@ class Import {
     }
   }
 
-  private async add({ chars, line, read }: Entry): Promise<void> {
+  private async add({ chars, line, read }: Entry, leadMs: number): Promise<void> {
     let row: FileRow
     try {
       row = read()
+      if (leadMs !== 0) row = { ...row, expiresMs: row.expiresMs + leadMs }
       this.noteSource(row)
     } catch (error) {
       return this.stopAt(line, error)

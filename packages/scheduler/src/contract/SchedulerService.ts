@@ -179,6 +179,8 @@ export interface SchedulerServiceShape extends Records {
   tso(count: number): Effect.Effect<Timestamp, SchedulerError>
   /** `tso` for callers in the same process, without an Effect. Undefined if it would have to wait, or would fail. */
   tsoUnsafe(count: number): Timestamp | undefined
+  /** How far the time of timestamps is ahead of the wall clock. */
+  leadMs?(): number
   /** Moves the time ahead, so that all later timestamps are greater than `above`. A restore needs this. */
   raiseTimestamps?(above: bigint): Effect.Effect<void, SchedulerError>
 

@@ -40,6 +40,8 @@ export interface SavedTime {
   readonly atMs: number
   /** How far it was ahead of the wall clock; negative if it was behind. */
   readonly aheadMs: number
+  /** The sum of all stops and steps that the time has followed (time/resume.ts). Releases up to 0.5 do not save it. */
+  readonly skippedMs?: number
 }
 
 export type Command =
@@ -321,9 +323,11 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
   const savedTime = (): SavedTime | undefined => {
     const value = getText("time")
     if (value === undefined) return undefined
-    const { aheadMs, atMs, untilMs } = JSON.parse(value)
+    const { aheadMs, atMs, skippedMs, untilMs } = JSON.parse(value)
     if (![aheadMs, atMs, untilMs].every(Number.isFinite)) throw new Error(`${prefix}time holds ${value}, not a time`)
-    return untilMs === getNumber("tso-window") ? { atMs, aheadMs } : undefined
+    return untilMs === getNumber("tso-window")
+      ? { atMs, aheadMs, ...(Number.isFinite(skippedMs) && { skippedMs }) }
+      : undefined
   }
   const holds = (kind: GcHoldKind): ReadonlyArray<GcHold> => {
     const found: Array<GcHold> = []

@@ -16,19 +16,16 @@ export const MachineTime = Context.Reference<MachineTimeService>("@reefkv/schedu
 
 /** Some systems count their uptime in whole seconds. */
 const uptimeErrorMs = 1_500
-/** 2020-01-01. A machine without a battery for its clock starts in 1970, and learns the time from the network. */
-const earliestSetMs = 1_577_836_800_000
 /** A real clock advances within this time, also on Windows. */
 const tickMsMax = 20
 /** Ends the wait for a tick if the monotonic clock stands still too. */
 const readingsMax = 500_000
 
 /**
- * `elapsedOf` for a real machine. `uptimeSeconds` is `uptime` of `node:os`. It explains three kinds of steps, which therefore
+ * `elapsedOf` for a real machine. `uptimeSeconds` is `uptime` of `node:os`. It explains two kinds of steps, which therefore
  * count in full and without a warning:
  *
  * - The machine was suspended. Its uptime includes that time; the monotonic clock of Linux does not.
- * - The clock is set for the first time.
  * - The clock stands still. Then a test has set it, with `setSystemTime` or fake timers, to let time pass.
  */
 export const elapsedOnMachine = (clock: Clock.Clock, uptimeSeconds: () => number): MachineTimeService["elapsedOf"] => {
@@ -37,7 +34,7 @@ export const elapsedOnMachine = (clock: Clock.Clock, uptimeSeconds: () => number
   return (stepMs) => {
     const sleptMs = suspendedMs() - suspendedBeforeMs
     suspendedBeforeMs += sleptMs
-    if (clock.currentTimeMillisUnsafe() - stepMs < earliestSetMs || standsStill(clock)) return stepMs
+    if (standsStill(clock)) return stepMs
     if (sleptMs < uptimeErrorMs) return 0
     return Math.abs(stepMs - sleptMs) < uptimeErrorMs ? stepMs : sleptMs
   }

@@ -1,19 +1,19 @@
 /**
  * A time in Unix milliseconds in which differences are elapsed time. It shows a reference, usually the wall clock, as long as
- * that runs evenly. Of a step of the reference it follows the part that `elapsedOf` returns, and closes the remaining gap slowly.
+ * that runs evenly. Of a step of the reference it follows the part that `elapsedOf` returns. The rest becomes a gap.
  */
 import type { Clock } from "effect"
 
 /** Smaller steps and gaps are noise of reading two clocks. They are followed. */
 export const noiseMs = 100
-/** While there is a gap, time runs faster or slower by this share. So an hour is made up in about four days. */
-export const catchUpRate = 0.01
 
 export interface SteadyClockOptions {
   readonly clock: Clock.Clock
   readonly referenceMs: () => number
   /** How far this time is ahead of the reference at the start; negative if it is behind. */
   readonly aheadMs: number
+  /** While there is a gap, this time runs faster or slower by this share. */
+  readonly catchUpRate: number
   /** The reference has moved by `stepMs` more than the monotonic clock. Returns the part of that which is elapsed time. */
   readonly elapsedOf: (stepMs: number) => number
 }
@@ -45,7 +45,7 @@ export class SteadyClock {
 
   /** Reads the reference again. */
   read(): void {
-    const { clock, elapsedOf } = this.options
+    const { catchUpRate, clock, elapsedOf } = this.options
     const referenceMs = this.options.referenceMs()
     const monotonicMs = monotonicMsOf(clock)
     const elapsedMs = monotonicMs - this.monotonicMs

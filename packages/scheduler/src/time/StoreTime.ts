@@ -20,6 +20,8 @@ const askEveryMs = 10_000
 /** A timestamp that took longer says too little about the present. */
 const answerMsMax = 1_000
 const saveEveryMs = 60_000
+/** A gap of an hour to the scheduler is made up in about four days. */
+const catchUpRate = 0.01
 
 /** Stored as JSON. */
 interface TimeRecord {
@@ -52,15 +54,20 @@ const recordOf = (time: SteadyClock, clock: Clock.Clock): TimeRecord => {
 /** A missing record only makes the store's time late. A disk that fails stops the store at its next write. */
 const logUnsaved = (error: EngineError) => Effect.logWarning(`the store's time was not saved: ${error.message}`)
 
-/** Returns the time in Unix milliseconds. `schedulerMs` is the time of a scheduler in this process. */
+/**
+ * Returns the time in Unix milliseconds. `schedulerMs` is the time of a scheduler in this process. `isNew`: the store has never
+ * run, so any keys are those of a restore, and expire by the scheduler's time.
+ */
 export const makeEmbeddedTime = Effect.fnUntraced(function* (
   engine: EngineService,
-  schedulerMs: () => number
+  schedulerMs: () => number,
+  isNew = false
 ): Effect.fn.Return<() => number, never, Scope.Scope> {
   const clock = yield* Clock.Clock
   const record = yield* readRecord(engine)
-  const aheadMs = record?.aheadOfSchedulerMs ?? Math.min(0, clock.currentTimeMillisUnsafe() - schedulerMs())
-  const time = new SteadyClock({ clock, referenceMs: schedulerMs, aheadMs, elapsedOf: (stepMs) => stepMs })
+  const aheadMs =
+    record?.aheadOfSchedulerMs ?? (isNew ? 0 : Math.min(0, clock.currentTimeMillisUnsafe() - schedulerMs()))
+  const time = new SteadyClock({ clock, referenceMs: schedulerMs, aheadMs, catchUpRate, elapsedOf: (stepMs) => stepMs })
   const save = Effect.suspend(() => Effect.catch(writeRecord(engine, recordOf(time, clock), false), logUnsaved))
   if (record === undefined) yield* save
   if (aheadMs !== 0) {
@@ -92,6 +99,7 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
     clock,
     referenceMs: schedulerMs,
     aheadMs: saved.aheadOfSchedulerMs,
+    catchUpRate,
     // Answers differ by their delay. A first answer that differs more means that one of the two clocks was set during the
     // stop: this one if it is before the record, and otherwise the earlier time counts.
     elapsedOf: (stepMs) =>

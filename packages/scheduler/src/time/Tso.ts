@@ -3,13 +3,14 @@
  * clock jumps and restarts. TTLs, delays and leases are differences of timestamps, so `physical` advances by elapsed time.
  *
  * - Clock set: `physical` is the time of a SteadyClock. It follows a step forward (Steps.ts), and runs on after a step back.
+ *   It then keeps its *lead* over the wall clock, and a date is `physical` minus that lead.
  * - Restart: a timestamp is allocated only if it is below a limit on disk, and after a restart new ones start at this limit.
  *   `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the limit;
  *   starting there at once would shorten every TTL by the rest of the window.
  * - The window below the limit grows with the age of the process. So one that crashes again and again waits little.
  * - When half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the disk.
  * - Idle store: background work that needs no present time uses `nextSaved`, which stays below the limit and so writes nothing.
- * - Restore: `raise` moves the time ahead in one step. From there it approaches the wall clock like any other gap.
+ * - Restore: `raise` moves the time ahead in one step. That adds to the lead.
  * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
  */
 import { physicalMsOf } from "@reefkv/wire"
@@ -20,7 +21,7 @@ import { gapAdvice, gapText, notableGapMs, stepText } from "./gap.ts"
 import { MachineTime } from "./MachineTime.ts"
 import { resume, stopUnknownText } from "./resume.ts"
 import { monotonicMsOf, SteadyClock } from "./SteadyClock.ts"
-import { Steps } from "./Steps.ts"
+import { Steps, settleMs } from "./Steps.ts"
 
 /** `physical` in Unix milliseconds, `logical` below 2^18. As one number: `physical << 18 | logical`. */
 export interface Timestamp {
@@ -56,8 +57,10 @@ export interface Tso {
   settledMs(): number
   /** The physical part of a timestamp that is allocated now. */
   physicalMs(): number
-  /** How far the time is ahead of the wall clock; negative if it is behind. */
+  /** The lead: how far the time is ahead of the wall clock. It changes only in steps. */
   aheadMs(): number
+  /** The lead if it has grown within `settleMs`, and otherwise 0. An old lead is no problem. */
+  newAheadMs(): number
   /** Waits until the time has reached the limit of the last run. */
   readonly ready: Effect.Effect<void>
   /** Saves and reports a jump of the clock. `next` does that too. */
@@ -79,13 +82,23 @@ export const makeTso = Effect.fnUntraced(function* (
   const wallMs = () => clock.currentTimeMillisUnsafe()
   const resumed = resume(persisted, wallMs(), Math.max(oldWindowMs, saveAheadMs()))
   const steps = new Steps(clock, elapsedOf)
+  let { skippedMs } = resumed
   const time: SteadyClock = new SteadyClock({
     clock,
     referenceMs: wallMs,
     aheadMs: resumed.aheadMs,
-    elapsedOf: (stepMs) => steps.elapsedOf(stepMs, time.aheadMs)
+    catchUpRate: 0,
+    elapsedOf: (stepMs) => {
+      const elapsedMs = steps.elapsedOf(stepMs, time.aheadMs)
+      skippedMs += elapsedMs
+      return elapsedMs
+    }
   })
   const nowMs = (): number => Math.floor(time.nowMs())
+  const aheadMs = (): number => {
+    time.nowMs()
+    return Math.round(time.aheadMs)
+  }
   const startedMs = monotonicMsOf(clock)
   const startLimit = persisted.tsoWindowMs
   let physical = startLimit
@@ -95,7 +108,8 @@ export const makeTso = Effect.fnUntraced(function* (
   let saveFromMs = startLimit
   const isHalfUsed = Latch.makeUnsafe(false)
   let savedAheadMs = persisted.time?.aheadMs ?? 0
-  let warnedAheadMs = 0
+  let warnedAheadMs = Math.max(0, savedAheadMs)
+  let warnedAtMs = Number.NEGATIVE_INFINITY
   // After `close` the limit is one millisecond ahead, which is not worth a wait.
   let isEarly = startLimit - nowMs() > 1
   let isClosed = false
@@ -103,11 +117,14 @@ export const makeTso = Effect.fnUntraced(function* (
 
   const isGapUnsaved = (): boolean => Math.abs(time.aheadMs - savedAheadMs) > unsavedGapMsMax
 
+  const hasLeadGrown = (): boolean => aheadMs() - warnedAheadMs >= notableGapMs
+
   const warnOfGap = Effect.suspend(() => {
-    const { aheadMs } = time
-    const hasGrown = Math.abs(aheadMs) - Math.abs(warnedAheadMs) >= notableGapMs
-    if (hasGrown || Math.abs(aheadMs) < Math.abs(warnedAheadMs)) warnedAheadMs = aheadMs
-    return hasGrown ? warn(`the store's time is ${gapText(aheadMs)} the clock. ${gapAdvice}`) : Effect.void
+    warnedAheadMs = Math.min(warnedAheadMs, aheadMs())
+    if (!hasLeadGrown()) return Effect.void
+    warnedAheadMs = aheadMs()
+    warnedAtMs = monotonicMsOf(clock)
+    return warn(`the store's time is ${gapText(warnedAheadMs)} the clock. ${gapAdvice}`)
   })
 
   const warnOfStep = Effect.suspend(() => {
@@ -116,7 +133,11 @@ export const makeTso = Effect.fnUntraced(function* (
   })
 
   const limitAt = (untilMs: number) =>
-    ({ type: "tsoWindow", untilMs, time: { atMs: nowMs(), aheadMs: Math.round(time.aheadMs) } }) as const
+    ({
+      type: "tsoWindow",
+      untilMs,
+      time: { atMs: nowMs(), aheadMs: Math.round(time.aheadMs), skippedMs: Math.round(skippedMs) }
+    }) as const
 
   const save = Effect.fnUntraced(function* () {
     if (isClosed || (physical < saveFromMs && !isGapUnsaved())) return
@@ -185,8 +206,9 @@ export const makeTso = Effect.fnUntraced(function* (
     if (isClosed) return yield* schedulerError("unavailable", "the scheduler is closed")
     if (toMs > physical) {
       // The time moves too. If only `physical` did, timestamps would stand still, and no lock would expire.
-      const skippedMs = Math.max(0, toMs - nowMs())
-      time.aheadMs += skippedMs
+      const raisedMs = Math.max(0, toMs - nowMs())
+      time.aheadMs += raisedMs
+      skippedMs += raisedMs
       physical = toMs
       logical = 0
     }
@@ -203,7 +225,8 @@ export const makeTso = Effect.fnUntraced(function* (
     nowMs,
     settledMs: () => nowMs() - Math.ceil(steps.unsettledMs()),
     physicalMs: () => Math.max(physical, nowMs()),
-    aheadMs: () => nowMs() - Math.floor(wallMs()),
+    aheadMs,
+    newAheadMs: () => (hasLeadGrown() || monotonicMsOf(clock) - warnedAtMs < settleMs ? aheadMs() : 0),
     ready,
     saveEarly,
     checkClock: Effect.suspend(() => {

@@ -1,6 +1,5 @@
 /** What is reported about a gap between two times. */
 import { duration } from "../common/words.ts"
-import { catchUpRate } from "./SteadyClock.ts"
 
 /** Smaller gaps are not worth a warning. */
 export const notableGapMs = 2_000
@@ -12,4 +11,5 @@ export const gapText = (aheadMs: number): string =>
 export const stepText = (skippedMs: number): string =>
   `the clock has stepped forward by ${duration(skippedMs)}, as after a pause of the machine. That time counts for TTLs, delays and leases.`
 
-export const gapAdvice = `Check the clock. TTLs, delays and leases keep their length within ${catchUpRate * 100} %, while the time approaches the clock. Until then the dates of jobs, schedules and restores are off by the gap.`
+export const gapAdvice =
+  "Check the clock. If it is right, nothing needs to be done: dates follow the clock, and TTLs, delays and leases keep their length."

@@ -1,14 +1,24 @@
 /**
- * The time at which a scheduler goes on after a restart. Only the wall clock can say how long it was stopped. Where that is in
- * doubt the earlier time is chosen: a TTL that ends late loses no data.
+ * The time at which a scheduler goes on after a restart. Only the wall clock can say how long it was stopped. While the time is
+ * ahead of that clock, a stop looks like a correction of the clock, and a correction must not count:
+ *
+ * - If the clock has reached the time, the lead is gone.
+ * - A lead within the skipped time comes from a clock that was ahead, or from a restore. The stop counts.
+ * - A greater lead means that the clock has lost measured time, as after a boot in 1970. Only a quick restart counts, because a TTL
+ *   that ends late loses no data.
  */
 import type { Persisted } from "../records/persist.ts"
 import { notableGapMs } from "./gap.ts"
 
+/** Enough for a restart of a program, or a change of a group's leader. */
+export const restartMsMax = 60_000
+
 export interface Resumed {
   /** How far the time is ahead of the wall clock. */
   readonly aheadMs: number
-  /** Set if the wall clock was changed while the scheduler was stopped, so that the length of the stop is not known. */
+  /** All time that has counted without being measured, with this stop. */
+  readonly skippedMs: number
+  /** Set if the wall clock may have been set while the scheduler was stopped, so that the length of the stop is not known. */
   readonly isStopUnknown: boolean
 }
 
@@ -20,16 +30,18 @@ export const resume = (
 ): Resumed => {
   // Some releases saved only the limit. Each of their restarts moved it further ahead of the clock.
   if (time === undefined) {
-    const leadMs = tsoWindowMs - wallMs
-    return { aheadMs: leadMs > windowMsMax ? leadMs : 0, isStopUnknown: false }
+    const aheadMs = tsoWindowMs - wallMs > windowMsMax ? tsoWindowMs - wallMs : 0
+    return { aheadMs, skippedMs: aheadMs, isStopUnknown: false }
   }
-  const { aheadMs, atMs } = time
-  if (wallMs + aheadMs < atMs) {
-    return { aheadMs: atMs - wallMs, isStopUnknown: atMs - wallMs - aheadMs >= notableGapMs }
+  const { aheadMs, atMs, skippedMs = Math.max(0, aheadMs) } = time
+  const stopMs = wallMs + aheadMs - atMs
+  const isBelieved = stopMs > 0 && (stopMs <= restartMsMax || aheadMs < skippedMs + notableGapMs)
+  const countedMs = wallMs >= atMs ? wallMs - atMs : isBelieved ? stopMs : 0
+  return {
+    aheadMs: atMs + countedMs - wallMs,
+    skippedMs: skippedMs + countedMs,
+    isStopUnknown: Math.abs(stopMs - countedMs) >= notableGapMs
   }
-  // The clock was behind. It may have been corrected meanwhile, and then the gap must not be added again.
-  if (aheadMs > 0 && wallMs >= atMs) return { aheadMs: 0, isStopUnknown: aheadMs >= notableGapMs }
-  return { aheadMs, isStopUnknown: false }
 }
 
 export const stopUnknownText =

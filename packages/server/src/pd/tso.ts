@@ -64,12 +64,14 @@ export const tsoBinding = (pd: PdContext): Binding =>
         answer: (batch) => {
           const total = batch.reduce((sum, request) => sum + request.count, 0)
           return Effect.map(allocate(pd, total, batch.length), ({ physical, logical }) => {
+            const leadMs = pd.scheduler.leadMs?.() ?? 0
             let last = logical - total
             return batch.map((request) => {
               last += request.count
               return pdpb.TsoResponse.create({
                 header: okHeader(pd),
                 count: request.count,
+                leadMs,
                 timestamp: { physical, logical: last, suffixBits: 0 }
               })
             })

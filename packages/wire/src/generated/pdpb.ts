@@ -406,17 +406,24 @@ export interface TsoResponse {
   header: ResponseHeader | undefined
   count: number
   timestamp: Timestamp | undefined
+  /** ReefKV's own: how far the time of timestamps is ahead of the scheduler's clock. */
+  leadMs: number
 }
 
 function makeTsoResponse(partial: Partial<TsoResponse> = {}): TsoResponse {
   return {
     header: partial.header,
     count: partial.count ?? 0,
-    timestamp: partial.timestamp
+    timestamp: partial.timestamp,
+    leadMs: partial.leadMs ?? 0
   }
 }
 
 export function writeTsoResponse(m: TsoResponse, w: Writer): void {
+  if (m.leadMs !== 0) {
+    w.int53(m.leadMs)
+    w.tag(16000)
+  }
   if (m.timestamp !== undefined) {
     const start = w.mark()
     writeTimestamp(m.timestamp, w)
@@ -439,7 +446,8 @@ export function readTsoResponse(r: Reader, end: number): TsoResponse {
   const m: TsoResponse = {
     header: undefined,
     count: 0,
-    timestamp: undefined
+    timestamp: undefined,
+    leadMs: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -459,8 +467,11 @@ export function readTsoResponse(r: Reader, end: number): TsoResponse {
         r.leave(to)
         break
       }
+      case 16000:
+        m.leadMs = r.int53()
+        break
       default:
-        r.unknown(tag, "pdpb.TsoResponse", [1, 2, 3])
+        r.unknown(tag, "pdpb.TsoResponse", [1, 2, 3, 2000])
     }
   }
   return m

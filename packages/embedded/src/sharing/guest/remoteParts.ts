@@ -158,7 +158,10 @@ const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint, welcome: 
       return Effect.sync(() => owner.forget(id))
     })
   // `timestampAtOnce` always fails: it has no deadline, so it would wait forever for an owner that is stopped.
-  const forwarded = forwardedPd(clusterId, askOwner, (_, onFail) => onFail())
+  const forwarded: PdClient = {
+    ...forwardedPd(clusterId, askOwner, (_, onFail) => onFail()),
+    ...(welcome.tellsLead !== true && { leadMs: () => Effect.succeed(0) })
+  }
   if (welcome.answersForBackup === true) return forwarded
   const pd: PdClient = { ...forwarded, askBackupWriter: () => Effect.succeed("unsupported") }
   if (welcome.keepsBackupState === true) return pd

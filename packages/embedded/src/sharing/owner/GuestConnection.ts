@@ -130,6 +130,7 @@ export class GuestConnection {
       takesArrivals: true,
       keepsBackupState: true,
       answersForBackup: true,
+      tellsLead: true,
       parts
     }
     this.link.send(Kind.hello, 0, 0, encodeJson(welcome))

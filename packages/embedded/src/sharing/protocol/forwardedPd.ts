@@ -17,6 +17,7 @@ const methods: Record<PdMethod, true> = {
   store: true,
   allStores: true,
   timestamp: true,
+  leadMs: true,
   raiseTimestamps: true,
   advanceTxnSafePoint: true,
   gcSafePoint: true,

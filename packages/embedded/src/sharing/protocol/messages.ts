@@ -17,6 +17,8 @@ export interface Welcome {
   readonly keepsBackupState?: true
   /** The owner's scheduler has the method `askBackupWriter`. */
   readonly answersForBackup?: true
+  /** The owner's scheduler has the method `leadMs`. */
+  readonly tellsLead?: true
   readonly parts: ReadonlyArray<{
     readonly apiVersion: EmbeddedVersion
     readonly clusterId: bigint

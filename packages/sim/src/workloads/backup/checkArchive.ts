@@ -81,7 +81,10 @@ const checkTimelines = Effect.fnUntraced(function* ({ keepMs, run, witness }: Ev
     }
     if (timeline === undefined) continue
     const { bases, last } = timeline
-    const isKeptTooLong = bases[1] !== undefined && physicalMsOf(bases[1].timestamp) <= physicalMsOf(last.to) - keepMs
+    const isKeptTooLong =
+      bases[1] !== undefined &&
+      physicalMsOf(bases[1].timestamp) <= physicalMsOf(last.to) - keepMs &&
+      (last.ranMs ?? 0) - (bases[1].ranMs ?? 0) >= keepMs
     // Only an object that follows the commits applies the retention.
     const isRound = last.catalogAt === last.number && last.from < last.to && bases.at(-1)?.end === undefined
     check(run, !isKeptTooLong || !isRound, `the archive keeps the base of ${bases[0]?.timestamp} for too long`)

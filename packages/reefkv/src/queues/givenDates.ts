@@ -1,0 +1,77 @@
+/**
+ * Messages that wait for a date. Their keys have the database's time, which is the date plus the lead. The lead shrinks if a clock
+ * that was behind is corrected, if a stop is longer than the lead, and in a restore. Such a message would then be late, so it has
+ * a row with its date, by which consumers move it. A database without a lead writes no such rows.
+ */
+
+import { type GivenDate, isTaken, msOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import type { Collection } from "../collections/definitions/Collection.ts"
+import { leadOf } from "../common/leadOf.ts"
+import type { QueueHost } from "./QueueHost.ts"
+import { QueueRows } from "./QueueRows.ts"
+import type { Messages } from "./queue.ts"
+
+/** The most rows of one transaction. */
+const pageRows = 256
+
+/** A message is due after the delay, and not before the date. */
+export interface Due {
+  readonly delayMs: number
+  readonly atMs: number | undefined
+}
+
+/** A lead that has grown changes nothing, because deadlines keep their remaining time when the clock is set back. */
+export const timeOfDate = (date: GivenDate | undefined, leadMs = Number.POSITIVE_INFINITY): number =>
+  date === undefined ? 0 : date.atMs + Math.min(date.leadMs, leadMs)
+
+/** Call it for a message that was written under `key`. */
+export const noteDate = async (rows: QueueRows, key: QueueKey, date: GivenDate): Promise<void> => {
+  if (date.leadMs > 0) await rows.dates.put(queueKeys.givenDate(key[1], serialOf(key)), date)
+}
+
+const follow = async (rows: QueueRows, [own, date]: readonly [QueueKey, GivenDate], leadMs: number): Promise<void> => {
+  const nowMs = await rows.nowMs()
+  const before = queueKeys.waiting(own[1], serialOf(own))
+  const after = queueKeys.waiting(Math.max(nowMs + 1, timeOfDate(date, leadMs)), serialOf(own))
+  if (after[1] === before[1]) return
+  await rows.dates.delete(...own)
+  const message = before[1] > nowMs ? await rows.messages.get(...before) : undefined
+  if (message === undefined || isTaken(before, message)) return
+  await rows.unlink([[before, message]])
+  await rows.messages.delete(...before)
+  await rows.put([[after, message]])
+  await noteDate(rows, after, date)
+}
+
+/** Moves messages to their dates, and deletes the rows of those that are due. With "due" it reads only the latter. */
+export const followDates = async (
+  host: QueueHost,
+  messages: Messages,
+  which: "all" | "due",
+  signal: AbortSignal
+): Promise<void> => {
+  const keyAt = (ms: number): QueueKey => queueKeys.givenDate(ms, [0n, 0])
+  // The values of the rows that are read here are dates; see `QueueRows`.
+  const table: unknown = messages
+  const dates = table as Collection<QueueKey, GivenDate, GivenDate, never>
+  for (let from: QueueKey | undefined = keyAt(1); from !== undefined && !signal.aborted; ) {
+    const snapshot = host.snapshot()
+    const nowMs = msOf(await snapshot.timestamp())
+    const to = keyAt(which === "all" ? Number.POSITIVE_INFINITY : nowMs)
+    const page: Array<readonly [QueueKey, GivenDate]> = await snapshot
+      .in(dates)
+      .list({ from, to, limit: pageRows + 1 })
+      .toArray()
+    if (page.length === 0) return
+    from = page[pageRows]?.[0]
+    const leadMs = await leadOf(host.store)
+    const outdated = page
+      .slice(0, pageRows)
+      .filter(([[, dueMs], date]) => dueMs <= nowMs || dueMs !== timeOfDate(date, leadMs))
+    if (outdated.length === 0) continue
+    await host.transaction(async (tx) => {
+      const rows = new QueueRows(tx, messages)
+      for (const row of outdated) await follow(rows, row, leadMs)
+    })
+  }
+}
