@@ -7,7 +7,7 @@ import { workloadNamed, workloads } from "../src/workloads/index.ts"
 const { REEFKV_SEED, REEFKV_SIM_SEED } = process.env
 const base = Number(REEFKV_SIM_SEED ?? REEFKV_SEED ?? Date.now() % 1_000_000_000)
 const rng = new Rng(`random set ${base}`)
-const drawn = ["mix", "mix", "small", "lifecycle", "raw", "ttl", "health", "backup", "deploys"].map(
+const drawn = ["mix", "mix", "small", "lifecycle", "raw", "ttl", "health", "backup", "deploys", "durable"].map(
   (name) => workloadNamed(name)!
 )
 const others = rng.shuffle(workloads.filter((one) => !drawn.includes(one))).slice(0, 10)

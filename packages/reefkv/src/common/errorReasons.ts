@@ -95,7 +95,8 @@ export const collectionErrorReasons: Readonly<Record<CollectionErrorReason, Reas
 export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
   "history-collected":
     "Garbage collection has deleted the versions that a watch (`too-old`), or a snapshot or transaction (`refused`) needs.",
-  "history-restored": "The `since` of a watch or the `timestamp` of a snapshot is from before a restore.",
+  "history-restored":
+    "The `since` of a watch or the `timestamp` of a snapshot is from before a restore, or from before a durable database dropped commits that it had not acknowledged.",
   "range-deleted": "A range deletion of another TiKV client has removed watched keys.",
   "too-large": "A key, a value, a request or its reply exceeds a size limit of the stores.",
   "too-many-calls": "This client has too many open calls. Wait for some of them.",

@@ -12,6 +12,8 @@ import {
 } from "@reefkv/backup/internal"
 import { gateOf } from "@reefkv/client/internal/embedded"
 import { Clock, Effect, Fiber, Stream } from "effect"
+import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
+import { makeClients } from "../../../network-client/src/internal/index.ts"
 import { dayMs, gated, inWorld, keysAt, namesIn, openStore, until, viewOf } from "../writerWorld.ts"
 
 /** While `link.isStalled` is set, an upload to the log waits for the latch. */
@@ -45,7 +47,18 @@ const watching = Effect.fnUntraced(function* ({ txn }) {
   return { keys, fiber }
 })
 
+/** A raw client that has the codec of transactional keys splits their regions. */
+const splitAt = Effect.fnUntraced(function* ({ embedded }, key) {
+  const [part] = embedded.parts
+  const form = formOf(part)
+  const makeStores = () => Effect.succeed(part.stores)
+  const { raw } = yield* makeClients({ ...form, rawCodec: form.txnCodec, pd: part.pd, makeStores, options: {} })
+  expect(yield* raw.splitRegions([key])).not.toBeEmpty()
+  yield* Effect.sleep(1_000)
+})
+
 const commits = {
+  "two regions": (db) => db.write({ b: "1", c: "1" }),
   "one phase": (db) => db.write({ b: "1", c: "1" }),
   // With so many reads, they are checked between the two phases.
   "two phases": (db) =>
@@ -60,11 +73,17 @@ const commits = {
 }
 
 for (const [name, commit] of Object.entries(commits)) {
+  const startWithRow = Effect.fnUntraced(function* (archive) {
+    const db = yield* start(archive)
+    yield* db.write({ a: "1" })
+    if (name === "two regions") yield* splitAt(db, "c")
+    return db
+  })
+
   test(
     `a commit in ${name}, and all that would show it, wait for its upload`,
     inWorld(function* ({ archive }) {
-      const db = yield* start(archive)
-      yield* db.write({ a: "1" })
+      const db = yield* startWithRow(archive)
       const watch = yield* watching(db)
       db.link.isStalled = true
       const write = yield* soon(commit(db))
@@ -87,8 +106,7 @@ for (const [name, commit] of Object.entries(commits)) {
   test(
     `a commit in ${name} of a fenced holder is undetermined, and is never shown`,
     inWorld(function* ({ archive }) {
-      const old = yield* start(archive)
-      yield* old.write({ a: "1" })
+      const old = yield* startWithRow(archive)
       const watch = yield* watching(old)
       old.link.isStalled = true
       const write = yield* soon(Effect.flip(commit(old)))
@@ -105,8 +123,7 @@ for (const [name, commit] of Object.entries(commits)) {
   test(
     `in an outage a commit in ${name} is undetermined, later ones fail, and other rows can be read`,
     inWorld(function* ({ archive }) {
-      const db = yield* start(archive)
-      yield* db.write({ a: "1" })
+      const db = yield* startWithRow(archive)
       db.archive.faults.isAway = true
       const message = expect.stringContaining("the archive is away")
       expect(yield* Effect.flip(commit(db))).toMatchObject({ reason: "undetermined", message })
@@ -150,6 +167,22 @@ test(
     yield* db.archive.latch.open
     expect(yield* msOf(Fiber.join(copying))).toBeLessThan(500)
     expect(yield* keysAt(archive)).toEqual({ a: "1", copy: "1", r: "1" })
+  })
+)
+
+test(
+  "a transaction that has its locks and waits for a later commit runs again",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ a: "1" })
+    let runs = 0
+    const body = Effect.fnUntraced(function* (own) {
+      own.put("b", String(++runs))
+      const renew = Effect.as(db.write({ lease: "1" }), 2n ** 62n)
+      if (runs === 1) own.limitCommit({ timestamp: yield* own.timestamp, renew })
+    })
+    expect(yield* msOf(db.txn.transaction(body))).toBeLessThan(2_000)
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "2", lease: "1" })
   })
 )
 
