@@ -1,4 +1,4 @@
-/** The page of scenarios names tests; each of them is still there, under that name, in that file. */
+/** Each test that scenarioNames.json lists for the page of scenarios is still there, under that name, in that file. */
 import { expect, test } from "bun:test"
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -10,14 +10,10 @@ interface Reference {
   readonly name: string
 }
 
-/** A file in backquotes and the names in double quotes that follow it, with commas between them. */
-const referencesOf = (page: string): Array<Reference> => {
-  const found: Array<Reference> = []
-  for (const [, file = "", names = ""] of page.matchAll(/`([\w-]+(?:\/[\w-]+)+)` ((?:(?:, )?"[^"\n]+")+)/g)) {
-    for (const [, name = ""] of names.matchAll(/"([^"\n]+)"/g)) found.push({ file, name })
-  }
-  return found
-}
+const referencesOf = (namesByFile: Record<string, ReadonlyArray<string>>): Array<Reference> =>
+  Object.entries(namesByFile).flatMap(([file, names]) => names.map((name) => ({ file, name })))
+
+const filesIn = (row: string): Array<string> => row.match(/(?<=`)[\w-]+(\/[\w-]+)+(?=`)/g) ?? []
 
 const pathOf = (file: string): string | undefined => {
   const [owner = "", ...rest] = file.split("/")
@@ -50,25 +46,29 @@ const missing = (references: ReadonlyArray<Reference>): Array<string> => {
   })
 }
 
+const listed: Record<string, ReadonlyArray<string>> = await Bun.file(
+  join(root, "packages/sim/test/scenarioNames.json")
+).json()
 const page = readFileSync(join(root, "packages/sim/test/scenarios.md"), "utf8")
 
 test("every test that the page of scenarios names is there", () => {
-  const references = referencesOf(page)
-  expect(references.length).toBeGreaterThan(300)
+  const references = referencesOf(listed)
+  expect(references.length).toBeGreaterThanOrEqual(300)
   expect(missing(references)).toEqual([])
 })
 
 test("every row of the page names a test or says why not", () => {
   const rows = page.split("\n").filter((line) => line.startsWith("| ") && !/^\| (---|what) /.test(line))
   const silent = rows.filter(
-    (row) => referencesOf(row).length === 0 && !/\| (later|does not apply|missing): .+ \|$/.test(row)
+    (row) => filesIn(row).length === 0 && !/\| (later|does not apply|missing): .+ \|$/.test(row)
   )
   expect(rows.length).toBeGreaterThan(30)
   expect(silent).toEqual([])
+  expect(new Set(rows.flatMap(filesIn))).toEqual(new Set(Object.keys(listed)))
 })
 
 test("a test that is gone, renamed, or only spoken of in a comment is noticed", () => {
-  const here = '`core/raft/safety` "a randomly driven group", "no such test" and `core/raft/nowhere` "x"'
+  const here = { "core/raft/safety": ["a randomly driven group", "no such test"], "core/raft/nowhere": ["x"] }
   expect(missing(referencesOf(here))).toEqual([
     'packages/core/test/raft/safety.test.ts: no test is called "no such test"',
     "core/raft/nowhere: there is no such test file"

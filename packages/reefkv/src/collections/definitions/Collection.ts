@@ -101,11 +101,7 @@ export interface CollectionOptions<
    * A field can be a path: `"address.city"` is a nested field, `"tags[]"` is each element of an array or a Set, and
    * `"items[].sku"` is a field of each element. A row can have up to 1,000 different values in one index.
    *
-   * `{ on: "deletedAt", nulls: true }` declares an index with options: `ignoreCase` and `nulls`. Programs with `reefkv`
-   * 0.4 or older cannot write a collection that has one.
-   *
-   * Upgrade `reefkv` in all programs that write the collection first. An index on a path needs release 0.4. On a
-   * cluster, an index on a date or on several fields needs 0.3.
+   * `{ on: "deletedAt", nulls: true }` declares an index with options: `ignoreCase` and `nulls`.
    */
   readonly index?: ReadonlyArray<Index>
   /**
