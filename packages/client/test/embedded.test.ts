@@ -244,7 +244,6 @@ describe("open", () => {
       file.close()
       return directory
     }
-    const withoutPeers = "the store has no other replica, so restore a backup"
 
     test("a store whose only region is damaged is not opened", async () => {
       const directory = await damaged("update cf_raft set value = zeroblob(9) where key like 'region/%apply'")
@@ -252,30 +251,6 @@ describe("open", () => {
       expect(error).toMatchObject({ _tag: "KvError", reason: "refused", code: "damaged" })
       expect(String(error)).toContain(`cannot open the store in ${directory}: its data is damaged: `)
       expect(String(error)).toContain("its checksum does not match")
-    })
-
-    test.each([
-      ["a value", "update cf_default set value = zeroblob(9)", "its checksum does not match"],
-      ["a key", "update cf_default set key = cast(key || x'01' as blob)", withoutPeers]
-    ])("%s: each call fails at once with the reason", async (_, sql, reason) => {
-      const reported: Array<string> = []
-      await using kv = await open({ directory: await damaged(sql), onDamage: (message) => reported.push(message) })
-      const calls = [
-        () => kv.get("a"),
-        () => kv.put("a", "2"),
-        () => kv.get("b"),
-        () => kv.getMany(["a", "b"]),
-        () => kv.scan().toArray(),
-        () => kv.scan({ reverse: true }).toArray(),
-        () => kv.transaction((txn) => txn.put("a", "3"))
-      ]
-      for (const call of calls) {
-        const error = await call().catch((failure: unknown) => failure)
-        expect(error).toMatchObject({ _tag: "KvError", code: "damaged" })
-        expect(String(error)).toContain(reason)
-      }
-      expect(reported).toHaveLength(1)
-      expect(reported[0]).toContain(reason)
     })
   })
 

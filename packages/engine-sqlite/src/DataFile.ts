@@ -23,14 +23,15 @@ export class DataFile {
   readonly readers: ReaderPool
   readonly counter: RowCounter
   worker: FileWorker
-  /** Has a thread of its own, because a copy takes long, and SQLite does not copy inside a transaction. */
+  /** Has a thread of its own, because a copy or a check of pages takes long, and SQLite does not copy inside a transaction. */
   copier: FileWorker
   private readonly owner: DataFileOwner
   private readonly path: string
   private readonly identity: ReturnType<typeof fileIdentity>
   private readonly makeWorker: () => FileWorker
   private readonly begin: Statement<[]>
-  private readonly commit: Statement<[]>
+  /** A commit would throw after a read that has met a corrupt page. */
+  private readonly rollback: Statement<[]>
   /** True while the connection has an open read transaction. */
   private isReading = false
 
@@ -41,7 +42,7 @@ export class DataFile {
     this.identity = fileIdentity(path)
     const { db } = this.opened
     this.begin = db.prepare("BEGIN")
-    this.commit = db.prepare("COMMIT")
+    this.rollback = db.prepare("ROLLBACK")
     this.makeWorker = () =>
       new FileWorker(
         path,
@@ -78,7 +79,7 @@ export class DataFile {
     if (!this.isReading) return
     this.isReading = false
     this.view.onTransactionEnd()
-    this.commit.run()
+    this.rollback.run()
   }
 
   /** True if the path leads to no file, or to another file than the open one. */

@@ -32,7 +32,8 @@ interface Reader {
   readonly begin: Statement<[]>
   /** Reads one row, because SQLite fixes the state of a transaction at its first read. */
   readonly touch: Statement<[]>
-  readonly commit: Statement<[]>
+  /** A commit would throw after a read that has met a corrupt page. */
+  readonly rollback: Statement<[]>
   users: number
 }
 
@@ -135,7 +136,7 @@ export class ReaderPool {
       view: new SqliteView(db, path, () => undefined),
       begin: db.prepare("BEGIN"),
       touch: db.prepare(allInfo()),
-      commit: db.prepare("COMMIT"),
+      rollback: db.prepare("ROLLBACK"),
       users: 0
     }
     this.all.push(reader)
@@ -163,7 +164,7 @@ export class ReaderPool {
         this.snapshots--
         if (--reader.users > 0 || !reader.db.open) return
         reader.view.onTransactionEnd()
-        reader.commit.run()
+        reader.rollback.run()
         if (this.current === reader) this.current = undefined
         this.idle.push(reader)
         this.waiting.shift()?.()

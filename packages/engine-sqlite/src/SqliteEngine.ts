@@ -26,6 +26,7 @@ import { CachedReads } from "@reefkv/engine/cache"
 import { closedError, fittingVolume, LayeredView, type Syncing } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
+import { checkPages } from "./checkPages.ts"
 import { DataFile } from "./DataFile.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
 import { kind } from "./kind.ts"
@@ -70,6 +71,9 @@ const recover = (db: Database, path: string, memtables: ReadonlyArray<JournalMem
   return { lastBatch: progress.lastBatch, pairId, journal: new Journal(path, pairId, memtables) }
 }
 
+/** The check of a smaller file takes less of this thread's time than the start of another thread. */
+const checkedHereBytesMax = 2 * 1024 * 1024
+
 class SqliteEngineState {
   private readonly path: string
   private readonly directory: string
@@ -88,6 +92,10 @@ class SqliteEngineState {
   private fileFailure: EngineError | undefined
   /** Copies that are requested. They get no journal, so the file must have whole memtables meanwhile. */
   private copies = 0
+  private pageChecks = 0
+  private survivesDamage: Parameters<NonNullable<EngineService["onDamage"]>>[0] = () => false
+  /** No space of a damaged file is given back: that would overwrite rows which a salvage can save. */
+  private isDamaged = false
   private closed = false
 
   constructor(path: string, options: SqliteOptions, recovered: ReadonlyArray<JournalMemTable>) {
@@ -115,7 +123,7 @@ class SqliteEngineState {
         tableBytes: fittingVolume(capacityBytes, options.tableBytes ?? defaults.tableBytes, defaults.tableBytes),
         firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
         lastBatch: found.lastBatch,
-        toError: (cause) => this.onFlushFailed(cause),
+        toError: (cause) => this.onWorkFailed(cause, { canFlush: false }),
         latest: () => this.view,
         onWritten: (ops) => {
           this.cached.onWrite(ops)
@@ -148,9 +156,10 @@ class SqliteEngineState {
       memtables: this.memtables,
       journal: this.journal,
       deletedBytes: () => this.sizes.deletedBytes,
-      isCopied: () => this.copies > 0,
+      isCopied: () => this.copies + this.pageChecks > 0,
+      checkPages: Effect.suspend(() => this.checkPages()),
       replaceFile: () => this.replaceFile(),
-      toError: (cause) => this.onFlushFailed(cause)
+      toError: (cause) => this.onWorkFailed(cause, { canFlush: true })
     })
   }
 
@@ -180,7 +189,8 @@ class SqliteEngineState {
 
   /** One step, if the engine can write. */
   private reclaim(): Reclaim {
-    return (this.journal.failed ?? this.fileFailure) === undefined ? this.reclaimer.step : Effect.succeed("idle")
+    const isSound = !this.isDamaged && (this.journal.failed ?? this.fileFailure) === undefined
+    return isSound ? this.reclaimer.step : Effect.succeed("idle")
   }
 
   service(): SqliteEngineHandle {
@@ -199,6 +209,10 @@ class SqliteEngineState {
       flush: Effect.suspend(() => this.flush()),
       setReserve: (bytes) => {
         this.reclaimer.reserveBytes = bytes
+      },
+      checkPages: Effect.suspend(() => this.checkPages()),
+      onDamage: (survives) => {
+        this.survivesDamage = survives
       },
       lostFile: () => (this.file.isLost() ? this.path : undefined),
       reclaim: this.inTurn(() => (this.closed ? Effect.succeed("idle") : this.reclaim())),
@@ -254,10 +268,35 @@ class SqliteEngineState {
     this.file.readers.onNewState()
   }
 
-  private onFlushFailed(cause: Error): EngineError {
+  private onWorkFailed(cause: Error, state: { readonly canFlush: boolean }): EngineError {
     const error = toEngineError(cause, "writing to data.db", this.path)
-    if (isSyncFailure(cause) || error.reason === "corrupt") this.fileFailure ??= error
+    if (isSyncFailure(cause)) this.fileFailure ??= error
+    else if (error.reason === "corrupt") {
+      this.isDamaged = true
+      if (!this.survivesDamage(error, state)) this.fileFailure ??= error
+      else if (!state.canFlush) this.memtables.liftLimit()
+    }
     return error
+  }
+
+  private checkPages(): Effect.Effect<void, EngineError> {
+    const { path } = this
+    const toError = (cause: unknown): EngineError => {
+      const error = toEngineError(cause, "checking data.db", path)
+      this.isDamaged ||= error.reason === "corrupt"
+      return error
+    }
+    if (!this.file.opened.db.open) return Effect.fail(closedError("engine", path))
+    if (sizeOf(path) + sizeOf(`${path}-wal`) <= checkedHereBytesMax) {
+      return Effect.try({ try: () => checkPages(path), catch: toError })
+    }
+    return Effect.callback((resume) => {
+      this.pageChecks++
+      this.file.copier.request({ type: "checkPages" }, (answer) => {
+        this.pageChecks--
+        resume(answer.type === "done" ? Effect.void : Effect.fail(toError(failureOf(answer))))
+      })
+    })
   }
 
   private flush(): Effect.Effect<void, EngineError> {

@@ -117,7 +117,7 @@ export const checkFiles = (directory: string, roles: ReadonlyArray<FileRole>) =>
 const missingPart = (directory: string, role: FileRole, partner: FileInfo): EngineError =>
   new EngineError({
     reason: "corrupt",
-    message: `${role.name} is missing from store ${partner.pairId}, whose other file is not empty; put it back, or remove the data directory and start the store again, it joins the cluster with a new store id`,
+    message: `${role.name} is missing from store ${partner.pairId}, whose other file is not empty; put it back, or ${rejoinAdvice}`,
     path: directory
   })
 

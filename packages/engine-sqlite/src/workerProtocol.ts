@@ -2,6 +2,7 @@
 import { codeOf } from "@reefkv/disk"
 import type { WriteOp } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
+import { checkPages } from "./checkPages.ts"
 import { Draft, removeDraft } from "./space/Draft.ts"
 import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts"
@@ -18,6 +19,7 @@ export interface WorkerFile {
 export type Work =
   /** Copies the write-ahead log into the file. With `syncsFirst` its commits are durable also if a reader prevents that. */
   | { readonly type: "checkpoint"; readonly syncsFirst?: boolean }
+  | { readonly type: "checkPages" }
   | { readonly type: "copy"; readonly to: string }
   /**
    * Operations of a memtable, see opsCodec.ts. `isFirst` begins a transaction. With `partOf`, the number of the memtable's last batch, they end
@@ -158,7 +160,12 @@ export class FileServant {
       case "shrink":
         shrink(this.db, request.bytes)
         return
+      case "checkPages":
+        checkPages(this.path)
+        return
       case "vacuum":
+        // The new pages would look intact without the lost rows.
+        checkPages(this.path)
         vacuum(this.db)
         return
       case "truncateLog":

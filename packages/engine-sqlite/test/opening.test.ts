@@ -369,6 +369,9 @@ test.skipIf(!canMount)("a full device fails a write with disk-full and loses not
           const entries = [{ index: 6, term: 1, kind: 0, data: new Uint8Array(3_000_000) }]
           expect(yield* failureReason(raftLog.append([{ groupId: 1, entries }]))).toBe("disk-full")
           expect(raftLog.group(1)?.lastIndex).toBe(5)
+          // The failed writes keep no space, which SQLite needs for its -shm file.
+          const { availableBytes } = engine.stats()
+          expect(availableBytes).toBeGreaterThan(1_000_000)
           // A smaller write still works.
           yield* engine.write(new WriteBatch().put("default", bytes(3), bytes(3)), { sync: true })
           yield* raftLog.append([{ groupId: 1, entries: entriesFrom(6, 6, 1) }])

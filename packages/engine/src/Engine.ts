@@ -147,6 +147,13 @@ export interface EngineService {
    * tell, because it replaces the file itself when it gives disk space back.
    */
   readonly lostFile?: () => string | undefined
+  /** For an engine whose damaged pages can lose rows without failing a read: fails with "corrupt" then. A backup runs it first. */
+  readonly checkPages?: Effect.Effect<void, EngineError>
+  /**
+   * For an engine that refuses all writes after its background work has met corrupt data: it asks `survives` first, and goes on if
+   * that returns true. Without `canFlush` it keeps all further writes in its journal and in memory, so the store must limit them.
+   */
+  readonly onDamage?: (survives: (error: EngineError, state: { readonly canFlush: boolean }) => boolean) => void
   /** In the latest state. Only for an engine in which that takes much less time than a scan. */
   readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate

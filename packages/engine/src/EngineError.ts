@@ -34,9 +34,17 @@ export const EngineErrorReason = /* @__PURE__ */ Schema.Literals([
 ])
 export type EngineErrorReason = typeof EngineErrorReason.Type
 
-/** What to do with a damaged store of a cluster. An embedded store has no peers. */
-export const rejoinAdvice =
-  "restore the store from its peers: remove the data directory and start the store again, it joins the cluster with a new store id"
+const salvageAdvice =
+  "restore a backup, or copy what is readable with `reefkv ctl --data DIR salvage NEW_DIR`. Keep the damaged directory"
+
+/** What to do with a damaged store. An engine does not know whether its files are the only copy, so this must be safe for both. */
+export const rejoinAdvice = `restore the store from its peers: if every region has a quorum without it, start it with a new directory. If it has no peers, ${salvageAdvice}`
+
+export const onlyCopyAdvice = `the store has no other replica, so ${salvageAdvice}`
+
+/** The message of corrupt data, for a caller that knows that there is no other replica. */
+export const withOnlyCopyAdvice = (message: string): string =>
+  message.includes(rejoinAdvice) ? message.replace(rejoinAdvice, onlyCopyAdvice) : `${message}; ${onlyCopyAdvice}`
 
 export class EngineError extends Data.TaggedError("EngineError")<{
   readonly reason: EngineErrorReason
@@ -54,3 +62,6 @@ export class EngineError extends Data.TaggedError("EngineError")<{
 
 export const closedError = (what: string, path?: string): EngineError =>
   new EngineError({ reason: "closed", message: `the ${what} is closed`, path })
+
+export const isCorruption = (error: unknown): error is EngineError & { readonly reason: "corrupt" } =>
+  error instanceof EngineError && error.reason === "corrupt"

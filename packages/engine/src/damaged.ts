@@ -21,7 +21,7 @@ export const damagedGroup = (groupId: number, what: string, path?: string): Engi
     groupId,
     ...(path === undefined ? {} : { path })
   })
-/** Any data of the file may be missing or wrong: the store must not continue with it. */
+/** Any data of the file may be unreadable. A store with other replicas does not continue with it. */
 export const damagedFile = (what: string, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",

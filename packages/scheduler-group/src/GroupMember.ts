@@ -66,6 +66,10 @@ export interface GroupMember<A> extends LeaderRequests, Pick<Leadership<{ readon
 const watchReplica = ({ engine, health, view }: LocalMember, router: RouterService) =>
   Effect.suspend(() => {
     const damage = router.region(regionId)?.damage
+    if (damage !== undefined && router.isOnlyCopy?.(regionId)) {
+      const message = `the only scheduler's data is damaged: ${damage}. Keep all directories, and see docs/guide/recovery.md, "Recover from the loss of all schedulers"`
+      return Effect.fail(new GroupError({ message }))
+    }
     if (damage !== undefined) {
       const message = `the scheduler's replica is damaged: ${damage}. The other members fill it again if you start it with an empty data directory`
       return Effect.fail(new GroupError({ message, needsEmptyDirectory: true }))

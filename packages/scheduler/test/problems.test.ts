@@ -100,6 +100,15 @@ describe("problems", () => {
     expect(texts(world)[0]).toBe("1 region has no quorum: reads and writes of these keys wait")
   })
 
+  test("a damaged only voter keeps its quorum, and the advice is to keep its directory", () => {
+    const world = three().store(1, { stats: { ...roomy, damagedRegionsId: [1] } })
+    world.region({ stores: [1] })
+    expect(problemsOf(world)[0]).toMatchObject({
+      kind: "damaged-replica",
+      advice: expect.stringMatching(/^Keep.*salvage/)
+    })
+  })
+
   test("a replica that the leader reports as down, on a store that sends heartbeats", () => {
     const world = three()
     world.region({ stores: [1, 2, 3], down: { 2: 60 } })

@@ -65,8 +65,8 @@ export const readRange = Effect.fnUntraced(function* (
   if (readBlock === undefined) return inPages()
   const first = yield* Effect.result(readBlock(range, timestamp, since))
   if (first._tag === "Failure") {
-    // TiKV's stores have no blocks. If there is another reason, the pages fail with it.
-    return first.failure.reason === "refused" ? inPages() : yield* first.failure
+    // TiKV's stores have no blocks. If there is another reason, the pages fail with it, but they would miss lost rows.
+    return first.failure.reason === "refused" && first.failure.code !== "damaged" ? inPages() : yield* first.failure
   }
   const { hasChangesOnly } = first.success
   let mark = markOf(first.success)

@@ -248,7 +248,7 @@ export const dataOf = Effect.fnUntraced(function* (
   const ofRaw: KindData = {
     kind: "raw",
     ...rawData(raw, hasTtl, nowSeconds),
-    block: (range, _, since) => withRetries(raw.readBlock(range, since))
+    block: (range, timestamp, since) => withRetries(raw.readBlock(range, since, timestamp))
   }
   const isRaw = form.apiVersion === "V1TTL" || (form.apiVersion === "V1" && (yield* findKind(raw)) === "raw")
   const cluster: ClusterData = {

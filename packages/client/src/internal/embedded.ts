@@ -6,6 +6,7 @@ export {
   loadEngine,
   makeToolClient,
   type Obstacle,
+  readDamageNotes,
   type WriteGate,
   type WritePolicy
 } from "@reefkv/embedded/internal"

@@ -1,4 +1,4 @@
-/** `status` with `--data`: the continuous backups of a directory. It reads their reports, and does not open the store. */
+/** `status` with `--data`: the damage and the continuous backups of a directory. It reads their reports, and does not open the store. */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
@@ -10,13 +10,22 @@ export const directoryHealth = Effect.fnUntraced(function* (directory: string) {
     return yield* new CtlError({ message: `${directory} is not the directory of an embedded database` })
   }
   const { readReports } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
+  const { readDamageNotes } = yield* Effect.promise(() => import("@reefkv/client/internal/embedded"))
   const nowMs = yield* Clock.currentTimeMillis
-  const backups = yield* Effect.try({
-    try: () => readReports(directory).map((report) => backupAsOf(report, nowMs)),
+  const { backups, notes } = yield* Effect.try({
+    try: () => ({
+      backups: readReports(directory).map((report) => backupAsOf(report, nowMs)),
+      notes: readDamageNotes(directory)
+    }),
     catch: (error) => new CtlError({ message: error instanceof Error ? error.message : String(error) })
   })
-  const problems = backups
-    .flatMap((report) => findBackupProblem(report, "directory") ?? [])
-    .map((problem) => ({ ...problem, severity: "warning" as const, store_ids: [], region_ids: [] }))
-  return { is_well: problems.every(({ kind }) => kind !== "backup-stands"), problems, backups }
+  const damage = notes.map(({ message, path }) => ({
+    kind: "damaged-replica" as const,
+    text: message,
+    advice: `Check the disk. This report stays until you delete the file ${path}.`
+  }))
+  const problems = [...damage, ...backups.flatMap((report) => findBackupProblem(report, "directory") ?? [])].map(
+    (problem) => ({ ...problem, severity: "warning" as const, store_ids: [], region_ids: [] })
+  )
+  return { is_well: damage.length === 0 && problems.every(({ kind }) => kind !== "backup-stands"), problems, backups }
 })

@@ -39,7 +39,8 @@ const backupLines = (reports: ReadonlyArray<unknown>): ReadonlyArray<string> =>
     .map((report) => `backup    ${terminalLine(backupLine(report))}`)
 
 const showDirectory = ({ backups, problems }: Effect.Success<ReturnType<typeof directoryHealth>>): string => {
-  if (backups.length === 0) return "The directory has no continuous backup."
+  if (backups.length === 0)
+    return [...problems.flatMap(problemLines), "The directory has no continuous backup."].join("\n")
   return [
     ...(problems.length === 0 ? ["All is well."] : problems.flatMap(problemLines)),
     "",
@@ -91,6 +92,6 @@ export const status = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Show the cluster's problems and what to do about them. With --data, show the continuous backup of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
+    "Show the cluster's problems and what to do about them. With --data, show the damage and the continuous backup of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
   )
 )

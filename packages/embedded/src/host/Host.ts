@@ -141,7 +141,7 @@ const start = Effect.fnUntraced(function* (
     const held = scheduler.collecting(() => Number.POSITIVE_INFINITY)(storeId, ts, all)
     return Effect.map(held, (orders) => orders && { ...orders, intervalMs: heldReportMs })
   }
-  const damage = new Damage(options.onDamage)
+  const damage = new Damage(options.onDamage, options.directory)
   const config = embeddedStoreConfig()
   const { router, storage, store } = yield* assembleStore({
     config,
@@ -160,14 +160,14 @@ const start = Effect.fnUntraced(function* (
     Effect.provideService(StoreEvents, {
       listening: () => true,
       emit: (event) => {
-        if (event.type === "PeerDamaged") damage.onRegion(event.regionId, event.message)
+        if (event.type === "PeerDamaged") damage.onPeer(event)
       }
     })
   )
   const { stopped, storeId } = store
   const reason = damage.ofAll(router.regions().length)
   if (reason !== undefined) {
-    const why = `its data is damaged: ${reason}. It has no other replica, so restore a backup`
+    const why = `its data is damaged: ${reason}`
     return yield* cannotOpen(options.directory, why, undefined, "damaged")
   }
   yield* Effect.forkScoped(

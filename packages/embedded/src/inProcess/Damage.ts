@@ -2,13 +2,17 @@
  * Damaged files of an embedded store. There is no other replica, so calls that need them fail with the reason. Without it the client
  * would ask again until its time is over.
  */
+
+import type { StoreEvent } from "@reefkv/core"
 import { type EngineError, rejoinAdvice } from "@reefkv/engine"
+import { onlyCopyAdvice, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
 import type { RegionId } from "@reefkv/wire"
+import { DATA_DAMAGED } from "@reefkv/wire/internal"
+import { writeDamageNote } from "../directory/damageNote.ts"
 
-/** The message of an engine's error for a store that is not in a cluster: there, its advice would delete the only replica. */
-export const embeddedMessage = ({ message }: EngineError): string =>
-  message.replace(rejoinAdvice, "the store has no other replica, so restore a backup")
+/** The message of an engine's error for a store that is not in a cluster. */
+export const embeddedMessage = ({ message }: EngineError): string => message.replace(rejoinAdvice, onlyCopyAdvice)
 
 export const codeOfEngine = ({ reason }: EngineError): KvErrorCode | undefined =>
   reason === "corrupt" ? "damaged" : reason === "locked" ? "in-use" : undefined
@@ -17,21 +21,34 @@ export class Damage {
   private readonly regions = new Map<RegionId, string>()
   private stopped: KvError | undefined
   private readonly onDamage: (message: string) => void
+  private readonly directory: string | undefined
 
-  constructor(onDamage: (message: string) => void) {
+  constructor(onDamage: (message: string) => void, directory?: string) {
     this.onDamage = onDamage
+    this.directory = directory
   }
 
-  onRegion(regionId: RegionId, reason: string): void {
-    this.regions.set(regionId, reason)
-    this.onDamage(reason)
+  onPeer({ isServing, message, regionId }: Extract<StoreEvent, { type: "PeerDamaged" }>): void {
+    const reason = isServing ? message : withOnlyCopyAdvice(message)
+    if (!isServing) this.regions.set(regionId, reason)
+    this.report(DATA_DAMAGED + reason, { isDamage: true })
+  }
+
+  private report(message: string, { isDamage }: { readonly isDamage: boolean }): void {
+    let unsaved = ""
+    try {
+      if (isDamage && this.directory !== undefined) writeDamageNote(this.directory, message)
+    } catch (cause) {
+      unsaved = `. \`ctl status\` will not show this: ${String(cause)}`
+    }
+    this.onDamage(message + unsaved)
   }
 
   /** The store has stopped, because the file cannot be trusted or written any more. */
   onStopped(message: string, code?: KvErrorCode): void {
     if (this.stopped !== undefined) return
     this.stopped = new KvError({ reason: "refused", code, message: `the store has stopped: ${message}` })
-    this.onDamage(message)
+    this.report(this.stopped.message, { isDamage: code === "damaged" })
   }
 
   ofStore(): KvError | undefined {
@@ -42,7 +59,7 @@ export class Damage {
     const reason = this.regions.get(regionId)
     return reason === undefined
       ? undefined
-      : new KvError({ reason: "refused", code: "damaged", message: `the data is damaged: ${reason}` })
+      : new KvError({ reason: "refused", code: "damaged", message: DATA_DAMAGED + reason })
   }
 
   /** The reason, if no region can be used. */

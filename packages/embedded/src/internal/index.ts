@@ -1,4 +1,5 @@
 export * from "../clients/embeddedClient.ts"
+export { readDamageNotes } from "../directory/damageNote.ts"
 export { LoadedMemoryEngine } from "../engines/builtIn.ts"
 export {
   type EngineChoice,

@@ -77,11 +77,14 @@ export class RecordFile {
     const { format, keepsSpace } = this.options
     format.finish(out, this.head, number, this.log.synced)
     const end = this.length + out.length
+    const { allocated } = this
     if (keepsSpace && end > this.allocated) this.allocate(end)
     try {
       this.write(out.written(), this.length)
     } catch (cause) {
-      if (!keepsSpace) ftruncateSync(this.fd, this.length)
+      // On a full disk the written part has taken the last space, which smaller writes and SQLite's own files need.
+      this.allocated = allocated
+      ftruncateSync(this.fd, this.diskBytes)
       throw cause
     }
     this.length = format.aligned(end)

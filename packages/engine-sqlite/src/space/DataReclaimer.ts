@@ -53,8 +53,9 @@ export interface DataReclaimerParts {
   readonly journal: Journal
   /** Estimated bytes that all writes since the start have deleted. */
   readonly deletedBytes: () => number
-  /** True while a checkpoint of the engine reads the file. */
+  /** True while a checkpoint of the engine, or a check of pages, reads the file. */
   readonly isCopied: () => boolean
+  readonly checkPages: Effect.Effect<void, EngineError>
   /** Closes the file, puts the draft in its place, and opens it again. Throws. */
   readonly replaceFile: () => void
   readonly toError: (cause: Error) => EngineError
@@ -124,7 +125,13 @@ export class DataReclaimer {
     const space = this.space()
     const work = this.workFor(space, roomBytes, isShort)
     this.isShrinking = work?.type === "shrink"
-    if (work?.type === "copyNext") return this.copyNext()
+    if (work?.type === "copyNext") {
+      if (existsSync(draftPath(path))) return this.copyNext()
+      // The copy would look intact without the rows that a damaged page has lost.
+      return Effect.flatMap(this.parts.checkPages, () =>
+        memtables.isFlushing ? Effect.succeed("idle" as const) : this.copyNext()
+      )
+    }
     if (work === undefined && !isLogOversized(path, space)) return Effect.succeed("idle")
     return Effect.gen({ self: this }, function* () {
       const before = this.bytesOfFile()

@@ -57,6 +57,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   private earlyBatch = -1
   /** The share of the frozen memtable that the worker has written. */
   private progress = 0
+  private isUnlimited = false
   /** Those of the last flush, if it has succeeded. After a failure the worker may still read them. */
   private spareBuffers: ReadonlyArray<SharedArrayBuffer> | undefined
 
@@ -90,7 +91,13 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
     this.gate.letIn()
   }
 
+  /** For a file that cannot take the frozen memtable: the active one takes all further writes, so none waits for a flush. */
+  liftLimit(): void {
+    this.isUnlimited = true
+  }
+
   protected hasRoom(): boolean {
+    if (this.isUnlimited) return true
     const { active, frozen } = this
     const { tableBytes } = this.options
     if (frozen === undefined || !this.isFlushing) {

@@ -1,6 +1,6 @@
 export { hashOf } from "../cache/hashOf.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
-export { closedError } from "../EngineError.ts"
+export { closedError, isCorruption, onlyCopyAdvice, withOnlyCopyAdvice } from "../EngineError.ts"
 export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"
 export { peekOfView } from "../Peek.ts"

@@ -41,11 +41,11 @@ export const ifServed = <A>(routing: Routing, read: Effect.Effect<A, KvError>): 
       : Effect.fail(new KvError({ reason: "refused", message: "readBlock: only ReefKV's stores serve it; use a scan" }))
   )
 
-/** `contextOf` adds what the read needs to the context of requests to the region. `ts` undefined: raw keys. */
+/** `contextOf` adds what the read needs to the context of requests to the region. */
 export const blockCommand = (
   codec: KeyCodec,
   range: Range,
-  ts: bigint | undefined,
+  { isRaw, ts }: Pick<backuppb.ReadBlockRequest, "isRaw" | "ts">,
   since: BlockSince | undefined,
   contextOf: (region: CachedRegion) => kvrpcpb.Context = ({ context }) => context
 ): Command<BlockReply> =>
@@ -53,8 +53,8 @@ export const blockCommand = (
     const request = backuppb.ReadBlockRequest.create({
       context: contextOf(region),
       ...requestBounds(codec, region, range),
-      isRaw: ts === undefined,
-      ts: ts ?? 0n,
+      isRaw,
+      ts,
       since: since?.mark,
       sinceTs: since?.timestamp ?? 0n,
       keyPrefixBytes: codec.encodeKey(EMPTY).length

@@ -91,7 +91,7 @@ export interface RawClientService {
   readonly regions: (range?: KeyRangeOptions, options?: CallOptions) => Effect.Effect<Array<RegionDescription>, KvError>
   readonly stores: (options?: CallOptions) => Effect.Effect<ReadonlyArray<metapb.Store>, KvError>
   /** For backups: the first part of the range. */
-  readonly readBlock: (range: Range, since?: BlockSince) => Effect.Effect<Block, KvError>
+  readonly readBlock: (range: Range, since?: BlockSince, backupTs?: bigint) => Effect.Effect<Block, KvError>
 
   /** `get`, `put` and `delete` without a fiber, for the most frequent calls. They reject with KvError. */
   readonly getAsync: (key: Bytes, options?: CallOptions) => Promise<Uint8Array | undefined>

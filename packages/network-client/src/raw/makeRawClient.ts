@@ -211,10 +211,13 @@ export const rawClientOver = (routing: Routing): RawClientService => {
         )
       }),
     stores: (options) => runner.started(() => pd.allStores(deadline(options))),
-    readBlock: (range, since) =>
+    readBlock: (range, since, backupTs = 0n) =>
       runner.started(() =>
         Effect.flatMap(
-          ifServed(routing, runner.run(blockCommand(codec, range, undefined, since), settings.timeoutMs)),
+          ifServed(
+            routing,
+            runner.run(blockCommand(codec, range, { isRaw: true, ts: backupTs }, since), settings.timeoutMs)
+          ),
           ({ region, reply: { value } }) => {
             const [refusal] = value.errors
             return refusal === undefined

@@ -42,7 +42,8 @@ export const actionFor = (error: errorpb.Error): RegionErrorAction => {
   }
   if (error.storeNotMatch !== undefined) return { kind: "drop-store" }
   if (error.undeterminedResult !== undefined) return { kind: "undetermined" }
-  if (error.raftEntryTooLarge !== undefined || codeOfText(error.message) === "too-large") return { kind: "refuse" }
+  const code = codeOfText(error.message)
+  if (error.raftEntryTooLarge !== undefined || code === "too-large" || code === "damaged") return { kind: "refuse" }
   if (error.flashbackInProgress !== undefined || error.flashbackNotPrepared !== undefined) return { kind: "refuse" }
   if (error.diskFull !== undefined) return wait(backoffs.diskFull)
   if (error.staleCommand !== undefined) return wait(backoffs.noLeader)

@@ -429,7 +429,7 @@ export class SnapshotReads {
   block(range: Range, since: BlockSince | undefined): Effect.Effect<Block, KvError> {
     const { codec, runner } = this.parts.routing
     return this.reading((at, deadlineMs) => {
-      const command = blockCommand(codec, range, at.ts, since, (region) => reading(region, at))
+      const command = blockCommand(codec, range, { isRaw: false, ts: at.ts }, since, (region) => reading(region, at))
       return Effect.map(runner.runUntil(command, deadlineMs), ({ region, reply: { value } }) => {
         const { errors } = value
         return errors.length > 0 ? { errors } : { errors, result: blockOf(codec, range, region, value) }

@@ -1,6 +1,7 @@
 /** The errors with which a store's answer ends a watch. */
+
 import type { cdcpb } from "@reefkv/wire"
-import { droppedText } from "@reefkv/wire/internal"
+import { codeOfText, droppedText } from "@reefkv/wire/internal"
 import { KvError } from "../contract/KvError.ts"
 import type { Registration } from "./Registration.ts"
 
@@ -9,6 +10,9 @@ export const finalError = ({ span, stream }: Registration, error: cdcpb.Error): 
   if (error.rangeDeleted !== undefined) return rangeDeletionError(span.resolvedTs)
   if (error.commitsDropped)
     return new KvError({ reason: "too-old", code: "history-restored", message: `watch: ${droppedText}` })
+  const said = error.serverIsBusy?.reason ?? ""
+  if (codeOfText(said) === "damaged")
+    return new KvError({ reason: "refused", code: "damaged", message: `watch: ${said}` })
   const { clusterIdMismatch: ids, compatibility, congested, epochNotMatch, notLeader, regionNotFound } = error
   if ((congested ?? epochNotMatch ?? notLeader ?? regionNotFound ?? error.serverIsBusy) !== undefined) return undefined
   const why =

@@ -80,7 +80,7 @@ export const deleteDue = async (
       else range = restOf(range, last)
     } catch (error) {
       if (!isOutsideRights(error)) {
-        if (error instanceof KvError) throw error
+        if (error instanceof KvError && error.code !== "damaged") throw error
         damage ??= { error }
       }
       if (skipped === undefined) skipped = new Set()

@@ -104,6 +104,6 @@ export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
     "Other transactions have written or locked the same key until this one had no time or attempt left (`conflict` or `deadline`).",
   "missing-right": "The cluster has authenticated this client, but the client lacks the right for the request.",
   "in-use": "Another store or process holds the directory or the port.",
-  damaged: "Data of an embedded store, or a file of a backup, is corrupt or missing.",
+  damaged: "Data without another replica, or a file of a backup, is corrupt or missing.",
   "wrong-key": "The backup's encryption does not fit the given keys."
 }

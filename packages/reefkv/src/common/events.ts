@@ -29,7 +29,7 @@ export type DatabaseEvent =
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
   /** Old rows lack a value that a default, a transform or a migration makes. `field` is empty for a migration. */
   | { readonly type: "value-not-stored"; readonly collection: string; readonly field: string; readonly message: string }
-  /** Files of an embedded database are damaged. Calls that need these files fail. */
+  /** Files of an embedded database are damaged, lost or cannot be written. Calls that need them fail. */
   | { readonly type: "damaged"; readonly message: string }
   /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
   | { readonly type: "half-restored"; readonly message: string }
@@ -131,7 +131,7 @@ export const warn: OnEvent = (event) => {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
   }
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
-  if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
+  if (event.type === "damaged") print(event.message)
   if (event.type === "value-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "transform-skipped") print(`${event.collection}: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)

@@ -145,7 +145,15 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   const { scheduler, verdict } = now
   if (verdict !== undefined) found.push(...findStoreFaults(members, verdict, scheduler))
   if (scheduler !== undefined) found.push(...noticeProblems(scheduler, scheduler.notices))
-  const { damaged, down, forgotten, missing, unreported } = regions
+  const { damaged, damagedAlone, down, forgotten, missing, unreported } = regions
+  if (damagedAlone.total > 0) {
+    add(
+      "damaged-replica",
+      `${count(damagedAlone, "region has", "regions have")} damaged data on ${listOf(damagedAlone.stores.map((id) => `store ${id}`))}, and no other voter: calls that need this data fail`,
+      "Keep the store's directory. Restore a backup, or stop the store and copy what is readable with `reefkv ctl --data DIR salvage NEW_DIR`.",
+      { count: damagedAlone.total, storeIds: damagedAlone.stores, regionIds: damagedAlone.regionIds }
+    )
+  }
   if (damaged.total > 0) {
     add(
       "damaged-replica",

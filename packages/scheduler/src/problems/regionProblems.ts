@@ -44,6 +44,7 @@ export const findRegionProblems = (
   const noQuorum = new Affected()
   const down = new Affected()
   const damaged = new Affected()
+  const damagedAlone = new Affected()
   const forgotten = new Affected()
   const missing = new Affected()
   const unreported = new Affected()
@@ -60,6 +61,9 @@ export const findRegionProblems = (
   const unknownStores = new Set<StoreId>()
   const onLost = (region: RegionInfo): boolean => {
     const { id, peers } = region.meta
+    // An only voter keeps serving what it can read.
+    const voters = peers.filter(isVoter)
+    const onlyVoter = voters.length === 1 ? voters[0] : undefined
     const corrupt: Array<StoreId> = []
     /** One report is enough for a warning, though not for a removal. */
     const reported: Array<StoreId> = []
@@ -73,16 +77,19 @@ export const findRegionProblems = (
       const suspect = suspects.get(storeId)
       if (suspect === undefined) continue
       const isForgotten = isForgottenPeer(suspect.store, peerId)
-      if (!isForgotten && suspect.store.damage.get(id)?.peerId === peerId) reported.push(storeId)
+      if (!isForgotten && suspect.store.damage.get(id)?.peerId === peerId) {
+        if (peerId === onlyVoter?.id) damagedAlone.add(id, [storeId])
+        else reported.push(storeId)
+      }
       if (isForgotten) older.push(storeId)
-      else if (isDamagedPeer(suspect.store, id, peerId)) corrupt.push(storeId)
+      else if (peerId !== onlyVoter?.id && isDamagedPeer(suspect.store, id, peerId)) corrupt.push(storeId)
       else if (suspect.isSilent) silent.push(storeId)
     }
     if (reported.length > 0) damaged.add(id, reported)
     if (older.length > 0) forgotten.add(id, older)
     const lost = [...silent, ...corrupt, ...older]
     const isServing = quorumsOf(peers).every(
-      (voters) => voters.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > voters.length
+      (group) => group.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > group.length
     )
     if (!isServing) noQuorum.add(id, lost)
     else if (silent.length > 0) down.add(id, silent)
@@ -102,5 +109,5 @@ export const findRegionProblems = (
     if (peers.length < wanted.replicas || voters < wanted.voters) missing.add(id, [])
     if (!region.reported) unreported.add(id, [])
   }
-  return { noQuorum, down, damaged, forgotten, missing, unreported, unknownStores }
+  return { noQuorum, down, damaged, damagedAlone, forgotten, missing, unreported, unknownStores }
 }

@@ -15,6 +15,7 @@ import { acceptRequest } from "../raw/checks.ts"
 import { storedRange } from "../raw/storedRange.ts"
 import type { Walk } from "../region/Walk.ts"
 import { refusalOfRead } from "../txn/checks.ts"
+import type { PageVerdict } from "./PageChecks.ts"
 import { RawWalk } from "./RawWalk.ts"
 import { VersionsWalk } from "./VersionsWalk.ts"
 
@@ -96,7 +97,7 @@ interface Since {
 }
 
 const blockPlan = (
-  { since: mark, sinceTs }: Request,
+  { since: mark, sinceTs, startKey, ts: backupTs }: Request,
   env: Environment,
   range: { readonly start: Uint8Array; readonly end: Uint8Array },
   readTs: bigint | undefined,
@@ -105,8 +106,13 @@ const blockPlan = (
   let walk: BlockWalk | undefined
   let status: RegionStatus | undefined
   let since: Since = { hasNoWrites: false, hasAllVersions: false }
+  let pages: PageVerdict = "intact"
+  const onVerdict = (verdict: PageVerdict): void => {
+    pages = verdict
+  }
   return {
     type: "walk",
+    pageCheck: backupTs === 0n ? undefined : { backupTs, onVerdict },
     ranges: [range],
     ...(readTs === undefined ? {} : { readTs }),
     reverse: false,
@@ -115,7 +121,8 @@ const blockPlan = (
       status = env.region(id)
       // Raw keys have no versions.
       since = sinceMark(mark, readTs === undefined ? 0n : sinceTs, status)
-      if (since.hasNoWrites) return nothing
+      if (typeof pages !== "string") throw pages
+      if (since.hasNoWrites || pages === "pending") return nothing
       walk = walkOf(clipped, since)
       return walk
     },
@@ -132,13 +139,16 @@ const blockPlan = (
       return ReadBlockResponse.create({
         items: walk?.items.finish() ?? EMPTY,
         count: walk?.items.count ?? 0,
-        nextKey: walk?.next ?? EMPTY,
+        nextKey: pages === "pending" && !since.hasNoWrites ? sameStart(startKey) : (walk?.next ?? EMPTY),
         hasChangesOnly: since.hasNoWrites || since.hasAllVersions,
         mark: blockMark
       })
     }
   }
 }
+
+/** Makes the client ask for the same block again. An empty key would end the range, and no row has it. */
+const sameStart = (startKey: Uint8Array): Uint8Array => (startKey.length > 0 ? startKey : Uint8Array.of(0))
 
 const nothing: Walk = { over: true, refusal: undefined, step: () => 0 }
 

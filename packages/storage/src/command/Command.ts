@@ -5,10 +5,12 @@
  *
  * A new command is one file with one value, and a line in `commands.ts`.
  */
+
 import type { AdminDone, AdminRequest, RegionStatus, RouterService, WriteCommand } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
 import type { errorpb, KeyRange, kvrpcpb, Method, metapb, RegionId } from "@reefkv/wire"
 import type { Effect } from "effect"
+import type { PageVerdict } from "../backup/PageChecks.ts"
 import type { KnownExpiries } from "../gc/KnownExpiries.ts"
 import type { DeletedSpans } from "../mvcc/DeletedSpans.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
@@ -97,6 +99,8 @@ export interface WalkPlan<Response> {
   readonly walk: (range: KeyRange, region: metapb.Region) => Walk
   /** A client that can wait: other requests go first. See SlicedReads.ts. */
   readonly isBackground?: true
+  /** For a backup: gets the result of its check of pages, before `walk` is called. */
+  readonly pageCheck?: { readonly backupTs: bigint; readonly onVerdict: (verdict: PageVerdict) => void } | undefined
   /** Called once all walks are over and none of them refused. */
   readonly reply: () => Response
 }

@@ -36,6 +36,7 @@ import {
 import type { EngineService, ReadView } from "@reefkv/engine"
 import { EMPTY, epochOf, type errorpb, isRoundedId, type metapb, type RegionId, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
+import { PageChecks } from "../backup/PageChecks.ts"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
 import type { OtherStores } from "../gc/OtherStores.ts"
@@ -128,6 +129,7 @@ export class Runner {
   private readonly resolved: ResolvedTimestamps
   private readonly lockWaits: LockWaits
   private readonly slicedReads: SlicedReads
+  private readonly pageChecks: PageChecks
   private requests = 0
   private readonly steps: TransactionSteps
   readonly feed: ChangeFeed
@@ -160,6 +162,7 @@ export class Runner {
     this.router = router
     this.lockWaits = new LockWaits(fork, config.lockWaitersMax, monotonicMs, deadlocks)
     router.observe(this.commits)
+    this.pageChecks = new PageChecks(engine, fork)
     this.slicedReads = new SlicedReads(router, engine, fork, {
       sliceEntries: config.scanSliceEntries,
       max: config.slicedReadsMax,
@@ -279,7 +282,15 @@ export class Runner {
         const { readTs } = plan
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
         const checked = (reply: Response) => done(this.lateRefusal(command, request, readTs) ?? reply)
-        this.reads.walk({ header, keys: [], replicaRead, readTs, isLocal }, plan, refuse, checked)
+        const walk = () => this.reads.walk({ header, keys: [], replicaRead, readTs, isLocal }, plan, refuse, checked)
+        const { pageCheck } = plan
+        if (pageCheck === undefined) walk()
+        else {
+          this.pageChecks.ask(pageCheck.backupTs, (verdict) => {
+            pageCheck.onVerdict(verdict)
+            walk()
+          })
+        }
         return
       }
       case "write":

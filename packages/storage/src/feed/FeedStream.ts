@@ -12,7 +12,9 @@
  * A client that reads too slowly loses registrations (`congested`) instead of filling this store's memory. It registers again,
  * from the last resolved timestamp, and gets the rest from the data. Source: tikv `components/cdc/src/{channel,delegate}.rs`.
  */
-import { cdcpb, type errorpb, type KeyRange, type RegionId } from "@reefkv/wire"
+
+import { cdcpb, type errorpb, type KeyRange, type RegionId, regionError } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 import { bytesOf, type RowForm } from "./changes.ts"
 
 /** Bytes of rows that wait for one client. */
@@ -202,7 +204,9 @@ const idOf = ({ regionId, requestId }: { readonly regionId: RegionId; readonly r
 
 /** The errors of this protocol are few. After any other, the client looks for the region again. Source: tikv `cdc/src/errors.rs`. */
 export const feedErrorOf = (regionId: RegionId, error: errorpb.Error): cdcpb.Error => {
-  const { epochNotMatch, notLeader, serverIsBusy } = error
+  // Of the feed's errors only ServerIsBusy has a text. A client that does not know this one waits and asks again.
+  const { epochNotMatch, notLeader, serverIsBusy } =
+    codeOfText(error.message) === "damaged" ? regionError.serverIsBusy(error.message) : error
   const isOther = epochNotMatch === undefined && notLeader === undefined && serverIsBusy === undefined
   return cdcpb.Error.create({
     notLeader,

@@ -8,7 +8,9 @@
  * Two lanes search, each one region after the other. The `busy` lane has the regions in which the last search was worth its cost:
  * it must keep up with clients that overwrite. The `quiet` lane has all others, and leaves most of the time to requests.
  */
+
 import type { RegionStatus, RouterService } from "@reefkv/core"
+import type { EngineError } from "@reefkv/engine"
 import { compareBytes, EMPTY, epochOf, type RegionId } from "@reefkv/wire"
 import { Effect, Latch } from "effect"
 import type { Runner } from "../command/Runner.ts"
@@ -138,16 +140,19 @@ export class GarbageCollector {
   private readonly search = Effect.fnUntraced(
     { self: this },
     function* (status: RegionStatus, start: Uint8Array, lane: Lane, endMs: number | undefined) {
-      const { points, runner } = this
+      const { points, router, runner } = this
       const { appliedIndex, peerId, region } = status
       const ts = runner.txnMemory.maxTs
       const walk = new GarbageWalk({ start, end: region.endKey }, points)
+      const onDamage = router.isOnlyCopy?.(region.id)
+        ? (error: EngineError) => router.onDamage(error, region.id)
+        : undefined
       let allWasted = 0
       while (!walk.over) {
         const beganMs = this.nowMs()
         if (endMs !== undefined && beganMs >= endMs) return false
         const batch = yield* runner.readLocal(region, (view) =>
-          walk.step(view, runner.config.scanSliceEntries, sweepBytesMax(runner.config))
+          walk.step(view, runner.config.scanSliceEntries, sweepBytesMax(runner.config), onDamage)
         )
         if (batch === undefined) return false
         // The latches keep out a rollback, which can read a record and write it again.

@@ -10,8 +10,10 @@
  * Locks of transactions below the safe point must be gone before: the record of a primary key can be garbage, and it is what
  * decides about the other locks.
  */
+
 import type { SafePoint, WriteCommand } from "@reefkv/core"
-import type { ReadView } from "@reefkv/engine"
+import type { EngineError, ReadView } from "@reefkv/engine"
+import { isCorruption } from "@reefkv/engine/internal"
 import {
   appendTimestamp,
   decodeMemcomparable,
@@ -95,16 +97,26 @@ export class GarbageWalk {
     return this.key?.stored ?? this.start
   }
 
-  step(view: ReadView, entries: number, bytesMax: number): GarbageBatch {
+  /** With `onDamage`, the walk reports corrupt records and leaves them out. Otherwise it throws. */
+  step(view: ReadView, entries: number, bytesMax: number, onDamage?: (error: EngineError) => void): GarbageBatch {
     const batch: GarbageBatch = { keys: [], writes: [], records: 0, garbage: 0, bytes: 0 }
     const hasRoom = () => batch.records < entries && batch.bytes < bytesMax
     while (!this.over && hasRoom()) {
       let next: Uint8Array | undefined
-      view.scan("write", { start: this.start, end: this.end, limit: entries - batch.records }, (versioned, bytes) => {
+      try {
+        view.scan("write", { start: this.start, end: this.end, limit: entries - batch.records }, (versioned, bytes) => {
+          batch.records++
+          next = this.visit(versioned, bytes, batch) ?? (hasRoom() ? undefined : nextKey(versioned))
+          return next === undefined
+        })
+      } catch (error) {
+        if (onDamage === undefined || !isCorruption(error)) throw error
+        onDamage(error)
         batch.records++
-        next = this.visit(versioned, bytes, batch) ?? (hasRoom() ? undefined : nextKey(versioned))
-        return next === undefined
-      })
+        // The key's delete must stay, because it may hide versions that were not read.
+        this.key = undefined
+        next = error.key && afterVersions(error.key)
+      }
       if (next === undefined) {
         this.endKey(batch)
         this.over = true
@@ -179,6 +191,9 @@ export class GarbageWalk {
     writes[0] = { ...first, safePoints }
   }
 }
+
+const afterVersions = (versioned: Uint8Array): Uint8Array =>
+  nextKey(versioned.length <= TIMESTAMP_BYTES ? versioned : appendTimestamp(storedIn(versioned), 0n))
 
 /** With API V1 raw clients can write to every column family. What is no record of a transaction is left alone. */
 export const orUndefined = <A>(decode: (bytes: Uint8Array) => A, bytes: Uint8Array): A | undefined => {

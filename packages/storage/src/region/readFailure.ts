@@ -1,11 +1,14 @@
 /** What a client is answered when a read of a region fails below the command. */
+
 import type { RouterService } from "@reefkv/core"
 import { EngineError } from "@reefkv/engine"
+import { withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { type errorpb, type RegionId, regionError, WireError } from "@reefkv/wire"
+import { DATA_DAMAGED } from "@reefkv/wire/internal"
 
 /**
  * Runs a read of a region and returns why it failed, or undefined. A corrupt record is reported to the store, which halts
- * the region's peer; RegionNotFound sends the client to another replica.
+ * the region's peer; RegionNotFound sends the client to another replica. If there is none, only this read fails.
  */
 export const readFailure = (router: RouterService, regionId: RegionId, read: () => void): errorpb.Error | undefined => {
   try {
@@ -14,8 +17,10 @@ export const readFailure = (router: RouterService, regionId: RegionId, read: () 
   } catch (error) {
     if (error instanceof EngineError) {
       if (error.reason !== "corrupt") return regionError.otherRegionError(`the store cannot read: ${error.message}`)
-      router.onDamage(error)
-      return regionError.regionNotFound(regionId)
+      router.onDamage(error, regionId)
+      return router.isOnlyCopy?.(regionId)
+        ? regionError.otherRegionError(DATA_DAMAGED + withOnlyCopyAdvice(error.message))
+        : regionError.regionNotFound(regionId)
     }
     if (error instanceof WireError) {
       return regionError.otherRegionError(`a stored entry is not of this store's API version: ${error.message}`)

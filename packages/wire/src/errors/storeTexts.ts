@@ -14,10 +14,14 @@ export const isOverLimit = (text: string): boolean =>
 export const droppedText =
   "the database has returned to the state of its archive since this read began. Read the data again with a new snapshot"
 
+/** Begins the answer to a request that has met damage in a region without another replica. */
+export const DATA_DAMAGED = "the data is damaged: "
+
 /** Only the start of a text counts, because the rest can quote a user's key. */
 export const codeOfText = (text: string): KvErrorCode | undefined => {
   if (text.startsWith(PERMISSION_DENIED)) return "missing-right"
   if (text === droppedText) return "history-restored"
+  if (text.startsWith(DATA_DAMAGED)) return "damaged"
   if (isOverLimit(text) || text.startsWith(REPLY_TOO_LARGE)) return "too-large"
   return /^the data at timestamp \d+ was garbage collected/.test(text) ? "history-collected" : undefined
 }

@@ -97,7 +97,7 @@ export interface ReadBlockRequest {
   startKey: Uint8Array
   endKey: Uint8Array
   isRaw: boolean
-  /** For transactional keys. */
+  /** Transactional keys are read at it. Unless it is 0, the store checks its pages once for this backup. */
   ts: bigint
   /** The mark of an earlier backup of the whole range, if only changes since then are wanted. */
   since: RegionMark | undefined

@@ -13,7 +13,7 @@ import { copyBytes, hex } from "@reefkv/wire"
 import { Cause } from "effect"
 import type { Entry } from "../../raft/index.ts"
 import type { AdminCommand } from "../codec/commandCodec.ts"
-import { containDamage, markDamaged } from "../peer/damage.ts"
+import { containReadDamage, markDamaged } from "../peer/damage.ts"
 import type { AdminOutcome, AfterApply, PeerApply } from "../state/ApplyPass.ts"
 import type { Verdict } from "../state/ConsistencyChecks.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -66,7 +66,7 @@ export const startHash = (store: StoreState, task: HashTask): void => {
     if (answer._tag === "Done") onHashed(store, task, answer.value)
     else if (answer._tag === "Failed") {
       const error = Cause.squash(answer.cause)
-      if (!containDamage(store, error)) throw error
+      if (!containReadDamage(store, error, task.region.id)) throw error
     } else store.viewsToClose.push(task.scope)
   })
 }

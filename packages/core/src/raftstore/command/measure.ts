@@ -23,7 +23,7 @@ export const measureIfWorth = (store: StoreState, peer: Peer): void => {
 export const measureOneQuiet = (store: StoreState): void => {
   for (const peer of store.peers.values()) {
     if (!peer.isLeader || !peer.size.isMostlyEstimated || peer.report.keysWritten > 0 || !hasNeighbour(peer)) continue
-    if (peer.damaged !== undefined || peer.destroyOrder !== undefined) continue
+    if (peer.damaged !== undefined || peer.destroyOrder !== undefined || store.servedDamage.has(peer.regionId)) continue
     startSplitCheck(store, peer, "size")
     return
   }

@@ -60,6 +60,10 @@ const checkSizes = (
   if (writes >= config.proposalsMaxPerRegion) {
     return { _tag: "ServerIsBusy", reason: `region ${peer.regionId}: ${writes} writes wait for their commit` }
   }
+  // A lock that could not be removed would block reads.
+  if (store.writeRefusal !== undefined && !commands.some((one) => one.type === "delete" && one.cf === "lock")) {
+    return { _tag: "Refused", message: store.writeRefusal }
+  }
   const lacksRoom = store.diskFull || bytes > store.disk.writeBytesMax
   if (lacksRoom && isAllowedOnFullDisk !== true && commands.some(({ type }) => type === "put")) {
     const message = store.diskFull

@@ -31,14 +31,16 @@ import {
   type RegionId,
   sameEpoch
 } from "@reefkv/wire"
+import { Cause } from "effect"
 import type { AdminCommand, CommandHeader, SplitPiece } from "../codec/commandCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
 import { isDualStore } from "../disk/dataFamilies.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
-import { markDamaged, noLog } from "../peer/damage.ts"
+import { containReadDamage, markDamaged, noLog } from "../peer/damage.ts"
 import { heartbeatNow, sendRegionHeartbeat } from "../peer/heartbeats.ts"
+import { isOnlyCopy } from "../peer/onlyCopy.ts"
 import { onRaftMessage } from "../peer/receive.ts"
 import { checkRequest, epochNotMatch, needsOfSplit } from "../peer/requestChecks.ts"
 import type { AdminOutcome, ApplyPass, Child, PeerApply, SplitOutcome } from "../state/ApplyPass.ts"
@@ -93,6 +95,10 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
     },
     (answer) => {
       peer.splitCheckPending = false
+      if (answer._tag === "Failed" && isOnlyCopy(store, peer)) {
+        containReadDamage(store, Cause.squash(answer.cause), regionId)
+        size.expectSplit(store.nowMs + splitRetryChecks * store.config.splitCheckIntervalMs)
+      }
       if (answer._tag !== "Done" || peer.destroyed) return
       const { bytes, keys, splitKeys } = answer.value
       store.emit({

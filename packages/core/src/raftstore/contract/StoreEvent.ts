@@ -75,7 +75,13 @@ export type StoreEvent =
   | (AtRegion & { readonly type: "LogCompacted"; readonly index: number })
   | (AtRegion & { readonly type: "ConsistencyChecked"; readonly index: number; readonly hash: string })
   | (AtRegion & { readonly type: "OperatorStepReceived"; readonly step: string })
-  | (AtRegion & { readonly type: "PeerDamaged"; readonly peerId: PeerId; readonly message: string })
+  | (AtRegion & {
+      readonly type: "PeerDamaged"
+      readonly peerId: PeerId
+      readonly message: string
+      /** The peer is not halted, because no other replica can replace it. */
+      readonly isServing?: true
+    })
 
 export interface StoreEventSink {
   readonly listening: () => boolean

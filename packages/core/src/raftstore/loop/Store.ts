@@ -12,13 +12,12 @@
  * If the engine or the log fails, the loop ends, all open requests are answered, and `stopped` fails.
  */
 
-import { Engine, EngineError, type EngineService, type GroupAppend, RaftLog } from "@reefkv/engine"
+import { Engine, EngineError, type EngineService, type GroupAppend, RaftLog, WriteBatch } from "@reefkv/engine"
 import {
   type ApiVersion,
   type ClusterId,
   findPeer,
   formatRegion,
-  isVoter,
   type metapb,
   type RegionId,
   type StoreId
@@ -34,6 +33,7 @@ import { enterCluster } from "../disk/enterCluster.ts"
 import { unownedRanges } from "../disk/ownedData.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import {
+  deleteDamage,
   initialApplyState,
   initialLogIndex,
   nothingApplied,
@@ -49,7 +49,9 @@ import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
 import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
+import { isFoundByReads, surviveEngineDamage } from "../peer/onlyCopy.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
+import { isOnlyVoter } from "../state/isOnlyVoter.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
 import { Run } from "../state/Run.ts"
@@ -230,6 +232,10 @@ const stop = (store: StoreState, why: string): void => {
 const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean): Effect.fn.Return<void, EngineError> {
   const { engine, raftLog } = store.services
   const states = yield* readEngine(() => readAllRegionStates(engine.latest))
+  surviveEngineDamage(
+    store,
+    states.flatMap(({ kind, region }) => (kind === "Tombstone" ? [] : [region]))
+  )
   const { regions: whole, damaged } = yield* finishInterrupted(store, states)
   const resets = []
   const finished: Array<metapb.Region> = []
@@ -246,6 +252,9 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
       if (found !== undefined) resets.push(found)
     }
   }
+  const revived = new WriteBatch()
+  for (const { id } of finished) if (readDamage(engine.latest, id) !== undefined) deleteDamage(revived, id)
+  if (revived.length > 0) yield* engine.write(revived, { sync: false })
   if (resets.length > 0) yield* raftLog.append(resets)
   yield* trimLogs(store.services, store.config, finished)
   for (const region of finished) {
@@ -255,7 +264,7 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
       throw new Error(`${formatRegion(region)} is stored here but has no peer on store ${store.storeId}`)
     const storage = new PeerStorage(raftLog, region, apply, store.outgoing)
     const isAlone =
-      isSingleVoter(region, meta) && !(yield* readEngine(() => mayChangeMembers(storage, apply.appliedIndex)))
+      isOnlyVoter(region, store.storeId) && !(yield* readEngine(() => mayChangeMembers(storage, apply.appliedIndex)))
     // No other peer has a lease that relies on this one, so it need not ignore vote requests. It wins its election alone.
     const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone || isFounding ? 0 : undefined })
     peer.freeze = yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze)
@@ -278,7 +287,7 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
   const regionId = region.id
   const { engine, raftLog } = store.services
   const known = readDamage(engine.latest, regionId)
-  if (known !== undefined) return known
+  if (known !== undefined && !(isOnlyVoter(region, store.storeId) && isFoundByReads(known))) return known
   try {
     const apply = readApplyState(engine.latest, regionId) ?? initialApplyState
     // A peer writes its term to the log before it applies anything. An only peer has made no promises to other peers.
@@ -305,9 +314,6 @@ const addHalted = (store: StoreState, { region, message }: DamagedRegion): Peer 
   store.touch(peer)
   return peer
 }
-
-const isSingleVoter = (region: metapb.Region, meta: metapb.Peer): boolean =>
-  region.peers.every((peer) => (peer.id === meta.id ? isVoter(peer) : !isVoter(peer)))
 
 /** Most bytes of entries in memory at the same time. */
 const scanPageBytes = 1 << 20

@@ -26,8 +26,9 @@ import {
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
-import { containDamage } from "../peer/damage.ts"
+import { containReadDamage } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
+import { isOnlyCopy } from "../peer/onlyCopy.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
 import { checkRead } from "../peer/requestChecks.ts"
 import { receive } from "../peer/snapshotFlow.ts"
@@ -143,13 +144,14 @@ export const makeRouter = (store: StoreState): RouterService => {
       const name = `${isClosed ? "closed" : "unreachable"} ${storeId}`
       if (store.phase === "running") store.mailbox.putOnce(name, { type: "unreachable", storeId, isClosed })
     },
-    onDamage: (error) => {
+    onDamage: (error, regionId) => {
       const run = () => {
-        if (!containDamage(store, error)) throw error
+        if (!containReadDamage(store, error, regionId)) throw error
       }
       // If the mailbox is full, the report is dropped: the next read of the corrupt key reports it again.
       store.mailbox.offer({ type: "result", run }, 1)
     },
+    isOnlyCopy: (regionId) => isOnlyCopy(store, store.peers.get(regionId)),
     regions: () => store.regions.all().flatMap((region) => statusOf(store, store.peers.get(region.id))),
     region: (regionId) => statusOf(store, store.peers.get(regionId))[0],
     regionByKey: (key) => {

@@ -9,13 +9,16 @@
  *
  * A halted peer rejects requests and applies no entries. It neither votes nor acknowledges entries, because the lost data may
  * be what it voted for. If no region can be identified, the store must stop (docs/decisions/0008-damage-at-rest.md).
+ * A region's only voter halts only if Raft itself cannot go on (onlyCopy.ts).
  */
-import { EngineError, type RaftLogService, type WriteBatch } from "@reefkv/engine"
+import type { EngineError, RaftLogService, WriteBatch } from "@reefkv/engine"
+import { isCorruption } from "@reefkv/engine/internal"
 import type { RegionId } from "@reefkv/wire"
 import { parseRegionKey, putDamage, putRegionState } from "../disk/records.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { refuseAll } from "./destroy.ts"
+import { isOnlyCopy, noteDamage } from "./onlyCopy.ts"
 import { regionNotFound } from "./requestChecks.ts"
 
 /** Halts the peer. The loop's next engine write contains its damage record. */
@@ -67,7 +70,7 @@ export const writeDamage = (store: StoreState, batch: WriteBatch): boolean => {
 
 /** True if the error is corrupt data of one region: its peer is halted, and the store continues. */
 export const containDamage = (store: StoreState, error: unknown): boolean => {
-  if (!(error instanceof EngineError) || error.reason !== "corrupt") return false
+  if (!isCorruption(error)) return false
   const { groupId, cf, key } = error
   if (groupId !== undefined) return haltFor(store, groupId, error)
   if (cf === undefined || key === undefined) return false
@@ -80,6 +83,27 @@ export const containDamage = (store: StoreState, error: unknown): boolean => {
   // A corrupt removal record belongs to a destroyed peer: ignore it. The vote request that needed it stays unanswered.
   if (parsed?.tail === "removal") return true
   return parsed !== undefined && haltFor(store, parsed.regionId, error)
+}
+
+/** As `containDamage`, for a read of a region by a client or a worker. Such a read leaves no work of the loop half done. */
+export const containReadDamage = (store: StoreState, error: unknown, regionId: RegionId | undefined): boolean => {
+  if (!isCorruption(error)) return false
+  const { cf, key } = error
+  const record = cf === "raft" && key !== undefined ? parseRegionKey(key) : undefined
+  // The halt writes this record again, without which the store would not start.
+  if (record?.tail === "state") return containDamage(store, error)
+  // The region may have split or merged since the read.
+  const owner = cf !== "raft" && key !== undefined ? store.regions.byKey(key)?.id : record?.regionId
+  const peer = store.peers.get(owner ?? regionId ?? 0)
+  if (peer !== undefined && isOnlyCopy(store, peer)) {
+    noteDamage(store, peer, error)
+    return true
+  }
+  if (containDamage(store, error)) return true
+  // A stop would take away the regions that no other store can serve.
+  if (![...store.peers.values()].some((one) => isOnlyCopy(store, one))) return false
+  if (peer !== undefined) markDamaged(store, peer, error.message)
+  return true
 }
 
 const haltFor = (store: StoreState, regionId: RegionId, error: EngineError): boolean => {

@@ -2,7 +2,7 @@
 import { Cause } from "effect"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { containDamage } from "./damage.ts"
+import { containReadDamage } from "./damage.ts"
 
 /** Called in each `scrubIntervalMs`. Skips damaged and empty peers, and those whose data is being replaced by a snapshot. */
 export const scrubNext = (store: StoreState): void => {
@@ -22,6 +22,10 @@ export const scrubNext = (store: StoreState): void => {
     if (answer._tag === "Cancelled") return
     store.counters.scrubs++
     const found = answer._tag === "Done" ? answer.value : [Cause.squash(answer.cause)]
-    for (const error of found) if (!containDamage(store, error)) throw error
+    for (const error of found) if (!containReadDamage(store, error, peer?.regionId)) throw error
+    if (peer === undefined || found.length > 0) return
+    // A value may have been overwritten, or an entry truncated. Rows that a page has lost fail no scan, so that report stays.
+    const known = store.servedDamage.get(peer.regionId)
+    if ((known?.key ?? known?.groupId) !== undefined) store.servedDamage.delete(peer.regionId)
   })
 }

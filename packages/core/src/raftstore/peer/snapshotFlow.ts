@@ -28,7 +28,7 @@ import { type StoreMessage, weightOf } from "../state/storeMessage.ts"
 import { decodeManifest, encodeManifest } from "../workers/snapshot/format.ts"
 import { refuseOverlap } from "../workers/snapshot/overlap.ts"
 import { dropStaged, readHead, receiveSnapshot, type StagedSnapshot } from "../workers/snapshot/stage.ts"
-import { containDamage, markDamaged } from "./damage.ts"
+import { containReadDamage, markDamaged } from "./damage.ts"
 import { endReplacedSource, takeSource, whyNotReplaceSource } from "./mergeSource.ts"
 
 // ---- sending
@@ -60,7 +60,7 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
     const bytes = answer._tag === "Done" ? answer.value : 0
     store.emit({ type: "SnapshotSent", storeId: store.storeId, regionId, index, toPeerId: to.id, ok, bytes })
     if (ok) store.counters.snapshotsSent++
-    if (answer._tag === "Failed") containDamage(store, Cause.squash(answer.cause))
+    if (answer._tag === "Failed") containReadDamage(store, Cause.squash(answer.cause), regionId)
     const now = store.peers.get(regionId)
     if (now === undefined || now.id !== peer.id) return
     now.raft.reportSnapshot(to.id, ok)

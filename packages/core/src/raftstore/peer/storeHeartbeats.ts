@@ -56,7 +56,7 @@ export const heartbeatStore = (store: StoreState): void => {
     bytesRead,
     keysRead,
     interval,
-    damagedRegionsId: [...store.damagedRegionIds],
+    damagedRegionsId: [...new Set([...store.damagedRegionIds, ...store.servedDamage.keys()])],
     isStopping: store.stopping !== undefined,
     slowScore: slowScoreOf(health),
     health,

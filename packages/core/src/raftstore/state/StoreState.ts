@@ -8,6 +8,7 @@
  */
 
 import type { EngineError, EngineService, RaftLogService, TruncationMark } from "@reefkv/engine"
+import { isCorruption } from "@reefkv/engine/internal"
 import type { ClusterId, metapb, pdpb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
 import { Cause, type Clock, Fiber, Latch, type Scope } from "effect"
 import type { Config } from "../../raft/index.ts"
@@ -33,6 +34,7 @@ import { GarbageRanges } from "./GarbageRanges.ts"
 import { Gathering } from "./Gathering.ts"
 import type { GracefulStop } from "./GracefulStop.ts"
 import { IncomingSnapshots } from "./IncomingSnapshots.ts"
+import { isOnlyVoter } from "./isOnlyVoter.ts"
 import { Mailbox } from "./Mailbox.ts"
 import { Neighbours } from "./Neighbours.ts"
 import { OpenWrites } from "./OpenWrites.ts"
@@ -138,6 +140,10 @@ export class StoreState {
   /** The region of the last scrub. The next scrub takes the region with the next id. */
   lastScrubbedRegionId: RegionId = 0
   scrubbing = false
+  /** The first damage of each peer that keeps serving (peer/onlyCopy.ts). */
+  readonly servedDamage: Map<RegionId, EngineError> = new Map()
+  /** Why no client may write any more (peer/onlyCopy.ts). */
+  writeRefusal: string | undefined
   /** Halted peers without a damage record. The loop's next engine write contains their records. */
   readonly damageDue: Array<Peer> = []
   /** The messages of the current pass, and the position of the one that is being handled. */
@@ -226,8 +232,14 @@ export class StoreState {
   }
 
   /** The engine's estimate. */
-  sizeOf({ startKey: start, endKey: end }: metapb.Region): RegionSize {
-    return RegionSize.estimate(this.engine.approximateSize({ start, end }))
+  sizeOf(region: metapb.Region): RegionSize {
+    try {
+      return RegionSize.estimate(this.engine.approximateSize({ start: region.startKey, end: region.endKey }))
+    } catch (error) {
+      if (!isCorruption(error) || !isOnlyVoter(region, this.storeId)) throw error
+      // The region can serve without a size. A read or the scrub reports the damage.
+      return RegionSize.estimate({ bytes: 0, keys: 0 })
+    }
   }
   /** Creates a peer. The caller adds it to `regions`. */
   makePeer(options: Pick<PeerOptions, "region" | "meta" | "storage" | "voteQuietTicks">): Peer {

@@ -1,0 +1,18 @@
+/** SQLite's own check of a file. It finds what the checksums of rows cannot: a row that its page does not list any more. */
+import { connect } from "./connection.ts"
+
+const cacheBytes = 1024 * 1024
+
+/** Throws as the binding does. It opens its own connection, because the cache of another one could hide the damage. */
+export const checkPages = (path: string): void => {
+  const db = connect(path, { cacheBytes, readonly: true })
+  try {
+    const found = String(db.pragma("quick_check(1)", { simple: true }))
+    if (found === "ok") return
+    // A first line names the database.
+    const message = `a page is corrupt, so rows may be missing: ${found.split("\n").at(-1)}`
+    throw Object.assign(new Error(message), { code: "SQLITE_CORRUPT" })
+  } finally {
+    db.close()
+  }
+}

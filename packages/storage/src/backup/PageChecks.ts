@@ -1,0 +1,61 @@
+/**
+ * Lets the engine check its pages once for each backup, before the first block is read. A damaged page can lose rows without any
+ * wrong checksum, and the backup would then replace an older one that has them.
+ */
+import type { EngineError, EngineService } from "@reefkv/engine"
+import { Effect, Latch } from "effect"
+import type { Fork } from "../region/SlicedReads.ts"
+
+export type PageVerdict = "intact" | "pending" | EngineError
+
+/** A request waits this long. The check of a large file takes longer than any client's timeout. */
+const waitMsMax = 500
+/** So many backups are remembered. An earlier one that still runs gets another check. */
+const backupsMax = 64
+
+export class PageChecks {
+  private readonly engine: Pick<EngineService, "checkPages">
+  private readonly fork: Fork
+  /** The timestamps of the backups whose check has passed. */
+  private passed: ReadonlyArray<bigint> = []
+  /** Damage stays here, because later writes can make the page look intact without its rows. */
+  private failure: EngineError | undefined
+  private running: Latch.Latch | undefined
+
+  constructor(engine: Pick<EngineService, "checkPages">, fork: Fork) {
+    this.engine = engine
+    this.fork = fork
+  }
+
+  /** Calls `done` once, within the call or later. */
+  ask(backupTs: bigint, done: (verdict: PageVerdict) => void): void {
+    const { checkPages } = this.engine
+    if (checkPages === undefined) done("intact")
+    else if (this.failure !== undefined || this.passed.includes(backupTs)) done(this.takeVerdict(backupTs))
+    else {
+      const ended = this.running ?? this.start(checkPages, backupTs)
+      const answer = Effect.sync(() => done(this.takeVerdict(backupTs)))
+      this.fork(ended.await.pipe(Effect.timeoutOption(waitMsMax), Effect.asVoid, Effect.ensuring(answer)))
+    }
+  }
+
+  private start(check: Effect.Effect<void, EngineError>, backupTs: bigint): Latch.Latch {
+    const ended = Latch.makeUnsafe()
+    this.running = ended
+    this.fork(
+      Effect.map(Effect.result(check), (result) => {
+        if (result._tag === "Failure") this.failure = result.failure
+        else this.passed = [...this.passed, backupTs].slice(-backupsMax)
+        this.running = undefined
+        ended.openUnsafe()
+      })
+    )
+    return ended
+  }
+
+  private takeVerdict(backupTs: bigint): PageVerdict {
+    const { failure } = this
+    if (failure?.reason !== "corrupt") this.failure = undefined
+    return failure ?? (this.passed.includes(backupTs) ? "intact" : "pending")
+  }
+}

@@ -1,0 +1,69 @@
+/** Background work in a store whose data may be damaged. */
+import { expect, test } from "bun:test"
+import { damagedFile, damagedRow, EngineError, type ReadView } from "@reefkv/engine"
+import { backuppb, EMPTY } from "@reefkv/wire"
+import { Effect, Latch } from "effect"
+import { PageChecks, type PageVerdict } from "../src/backup/PageChecks.ts"
+import { readBlock } from "../src/index.ts"
+import { walkAt } from "./support/garbage.ts"
+import { makeTxnWorld } from "./support/txns.ts"
+
+/** Each of the keys a, b and c has two puts, and a delete at timestamp 31. */
+const withVersions = async () => {
+  const world = await makeTxnWorld()
+  for (const [ts, value] of [
+    [10, "1"],
+    [20, "2"],
+    [30, undefined]
+  ] as const) {
+    await world.prewrite(ts, { a: value, b: value, c: value })
+    await world.commit(ts, ts + 1, ["a", "b", "c"])
+  }
+  return { world, [Symbol.asyncDispose]: () => world.close() }
+}
+
+test("GC goes on behind a damaged version, and keeps the delete that hides it", async () => {
+  await using made = await withVersions()
+  const { latest } = made.world.engine
+  const view: ReadView = {
+    get: (cf, key) => latest.get(cf, key),
+    getMany: (cf, keys) => latest.getMany(cf, keys),
+    scan: (cf, options, visit) =>
+      latest.scan(cf, options, (key, value) => {
+        if (key[0] === "b".charCodeAt(0) && value.at(-1) === "2".charCodeAt(0)) throw damagedRow(cf, key)
+        return visit(key, value)
+      })
+  }
+  expect(() => walkAt(50n).step(view, 100, 10_000)).toThrow("is corrupt")
+  const reported: Array<EngineError> = []
+  const { garbage, keys } = walkAt(50n).step(view, 100, 10_000, (error) => reported.push(error))
+  expect([garbage, keys.map((key) => String.fromCharCode(key[0]!)), reported.length]).toEqual([6, ["a", "c"], 1])
+})
+
+test("during a long check of pages, a block is empty and leaves its whole range to the next one", async () => {
+  await using made = await withVersions()
+  const { world } = made
+  const checked = Latch.makeUnsafe()
+  Object.assign(world.engine, { checkPages: checked.await })
+  const ask = (startKey: Uint8Array) =>
+    world.call(readBlock, backuppb.ReadBlockRequest.create({ context: world.context(), ts: 25n, startKey }))
+  const first = await ask(EMPTY)
+  expect([first.count, first.nextKey.length > 0]).toEqual([0, true])
+  checked.openUnsafe()
+  expect(await ask(first.nextKey)).toMatchObject({ count: 3, nextKey: EMPTY })
+})
+
+test("each backup has one check, and only damage is remembered", async () => {
+  const [io, corrupt] = [new EngineError({ reason: "io", message: "too many open files" }), damagedFile("a page")]
+  const results: Array<Effect.Effect<void, EngineError>> = [
+    Effect.void,
+    Effect.fail(io),
+    Effect.void,
+    Effect.fail(corrupt)
+  ]
+  const checks = new PageChecks({ checkPages: Effect.suspend(() => results.shift() ?? Effect.void) }, Effect.runFork)
+  const verdicts: Array<PageVerdict> = []
+  for (const ts of [1n, 1n, 2n, 2n, 3n, 4n])
+    verdicts.push(await new Promise<PageVerdict>((done) => checks.ask(ts, done)))
+  expect(verdicts).toEqual(["intact", "intact", io, "intact", corrupt, corrupt])
+})
