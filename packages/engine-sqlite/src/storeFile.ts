@@ -113,7 +113,18 @@ const infoOf = (db: Database.Database, path: string, role: FileRole): FileInfo =
   }
   const { pairId, progress } = readInfo(db)
   if (pairId === undefined) throw corrupt(path, "the file does not say to which store it belongs")
-  return { pairId, progress, version, empty: db.prepare(role.anyRow()).get() === undefined }
+  return { pairId, progress, version, empty: isEmpty(db, path, role) }
+}
+
+const isEmpty = (db: Database.Database, path: string, role: FileRole): boolean => {
+  const anyRow = db.prepare(role.anyRow())
+  try {
+    return anyRow.get() === undefined
+  } catch (cause) {
+    // A corrupt first page of a table may have had rows. It fails the reads that need it, as any other page does.
+    if (role === dataRole && toEngineError(cause, "reading", path).reason === "corrupt") return false
+    throw cause
+  }
 }
 
 /** Creates the file under a temporary name and renames it when it is complete. Without a `pairId` it makes a new one. */

@@ -71,6 +71,22 @@ test.each([
 )
 
 test(
+  "a store opens although the first page of its values is damaged",
+  async () => {
+    const directory = newDirectory()
+    {
+      await using kv = await openBytes(directory)
+      await kv.putMany(ids.map((id) => [`key-${id}-name`, textOf(id)]))
+    }
+    damage(directory, zeroPage, "key-0-name")
+    await using kv = await openBytes(directory)
+    await expect(kv.get("key-0-name")).rejects.toMatchObject(damaged)
+    expect(await kv.get("key-999-name")).toHaveLength(textOf(999).length)
+  },
+  timeoutMs
+)
+
+test(
   "a damaged block of RocksDB fails only the reads of its keys",
   async () => {
     const options = { directory: newDirectory(), engine: "rocksdb" } as const

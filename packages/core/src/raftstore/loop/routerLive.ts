@@ -28,7 +28,7 @@ import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
 import { containReadDamage } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
-import { isOnlyCopy } from "../peer/onlyCopy.ts"
+import { isOnlyCopy, noteDamage } from "../peer/onlyCopy.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
 import { checkRead } from "../peer/requestChecks.ts"
 import { receive } from "../peer/snapshotFlow.ts"
@@ -145,6 +145,9 @@ export const makeRouter = (store: StoreState): RouterService => {
       if (store.phase === "running") store.mailbox.putOnce(name, { type: "unreachable", storeId, isClosed })
     },
     onDamage: (error, regionId) => {
+      const peer = store.peers.get(regionId ?? 0)
+      // Not through the mailbox: a program may end as soon as its read has failed.
+      if (peer !== undefined && isOnlyCopy(store, peer)) return noteDamage(store, peer, error)
       const run = () => {
         if (!containReadDamage(store, error, regionId)) throw error
       }
