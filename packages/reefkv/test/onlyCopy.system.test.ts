@@ -76,12 +76,12 @@ test(
     const directory = newDirectory()
     {
       await using kv = await openBytes(directory)
-      await kv.putMany(ids.map((id) => [`key-${id}-name`, textOf(id)]))
+      await kv.putMany(ids.map((id) => [`key-k${id}-end`, textOf(id)]))
     }
-    damage(directory, zeroPage, "key-0-name")
+    damage(directory, zeroPage, "k0-end")
     await using kv = await openBytes(directory)
-    await expect(kv.get("key-0-name")).rejects.toMatchObject(damaged)
-    expect(await kv.get("key-999-name")).toHaveLength(textOf(999).length)
+    await expect(kv.get("key-k0-end")).rejects.toMatchObject(damaged)
+    expect(await kv.get("key-k999-end")).toHaveLength(textOf(999).length)
   },
   timeoutMs
 )
