@@ -48,6 +48,8 @@ export interface GroupMember<A> extends LeaderRequests, Pick<Leadership<{ readon
   hasRecords(): boolean
   /** True for a node that knows its group and has no seat in it. */
   isStandby(): boolean
+  /** True while the directory is at a new address, and may still prove to be a copy. */
+  isMoving(): boolean
   /** Why the member is in no group yet. */
   waitsFor(): string | undefined
   hello(request: grouppb.HelloRequest): grouppb.HelloResponse
@@ -144,6 +146,10 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     router: () => view.router,
     hasRecords: () => (view.router?.region(regionId)?.appliedIndex ?? 0) > 0,
     isStandby: () => identity()?.group === undefined && standby.clusterId() !== undefined,
+    isMoving: () =>
+      identity()?.group === undefined
+        ? standby.clusterId() !== undefined && view.members().length === 0
+        : member.moving() !== undefined,
     waitsFor: () => (view.router === undefined ? (member.waitsFor() ?? "the scheduler is starting") : undefined),
     hello: (request) => answerGreeting(member, request),
     isRemovedWith: (storeId) => standby.removedStoreIds().includes(storeId),

@@ -1,7 +1,7 @@
 /** What one member knows of the group: its members, their addresses, which of them answer, and which leads. */
 import type { RouterService } from "@reefkv/core"
 import type { Problem } from "@reefkv/scheduler"
-import { metapb } from "@reefkv/wire"
+import { type grouppb, metapb } from "@reefkv/wire"
 import { helloIntervalMs, helloTimeoutMs, isNewer, type Member, plainMember } from "./GroupLinks.ts"
 import { emptyRoster, type Roster, regionId } from "./records.ts"
 
@@ -20,6 +20,8 @@ export interface MemberStatus extends Member {
 interface Known {
   member: Member
   heardMs: number
+  /** The last committed entry that the member is known to have had on its disk. */
+  acknowledgedIndex?: number
   /** When the first and the last round of greetings ended that the member has missed since `heardMs`. */
   missed?: { readonly firstMs: number; readonly lastMs: number } | undefined
 }
@@ -77,6 +79,21 @@ export class GroupView {
         if (known.heardMs < beganMs) known.missed = { firstMs: known.missed?.firstMs ?? lastMs, lastMs }
       }
     }
+  }
+
+  /** A new leader has no progress of a member that is down, so all members keep what earlier leaders have reported. */
+  onAcknowledged(reports: ReadonlyArray<grouppb.Acknowledged>): void {
+    for (const { index, id } of reports) {
+      const known = this.known.get(id)
+      if (known !== undefined) known.acknowledgedIndex = Math.max(known.acknowledgedIndex ?? 0, index)
+    }
+  }
+  /** Only applied entries count: the others may be truncated later, or not be on the leader's own disk yet. */
+  acknowledged(): Array<grouppb.Acknowledged> {
+    const applied = this.router?.region(regionId)?.appliedIndex ?? 0
+    const progress = this.router?.progress(regionId) ?? []
+    this.onAcknowledged(progress.map((one) => ({ id: one.peerId, index: Math.min(one.matchIndex, applied) })))
+    return [...this.known].flatMap(([id, { acknowledgedIndex: index }]) => (index ? [{ id, index }] : []))
   }
 
   member(id: number): Member | undefined {

@@ -51,6 +51,16 @@ export const whyNotSeat = (own: Seat, seat: Seat): GroupError | undefined =>
 const movedTo = (own: Member, { address, name }: Seat): Member =>
   own.address === address ? own : { id: own.id, name, address, moves: own.moves + 1 }
 
+/**
+ * A standby that brings a store to a new address may be a clone, whose store would replace its original. So it uses its saved
+ * members only if its peers name one of them. Otherwise it must find its cluster through the peers.
+ */
+const standbyAtStart = ({ self, standby }: Identity, { initialMembers, node, seat }: LocalOptions) => {
+  if (standby === undefined || self.address === seat.address || node?.storeId === undefined) return standby
+  const isNamed = standby.members.some(({ address }) => initialMembers.some((peer) => peer.address === address))
+  return isNamed ? standby : { ...standby, members: [] }
+}
+
 export const openLocalMember = function* (options: LocalOptions) {
   const { node, seat } = options
   const engine = yield* Engine
@@ -71,12 +81,13 @@ export const openLocalMember = function* (options: LocalOptions) {
   const health = new GroupHealth(view, { ...defaultSchedulerConfig, ...options.config }, (yield* Notices).all, nowMs)
   let wait: { readonly reason: string; readonly sinceMs: number; isLogged: boolean } | undefined
 
+  const savedStandby = found && standbyAtStart(found, options)
   const save = Effect.fnUntraced(function* (change: Partial<Identity>): Effect.fn.Return<void, EngineError> {
-    const next = { ...(identity ?? (found?.standby && { standby: found.standby })), self, ...change }
+    const next = { ...(identity ?? (savedStandby && { standby: savedStandby })), self, ...change }
     yield* writeIdentity(engine, next)
     identity = next
   }, Semaphore.makeUnsafe(1).withPermit)
-  const standby = makeStandby(view, node && found?.standby, (next) => save({ standby: next }))
+  const standby = makeStandby(view, node && savedStandby, (next) => save({ standby: next }))
 
   return {
     options,

@@ -44,7 +44,8 @@ export const makeStandby = (
     clusterId: () => saved && BigInt(saved.clusterId),
     members: () => [...(saved?.members ?? []), ...named].map((one) => view.member(one.id) ?? one),
     onAnswers: (answers) => {
-      named = answers.flatMap(({ members }) => members)
+      // A member that waits to move may be a clone, which names the members of its original's cluster.
+      named = answers.flatMap(({ members, moving }) => (moving === undefined ? members : []))
       view.learn(named)
       for (const { receiver } of answers) if (receiver !== undefined) view.onHeard(receiver)
     },

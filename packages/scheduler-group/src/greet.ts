@@ -23,6 +23,7 @@ export const answerGreeting = (member: LocalMember, request: grouppb.HelloReques
     clusterId: member.clusterId(),
     ...(moving === undefined ? { receiver: self } : { moving }),
     followsMoves: true,
+    acknowledged: view.acknowledged(),
     heardIds: view.others().flatMap((one) => (one.isHealthy ? [one.id] : [])),
     initialMembers: listOf(options.initialMembers),
     isRetired: member.isRetired,
@@ -56,6 +57,7 @@ export const greetOthers = Effect.fnUntraced(function* (member: LocalMember): Ef
     const outdated = whyOutdated(self, answer)
     if (outdated !== undefined) return yield* outdated
     view.learn(answer.members)
+    view.onAcknowledged(answer.acknowledged)
     if (answer.receiver !== undefined) view.onHeard(answer.receiver)
   })
   const endRound = view.beginRound()

@@ -2,14 +2,16 @@
  * A member is its id, and its directory may start at another address. The member counts its moves, and announces the count with its
  * address in each greeting. The address with the higher count wins everywhere, so a move needs no leader, and all members can move at once.
  *
- *   it asks its old address, and all others that it knows ─┬─ the member runs elsewhere, or has moved without this directory ─▶ refused
+ *   it asks its old address, and all others that it knows ─┬─ the member runs elsewhere, or has gone on without this directory ─▶ refused
+ *                                                          ├─ a member answers to which its peers do not lead ─▶ it waits
  *                                                          └─ a majority answers ─▶ it saves the move ─▶ it starts its replica and greets
  *
  * The member neither votes nor announces its address before a majority has answered. Otherwise a copy that starts while it is cut off
  * would take the seat of the running member, without that member's newer votes and entries.
  */
+import { RaftLog } from "@reefkv/engine"
 import type { ClusterId, grouppb } from "@reefkv/wire"
-import { Clock, Effect } from "effect"
+import { Clock, Context, Effect } from "effect"
 import { addressesText, askPeers, silenceText } from "./askPeers.ts"
 import {
   GroupError,
@@ -25,11 +27,14 @@ import {
 import { type GroupView, silenceMs } from "./GroupView.ts"
 import type { LocalMember } from "./LocalMember.ts"
 import type { Answer, Round } from "./Round.ts"
-import { countVoters, type Roster } from "./records.ts"
+import { countVoters, type Roster, regionId } from "./records.ts"
 
 const roundPauseMs = 100
 /** If the others still receive a member's greetings after this time, that member was running when the check began. */
 const stillHeardMs = silenceMs + helloTimeoutMs
+
+const olderCopyText =
+  "so this is an older copy. Start the member with its newest directory. If that is lost, or for one more member, start with an empty directory"
 
 /** Refuses a directory whose member has since moved to another address. `own` is the member as saved in the directory. */
 export const whyOutdated = (own: Member, { members }: grouppb.HelloResponse): GroupError | undefined => {
@@ -37,7 +42,7 @@ export const whyOutdated = (own: Member, { members }: grouppb.HelloResponse): Gr
   return (
     newer &&
     new GroupError({
-      message: `the member that had this data directory at ${own.address} has moved to ${newer.address}, so this is an older copy. Start the member with its newest directory. If that is lost, or for one more member, start with an empty directory`,
+      message: `the member that had this data directory at ${own.address} has moved to ${newer.address}, ${olderCopyText}`,
       needsEmptyDirectory: true
     })
   )
@@ -86,6 +91,35 @@ export const refuseCopy = Effect.fnUntraced(function* (restart: Restart): Effect
 
 const peersAdvice = "If they have new addresses, give these in the list of peers"
 
+/**
+ * A running member to which the list of peers does not lead. A directory that is cloned into another environment still has the
+ * addresses of its original's cluster, so only the settings tell a move from a clone. Members that wait to move vouch for no
+ * other member, because they may be clones too.
+ */
+const findUnlisted = (peers: ReadonlyArray<Seat>, answers: ReadonlyArray<Answer>): Answer | undefined => {
+  const isListed = ({ address }: Pick<Seat, "address">) => peers.some((peer) => peer.address === address)
+  const settled = answers.filter(({ members, receiver }) => receiver !== undefined && members.length > 0)
+  const named = settled.filter((answer) => isListed(answer) || answer.members.some(isListed))
+  const vouched = new Set(named.flatMap((answer) => [answer, ...answer.members]).map(({ address }) => address))
+  return settled.find(({ address }) => !vouched.has(address))
+}
+
+/** Raft would find the missing entries only after the move, which locks the newest directory out. */
+const refuseOlderLog = Effect.fnUntraced(function* (member: LocalMember, own: Member, { answers }: Round) {
+  const lastIndex = yield* Effect.try({
+    try: () => Context.get(member.engines, RaftLog).group(regionId)?.lastIndex ?? 0,
+    catch: (cause) => new GroupError({ message: `the scheduler's log cannot be read: ${String(cause)}`, cause })
+  })
+  const later = answers
+    .flatMap(({ acknowledged }) => acknowledged)
+    .find(({ index, id }) => id === own.id && index > lastIndex)
+  if (later === undefined) return
+  return yield* new GroupError({
+    message: `the member at ${own.address} has acknowledged entry ${later.index}, but the log of this data directory ends at ${lastIndex}, ${olderCopyText}`,
+    needsEmptyDirectory: true
+  })
+})
+
 /** Returns when the move may be saved. `own` has the old address. */
 const awaitMajority = Effect.fnUntraced(function* (member: LocalMember, own: Member) {
   const { engine, onWait, options, view } = member
@@ -94,7 +128,16 @@ const awaitMajority = Effect.fnUntraced(function* (member: LocalMember, own: Mem
   const voters = countVoters(engine) || view.members().length
   for (;;) {
     const round = yield* refuseCopy({ clusterId: member.clusterId(), own, seat, peers, links })
+    const unlisted = findUnlisted(initialMembers, round.answers)
+    if (unlisted !== undefined) {
+      yield* onWait(
+        `its data directory is that of ${own.address}, whose cluster is running, but is not in the list of peers. To move the member, add ${addressesText(unlisted.members.filter(({ id }) => id !== own.id))} to that list. For a second cluster with this data, restore a backup`
+      )
+      yield* Effect.sleep(helloIntervalMs)
+      continue
+    }
     if (round.answers.some(({ removed }) => removed.some(({ id }) => id === own.id))) return yield* removedError(own)
+    yield* refuseOlderLog(member, own, round)
     for (const { members } of round.answers) view.learn(members)
     const idOf = ({ moving, receiver }: Answer) => (receiver ?? moving)?.id
     const ofMembers = round.answers.filter((answer) => answer.members.some(({ id }) => id === idOf(answer)))

@@ -60,6 +60,8 @@ export interface MemberServerService extends PdServer {
   readonly retire: Effect.Effect<void>
   /** True once the leader has answered that the node with this store is removed. */
   readonly isRemovedWith?: (storeId: number) => boolean
+  /** True while the directory is at a new address, and may still prove to be a copy. */
+  readonly isMoving?: () => boolean
 }
 
 export class MemberServer extends Context.Service<MemberServer, MemberServerService>()("@reefkv/server/MemberServer") {}
@@ -138,6 +140,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
     failed: Effect.andThen(Fiber.join(starting), member.failed),
     isLed: Effect.asVoid(leaderOf(member)),
     isRemovedWith: member.isRemovedWith,
+    isMoving: member.isMoving,
     retire: handOver(member, peers)
   }
 })

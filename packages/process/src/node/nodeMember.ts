@@ -103,12 +103,18 @@ export const startNodeMember = Effect.fnUntraced(function* (
     /** Undefined for an empty directory. */
     foundStoreId: ident?.storeId,
     isRemovedWith: (storeId: number) => current.server.isRemovedWith?.(storeId) === true,
-    mayStartStore: foundClusterId === undefined ? untilLed(() => current.server) : Effect.void,
+    mayStartStore: (foundClusterId === undefined ? untilLed : untilMoved)(() => current.server),
     retire: Effect.suspend(() => current.server.retire)
   }
 })
 
 const lookAgainMs = 1_000
+const movePollMs = 50
+
+/** The store of a copy must not run: it has the id of its original, and the addresses of the other stores. */
+const untilMoved = Effect.fnUntraced(function* (server: () => MemberServer["Service"]) {
+  while (server().isMoving?.() === true) yield* Effect.sleep(movePollMs)
+})
 
 /** The server is replaced after a removal. */
 const untilLed = (server: () => MemberServer["Service"]): Effect.Effect<void> =>

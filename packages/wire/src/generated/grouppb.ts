@@ -83,6 +83,58 @@ export const Member: Codec<Member> = {
   decode: readMember
 }
 
+/** A member has had the committed entries up to this index on its disk. */
+export interface Acknowledged {
+  id: number
+  index: number
+}
+
+function makeAcknowledged(partial: Partial<Acknowledged> = {}): Acknowledged {
+  return {
+    id: partial.id ?? 0,
+    index: partial.index ?? 0
+  }
+}
+
+export function writeAcknowledged(m: Acknowledged, w: Writer): void {
+  if (m.index !== 0) {
+    w.uint53(m.index)
+    w.tag(16)
+  }
+  if (m.id !== 0) {
+    w.uint53(m.id)
+    w.tag(8)
+  }
+}
+
+export function readAcknowledged(r: Reader, end: number): Acknowledged {
+  const m: Acknowledged = {
+    id: 0,
+    index: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.id = r.uint53()
+        break
+      case 16:
+        m.index = r.uint53()
+        break
+      default:
+        r.unknown(tag, "grouppb.Acknowledged", [1, 2])
+    }
+  }
+  return m
+}
+
+export const Acknowledged: Codec<Acknowledged> = {
+  name: "grouppb.Acknowledged",
+  create: makeAcknowledged,
+  encode: writeAcknowledged,
+  decode: readAcknowledged
+}
+
 export interface HelloRequest {
   /** 0 while the sender belongs to no group. */
   clusterId: bigint
@@ -168,6 +220,8 @@ export interface HelloResponse {
   heardIds: number[]
   /** False from earlier releases, which keep the first address that they learn of a member. */
   followsMoves: boolean
+  /** What leaders have reported of each member, as far as it knows. Empty from earlier releases. */
+  acknowledged: Acknowledged[]
   /** It is a node that was started with recovery.cluster-id, and belongs to no group yet. */
   isRecovering: boolean
   /** Absent from earlier releases. */
@@ -191,6 +245,7 @@ function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse 
     moving: partial.moving,
     heardIds: partial.heardIds ?? [],
     followsMoves: partial.followsMoves ?? false,
+    acknowledged: partial.acknowledged ?? [],
     isRecovering: partial.isRecovering ?? false,
     health: partial.health
   }
@@ -206,6 +261,12 @@ export function writeHelloResponse(m: HelloResponse, w: Writer): void {
   if (m.isRecovering) {
     w.bool(m.isRecovering)
     w.tag(200)
+  }
+  for (let i = m.acknowledged.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeAcknowledged(m.acknowledged[i]!, w)
+    w.lengthSince(start)
+    w.tag(186)
   }
   if (m.followsMoves) {
     w.bool(m.followsMoves)
@@ -298,6 +359,7 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
     moving: undefined,
     heardIds: [],
     followsMoves: false,
+    acknowledged: [],
     isRecovering: false,
     health: undefined
   }
@@ -370,6 +432,12 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
       case 176:
         m.followsMoves = r.bool()
         break
+      case 186: {
+        const to = r.enter()
+        m.acknowledged.push(readAcknowledged(r, to))
+        r.leave(to)
+        break
+      }
       case 200:
         m.isRecovering = r.bool()
         break
@@ -380,7 +448,7 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
         break
       }
       default:
-        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 25, 30])
+        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 25, 30])
     }
   }
   return m

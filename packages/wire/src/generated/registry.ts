@@ -158,6 +158,7 @@ export const codecs: readonly Codec<object>[] = [
   etcdserverpb.AuthenticateRequest,
   etcdserverpb.AuthenticateResponse,
   grouppb.Member,
+  grouppb.Acknowledged,
   grouppb.HelloRequest,
   grouppb.HelloResponse,
   grouppb.JoinRequest,
