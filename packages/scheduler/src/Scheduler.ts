@@ -142,6 +142,10 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       // 1. The store has no replicas yet, counts as empty, and becomes a tombstone.
       // 2. The operator adds a replica there and makes it a voter. The region then has a voter on a store that is gone.
       if (isTombstone(store) || (gets === "replica" && isOffline(store))) return `store ${storeId} is being removed`
+      // A store that has stopped counts as alive for longer than an extra store waits for its replicas to move:
+      // 1. A region is on A, B and the extra store X, which leads it and is stopping. The plan transfers the leader to B.
+      // 2. B stops too. An operator that waited for B would keep X a voter until X exits, and A alone is no quorum.
+      if (store.stats?.isStopping === true) return `store ${storeId} is stopping`
       return livenessOf(store, nowMs(), config) === "alive" ? undefined : `store ${storeId} is silent`
     },
     send: (storeId, response) => streams.send(storeId, response)

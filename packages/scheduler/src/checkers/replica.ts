@@ -98,6 +98,7 @@ const isUsable = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boo
     isLearner(peer) &&
     store !== undefined &&
     view.livenessOf(store) === "alive" &&
+    store.stats?.isStopping !== true &&
     replicaTrouble(view, region, peer) === undefined
   )
 }

@@ -38,16 +38,24 @@ export const exceedsShare = (view: ClusterView, others: Roles, storeId: StoreId)
   return onExtras * 2 > votersAmong(view.config.maxReplicas)
 }
 
-/** True if the store is an extra one, and one of its replicas is moving, or could move to a permanent store. */
-export const canHandOver = (view: ClusterView, store: metapb.Store): boolean => {
+/**
+ * True if the store is an extra one, and one of its replicas is moving, or could move to a permanent store. A move ends only when
+ * the new replica is a full voter. A change of the region's or the scheduler's leader ends the operator before that, and until
+ * the next operator the region still needs the extra store's vote.
+ *
+ * Until `haveAllReported`, the records of the regions may lack a replica that the store has.
+ */
+export const canHandOver = (view: ClusterView, store: metapb.Store, haveAllReported: boolean): boolean => {
   if (!isExtra(store) || view.config.haltScheduling) return false
   const heirs = view.stores.filter(
     (one) => isUp(one) && !isExtra(one.meta) && view.livenessOf(one) === "alive" && one.stats?.isStopping !== true
   )
+  if (!haveAllReported && store.tenure === Sharing && heirs.length > 0) return true
   const { followers, leaders, learners } = view.regionsOf(store.id)
   return [...leaders, ...followers, ...learners].some((id) => {
     const region = view.region(id)?.meta
-    return region !== undefined && (view.hasOperator(id) || heirs.some(({ meta }) => !findPeer(region, meta.id)))
+    if (region === undefined) return false
+    return view.hasOperator(id) || heirs.some(({ meta }) => findPeer(region, meta.id)?.role !== metapb.PeerRole.Voter)
   })
 }
 

@@ -66,6 +66,9 @@ const whyNotLeaderWith = (view: ClusterView, region: RegionInfo, peer: metapb.Pe
   const store = view.store(storeId)
   if (store !== undefined && (saysDamaged(store, region.meta.id) || isForgottenPeer(store, peer.id)))
     return "has a damaged replica of the region"
+  // The store may have stopped together with the last scheduler. An extra store that stops cannot wait until that shows.
+  if (store?.stats === undefined && region.leader !== undefined && isExtraAt(view, region.leader.storeId))
+    return "has sent no heartbeat since the scheduler started"
   return whyNotLeaderTarget(view, storeId)
 }
 

@@ -225,6 +225,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (isOffline(store)) yield* setState(store, StoreState.Up)
   })
 
+  const haveAllReported = (): boolean => cluster.regions.reportedCount >= cluster.regions.size
+
   /**
    * Deletes the records of an extra store that has left. It gets no tombstone, so it can register again with its directory. Until
    * all regions have reported, their records may lack a replica that the store has.
@@ -232,7 +234,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   const forgetIfLeft = Effect.fnUntraced(function* (storeId: StoreId) {
     const store = cluster.store(storeId)
     if (store === undefined || parts.nowMs() - store.heardMs < forgetAfterMs) return
-    if (cluster.regions.reportedCount < cluster.regions.size || !hasLeft(parts.view(), store)) return
+    if (!haveAllReported() || !hasLeft(parts.view(), store)) return
     yield* log.write([{ type: "storeGone", storeId }], { sync: true })
     cluster.deleteStore(storeId)
     heardTimes.forget(storeId)
@@ -249,7 +251,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     setState: (store: StoreInfo, state: metapb.StoreState) => changing(setState(store, state)),
     getStore: (storeId: StoreId) =>
       Effect.map(known(storeId), ({ meta, run, stats }) => ({
-        store: { ...meta, run, canHandOver: isExtra(meta) && canHandOver(parts.view(), meta) },
+        store: { ...meta, run, canHandOver: isExtra(meta) && canHandOver(parts.view(), meta, haveAllReported()) },
         stats
       })),
     storeHeartbeat: Effect.fnUntraced(function* (stats: pdpb.StoreStats) {

@@ -13,7 +13,7 @@ import {
 import { CpuMeter, type ReadCpu } from "@reefkv/core/internal"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
-import { schedulerClientOver } from "@reefkv/server/parts"
+import { handOverReplicas, schedulerClientOver } from "@reefkv/server/parts"
 import { assembleStore, everyCommand, type OtherStores, type Storage, type TransactionStep } from "@reefkv/storage"
 import { decode, encode, metapb, type StoreId, services as wireServices } from "@reefkv/wire"
 import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
@@ -31,6 +31,8 @@ import type { SchedulerProcess } from "./Schedulers.ts"
 
 /** Timeout of a graceful stop. */
 const gracefulStopMs = 1_500
+/** The same for the store of an extra node, which first hands its replicas over. */
+const extraStopMs = 5_000
 /** Much shorter than in production, so that versions are deleted within a run. */
 const gcAskMs = 300
 const resolveEveryMs = 100
@@ -188,11 +190,13 @@ export class SimStore {
       const open: OpenDisk = yield* disk.open(host)
       const client = yield* schedulerClientOver(yield* connectToPd(host, env.scheduler(), env.net.rpc))
       const { reportResolved, ...asking } = client
+      let isHandingOver = false
       const services = Context.make(Engine, open.engine).pipe(
         Context.add(RaftLog, open.raftLog),
         Context.add(SchedulerClient, {
           ...(env.isCollecting && reportResolved ? { reportResolved } : {}),
           ...asking,
+          storeHeartbeat: (stats) => client.storeHeartbeat(isHandingOver ? { ...stats, isStopping: true } : stats),
           belongTo: (clusterId) => {
             self.hasStartedAlone = true
             env.world.log(`${host.name} starts without its scheduler`)
@@ -245,8 +249,14 @@ export class SimStore {
           reply(encode(CheckLeader.response, storage.checkLeader(decode(CheckLeader.request, bytes))))
       })
       env.net.rpc.serve(host, feedHandlers(env.world, host, storage))
-      // Runs before all other finalizers, as in a store's process.
+      // These run before all other finalizers, as in a store's process.
       yield* Effect.addFinalizer(() => Effect.timeoutOption(store.prepareStop, gracefulStopMs))
+      if ((env.record.tenure ?? metapb.Tenure.Permanent) !== metapb.Tenure.Permanent) {
+        yield* Effect.addFinalizer(() => {
+          isHandingOver = true
+          return handOverReplicas(client, store.storeId, extraStopMs)
+        })
+      }
       return store.storeId
     })
   }

@@ -12,6 +12,7 @@ import { Steps } from "./steps.ts"
 
 export interface CalmChange {
   readonly stores?: number
+  readonly storeRecords?: RunOptions["storeRecords"]
   readonly keys?: number
   readonly thinkMs?: number
   readonly swaps?: boolean
@@ -36,6 +37,7 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
   const options: RunOptions = {
     seed,
     stores: change.stores ?? 3,
+    ...(change.storeRecords && { storeRecords: change.storeRecords }),
     clients: 0,
     keys: change.keys ?? 3,
     troubleMs: 0,

@@ -17,6 +17,7 @@ import { mergeRaces } from "./merge/races.ts"
 import { mergeTransactions } from "./merge/transactions.ts"
 import { crashAtBootstrap, crashes } from "./processes/crashes.ts"
 import { deadStores } from "./processes/deadStores.ts"
+import { scaleIn } from "./processes/scaleIn.ts"
 import { stops } from "./processes/stops.ts"
 import { elections } from "./raft/elections.ts"
 import { hibernation } from "./raft/hibernation.ts"
@@ -72,6 +73,7 @@ const files = [
   storage,
   stops,
   deadStores,
+  scaleIn,
   operators,
   staging,
   snapshotLogs,
