@@ -60,6 +60,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
     "packages/reefkv/test/{judge,kubernetes,tikv}/long.test.ts",
+    "packages/reefkv/test/kubernetes/apiServer.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",

@@ -38,7 +38,8 @@ metadata:
   name: guestbook
 spec:
   serviceName: guestbook-peers
-  replicas: 3
+  # The number of pods is left out, so that a deploy never scales. Set it with `kubectl scale statefulset guestbook --replicas=3`.
+  # If the manifest that you applied last had that number, read docs/guide/upgrade.md first: Kubernetes would keep one pod.
   # In order, the first pod would wait for peers that start only when it is ready. Updates still go pod by pod.
   podManagementPolicy: Parallel
   selector:
@@ -51,7 +52,12 @@ spec:
       terminationGracePeriodSeconds: 90
       # As process 1, the application would not get a SIGTERM that comes while `open` still waits.
       shareProcessNamespace: true
-      securityContext: { runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -100,7 +106,7 @@ spec:
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }
-          securityContext: { allowPrivilegeEscalation: false }
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           volumeMounts:
             - { name: data, mountPath: /var/lib/guestbook }
             - { name: tls, mountPath: /etc/reefkv, readOnly: true }

@@ -1,4 +1,4 @@
-# Three nodes: `kubectl apply --filename deploy/kubernetes/nodes.yaml`. First read docs/guide/kubernetes.md.
+# A cluster of nodes: `kubectl apply --filename deploy/kubernetes/nodes.yaml`. First read docs/guide/kubernetes.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,7 +29,8 @@ metadata:
   name: reefkv
 spec:
   serviceName: reefkv
-  replicas: 3
+  # The number of pods is left out, so that a deploy never scales. Set it with `kubectl scale statefulset reefkv --replicas=3`.
+  # If the manifest that you applied last had that number, read docs/guide/upgrade.md first: Kubernetes would keep one pod.
   # In order, the first pod would wait for peers that start only when it is ready. Updates still go pod by pod.
   podManagementPolicy: Parallel
   selector:
@@ -42,7 +43,12 @@ spec:
       terminationGracePeriodSeconds: 90
       # Kubernetes would add variables such as REEFKV_PORT for the services of the namespace.
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -87,7 +93,7 @@ spec:
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }
-          securityContext: { allowPrivilegeEscalation: false }
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           volumeMounts:
             - { name: data, mountPath: /var/lib/reefkv }
             - { name: tls, mountPath: /etc/reefkv, readOnly: true }

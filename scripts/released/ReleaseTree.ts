@@ -6,10 +6,11 @@ import { root, type Tier } from "../tiers.ts"
 
 export const testFolder = "packages/reefkv/test"
 
-/** Some tests run the programs of the manual. */
+/** Some tests run the programs of the manual, or the manifests that users have copied. */
 const fromRelease: ReadonlyArray<string> = [
   testFolder,
   "examples",
+  "deploy",
   "docs",
   "README.md",
   "packages/reefkv/README.md",

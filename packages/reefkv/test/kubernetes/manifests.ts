@@ -16,6 +16,7 @@ export const readManifest = (name: ManifestName) => {
   const services = objects.filter((one): one is IService => one.kind === "Service")
   const pod = set.spec!.template.spec!
   return {
+    text,
     objects,
     set,
     pod,
