@@ -1,5 +1,5 @@
 /** Reads that a store in this process mostly answers within the call, without a fiber or a copy. Other stores take the ordinary way. */
-import type { Entry, FoundNow, KvSnapshot } from "@reefkv/client/facade"
+import type { Entry, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads } from "@reefkv/client/internal"
 import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
 
@@ -7,9 +7,6 @@ export interface DirectReader extends KvSnapshot {
   /** Replaces those of the snapshot that this reader guards. */
   readonly direct?: KvDirectReads | undefined
 }
-
-/** Reads the same as a snapshot's `get`, within the call. Undefined: not possible now. */
-export type GetNow = (key: Uint8Array) => FoundNow | undefined
 
 /** More keys take the ordinary way, which lets other work run. */
 export const smallReadMax = 128

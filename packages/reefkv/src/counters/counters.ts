@@ -4,7 +4,7 @@ import { checkOptions } from "@reefkv/client/internal"
 import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/internal"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { CollectionError, tooLong } from "../common/errors.ts"
-import type { GetNow } from "../common/quickReads.ts"
+import type { GetNow } from "../common/GetNow.ts"
 import { partsOf, storedKey } from "../common/storedKey.ts"
 import { type Change, canExpire, changeCounter, plainTotalNow, readCounter } from "./storedCounter.ts"
 

@@ -20,7 +20,7 @@ import {
 import { mapKey } from "@reefkv/wire"
 import { deleteDue, type ExpiryList } from "../common/deleteDue.ts"
 import { type ExpiryReader, onAlive, onOwnExpiry } from "../common/expiries.ts"
-import type { GetNow } from "../common/quickReads.ts"
+import type { GetNow } from "../common/GetNow.ts"
 
 /** Tag 55799 of CBOR, which has no meaning of its own (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)

@@ -2,7 +2,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { attachMeter, type CallMeter, startingMeter } from "../../common/CallMeter.ts"
 import type { CallOrder } from "../../common/CallOrder.ts"
-import type { GetNow } from "../../common/quickReads.ts"
+import type { GetNow } from "../../common/GetNow.ts"
 import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
 
 type View = KvSnapshot & { release?(): void }
