@@ -323,7 +323,8 @@ const makeStoreServer = Effect.fnUntraced(function* (
       closeAtMs = clocks.monotonicMs() + boundMs
       if (boundMs === 0) return Effect.void
       const isExtra = meta.tenure !== metapb.Tenure.Permanent && serving
-      const handOver = isExtra ? handOverReplicas(scheduler, store.storeId, boundMs) : Effect.void
+      const hasReplicas = () => router.regions().length > 0
+      const handOver = isExtra ? handOverReplicas(scheduler, store.storeId, boundMs, hasReplicas) : Effect.void
       return Effect.timeoutOption(Effect.andThen(handOver, store.prepareStop), boundMs)
     }).pipe(Effect.andThen(Effect.sync(stopServing)))
   )

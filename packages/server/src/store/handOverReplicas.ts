@@ -4,7 +4,10 @@ import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 
 const askEveryMs = 200
-/** When the whole cluster stops, no scheduler answers. */
+/**
+ * When the whole cluster stops, no scheduler answers. But a scheduler that is busy or being elected is silent too, so only a store
+ * without replicas gives up after this time.
+ */
 const answerMsMax = 2_000
 /** The rest of the time for a graceful stop is left for the leaders and the accepted requests. */
 const shareOfStop = 0.75
@@ -13,11 +16,13 @@ const shareOfStop = 0.75
 export const handOverReplicas = (
   scheduler: SchedulerClientService,
   storeId: StoreId,
-  stopMs: number
+  stopMs: number,
+  hasReplicas: () => boolean
 ): Effect.Effect<void> =>
   Effect.gen(function* () {
-    const ask = Effect.timeout(retryUnavailable(scheduler.getStore(storeId)), answerMsMax)
-    while ((yield* ask).canHandOver) yield* Effect.sleep(askEveryMs)
+    const ask = Effect.map(retryUnavailable(scheduler.getStore(storeId)), (store) => store.canHandOver)
+    const untilEmpty = Effect.as(Effect.repeat(Effect.sleep(answerMsMax), { while: hasReplicas }), false)
+    while (yield* Effect.raceFirst(ask, untilEmpty)) yield* Effect.sleep(askEveryMs)
   }).pipe(
     Effect.timeout(stopMs * shareOfStop),
     Effect.catch((error) => {

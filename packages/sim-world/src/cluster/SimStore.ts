@@ -254,7 +254,7 @@ export class SimStore {
       if ((env.record.tenure ?? metapb.Tenure.Permanent) !== metapb.Tenure.Permanent) {
         yield* Effect.addFinalizer(() => {
           isHandingOver = true
-          return handOverReplicas(client, store.storeId, extraStopMs)
+          return handOverReplicas(client, store.storeId, extraStopMs, () => router.regions().length > 0)
         })
       }
       return store.storeId
