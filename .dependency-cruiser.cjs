@@ -83,6 +83,7 @@ const roomRules = [
     ["host"],
     ["sharing", "toNode"],
     ["clients"],
+    ["salvage"],
     ["internal"]
   ]),
   ...rooms("sharing", "packages/embedded/src/sharing", [["protocol"], ["owner", "guest"], ["open"]]),

@@ -24,6 +24,7 @@ import { ready } from "./commands/ready.ts"
 import { region, regionForKey, regions, split } from "./commands/regions.ts"
 import { removeNode } from "./commands/removeNode.ts"
 import { restore } from "./commands/restore.ts"
+import { salvage } from "./commands/salvage.ts"
 import { pause, resume, schedulers } from "./commands/schedulers.ts"
 import { status } from "./commands/status.ts"
 import { keepStore, label, removeStore, store, stores } from "./commands/stores.ts"
@@ -75,6 +76,7 @@ const groups = [
       checkIndexes,
       backup,
       restore,
+      salvage,
       compare,
       exportLines,
       importLines,

@@ -38,6 +38,11 @@ export const stageLastBatch = (stage: Stage, lastBatch: number): void => {
   stage.put(ownSpace, lastBatchKey, value)
 }
 
+export const readLastBatch = (rows: Rows): number => {
+  const stored = rows.get(ownSpace, lastBatchKey, undefined)
+  return stored === undefined ? 0 : Buffer.from(stored).readUIntBE(0, numberBytes)
+}
+
 export interface Recovered {
   /** The number of the last batch that RocksDB has. */
   readonly lastBatch: number
@@ -51,8 +56,7 @@ export const replayJournal = (directory: string, rows: Rows, memtable: MemTable)
   const path = join(directory, dataFolder)
   const missing = [journalPath(path, 0), journalPath(path, 1)].find((file) => !existsSync(file))
   if (missing !== undefined && hasJournalMark(directory)) throw damagedFile("the journal (a file is missing)", missing)
-  const stored = rows.get(ownSpace, lastBatchKey, undefined)
-  const lastBatch = stored === undefined ? 0 : Buffer.from(stored).readUIntBE(0, numberBytes)
+  const lastBatch = readLastBatch(rows)
   const storeId = identityOf(path)
   const files = readJournal(path, storeId, lastBatch)
   for (const { batches } of files.toReversed()) for (const batch of batches) memtable.write(readOps(batch))

@@ -6,7 +6,7 @@
 import { type ColumnFamily, perFamily } from "@reefkv/engine"
 import { rowSum } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
-import { deleteRange, deleteRow, putRow, putRows, rowSums, rowsFrom } from "./generated/statements.ts"
+import { deleteRange, deleteRow, getValue, putRow, putRows, rowSums, rowsFrom } from "./generated/statements.ts"
 import { OpenFile } from "./OpenFile.ts"
 import { usualCacheBytes } from "./options.ts"
 import { openDirectory } from "./storeDirectory.ts"
@@ -23,6 +23,8 @@ const openFamily = (db: Database, cf: ColumnFamily) => {
   const putMany = db.prepare(putRows(cf))
   const putOne = db.prepare(putRow(cf))
   const deleteOne = db.prepare(deleteRow(cf))
+  const getOne = db.prepare<[Uint8Array], Uint8Array>(getValue(cf)).pluck()
+  const stored = db.prepare<[Uint8Array], [key: Uint8Array, sum: number, value: Uint8Array]>(rowsFrom(cf)).raw()
   let columns: Array<Uint8Array | number> = []
   let run: { readonly start: Uint8Array; rows: number; sum: number } | undefined
   return {
@@ -38,6 +40,9 @@ const openFamily = (db: Database, cf: ColumnFamily) => {
       putMany.run(...full)
     },
     delete: (key: Uint8Array): void => void deleteOne.run(key),
+    deleteRange: (start: Uint8Array, end: Uint8Array): void => void db.prepare(deleteRange(cf, true)).run(start, end),
+    get: (key: Uint8Array): Uint8Array | undefined => getOne.get(key),
+    rowsFrom: (start: Uint8Array) => stored.iterate(start),
     clear: (): void => void db.prepare(deleteRange(cf, false)).run(firstKey),
     beginRun: (): void => {
       run = undefined
@@ -46,7 +51,6 @@ const openFamily = (db: Database, cf: ColumnFamily) => {
     isAsWritten: (): boolean => {
       if (run === undefined) return true
       let [rows, sum] = [0, 0]
-      const stored = db.prepare<[Uint8Array], [Uint8Array, number, Uint8Array]>(rowsFrom(cf)).raw()
       for (const [key, , value] of stored.iterate(run.start)) {
         sum = (sum + rowSum(key, value)) >>> 0
         if (++rows === run.rows) break
@@ -83,16 +87,17 @@ export class BulkLoad {
     this.families = perFamily((cf) => openFamily(this.file.db, cf))
   }
 
-  /** `change` may put or delete each key only once. If this throws, the caller must close the load. */
-  write(change: (families: LoadedFamilies) => void): void {
+  /** `change` must `flush` before it reads or deletes a key that it has put. If this throws, the caller must close the load. */
+  write<A>(change: (families: LoadedFamilies) => A): A {
     const { db, wal } = this.file
     wal.open()
     if (!db.inTransaction) {
       db.exec("BEGIN IMMEDIATE")
       for (const family of Object.values(this.families)) family.beginRun()
     }
-    change(this.families)
+    const result = change(this.families)
     for (const family of Object.values(this.families)) family.flush()
+    return result
   }
 
   count(cf: ColumnFamily): number {

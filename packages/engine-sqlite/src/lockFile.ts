@@ -65,6 +65,14 @@ export const takeLock = (path: string): LockFile => {
   }
 }
 
+/** Keeps engines out until the returned function is called, also on a read-only disk. Throws as `takeLock`. */
+export const lockForReading = (path: string): (() => void) => {
+  if (!existsSync(path)) return () => {}
+  const lock = isLockClaimed(path) ? "held" : lockDescriptor(path, "shared")
+  if (lock === "held") throw lockedError(path)
+  return (lock === "unavailable" ? takeLock(path) : lock).release
+}
+
 /** False if another process has abandoned the file since it was opened here. A third one could then lock a new file. */
 const isStillAt = ({ fd }: DescriptorLock, path: string): boolean =>
   fstatSync(fd).ino === statSync(path, { throwIfNoEntry: false })?.ino

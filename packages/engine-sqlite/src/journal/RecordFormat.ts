@@ -179,6 +179,30 @@ export class RecordFormat {
     }
   }
 
+  /** The intact records of a damaged file, whose head may be lost too. `isCut`: a record after these may have existed. */
+  salvageRecords(bytes: Buffer): { readonly records: ReadonlyArray<StoredRecord>; readonly isCut: boolean } {
+    const records: Array<StoredRecord> = []
+    let salt: number | undefined
+    let end = this.recordsAt
+    for (let at = end; at + this.contentAt <= bytes.length; ) {
+      // This spares a checksum at nearly every position, and leaves out the records of the file's earlier uses.
+      const number = bytes.readDoubleLE(at + this.numberAt)
+      const isLater = Number.isSafeInteger(number) && number > (records.at(-1)?.number ?? 0)
+      const record = isLater
+        ? this.readRecord(bytes, at, { salt: bytes.readUInt32LE(at), first: undefined })
+        : undefined
+      if (record !== undefined) {
+        records.push(record)
+        salt = bytes.readUInt32LE(at)
+        end = record.next
+      }
+      at = record?.next ?? at + this.alignment
+    }
+    const rest = bytes.subarray(end)
+    if (salt === undefined) return { records, isCut: rest.some((byte) => byte !== 0) }
+    return { records, isCut: rest.length >= 4 && rest.readUInt32LE(0) === salt }
+  }
+
   /** True if a record after byte `at` says that record `number` was durable. */
   private wasDurable(bytes: Buffer, at: number, head: JournalHead, number: number): boolean {
     if (!this.options.isOverwritten) return false

@@ -127,10 +127,8 @@ export const isQueue = (reads: Reads, name: string, shape: Shape): Effect.Effect
 
 const countersShape = { key: [], unique: [], index: [], indexes: [] }
 
-/** The collections and queues, in the order of their names. */
-export const findShapes = Effect.fnUntraced(function* (
-  reads: Reads
-): Effect.fn.Return<ReadonlyArray<readonly [name: string, shape: Required<Shape>]>, KvError> {
+/** The strings with which stored tuples begin, in their order. */
+export const findNames = Effect.fnUntraced(function* (reads: Reads): Effect.fn.Return<ReadonlyArray<string>, KvError> {
   const names: Array<string> = []
   // All tuples that begin with a string.
   let range: Range = { start: Uint8Array.of(0x02), end: Uint8Array.of(0x03) }
@@ -142,6 +140,14 @@ export const findShapes = Effect.fnUntraced(function* (
     range = { ...range, start: compareBytes(after, key) > 0 ? after : nextKey(key) }
     if (typeof name === "string") names.push(name)
   }
+  return names
+})
+
+/** The collections and queues, in the order of their names. */
+export const findShapes = Effect.fnUntraced(function* (
+  reads: Reads
+): Effect.fn.Return<ReadonlyArray<readonly [name: string, shape: Required<Shape>]>, KvError> {
+  const names = yield* findNames(reads)
   const shapes = yield* Effect.forEach(names, (name) => findShape(reads, name), { concurrency: readsAtOnce })
   return names.flatMap((name, at) => (shapes[at] === undefined ? [] : [[name, shapes[at]] as const]))
 })

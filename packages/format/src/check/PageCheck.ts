@@ -62,6 +62,18 @@ export class PageCheck {
     }))
   }
 
+  /** The index entries, gaps and expiry that the row can have. */
+  keysOfRow(packed: Uint8Array, bytes: Uint8Array): ReadonlyArray<Uint8Array> {
+    const { collection, indexes, shape } = this
+    const { encoded, expiresMs } = decodeRow(bytes)
+    const value = unlessForeign(() => decodeValue(encoded))
+    return [
+      ...indexes.flatMap((index) => storedEntriesOf(collection, index, value, packed)),
+      ...shape.defaulted.map(({ field }) => join(gapsOf(collection, field), packed)),
+      ...(Number.isFinite(expiresMs) ? [expiryKey(expiresMs, collection, packed)] : [])
+    ]
+  }
+
   /** Returns the row if it is alive and readable. */
   async checkRow(packed: Uint8Array, bytes: Uint8Array): Promise<Row | undefined> {
     const { collection, txn } = this

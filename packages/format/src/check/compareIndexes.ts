@@ -1,5 +1,5 @@
 /** Checks all index entries of a collection and then all rows, while programs write. Each page is one short transaction. */
-import { allIndexesOf, type Range, type Row, restOf, rowsOf, shapeKey, tuplesWith } from "../layout.ts"
+import { allIndexesOf, type Range, type Row, restOf, rowKeyOf, rowsOf, shapeKey, tuplesWith } from "../layout.ts"
 import { msOf } from "../timestamps.ts"
 import type { IndexFault, IndexReport } from "./IndexReport.ts"
 import { type CheckTransaction, PageCheck, type Pair } from "./PageCheck.ts"
@@ -10,6 +10,8 @@ const pageMax = { pairs: 128, keys: 4_096, bytes: 4 * 2 ** 20 }
 
 export interface CompareOptions<Txn> {
   readonly repair: boolean
+  /** Limits the check to these stored keys, and to the rows and entries that belong to them. */
+  readonly isSuspect?: (key: Uint8Array) => boolean
   /** Finds the faults that only the schema shows. It is called for each row that is alive. */
   readonly checkAsRead?: (txn: Txn, packed: Uint8Array, row: Row) => Promise<ReadonlyArray<IndexFault>>
 }
@@ -18,7 +20,7 @@ export interface CompareOptions<Txn> {
 export const compareIndexes = async <Txn extends CheckTransaction>(
   transaction: <A>(body: (txn: Txn) => Promise<A>) => Promise<A>,
   collection: string,
-  { checkAsRead, repair }: CompareOptions<Txn>
+  { checkAsRead, isSuspect, repair }: CompareOptions<Txn>
 ): Promise<IndexReport & { readonly undecided: number }> => {
   const counts = { faults: 0, repaired: 0, undecided: 0 }
   let examples: ReadonlyArray<IndexFault> = []
@@ -64,10 +66,13 @@ export const compareIndexes = async <Txn extends CheckTransaction>(
     }
   }
 
-  const entries = await checkAll(allIndexesOf(collection), (check, pair) => check.checkEntry(pair))
   const head = rowsOf(collection)
+  const entries = await checkAll(allIndexesOf(collection), async (check, pair) => {
+    if (!isSuspect || isSuspect(pair[0]) || isSuspect(rowKeyOf(collection, pair[1]))) await check.checkEntry(pair)
+  })
   const rows = await checkAll(head, async (check, [key, bytes], txn) => {
     const packed = key.subarray(head.length)
+    if (isSuspect && !isSuspect(key) && !check.keysOfRow(packed, bytes).some(isSuspect)) return
     const row = await check.checkRow(packed, bytes)
     if (row === undefined) return
     if (checkAsRead === undefined) await check.checkGaps(packed, row)

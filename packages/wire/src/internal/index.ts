@@ -7,6 +7,7 @@ export { isUnknownStore, saysNotLeader, saysWrongCluster } from "../errors/pdTex
 export { codeOfText, DATA_DAMAGED, droppedText, isDeadlineExceeded, tikvVersionIn } from "../errors/storeTexts.ts"
 export { FORWARDED_HOST_HEADER } from "../forwarding.ts"
 export { firstNotBelow } from "../keys/firstNotBelow.ts"
+export { firstKeyFrom } from "../keys/memcomparable.ts"
 export { newBytes, slabCopy, slabJoin, slabMemcomparable, slabVersioned } from "../keys/slab.ts"
 export { RERUN_SOURCE } from "../rerunSource.ts"
 export { RESOLVER_SOURCE } from "../resolverSource.ts"

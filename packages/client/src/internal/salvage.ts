@@ -1,0 +1,1 @@
+export { type Loss, salvageToStage } from "@reefkv/embedded/internal/salvage"

@@ -1,0 +1,105 @@
+/**
+ * Finds the writes that a stopped store without other replicas has in its Raft log and has not applied. Such a store commits every
+ * entry of its log. Entries and records may be missing, so this works without peers; apply.ts has the rules that it follows.
+ */
+import type { KeyRange, LogEntry } from "@reefkv/engine"
+import { compareBytes, EMPTY, epochOf, equalBytes, type metapb } from "@reefkv/wire"
+import { EntryKind } from "../../raft/index.ts"
+import { decodeCommand } from "../codec/commandCodec.ts"
+import type { WriteCommand } from "../contract/Router.ts"
+import { markGroupId } from "../disk/mark.ts"
+import {
+  decodeApplyState,
+  decodeRegionState,
+  initialLogIndex,
+  parseRegionKey,
+  type RegionState
+} from "../disk/records.ts"
+
+type LogFinding =
+  | { readonly type: "entry"; readonly groupId: number; readonly entry: LogEntry }
+  | { readonly type: "truncated"; readonly groupId: number; readonly index: number }
+  | { readonly type: "gap" }
+
+interface Group {
+  state?: RegionState
+  applied?: number
+  truncated: number
+  /** The number of gaps in the log before the group's last entry. Earlier gaps show in the indexes of its entries. */
+  gapsBefore: number
+  readonly entries: Map<number, LogEntry>
+}
+
+export interface Replay {
+  readonly writes: ReadonlyArray<WriteCommand>
+  /** The ranges of regions for which writes may be missing. */
+  readonly incomplete: ReadonlyArray<KeyRange>
+  /** The records show other replicas, or lack a part of the keys. */
+  readonly needsOtherStores: boolean
+}
+
+const raisesVersion = new Set(["split", "prepareMerge", "commitMerge", "abortMerge", "rollbackMerge"])
+
+const isAlone = (regions: ReadonlyArray<metapb.Region>): boolean =>
+  regions.length > 0 &&
+  regions
+    .toSorted((a, b) => compareBytes(a.startKey, b.startKey))
+    .every(
+      ({ peers, startKey }, i, all) =>
+        peers.length === 1 && equalBytes(startKey, all.at(i - 1)!.endKey) && (i > 0 || startKey.length === 0)
+    )
+
+/** `records`: the rows of the raft family. `wasClosed`: the store has applied all that it has acknowledged. */
+export const replayAlone = (
+  records: Iterable<readonly [key: Uint8Array, value: Uint8Array]>,
+  log: Iterable<LogFinding>,
+  wasClosed: boolean
+): Replay => {
+  const groups = new Map<number, Group>()
+  const groupOf = (id: number): Group => {
+    const group = groups.get(id) ?? { truncated: 0, gapsBefore: 0, entries: new Map() }
+    groups.set(id, group)
+    return group
+  }
+  for (const [key, value] of records) {
+    const { regionId = 0, tail } = parseRegionKey(key) ?? {}
+    if (tail === "state") groupOf(regionId).state = decodeRegionState(regionId, value)
+    if (tail === "apply") groupOf(regionId).applied = decodeApplyState(regionId, value).appliedIndex
+  }
+  const isDone = ({ applied, state }: Group) => state?.kind === "Tombstone" || (wasClosed && applied === undefined)
+  let gaps = 0
+  for (const found of log) {
+    if (found.type === "gap") gaps++
+    if (found.type === "gap" || found.groupId === markGroupId) continue
+    const group = groupOf(found.groupId)
+    if (found.type === "truncated") group.truncated = Math.max(group.truncated, found.index)
+    else {
+      group.gapsBefore = gaps
+      if (!isDone(group) && found.entry.index > (group.applied ?? 0)) group.entries.set(found.entry.index, found.entry)
+    }
+  }
+  const accepted: Array<{ readonly version: number; readonly commands: ReadonlyArray<WriteCommand> }> = []
+  const incomplete: Array<KeyRange> = groups.size === 0 && !wasClosed ? [{ start: EMPTY, end: EMPTY }] : []
+  for (const group of [...groups.values()].filter((one) => !isDone(one))) {
+    const { applied = initialLogIndex, gapsBefore, state, truncated } = group
+    const entries = [...group.entries.values()].sort((a, b) => a.index - b.index)
+    const isWhole = applied + entries.length >= Math.max(truncated, entries.at(-1)?.index ?? 0)
+    if (!isWhole || (gapsBefore < gaps && !wasClosed)) {
+      incomplete.push({ start: state?.region.startKey ?? EMPTY, end: state?.region.endKey ?? EMPTY })
+    }
+    let versionMin = state === undefined ? 0 : epochOf(state.region).version
+    for (const { data, index, kind } of entries) {
+      // A truncated entry was applied. Without all of its successors, it would bring back an old value.
+      if (kind !== EntryKind.normal || (!isWhole && index <= truncated)) continue
+      const command = decodeCommand(data)
+      if (command.type === "empty" || command.header.epoch.version < versionMin) continue
+      const { version } = command.header.epoch
+      if (command.type === "write") accepted.push({ version, commands: command.commands })
+      else if (raisesVersion.has(command.admin.type)) versionMin = version + 1
+    }
+  }
+  // A key that moves to another region gets a higher version there.
+  const writes = accepted.sort((a, b) => a.version - b.version).flatMap(({ commands }) => commands)
+  const regions = [...groups.values()].flatMap(({ state }) => (state?.kind === "Normal" ? state.region : []))
+  return { writes, incomplete, needsOtherStores: !isAlone(regions) }
+}

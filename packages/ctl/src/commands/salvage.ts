@@ -1,0 +1,46 @@
+/** `salvage <directory>`: copies what is readable of the damaged database at `--data`. */
+import { runtimeProblem } from "@reefkv/engine"
+import { expandHome } from "@reefkv/process"
+import { apiVersions } from "@reefkv/wire"
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { CtlError, onFile } from "../CtlError.ts"
+import { root } from "../root.ts"
+
+export const salvage = Command.make(
+  "salvage",
+  {
+    directory: Argument.String("directory").pipe(
+      Argument.withDescription("A new or empty directory for the copy"),
+      Argument.map(expandHome)
+    ),
+    apiVersion: Flag.Literals("api-version", ["v1", "v1ttl", "v2", "dual"]).pipe(
+      Flag.withDescription("The API version of a node's store. It is used only if the store's own record is lost"),
+      Flag.optional
+    )
+  },
+  Effect.fnUntraced(function* ({ apiVersion, directory }) {
+    const { data } = yield* root
+    if (Option.isNone(data) || directory === "") {
+      return yield* new CtlError({ message: "name both directories: ctl --data DAMAGED salvage NEW", exitCode: 2 })
+    }
+    const problem = runtimeProblem()
+    if (problem !== undefined) return yield* new CtlError({ message: problem })
+    const { runSalvage } = yield* onFile(data.value, () => import("../salvage/runSalvage.ts"))
+    yield* runSalvage(
+      data.value,
+      directory,
+      apiVersions.find((one) => Option.contains(apiVersion, one.toLowerCase()))
+    )
+  })
+).pipe(
+  Command.withDescription(
+    "Copy all that is readable of the stopped database or lone node at --data into a new directory, and list what is lost. The exit code is 4 if anything is lost or doubtful"
+  ),
+  Command.withExamples([
+    {
+      command: "ctl --data app.db salvage saved.db",
+      description: "Save the intact rows of app.db, without changing it"
+    }
+  ])
+)

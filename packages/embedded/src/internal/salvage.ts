@@ -1,0 +1,2 @@
+export type { Loss } from "../salvage/Copy.ts"
+export { salvageToStage } from "../salvage/salvage.ts"

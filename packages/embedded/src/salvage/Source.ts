@@ -1,0 +1,130 @@
+/** Finds, locks and opens the stores of a damaged directory. Nothing here writes to it. */
+import { existsSync, readdirSync, statSync } from "node:fs"
+import { basename, join } from "node:path"
+import { readStoreIdent } from "@reefkv/core/internal/salvage"
+import type { ColumnFamily } from "@reefkv/engine"
+import { lockForReading, type Remains, readOps, sqliteRemains } from "@reefkv/engine-sqlite/internal/salvage"
+import { KvError } from "@reefkv/network-client/internal"
+import { type ApiVersion, EMPTY, isMemcomparable, keyInRange, keyModeOf, mapKey, TIMESTAMP_BYTES } from "@reefkv/wire"
+import { Effect } from "effect"
+import { nodeMark, replacedFolder } from "../directory/engines.ts"
+import { changeFiles } from "../directory/fileErrors.ts"
+import { hasStage } from "../directory/staging.ts"
+import { load } from "../engines/builtIn.ts"
+
+/** A small family with its journal. */
+export interface Records {
+  /** By their keys as text. */
+  readonly rows: ReadonlyMap<string, readonly [key: Uint8Array, value: Uint8Array]>
+  readonly isWhole: boolean
+}
+
+export interface SourceStore {
+  readonly remains: Remains
+  readonly logFolder: string
+  readonly apiVersion: ApiVersion
+  readonly isEmbedded: boolean
+  readonly wasClosed: boolean
+  /** The raft family, as it was before the first gap of the journal. */
+  readonly records: Records
+  readonly scheduler: Records
+}
+
+export const refusal = (message: string): KvError => new KvError({ reason: "refused", message })
+
+export const isVersioned = (key: Uint8Array): boolean => isMemcomparable(key.subarray(0, -TIMESTAMP_BYTES))
+
+const readRecords = ({ batches, doubt, read }: Remains, cf: ColumnFamily): Records => {
+  const rows = new Map<string, readonly [Uint8Array, Uint8Array]>()
+  let isWhole = doubt === undefined && batches.afterGap.length === 0
+  for (const found of read(cf)) {
+    if (found.type === "row") rows.set(mapKey(found.key), [found.key, found.value])
+    else isWhole = false
+  }
+  for (const batch of batches.next) {
+    for (const op of readOps(batch).filter((one) => one.cf === cf)) {
+      if (op.type === "put") rows.set(mapKey(op.key), [op.key, op.value])
+      else if (op.type === "delete") rows.delete(mapKey(op.key))
+      else {
+        const end = op.type === "deleteRange" ? op.end : EMPTY
+        for (const [name, [key]] of rows) if (keyInRange(key, op.start, end)) rows.delete(name)
+      }
+    }
+  }
+  return { rows, isWhole }
+}
+
+/** An embedded store has V2, in which every key has a certain form, or else V1TTL. */
+const embeddedVersionOf = ({ read }: Remains): ApiVersion => {
+  for (const found of read("default")) {
+    if (found.type !== "row") continue
+    if (keyModeOf(found.key) === undefined || !(isMemcomparable(found.key) || isVersioned(found.key))) return "V1TTL"
+  }
+  return "V2"
+}
+
+const hasAny = (folder: string, ...names: ReadonlyArray<string>) => names.some((name) => existsSync(join(folder, name)))
+/** The marker of the engine may be damaged too, so the files decide. */
+const isRocksdb = (folder: string): boolean => hasAny(folder, "data/CURRENT")
+const isStore = (folder: string): boolean => isRocksdb(folder) || hasAny(folder, "data.db", "raft.db")
+
+/** A store that closes removes its journals and write-ahead logs. */
+const isClosed = (folder: string): boolean =>
+  existsSync(folder) &&
+  !readdirSync(folder).some((name) => /(\.journal[01]|-wal)$/.test(name) && statSync(join(folder, name)).size > 0)
+
+const openRemains = Effect.fnUntraced(function* (folder: string) {
+  const holding = <A>(open: () => A, close: (opened: A) => void) =>
+    Effect.acquireRelease(changeFiles(`cannot salvage ${folder}`, open), (opened) => Effect.sync(() => close(opened)))
+  for (const name of ["data.lock", "raft/raft.lock"]) {
+    yield* holding(
+      () => lockForReading(join(folder, name)),
+      (release) => release()
+    )
+  }
+  const close = (remains: Remains) => remains.close()
+  if (!isRocksdb(folder)) return yield* holding(() => sqliteRemains(folder), close)
+  const { loadBinding, rocksdbRemains } = yield* load(() => import("@reefkv/engine-rocksdb/internal/salvage"))
+  const binding = yield* Effect.mapError(loadBinding(), ({ message }) => refusal(message))
+  return yield* holding(() => rocksdbRemains(binding, folder), close)
+})
+
+const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: ApiVersion | undefined) {
+  const remains = yield* openRemains(folder)
+  const scheduler = yield* openRemains(join(folder, "../scheduler"))
+  return yield* changeFiles(`cannot salvage ${folder}`, (): SourceStore => {
+    const records = readRecords(remains, "raft")
+    // The scheduler of a node has a Raft log.
+    const isEmbedded =
+      basename(folder) === "store" &&
+      hasAny(folder, "../scheduler") &&
+      !hasAny(folder, `../${nodeMark}`, "../scheduler/raft.db")
+    const apiVersion =
+      readStoreIdent({ get: (_, key) => records.rows.get(mapKey(key))?.[1] })?.apiVersion ??
+      givenVersion ??
+      (isEmbedded ? embeddedVersionOf(remains) : undefined)
+    if (apiVersion === undefined) throw new Error("the record of its API version is lost; give --api-version")
+    const logFolder = isRocksdb(folder) ? join(folder, "raft") : folder
+    const wasClosed = isClosed(folder) && isClosed(logFolder)
+    return {
+      remains,
+      logFolder,
+      apiVersion,
+      isEmbedded,
+      wasClosed,
+      records,
+      scheduler: readRecords(scheduler, "default")
+    }
+  })
+})
+
+/** `directory` is that of a database or a node, or the folder of a store. A database of the first release has two stores. */
+export const openSource = Effect.fnUntraced(function* (directory: string, apiVersion: ApiVersion | undefined) {
+  if (hasStage(directory) || hasAny(directory, replacedFolder)) {
+    return yield* refusal(`${directory} has a restore, a salvage or a conversion that has not finished`)
+  }
+  const first = [directory, join(directory, "store")].find(isStore)
+  if (first === undefined) return yield* refusal(`${directory} has no store of the engines sqlite or rocksdb`)
+  const folders = [first, ...[join(first, "../transactions/store")].filter(isStore)]
+  return yield* Effect.forEach(folders, (folder) => openStore(folder, apiVersion))
+})

@@ -1,0 +1,137 @@
+/**
+ * Copies what is readable of a damaged store into a new embedded database:
+ *
+ *   rows of the engine ─▶ batches of its journal ─▶ entries of the Raft log that were not applied ─▶ the scheduler's records and time
+ *
+ * The log also has the writes of a damaged batch, unless it was truncated since.
+ */
+import { existsSync, realpathSync } from "node:fs"
+import { basename, dirname, join, sep } from "node:path"
+import { replayAlone } from "@reefkv/core/internal/salvage"
+import { rawFamilies } from "@reefkv/engine"
+import { BulkLoad, type LoadedFamilies, logRemains, readOps } from "@reefkv/engine-sqlite/internal/salvage"
+import { type ApiVersion, composeTimestamp, KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
+import { historyStartName } from "@reefkv/wire/internal"
+import { BigInt as BigInts, Effect, Exit } from "effect"
+import { makeEmbeddedClient } from "../clients/embeddedClient.ts"
+import { namesInPart } from "../directory/engines.ts"
+import { changeFiles } from "../directory/fileErrors.ts"
+import { openStage } from "../directory/staging.ts"
+import { openLoader } from "../host/openLoader.ts"
+import { Copy } from "./Copy.ts"
+import { openSource, type Records, refusal, type SourceStore } from "./Source.ts"
+
+/** After each step the copy is committed, and the process can be interrupted. */
+const stepBytes = 16 * 2 ** 20
+const backupRecords = "scheduler/record/backup/"
+/** Keyspaces and the keys of etcd's API. The other records describe the old cluster and its place in an archive. */
+const keptRecords = /^scheduler\/(etcd\/|record\/(?!backup\/|gc\/|cluster\/))/
+
+/** Runs `work` on the closed engine in `folder`, and commits whenever it yields. */
+const fill = Effect.fnUntraced(function* <A>(folder: string, work: (to: LoadedFamilies) => Iterator<void, A>) {
+  const attempt = <B>(step: () => B) => changeFiles("the salvage has failed", step)
+  const file = yield* Effect.acquireRelease(
+    attempt(() => new BulkLoad(folder)),
+    (opened, exit) => Effect.sync(() => opened.close({ checkpoint: Exit.isSuccess(exit) }))
+  )
+  let steps: Iterator<void, A> | undefined
+  for (;;) {
+    const step = yield* attempt(() =>
+      file.write((to) => {
+        steps ??= work(to)
+        return steps.next()
+      })
+    )
+    yield* attempt(() => file.commit())
+    if (step.done === true) return step.value
+    yield* Effect.sleep(1)
+  }
+}, Effect.scoped)
+
+function* copyStore(store: SourceStore, to: LoadedFamilies): Generator<void, Copy> {
+  const { apiVersion, isEmbedded, logFolder, records, remains, scheduler, wasClosed } = store
+  const copy = new Copy(apiVersion, to)
+  let bytes = 0
+  for (const cf of ["default", "write", "lock", ...(apiVersion === "DUAL" ? rawFamilies : [])] as const) {
+    for (const found of remains.read(cf)) {
+      copy.add(cf, found)
+      if (found.type === "row") bytes += found.key.length + found.value.length
+      if (bytes < stepBytes) continue
+      bytes = 0
+      yield
+    }
+  }
+  for (const batch of [...remains.batches.next, ...remains.batches.afterGap])
+    for (const op of readOps(batch)) copy.apply(op)
+  const { incomplete, needsOtherStores, writes } = replayAlone(records.rows.values(), logRemains(logFolder), wasClosed)
+  for (const write of writes) copy.apply(write)
+  for (const range of incomplete) copy.doubt("recent writes may be missing from the journals and the Raft log", range)
+  if (remains.doubt !== undefined) copy.doubt(remains.doubt)
+  // Records can be missing because they are lost, but an embedded store is alone in any case.
+  const hasAllRecords = records.isWhole && records.rows.size > 0
+  if (needsOtherStores && (hasAllRecords || !isEmbedded)) copy.doubt("other stores of its cluster may have more data")
+  if (scheduler.rows.has(`${backupRecords}restore`)) copy.doubt("a restore into the source was not finished")
+  copy.finish()
+  // The TTLs of raw keys count by this record.
+  const time = records.rows.get("store/time")
+  if (time !== undefined) to.raft.put(...time)
+  return copy
+}
+
+/** A timestamp that the scheduler had reached, or 0 if its records are lost. */
+const timestampIn = ({ rows }: Records): bigint => {
+  const [time, limit] = ["time", "tso-window"].map((name) =>
+    new TextDecoder().decode(rows.get(`scheduler/${name}`)?.[1])
+  )
+  const { atMs }: { readonly atMs: number } = time ? JSON.parse(time) : { atMs: Number(limit) }
+  return composeTimestamp(Math.floor(atMs), 0)
+}
+
+const raiseTime = Effect.fnUntraced(function* (directory: string, above: bigint) {
+  const loader = yield* openLoader(directory, undefined)
+  if (loader.commitTs <= above) yield* loader.raiseTimestamps(above)
+  return yield* loader.timestamp
+}, Effect.scoped)
+
+const notesOn = ({ apiVersion, isEmbedded, scheduler }: SourceStore): ReadonlyArray<string> => [
+  ...(isEmbedded || apiVersion === "V2" ? [] : [`The API version changes from ${apiVersion.toLowerCase()} to v2.`]),
+  ...(isEmbedded || scheduler.isWhole
+    ? []
+    : [
+        "The scheduler's folder is absent or damaged, so the names of keyspaces and the keys of etcd's API are not copied."
+      ])
+]
+
+const realPath = (path: string): string =>
+  existsSync(path) || dirname(path) === path ? realpathSync(path) : join(realPath(dirname(path)), basename(path))
+
+/** Both paths are absolute. The target cannot be opened until the caller publishes the stage. */
+export const salvageToStage = Effect.fnUntraced(function* (source: string, target: string, apiVersion?: ApiVersion) {
+  yield* changeFiles(`cannot salvage into ${target}`, () => {
+    if ((realPath(target) + sep).startsWith(realPath(source) + sep)) throw new Error("it is inside the source")
+    if (existsSync(target) && namesInPart(target).length > 0) throw new Error("it is not empty; choose a new directory")
+  })
+  const stores = yield* openSource(source, apiVersion)
+  const stage = yield* openStage(target, () => {})
+  if (stage === undefined) return yield* refusal(`another program has created a database in ${target}`)
+  yield* stage.clear
+  yield* Effect.scoped(makeEmbeddedClient({ directory: stage.path }))
+  // The store of the raw keys is the last, so that its time stays.
+  const copies = yield* Effect.forEach(stores.toReversed(), (store) =>
+    fill(join(stage.path, "store"), (to) => copyStore(store, to))
+  )
+  const reached = [...copies.map(({ newestTs }) => newestTs), ...stores.map(({ scheduler }) => timestampIn(scheduler))]
+  const now = yield* raiseTime(
+    stage.path,
+    reached.reduce((a, b) => BigInts.max(a, b))
+  )
+  yield* fill(join(stage.path, "scheduler"), function* (to) {
+    for (const { scheduler } of stores) {
+      for (const [name, row] of scheduler.rows) if (scheduler.isWhole && keptRecords.test(name)) to.default.put(...row)
+      yield
+    }
+    // Lost old versions are not listed, so clients must refuse to read the past.
+    to.default.put(Buffer.from(backupRecords + historyStartName(KEYSPACE_ID_DEFAULT)), Buffer.from(String(now)))
+  })
+  return { stage, losses: copies.flatMap(({ losses }) => losses), notes: stores.flatMap(notesOn) }
+})

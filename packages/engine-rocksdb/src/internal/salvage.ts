@@ -1,0 +1,2 @@
+export { loadBinding } from "../binding.ts"
+export { rocksdbRemains } from "../remains.ts"

@@ -1,0 +1,78 @@
+/** What can still be read of a damaged RocksDB directory. RocksDB must be able to open it. */
+import { join } from "node:path"
+import { type ColumnFamily, EngineError } from "@reefkv/engine"
+import { batchesAfter, type Finding, type Remains } from "@reefkv/engine-sqlite/internal/salvage"
+import type { Binding } from "./binding.ts"
+import { defaults } from "./options.ts"
+import { readLastBatch } from "./RocksdbJournal.ts"
+import { Rows } from "./Rows.ts"
+import { spaceOf } from "./spaces.ts"
+import { dataFolder } from "./storeDirectory.ts"
+import { readTombstones, type Tombstones } from "./tombstoneRecords.ts"
+
+const noBound: Uint8Array = new Uint8Array(0)
+/** Each block is read once. */
+const cacheBytes = 8 * 2 ** 20
+
+const unlessDamaged = <A>(read: () => A): A | undefined => {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof EngineError && (error.reason === "corrupt" || error.reason === "io")) return undefined
+    throw error
+  }
+}
+
+/** Keys after `key`, at growing distances. */
+const keysAfter = (key: Uint8Array): ReadonlyArray<Uint8Array> =>
+  [...key].flatMap((byte, at) => (byte === 0xff ? [] : Uint8Array.of(...key.subarray(0, at), byte + 1))).reverse()
+
+/** After a damaged block it finds a later key that is readable, and reads back from there to the damage. */
+function* readFamily(rows: Rows, tombstones: Tombstones | undefined, cf: ColumnFamily): Generator<Finding> {
+  /** Returns the last key before a damaged block, or undefined if it met none. */
+  function* scan(start: Uint8Array, end: Uint8Array, reverse: boolean): Generator<Finding, Uint8Array | undefined> {
+    const cursor = unlessDamaged(() => rows.scan(spaceOf[cf], { start, end, reverse, values: true }, undefined))
+    let last = reverse ? end : start
+    try {
+      while (cursor !== undefined) {
+        const hasRow = unlessDamaged(() => cursor.next())
+        if (hasRow === false) return undefined
+        if (hasRow === undefined) break
+        last = cursor.key
+        const isDeleted = rows.stamp < (tombstones?.families[cf].at(last)?.number ?? 0)
+        if (!isDeleted) yield { type: "row", key: last, value: cursor.value }
+      }
+      return last
+    } finally {
+      cursor?.close()
+    }
+  }
+  const hasRowsFrom = (key: Uint8Array): boolean => {
+    const [first] = scan(key, noBound, false)
+    return first !== undefined
+  }
+  let start = noBound
+  do {
+    const after = yield* scan(start, noBound, false)
+    if (after === undefined) return
+    start = keysAfter(after).find(hasRowsFrom) ?? noBound
+    yield { type: "gap", after, before: (yield* scan(after, start, true)) ?? start }
+  } while (start !== noBound)
+}
+
+export const rocksdbRemains = (binding: Binding, directory: string): Remains => {
+  const path = join(directory, dataFolder)
+  const rows = new Rows(binding, { path, cacheBytes, writeBufferBytes: defaults.writeBufferBytes, readOnly: true })
+  try {
+    const tombstones = unlessDamaged(() => readTombstones(rows))
+    return {
+      read: (cf) => readFamily(rows, tombstones, cf),
+      batches: batchesAfter(path, unlessDamaged(() => readLastBatch(rows)) ?? 0),
+      doubt: tombstones === undefined ? "the list of deleted ranges is damaged" : undefined,
+      close: () => rows.close()
+    }
+  } catch (cause) {
+    rows.close()
+    throw cause
+  }
+}

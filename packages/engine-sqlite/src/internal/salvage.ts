@@ -1,0 +1,6 @@
+export { BulkLoad, type LoadedFamilies } from "../BulkLoad.ts"
+export { lockForReading } from "../lockFile.ts"
+export { type Finding, type Remains, sqliteRemains } from "../salvage/data.ts"
+export { batchesAfter } from "../salvage/journals.ts"
+export { type LogFinding, logRemains } from "../salvage/log.ts"
+export { readOps } from "../table/opsCodec.ts"

@@ -1,0 +1,116 @@
+/**
+ * The pages of a SQLite file with its write-ahead log, as in sqlite.org/fileformat2.html. SQLite itself stops at the first damaged
+ * page and writes beside the file, and its bindings lack the extension for recovery.
+ */
+import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs"
+import { codeOf } from "@reefkv/disk"
+import { pageBytes } from "../options.ts"
+
+const logHeadBytes = 32
+const frameHeadBytes = 24
+const frameBytes = frameHeadBytes + pageBytes
+const lastRootAt = 52
+const mapEntryBytes = 5
+const pagesPerMap = Math.floor(pageBytes / mapEntryBytes) + 1
+/** SQLite never uses the page that has its lock bytes. */
+const lockPage = 2 ** 30 / pageBytes + 1
+const [rootType, childType] = [1, 5]
+
+/** Bytes that the file lacks, or that the disk cannot read, are zeros. No check accepts those. */
+const readAt = (fd: number | undefined, at: number, length: number): Buffer => {
+  const bytes = Buffer.alloc(length)
+  try {
+    if (fd !== undefined) readSync(fd, bytes, 0, length, at)
+  } catch (cause) {
+    if (codeOf(cause) !== "EIO") throw cause
+  }
+  return bytes
+}
+
+const openIfPresent = (path: string): number | undefined => (existsSync(path) ? openSync(path, "r") : undefined)
+const sizeOf = (fd: number | undefined): number => (fd === undefined ? 0 : fstatSync(fd).size)
+
+/** Each checksum of the log continues the one before it. All supported processors are little-endian. */
+const hasChecksum = (before: Buffer, parts: ReadonlyArray<Buffer>, stored: Buffer): boolean => {
+  let [first, second] = [before.readInt32BE(0), before.readInt32BE(4)]
+  for (const part of parts) {
+    for (let at = 0; at < part.length; at += 8) {
+      first = (first + part.readInt32LE(at) + second) | 0
+      second = (second + part.readInt32LE(at + 4) + first) | 0
+    }
+  }
+  return first === stored.readInt32BE(0) && second === stored.readInt32BE(4)
+}
+
+export class Pages {
+  /** A commit in the log is damaged, so any page may be an older one. */
+  isLogDamaged = false
+  count: number
+  /** The files of early releases have none. */
+  readonly hasPointerMap: boolean
+  /** The number of B-trees besides the schema's, by the pointer map. */
+  roots = 0
+  /** The children of each interior page, by the pointer map. It is a second witness beside the page's own pointers. */
+  readonly children = new Map<number, Array<number>>()
+  private readonly file: number | undefined
+  private readonly log: number | undefined
+  private readonly placesInLog = new Map<number, number>()
+
+  constructor(path: string) {
+    this.file = openIfPresent(path)
+    this.log = openIfPresent(`${path}-wal`)
+    this.count = Math.ceil(sizeOf(this.file) / pageBytes)
+    if (sizeOf(this.log) > logHeadBytes) this.readLog()
+    this.hasPointerMap = this.read(2)[0] === rootType || this.read(1).readUInt32BE(lastRootAt) > 0
+    if (this.hasPointerMap) this.readPointerMap()
+  }
+
+  read(page: number): Buffer {
+    const place = this.placesInLog.get(page)
+    if (place !== undefined) return readAt(this.log, place, pageBytes)
+    return readAt(page >= 1 && page <= this.count ? this.file : undefined, (page - 1) * pageBytes, pageBytes)
+  }
+
+  close(): void {
+    for (const fd of [this.file, this.log]) if (fd !== undefined) closeSync(fd)
+  }
+
+  /** Goes on after a damaged frame, because a checkpoint may have copied later frames into the file. */
+  private readLog(): void {
+    const head = readAt(this.log, 0, logHeadBytes)
+    let before = head.subarray(24)
+    this.isLogDamaged = head[0] === 0 || !hasChecksum(Buffer.alloc(8), [head.subarray(0, 24)], before)
+    let salt = this.isLogDamaged ? undefined : head.subarray(16, 24)
+    let isBroken = false
+    const uncommitted: Array<readonly [page: number, place: number]> = []
+    for (let at = logHeadBytes, size = sizeOf(this.log); at + frameBytes <= size; at += frameBytes) {
+      const frame = readAt(this.log, at, frameBytes)
+      const [page, pagesAtCommit, sum] = [frame.readUInt32BE(0), frame.readUInt32BE(4), frame.subarray(16, 24)]
+      const isIntact = page > 0 && hasChecksum(before, [frame.subarray(0, 8), frame.subarray(frameHeadBytes)], sum)
+      before = sum
+      if (isIntact) salt ??= frame.subarray(8, 16)
+      const isCurrent = salt?.equals(frame.subarray(8, 16)) === true
+      isBroken ||= !isIntact || !isCurrent
+      if (!isCurrent) continue
+      uncommitted.push([page, at + frameHeadBytes])
+      if (pagesAtCommit === 0) continue
+      this.isLogDamaged ||= isBroken
+      if (!isIntact) continue
+      for (const [committed, place] of uncommitted.splice(0)) this.placesInLog.set(committed, place)
+      this.count = pagesAtCommit
+    }
+  }
+
+  private readPointerMap(): void {
+    for (let first = 2; first <= this.count; first += pagesPerMap) {
+      const own = first === lockPage ? first + 1 : first
+      const map = this.read(own)
+      for (let page = own + 1, at = 0; page < first + pagesPerMap && page <= this.count; page++, at += mapEntryBytes) {
+        if (map[at] === rootType) this.roots++
+        if (map[at] !== childType) continue
+        const parent = map.readUInt32BE(at + 1)
+        if (this.children.get(parent)?.push(page) === undefined) this.children.set(parent, [page])
+      }
+    }
+  }
+}

@@ -1,0 +1,118 @@
+/** Decodes one B-tree page of SQLite, any byte of which may be wrong. */
+import { pageBytes } from "../options.ts"
+import type { Pages } from "./Pages.ts"
+
+export type Column = Buffer | string | number | null
+
+export interface Cell {
+  readonly rowId: number | undefined
+  /** Empty if the record cannot be decoded. */
+  readonly columns: ReadonlyArray<Column>
+}
+
+export interface TreePage {
+  /** An interior page of a table with row ids has none. */
+  readonly cells: Array<Cell>
+  /** Each child comes before the cell at the same position. */
+  readonly children: Array<number>
+  /** Cells and free blocks fill the page exactly, so no cell is missing. */
+  isWhole: boolean
+}
+
+const types = { indexInterior: 2, tableInterior: 5, indexLeaf: 10, tableLeaf: 13 }
+const fileHeadBytes = 100
+const overflowBytes = pageBytes - 4
+const localBytesMin = Math.floor(((pageBytes - 12) * 32) / 255) - 23
+const localBytesMax = { table: pageBytes - 35, index: Math.floor(((pageBytes - 12) * 64) / 255) - 23 }
+/** By the serial type of a column, for the types below those of blobs and texts. */
+const numberBytes = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0]
+
+const readVarint = (bytes: Buffer, cursor: { at: number }): number => {
+  for (let value = 0, count = 1; ; count++) {
+    const byte = bytes[cursor.at++] ?? 0
+    if (count === 9) return value * 256 + byte
+    value = value * 128 + (byte & 127)
+    if (byte < 128) return value
+  }
+}
+
+/** The tables have no fractions and no negative numbers. */
+const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<Column> => {
+  const cursor = { at: start }
+  const headEnd = start + readVarint(bytes, cursor)
+  const columns: Array<Column> = []
+  let at = headEnd
+  while (cursor.at < headEnd) {
+    const type = readVarint(bytes, cursor)
+    const next = at + (numberBytes[type] ?? Math.floor((type - 12) / 2))
+    if (next > end) return []
+    if (type >= 12) columns.push(type % 2 === 0 ? bytes.subarray(at, next) : bytes.toString("utf8", at, next))
+    else {
+      let value = type === 9 ? 1 : 0
+      while (at < next) value = value * 256 + bytes[at++]!
+      columns.push(type === 0 ? null : value)
+    }
+    at = next
+  }
+  return at === end ? columns : []
+}
+
+/** A broken chain leaves zeros in the value, so that the key can still be named. */
+const withOverflow = (pages: Pages, local: Buffer, first: number, length: number): ReadonlyArray<Column> => {
+  if (length > Math.min(pages.count * pageBytes, 2 ** 30)) return []
+  const record = Buffer.alloc(length)
+  for (let at = local.copy(record), next = first; at < length && next !== 0; ) {
+    const page = pages.read(next)
+    at += page.copy(record, at, 4)
+    next = page.readUInt32BE(0)
+  }
+  return readColumns(record, 0, length)
+}
+
+/** Adds the cell at byte `start` to `page`, and returns its end. */
+const readCell = (pages: Pages, bytes: Buffer, type: number, start: number, page: TreePage): number => {
+  const cursor = { at: start }
+  if (type < types.indexLeaf) {
+    page.children.push(bytes.readUInt32BE(start))
+    cursor.at += 4
+  }
+  const length = readVarint(bytes, cursor)
+  if (type === types.tableInterior) return cursor.at
+  const rowId = type === types.tableLeaf ? readVarint(bytes, cursor) : undefined
+  const most = rowId === undefined ? localBytesMax.index : localBytesMax.table
+  const rest = localBytesMin + ((length - localBytesMin) % overflowBytes)
+  const isLocal = length <= most
+  const end = cursor.at + (isLocal ? length : (rest <= most ? rest : localBytesMin) + 4)
+  if (end > pageBytes) return end
+  const columns = isLocal
+    ? readColumns(bytes, cursor.at, end)
+    : withOverflow(pages, bytes.subarray(cursor.at, end - 4), bytes.readUInt32BE(end - 4), length)
+  page.cells.push({ rowId, columns })
+  return end
+}
+
+export const readTreePage = (pages: Pages, number: number): TreePage => {
+  const bytes = pages.read(number)
+  const head = number === 1 ? fileHeadBytes : 0
+  const [type, count] = [bytes.readUInt8(head), bytes.readUInt16BE(head + 3)]
+  const page: TreePage = { cells: [], children: [], isWhole: false }
+  if (!Object.values(types).includes(type)) return page
+  const pointers = head + (type < types.indexLeaf ? 12 : 8)
+  const starts = new Set<number>()
+  let filled = bytes.readUInt16BE(head + 5) + bytes.readUInt8(head + 7)
+  for (let at = pointers; at < Math.min(pointers + 2 * count, pageBytes); at += 2) {
+    const start = bytes.readUInt16BE(at)
+    if (start <= at || start > pageBytes - 4 || starts.has(start)) continue
+    const end = readCell(pages, bytes, type, start, page)
+    if (end <= pageBytes) starts.add(start)
+    filled += Math.max(4, end - start)
+  }
+  if (type < types.indexLeaf) page.children.push(bytes.readUInt32BE(head + 8))
+  for (let last = 0, free = bytes.readUInt16BE(head + 1); free > last && free <= pageBytes - 4; ) {
+    filled += bytes.readUInt16BE(free + 2)
+    last = free
+    free = bytes.readUInt16BE(free)
+  }
+  page.isWhole = filled === pageBytes && starts.size === count
+  return page
+}

@@ -1,0 +1,102 @@
+/** What can still be read of `data.db` and its journal. */
+import { type ColumnFamily, isSumOfKey, rowSum } from "@reefkv/engine"
+import { dataRole, filePath } from "../storeFile.ts"
+import type { Cell } from "./cells.ts"
+import { type Batches, batchesAfter } from "./journals.ts"
+import { Pages } from "./Pages.ts"
+import { findRoots, gap, type Roots, walkTree } from "./trees.ts"
+
+export type Finding =
+  | { readonly type: "row"; readonly key: Uint8Array; readonly value: Uint8Array }
+  /** The key existed. Its value is lost, unless an earlier finding has its row. */
+  | { readonly type: "key"; readonly key: Uint8Array }
+  /** Rows between these keys may be lost. An empty key is no bound. */
+  | { readonly type: "gap"; readonly after: Uint8Array; readonly before: Uint8Array }
+
+/** The readable data of an engine. Reading it changes no file. */
+export interface Remains {
+  readonly read: (cf: ColumnFamily) => Iterable<Finding>
+  readonly batches: Batches
+  /** Why any row may be wrong or missing, whatever `read` finds. */
+  readonly doubt: string | undefined
+  readonly close: () => void
+}
+
+const noBound = new Uint8Array(0)
+
+/** A table with row ids has the id as its first column. */
+const columnOf = ({ columns, rowId }: Cell, at: number) => columns[rowId === undefined ? at : at + 1]
+
+function* withBounds(
+  steps: Iterable<Cell | typeof gap>,
+  readValue: (cell: Cell) => Uint8Array | undefined
+): Generator<Finding> {
+  let after: Uint8Array = noBound
+  let isInGap = false
+  for (const step of steps) {
+    const key = step === gap ? undefined : columnOf(step, 0)
+    if (step === gap || !(key instanceof Uint8Array)) {
+      isInGap = true
+      continue
+    }
+    if (isInGap) yield { type: "gap", after, before: key }
+    const value = readValue(step)
+    yield value === undefined ? { type: "key", key } : { type: "row", key, value }
+    after = key
+    isInGap = false
+  }
+  if (isInGap) yield { type: "gap", after, before: noBound }
+}
+
+function* readFamily(pages: Pages, roots: Roots, cf: ColumnFamily): Generator<Finding> {
+  const index = roots.get(`index cf_${cf}`)
+  let hasRowIds = index !== undefined
+  const hasKey = (cell: Cell): boolean => {
+    const key = columnOf(cell, 0)
+    if (cf === "default" || cf === "raw") hasRowIds ||= cell.rowId !== undefined
+    if (!(key instanceof Uint8Array) || hasRowIds !== (cell.rowId !== undefined)) return false
+    return isSumOfKey(Number(columnOf(cell, 1)), key)
+  }
+  const checkedValue = (cell: Cell): Uint8Array | undefined => {
+    const key = columnOf(cell, 0)
+    const value = columnOf(cell, 2)
+    if (!(key instanceof Uint8Array && value instanceof Uint8Array)) return undefined
+    return rowSum(key, value) === columnOf(cell, 1) ? value : undefined
+  }
+  let needsIndex = false
+  for (const finding of withBounds(walkTree(pages, roots.get(`table cf_${cf}`), hasKey), checkedValue)) {
+    if (finding.type === "gap" && hasRowIds) needsIndex = true
+    else yield finding
+  }
+  // Such a table is in the order of its writes, so only its index tells which keys are missing.
+  if (needsIndex)
+    yield* withBounds(
+      walkTree(pages, index, ({ columns }) => columns.length === 2),
+      () => undefined
+    )
+}
+
+/** A number of `store_info`, or 0. */
+export const infoNumber = (pages: Pages, roots: Roots, name: string): number => {
+  for (const step of walkTree(pages, roots.get("table store_info"), () => true)) {
+    if (step !== gap && step.columns[0] === name) return Number(step.columns[1]) || 0
+  }
+  return 0
+}
+
+export const sqliteRemains = (directory: string): Remains => {
+  const path = filePath(directory, dataRole)
+  const pages = new Pages(path)
+  try {
+    const roots = findRoots(pages, dataRole, path)
+    return {
+      read: (cf) => readFamily(pages, roots, cf),
+      batches: batchesAfter(path, infoNumber(pages, roots, "last_batch")),
+      doubt: pages.isLogDamaged ? "data.db-wal is damaged" : undefined,
+      close: () => pages.close()
+    }
+  } catch (cause) {
+    pages.close()
+    throw cause
+  }
+}

@@ -1,0 +1,55 @@
+/** What can still be read of `raft.db` and its journal. */
+import { entrySum, isSumOfGroupHead, type LogEntry } from "@reefkv/engine"
+import { decodeRecord, logFormat } from "../log/journalRecords.ts"
+import { filePath, raftRole } from "../storeFile.ts"
+import { infoNumber } from "./data.ts"
+import { intactRecords } from "./journals.ts"
+import { Pages } from "./Pages.ts"
+import { findRoots, gap, type Roots, walkTree } from "./trees.ts"
+
+export type LogFinding =
+  | { readonly type: "entry"; readonly groupId: number; readonly entry: LogEntry }
+  | { readonly type: "truncated"; readonly groupId: number; readonly index: number }
+  /** Entries of any group may be missing here. */
+  | { readonly type: "gap" }
+
+function* readTables(pages: Pages, roots: Roots): Generator<LogFinding> {
+  for (const step of walkTree(pages, roots.get("table raft_group"), () => true)) {
+    const { columns = [], rowId: groupId } = step === gap ? {} : step
+    const [, index = 0, term = 0, firstSeq = 0, sum = 0] = columns.slice(0, 5).map(Number)
+    const isIntact = groupId !== undefined && isSumOfGroupHead(sum, groupId, { index, term }, firstSeq)
+    yield isIntact ? { type: "truncated", groupId, index } : { type: "gap" }
+  }
+  for (const step of walkTree(pages, roots.get("table raft_entry"), () => true)) {
+    const { columns = [], rowId = 0 } = step === gap ? {} : step
+    const [, groupId = 0, index = 0, term = 0, kind = 0, sum] = columns.slice(0, -1).map(Number)
+    const data = columns.at(-1)
+    const entry = data instanceof Uint8Array ? { index, term, kind, data } : undefined
+    const isIntact = entry !== undefined && entrySum(rowId, groupId, entry) === sum
+    yield isIntact ? { type: "entry", groupId, entry } : { type: "gap" }
+  }
+  if (pages.isLogDamaged) yield { type: "gap" }
+}
+
+/** The file's findings, and then the journal's, in the order of their appends. Both can have the same entry. */
+export function* logRemains(directory: string): Generator<LogFinding> {
+  const path = filePath(directory, raftRole)
+  const pages = new Pages(path)
+  try {
+    const roots = findRoots(pages, raftRole, path)
+    yield* readTables(pages, roots)
+    const needed = infoNumber(pages, roots, "last_record")
+    let last = needed - infoNumber(pages, roots, "unmoved_records")
+    const { isCut, records } = intactRecords(path, logFormat)
+    for (const record of records) {
+      if (record.number > last + 1) yield { type: "gap" }
+      last = Math.max(last, record.number)
+      const { appends, marks } = decodeRecord(record).change
+      for (const [groupId, { index }] of marks) yield { type: "truncated", groupId, index }
+      for (const { entries, groupId } of appends) for (const entry of entries) yield { type: "entry", groupId, entry }
+    }
+    if (isCut || last < needed) yield { type: "gap" }
+  } finally {
+    pages.close()
+  }
+}

@@ -1,0 +1,116 @@
+/** Finds the B-trees of a damaged SQLite file, and walks them. */
+import { EngineError } from "@reefkv/engine"
+import { compareBytes } from "@reefkv/engine/tree"
+import Database from "better-sqlite3"
+import { migrate } from "../migrate.ts"
+import type { FileRole } from "../storeFile.ts"
+import { type Cell, type Column, readTreePage } from "./cells.ts"
+import type { Pages } from "./Pages.ts"
+
+/** Rows may be missing between the cells before and after it. */
+export const gap = "gap"
+type Step = Cell | typeof gap
+
+/** SQLite's own limit. */
+const depthMax = 20
+const userVersionAt = 60
+
+const compareCells = (a: Cell, b: Cell): number => {
+  const [first, second] = [a.columns[0], b.columns[0]]
+  if (first instanceof Uint8Array && second instanceof Uint8Array) return compareBytes(first, second)
+  // Texts are the keys of `store_info` alone, whose order does not matter.
+  return a.rowId === undefined || b.rowId === undefined ? -1 : a.rowId - b.rowId
+}
+
+/** Yields the cells that pass `isIntact` in the order of their keys, and a gap wherever others may have been. */
+export function* walkTree(pages: Pages, root: number | undefined, isIntact: (cell: Cell) => boolean): Generator<Step> {
+  /** Yields the steps of a leaf together. A key outside `low` and `high` belongs to a page that was written to a wrong place. */
+  function* walk(number: number, path: ReadonlyArray<number>, low?: Cell, high?: Cell): Generator<ReadonlyArray<Step>> {
+    if (path.includes(number) || path.length > depthMax) return yield [gap]
+    const page = readTreePage(pages, number)
+    const fits = (cell: Cell) =>
+      isIntact(cell) && (!low || compareCells(low, cell) < 0) && (!high || compareCells(cell, high) < 0)
+    const cells = page.cells.map((cell) => (fits(cell) ? cell : undefined))
+    const mapped = pages.hasPointerMap ? (pages.children.get(number) ?? []) : page.children
+    const below = [...path, number]
+    const isEmpty = path.length > 0 && cells.length + page.children.length === 0
+    if (page.isWhole && !isEmpty && mapped.every((child) => page.children.includes(child))) {
+      if (page.children.length === 0) return yield cells.map((cell) => cell ?? gap)
+      for (const [i, child] of page.children.entries()) {
+        yield* walk(child, below, cells[i - 1] ?? low, cells[i] ?? high)
+        if (i < cells.length) yield [cells[i] ?? gap]
+      }
+      return
+    }
+    // The page cannot be trusted, so its children are those of the pointer map, and their keys give the order.
+    const parts: Array<{ first: Cell; child?: number }> = cells.flatMap((first) => (first ? { first } : []))
+    for (const child of mapped) {
+      for (const steps of walk(child, below, low, high)) {
+        const first = steps.find((step) => step !== gap)
+        if (first === undefined) continue
+        parts.push({ first, child })
+        break
+      }
+    }
+    yield [gap]
+    for (const { child, first } of parts.sort((a, b) => compareCells(a.first, b.first))) {
+      yield* child === undefined ? [[first]] : walk(child, below, low, high)
+      yield [gap]
+    }
+  }
+  if (root === undefined) return yield gap
+  let last: Cell | undefined
+  for (const steps of walk(root, [])) {
+    for (const step of steps) {
+      if (step !== gap && last !== undefined && compareCells(last, step) >= 0) yield gap
+      if (step !== gap) last = step
+      yield step
+    }
+  }
+}
+
+type Root = readonly [name: string, page: number]
+
+const rootsIn = (rows: ReadonlyArray<ReadonlyArray<Column>>): ReadonlyArray<Root> =>
+  rows.flatMap(([type, , table, page]) => (type === "view" ? [] : [[`${type} ${table}`, Number(page)] as const]))
+
+const rootsOfNewFile = (role: FileRole): ReadonlyMap<string, number> => {
+  const db = new Database(":memory:")
+  try {
+    db.pragma("auto_vacuum = INCREMENTAL")
+    migrate(db, role)
+    return new Map(rootsIn(db.prepare<[], Array<Column>>("SELECT * FROM sqlite_schema").raw().all()))
+  } finally {
+    db.close()
+  }
+}
+
+/** The root pages, by names such as `table cf_write` and `index cf_default`. */
+export type Roots = ReadonlyMap<string, number>
+
+/** Throws EngineError for the file of a newer release. */
+export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => {
+  const rowsOf = (root: number | undefined) =>
+    [...walkTree(pages, root, ({ columns }) => columns.length > 0)].flatMap((step) =>
+      step === gap ? [] : [step.columns]
+    )
+  const usual = rootsOfNewFile(role)
+  const found = rootsIn(rowsOf(1))
+  // With a pointer map, the roots are the pages from 3 on. Each root has one tree.
+  const valid = found.filter(
+    ([name, page]) =>
+      usual.has(name) &&
+      (!pages.hasPointerMap || (page >= 3 && page < 3 + Math.max(pages.roots, found.length))) &&
+      found.filter((other) => other[0] === name || other[1] === page).length === 1
+  )
+  const isUsual = pages.roots === usual.size && valid.every(([name, page]) => usual.get(name) === page)
+  const roots = isUsual ? usual : new Map(valid)
+  // The version has no checksum, so the list of migrations must confirm it.
+  const version = pages.read(1).readUInt32BE(userVersionAt)
+  const isConfirmed = rowsOf(roots.get("table __drizzle_migrations")).length === version
+  if (isConfirmed && version > role.migrations.versions.length) {
+    const message = `the file has format version ${version}; use the newer program`
+    throw new EngineError({ reason: "newer-version", message, path })
+  }
+  return roots
+}

@@ -1,0 +1,44 @@
+/** A salvage reads the directories of every release, also those of killed processes. */
+import { expect, test } from "bun:test"
+import { join } from "node:path"
+import { open } from "@reefkv/client"
+import { directoryBytes } from "@reefkv/process/testing"
+import * as reefkv from "../../src/index.ts"
+import { archivesOf, hasTransactions, pairsIn, unpack } from "../releases/archives.ts"
+import { expectAged } from "../releases/expectAged.ts"
+import { centurySeconds, rawPairs, txnPairs } from "../releases/sample.ts"
+import { salvage } from "./support.ts"
+
+test.each(archivesOf("embedded"))("a salvage of %s has all keys and TTLs", async (archive) => {
+  using files = await unpack(archive)
+  const [source, target] = [join(files.directory, "store"), join(files.directory, "saved")]
+  const before = directoryBytes(source)
+  expect(await salvage(source, target)).toEqual({ losses: [], notes: [] })
+  expect(directoryBytes(source)).toEqual(before)
+  await using kv = await open(target)
+  expect(await pairsIn(kv)).toEqual(rawPairs)
+  expect(await pairsIn(kv.snapshot())).toEqual(hasTransactions(archive) ? txnPairs : [])
+  expect(await kv.getTtl("century")).toBeWithin(centurySeconds / 2, centurySeconds * 1.01)
+})
+
+test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and queues", async (archive) => {
+  using files = await unpack(archive)
+  const target = join(files.directory, "saved")
+  expect(await salvage(join(files.directory, "store"), target)).toEqual({ losses: [], notes: [] })
+  await using db = await reefkv.open(target)
+  await expectAged(db, archive)
+})
+
+test.each([
+  ["8e2259ae/nodes-killed", "node-1"],
+  ["8e2259ae/cluster-rocksdb-killed", "store-1"],
+  ["306224a8/cluster-sqlite-killed", "store-1"]
+])("a salvage of one member of %s has its keys, and says that others may have more", async (archive, member) => {
+  using files = await unpack(archive)
+  const target = join(files.directory, "saved")
+  const { losses } = await salvage(join(files.directory, member), target)
+  expect(losses.map(({ cause }) => cause)).toEqual(Array(2).fill("other stores of its cluster may have more data"))
+  await using kv = await open(target)
+  expect(await pairsIn(kv)).toEqual(rawPairs)
+  expect(await pairsIn(kv.snapshot())).toEqual(expect.arrayContaining(hasTransactions(archive) ? txnPairs : []))
+})
