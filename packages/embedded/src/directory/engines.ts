@@ -38,7 +38,7 @@ const refuseUnfinishedRestore = (directory: string): Effect.Effect<void, KvError
     const advice = "Let it finish, or repeat it with `reefkv ctl restore` or the option restoreIfEmpty"
     const refuse = (more: string) => cannotOpen(directory, `a restore into it has not finished. ${advice}${more}`)
     if (existsSync(join(directory, restoringFolder)))
-      return refuse(`. To give it up, delete its folder ${restoringFolder}`)
+      return refuse(`. To give it up, or after an interrupted salvage, delete its folder ${restoringFolder}`)
     return existsSync(join(directory, restoredFolder)) ? refuse("") : Effect.void
   })
 

@@ -11,7 +11,9 @@ export const intactRecords = (path: string, journal: RecordFormat) => {
     .filter(existsSync)
     .map((file) => journal.salvageRecords(readFileSync(file)))
   const records: ReadonlyArray<StoredRecord> = files.flatMap((file) => file.records).sort((a, b) => a.number - b.number)
-  return { records, isCut: files.some(({ isCut }) => isCut) }
+  // A cut in the older file shows in the numbers of the records, if it matters.
+  const newest = files.filter((file) => file.records.length === 0 || file.records.at(-1) === records.at(-1))
+  return { records, isCut: newest.some(({ isCut }) => isCut) }
 }
 
 export interface Batches {

@@ -1,8 +1,19 @@
 /** Checks all index entries of a collection and then all rows, while programs write. Each page is one short transaction. */
-import { allIndexesOf, type Range, type Row, restOf, rowKeyOf, rowsOf, shapeKey, tuplesWith } from "../layout.ts"
+import {
+  allIndexesOf,
+  expiriesBetween,
+  type Range,
+  type Row,
+  restOf,
+  rowKeyOf,
+  rowsOf,
+  shapeKey,
+  tuplesWith
+} from "../layout.ts"
 import { msOf } from "../timestamps.ts"
 import type { IndexFault, IndexReport } from "./IndexReport.ts"
 import { type CheckTransaction, PageCheck, type Pair } from "./PageCheck.ts"
+import type { Suspects } from "./Suspects.ts"
 
 const examplesMax = 100
 /** A page ends at the first of these bounds. */
@@ -11,7 +22,7 @@ const pageMax = { pairs: 128, keys: 4_096, bytes: 4 * 2 ** 20 }
 export interface CompareOptions<Txn> {
   readonly repair: boolean
   /** Limits the check to these stored keys, and to the rows and entries that belong to them. */
-  readonly isSuspect?: (key: Uint8Array) => boolean
+  readonly suspects?: Suspects | undefined
   /** Finds the faults that only the schema shows. It is called for each row that is alive. */
   readonly checkAsRead?: (txn: Txn, packed: Uint8Array, row: Row) => Promise<ReadonlyArray<IndexFault>>
 }
@@ -20,7 +31,7 @@ export interface CompareOptions<Txn> {
 export const compareIndexes = async <Txn extends CheckTransaction>(
   transaction: <A>(body: (txn: Txn) => Promise<A>) => Promise<A>,
   collection: string,
-  { checkAsRead, isSuspect, repair }: CompareOptions<Txn>
+  { checkAsRead, repair, suspects }: CompareOptions<Txn>
 ): Promise<IndexReport & { readonly undecided: number }> => {
   const counts = { faults: 0, repaired: 0, undecided: 0 }
   let examples: ReadonlyArray<IndexFault> = []
@@ -45,9 +56,11 @@ export const compareIndexes = async <Txn extends CheckTransaction>(
     return last && { check, count, rest: restOf(range, last) }
   }
 
-  /** Returns how many keys it has visited. */
-  const checkAll = async (prefix: Uint8Array, visit: Visit): Promise<number> => {
-    let range = tuplesWith(prefix)
+  /** Returns how many keys it has visited. A suspect in one of the `related` ranges can belong to any key of `all`. */
+  const checkAll = async (all: Range, related: ReadonlyArray<Range>, visit: Visit): Promise<number> => {
+    const needed = !suspects || related.some(suspects.within) ? all : suspects.within(all)
+    if (needed === undefined) return 0
+    let range = needed
     for (let limit = 1, visited = 0; ; ) {
       let attempts = 0
       // After a conflict the pages begin small again, so that rows which change all the time do not stop the work.
@@ -67,12 +80,14 @@ export const compareIndexes = async <Txn extends CheckTransaction>(
   }
 
   const head = rowsOf(collection)
-  const entries = await checkAll(allIndexesOf(collection), async (check, pair) => {
-    if (!isSuspect || isSuspect(pair[0]) || isSuspect(rowKeyOf(collection, pair[1]))) await check.checkEntry(pair)
+  const [allRows, allEntries] = [tuplesWith(head), tuplesWith(allIndexesOf(collection))]
+  const entries = await checkAll(allEntries, [allRows], async (check, pair) => {
+    if (!suspects || suspects.has(pair[0]) || suspects.has(rowKeyOf(collection, pair[1]))) await check.checkEntry(pair)
   })
-  const rows = await checkAll(head, async (check, [key, bytes], txn) => {
+  const derived = [allEntries, tuplesWith(shapeKey(collection)), expiriesBetween(0, Number.POSITIVE_INFINITY)]
+  const rows = await checkAll(allRows, derived, async (check, [key, bytes], txn) => {
     const packed = key.subarray(head.length)
-    if (isSuspect && !isSuspect(key) && !check.keysOfRow(packed, bytes).some(isSuspect)) return
+    if (suspects && !suspects.has(key) && !check.keysOfRow(packed, bytes).some(suspects.has)) return
     const row = await check.checkRow(packed, bytes)
     if (row === undefined) return
     if (checkAsRead === undefined) await check.checkGaps(packed, row)

@@ -31,7 +31,8 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
 
 test.each([
   ["8e2259ae/nodes-killed", "node-1"],
-  ["8e2259ae/cluster-rocksdb-killed", "store-1"],
+  ["8e2259ae/cluster-rocksdb-killed", "store-2"],
+
   ["306224a8/cluster-sqlite-killed", "store-1"]
 ])("a salvage of one member of %s has its keys, and says that others may have more", async (archive, member) => {
   using files = await unpack(archive)

@@ -1,0 +1,35 @@
+/** The stored keys that may be lost or wrong, where all others are known to be right. */
+import { compareBytes, compareEnds, keyInRange, rangesOverlap } from "@reefkv/wire"
+import type { Range } from "../layout.ts"
+
+export class Suspects {
+  /** None is inside another one, so the ends are sorted too. */
+  private readonly ranges: Array<Range> = []
+
+  /** The ranges are sorted by their starts. An empty end is no bound. */
+  constructor(ranges: ReadonlyArray<Range>) {
+    for (const range of ranges) {
+      const last = this.ranges.at(-1)
+      if (last === undefined || compareEnds(range.end, last.end) > 0) this.ranges.push(range)
+    }
+  }
+
+  readonly has = (key: Uint8Array): boolean => {
+    let low = 0
+    for (let high = this.ranges.length - 1; low < high; ) {
+      const middle = (low + high + 1) >> 1
+      if (compareBytes(this.ranges[middle]!.start, key) <= 0) low = middle
+      else high = middle - 1
+    }
+    const range = this.ranges[low]
+    return range !== undefined && keyInRange(key, range.start, range.end)
+  }
+
+  /** The part of a range from its first suspect to its last, or undefined if it has none. */
+  readonly within = ({ end, start }: Range): Range | undefined => {
+    const inside = this.ranges.filter((range) => rangesOverlap(range.start, range.end, start, end))
+    const [first, last] = [inside[0]?.start, inside.at(-1)?.end]
+    if (first === undefined || last === undefined) return undefined
+    return { start: compareBytes(first, start) > 0 ? first : start, end: compareEnds(last, end) < 0 ? last : end }
+  }
+}
