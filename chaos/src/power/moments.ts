@@ -2,6 +2,7 @@
 import type { Rng } from "@reefkv/sim/rng"
 import { type Loss, losses, totalLoss } from "./disk/Disk.ts"
 import { type DiskEvent, kindOf } from "./disk/DiskEvent.ts"
+import type { Scenario } from "./scenarios/Scenario.ts"
 
 export interface Moment {
   /** The number of events before the power loss. */
@@ -17,10 +18,12 @@ export const chooseMoments = (
   events: ReadonlyArray<DiskEvent>,
   count: number,
   rng: Rng,
-  focus = /^/
+  { focus = /^/, until }: Scenario
 ): ReadonlyArray<Moment> => {
   const failedAt = events.findIndex(({ type }) => type === "sync-failed")
+  const end = events.findIndex((event) => event.type === "ack" && event.name === until)
   const candidates = events
+    .slice(0, end < 0 ? undefined : end)
     // The most is at risk just before a sync ends.
     .map((event, i) => ({ kind: kindOf(event), at: event.type === "synced" ? i : i + 1 }))
     .filter(

@@ -49,10 +49,10 @@ const checkStates = async (
   place: Place,
   { seed, states }: PlayOptions
 ): Promise<{ readonly states: number; readonly failures: ReadonlyArray<string> }> => {
-  const { focus, ignoredSyncs, isSerial, share = 1 } = scenarioNamed(scenario)
+  const { ignoredSyncs, isSerial, share = 1 } = scenarioNamed(scenario)
   const { acks, disk, events } = await record(scenario, place)
   const rng = new Rng(`${seed} ${scenario}`)
-  const moments = chooseMoments(events, Math.ceil(states * share), rng, focus)
+  const moments = chooseMoments(events, Math.ceil(states * share), rng, scenarioNamed(scenario))
   let applied = 0
   const build = ({ at, loss }: Moment, number: number) => {
     for (const event of events.slice(applied, at)) {

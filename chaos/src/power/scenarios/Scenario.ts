@@ -30,6 +30,8 @@ export interface Scenario {
   readonly share?: number
   /** The power fails only at these kinds of events (`kindOf`). */
   readonly focus?: RegExp
+  /** The power fails only before the acknowledgement of this name, and at the very end. */
+  readonly until?: string
   /** A kind of event that must occur, as proof that the steps reach what the scenario is about. */
   readonly reaches?: RegExp
   /** The size of a tmpfs on which the steps run. Journals are sized by their volume, so on a small one they turn over early. */

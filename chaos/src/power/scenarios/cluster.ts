@@ -96,12 +96,13 @@ const snapshot = (engine: string): Scenario => {
     })
   const step: Step = (place, ack) =>
     withNodes(place, layout, async (shop) => {
-      await shop.work(ack, 1)
       const status = addressOf(place, 2, "status")
       await awaitCondition("a snapshot", async () => (await storeEvents(status, "snapshotsApplied")) || undefined)
+      ack("snapshot")
+      await shop.work(ack, 1)
     })
   const focus = /^(write|synced) node2\/store.*journal0$/
-  return { setup, steps: [step], check: holds(layout), focus, isSerial: true, share: 0.25 }
+  return { setup, steps: [step], check: holds(layout), focus, until: "snapshot", isSerial: true, share: 0.5 }
 }
 
 export const cluster = (engine: string): Scenarios => {
