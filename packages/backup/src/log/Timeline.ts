@@ -134,7 +134,7 @@ export const planRestore = (
       `${timeText(Number(at))} is ambiguous, because the database's clock was set back. Instead of the date, give one of its timestamps, of which the first is the earliest: ${choices}`
     )
   }
-  const [first, last] = typeof at === "bigint" ? [at, at] : [composeTimestamp(ms, 0), lastOf(ms)]
+  const [first, last]: [bigint, bigint] = typeof at === "bigint" ? [at, at] : [composeTimestamp(ms, 0), lastOf(ms)]
   const base = timeline.bases.findLast(({ timestamp }) => timestamp <= last)
   if (base !== undefined && first <= endOf(timeline, base)) {
     const end = endOf(timeline, base)
