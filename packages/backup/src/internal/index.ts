@@ -1,5 +1,5 @@
 /** Backups and restores. Import this entry on first use only. */
-export { type Archive, tellingSilence } from "@reefkv/archive/internal"
+export { type Archive, checkConditions, tellingSilence } from "@reefkv/archive/internal"
 export { type Base, checkBase, readBase } from "../base/readBase.ts"
 export { restoreBase } from "../base/restoreBase.ts"
 export { writeBase } from "../base/writeBase.ts"
@@ -42,4 +42,3 @@ export { forgetArchive } from "../writer/marks.ts"
 export { runWriter, type Writer } from "../writer/runWriter.ts"
 export { markRestored } from "../writer/takeover.ts"
 export type { WriterOptions } from "../writer/WriterState.ts"
-export { checkConditions } from "@reefkv/archive/internal"
