@@ -10,7 +10,7 @@ const start = Effect.fnUntraced(function* (shared, { archive = viewOf(shared), i
   const store = yield* openStore()
   const { gate, ungatedClients } = gateOf(store.embedded)
   yield* restoreIfEmpty(store.endpoint, archive)
-  gate.guard(isDurable)
+  gate.guard()
   const scope = yield* Scope.fork(yield* Effect.scope)
   const openFolder = (name) => Effect.succeed(within(archive, name))
   const handover = new Handover({ gate, isDurable, openFolder, wasGuest: false })

@@ -97,17 +97,21 @@ export class Follower {
     this.hasUnsent = false
   })
 
+  /** No write may pass before this time. */
+  get writableAtMs(): number {
+    return this.appliedAtMs + shapeLeaseMs
+  }
+
   /** How the writer continues the log. Call it after `catchUp`. */
   readonly takeover = Effect.fnUntraced({ self: this }, function* (timeline: Timeline): Effect.fn.Return<
     Takeover,
     WriterError
   > {
-    const { endpoint, nowMs } = this.parts
+    const { endpoint } = this.parts
     const { last } = timeline
     yield* endpoint.raiseTimestamps(last.to)
     // The applied changes have later timestamps here, so a timestamp of the other database would give a wrong snapshot.
     if (Number.isFinite(this.appliedAtMs)) yield* markHistoryStart(endpoint)
-    yield* Effect.sleep(Math.max(0, this.appliedAtMs + shapeLeaseMs - nowMs()))
     if (this.hasUnsent === true) return { type: "gap", reason: "the database has changes that it had not sent" }
     if (currentBaseOf(timeline) === undefined) return { type: "gap", reason: "a base was interrupted" }
     if (this.next === undefined) yield* this.applyLog(timeline, last.to)

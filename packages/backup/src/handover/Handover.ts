@@ -51,6 +51,8 @@ export class Handover implements WritePolicy {
   private role: Standby | Tenure | undefined
   private rank: string | undefined
   private hasHeld = false
+  /** See `Follower.writableAtMs`. The writer joins the archive meanwhile. */
+  private writableAtMs = Number.NEGATIVE_INFINITY
   /** The archive cannot be this database's, and has no holder, so it has no say in its writes. The status reports that. */
   private isUnrelated = false
   /** The archive belongs to other databases that hand it over. It stays set until this database holds the archive. */
@@ -185,6 +187,7 @@ export class Handover implements WritePolicy {
           release
         })
         claim = yield* this.role.awaitClaim
+        this.writableAtMs = Math.max(this.writableAtMs, this.role.writableAtMs)
         this.unusable = claim.unusable
         if (claim.unusable !== undefined) return claim.unusable
         this.refusal = claim.refusal ?? this.refusal
@@ -197,7 +200,13 @@ export class Handover implements WritePolicy {
         const message = `this database has taken the archive ${archive.name} from a holder that did not answer${loss}`
         parts.options.onEvent?.({ type: "taken", message })
       }
-      const tenure = new Tenure(parts, { takeover: takeoverOf(archive, claim), wasHolder, isEmpty, onBegun })
+      const tenure = new Tenure(parts, {
+        takeover: takeoverOf(archive, claim),
+        wasHolder,
+        isEmpty,
+        onBegun,
+        writableAtMs: this.writableAtMs
+      })
       this.role = tenure
       const problem = yield* tenure.run
       this.isUnrelated = this.isUnguarded

@@ -130,6 +130,10 @@ export class Standby {
     if (!isWanted) this.wanted.openUnsafe()
   }
 
+  get writableAtMs(): number {
+    return this.follower?.writableAtMs ?? never
+  }
+
   status(): BackupStatus {
     const { archive, nowMs } = this.parts
     const { timeline } = this

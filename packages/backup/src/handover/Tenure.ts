@@ -29,6 +29,7 @@ export interface TenureOptions {
   readonly wasHolder: boolean
   /** The database and the archive are both empty. */
   readonly isEmpty: boolean
+  readonly writableAtMs: number
   /** Called after the first object. */
   readonly onBegun: () => void
 }
@@ -45,6 +46,7 @@ export class Tenure implements TenureHooks, WritePolicy {
   private readonly parts: HandoverParts
   private readonly wasHolder: boolean
   private readonly onBegun: () => void
+  private readonly writableAtMs: number
   private readonly closing = Deferred.makeUnsafe<string>()
   private readonly pollNow = Latch.makeUnsafe(false)
   private readonly begun = Latch.makeUnsafe(false)
@@ -63,10 +65,11 @@ export class Tenure implements TenureHooks, WritePolicy {
   /** An object with at least this number is due. */
   private dueNumber = 0
 
-  constructor(parts: HandoverParts, { isEmpty, onBegun, takeover, wasHolder }: TenureOptions) {
+  constructor(parts: HandoverParts, { isEmpty, onBegun, takeover, wasHolder, writableAtMs }: TenureOptions) {
     this.parts = parts
     this.takeover = takeover
     this.onBegun = onBegun
+    this.writableAtMs = writableAtMs
     this.wasHolder = wasHolder
     this.isEmpty = isEmpty
     this.answeredAtMs = parts.nowMs()
@@ -75,7 +78,7 @@ export class Tenure implements TenureHooks, WritePolicy {
   }
 
   admit(): Obstacle | undefined {
-    if (this.mayAcknowledge() && !this.isReleasing) return undefined
+    if (this.mayAcknowledge() && !this.isReleasing && this.parts.nowMs() >= this.writableAtMs) return undefined
     const problem = this.writer?.status().problem
     const work = this.isReleasing ? "is handing over" : "checks that it holds"
     return waitBecause(`this database ${work} the archive ${this.parts.archive.name}${problem ? `: ${problem}` : ""}`)
