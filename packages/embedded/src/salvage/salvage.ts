@@ -23,6 +23,7 @@ import { openSource, type Records, refusal, type SourceStore } from "./Source.ts
 
 /** After each step the copy is committed, and the process can be interrupted. */
 const stepBytes = 16 * 2 ** 20
+const timeRecords = ["scheduler/time", "scheduler/tso-window"]
 const backupRecords = "scheduler/record/backup/"
 /** Keyspaces and the keys of etcd's API. The other records describe the old cluster and its place in an archive. */
 const keptRecords = /^scheduler\/(etcd\/|record\/(?!backup\/|gc\/|cluster\/))/
@@ -80,9 +81,7 @@ function* copyStore(store: SourceStore, to: LoadedFamilies): Generator<void, Cop
 
 /** A timestamp that the scheduler had reached, or 0 if its records are lost. */
 const timestampIn = ({ rows }: Records): bigint => {
-  const [time, limit] = ["time", "tso-window"].map((name) =>
-    new TextDecoder().decode(rows.get(`scheduler/${name}`)?.[1])
-  )
+  const [time, limit] = timeRecords.map((name) => new TextDecoder().decode(rows.get(name)?.[1]))
   const { atMs }: { readonly atMs: number } = time ? JSON.parse(time) : { atMs: Number(limit) }
   return composeTimestamp(Math.floor(atMs), 0)
 }
@@ -120,6 +119,14 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
   const copies = yield* Effect.forEach(stores.toReversed(), (store) =>
     fill(join(stage.path, "store"), (to) => copyStore(store, to))
   )
+  // With these records the time goes on as at an open of the source. They may be lost or old, so it is also raised.
+  yield* fill(join(stage.path, "scheduler"), function* (to) {
+    for (const { scheduler } of stores) {
+      const rows = [...scheduler.rows].filter(([name]) => timeRecords.includes(name))
+      if (rows.length === timeRecords.length) for (const [, row] of rows) to.default.put(...row)
+      yield
+    }
+  })
   const reached = [...copies.map(({ newestTs }) => newestTs), ...stores.map(({ scheduler }) => timestampIn(scheduler))]
   const now = yield* raiseTime(
     stage.path,
