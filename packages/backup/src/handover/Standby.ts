@@ -3,6 +3,7 @@ import { checkConditions } from "@reefkv/archive/internal"
 import type { Obstacle } from "@reefkv/client/internal/embedded"
 import { Effect, Latch, Result } from "effect"
 import { isDamage } from "../common/BackupError.ts"
+import { holdsDurably } from "../log/Holder.ts"
 import type { LogHead, LogObject } from "../log/LogObject.ts"
 import { checkSuccessor, readSingleObject } from "../log/readLog.ts"
 import { readTimeline, readTimelineAt, restorableOf, type Timeline } from "../log/Timeline.ts"
@@ -115,7 +116,7 @@ export class Standby {
     const cannotAsk = this.timeline !== undefined && this.timeline.last.holder === undefined
     const why = cannotAsk
       ? "its writer cannot hand it over, because it runs without restoreIfEmpty, in a cluster, or with ReefKV 0.4. Stop that writer"
-      : this.timeline?.last.holder?.isDurable === true
+      : holdsDurably(this.timeline?.last.holder)
         ? "a durable database holds it until it has closed. So readiness must not await a write, such as db.indexed of a new index, unless the platform stops the old container first"
         : "the database that holds it has not handed it over yet"
     return waitBecause(`this database writes only when it holds the archive ${archive.name}: ${this.problem ?? why}`)
@@ -283,7 +284,7 @@ export class Standby {
       const isFromSilent = last.holder?.isReleased !== true
       return { timeline, isFree: true, isFromSilent, ...(follower && { takeover: yield* follower.takeover(timeline) }) }
     }
-    const willDecline = this.isOutranked(last) || last.holder?.isDurable === true
+    const willDecline = this.isOutranked(last) || holdsDurably(last.holder)
     const isAnswerKnown = nowMs() - this.objectAtMs < (this.hasDemand ? (willDecline ? aliveMs / 2 : 0) : quietMs)
     if (this.isWanted && !hasAsked && !isAnswerKnown && !isGaining && last.holder !== undefined) {
       this.hasSentRank = this.hasDemand

@@ -92,8 +92,8 @@ export class Tenure implements TenureHooks, WritePolicy {
   holderFor(number: number): Holder {
     const last = this.timeline?.last.holder
     const turn = last === undefined || last.turn === this.declinedTurn ? number : last.turn
-    if (this.heir !== undefined) return { rank: this.heir, turn, isReleased: true }
     const { isDurable, rankAt } = this.parts
+    if (this.heir !== undefined) return { rank: this.heir, turn, isReleased: true, ...(isDurable && { isDurable }) }
     return { rank: rankAt(number - 1), turn, ...(isDurable && { isDurable }), ...(this.isEmpty && { isEmpty: true }) }
   }
 

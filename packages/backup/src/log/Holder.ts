@@ -14,3 +14,7 @@ export const Holder = Schema.Struct({
   isEmpty: Schema.optionalKey(Schema.Boolean)
 })
 export type Holder = typeof Holder.Type
+
+/** Such a holder may still run, and acknowledges each commit whose object it can create. */
+export const holdsDurably = (holder: Holder | undefined): boolean =>
+  holder?.isDurable === true && holder.isReleased !== true

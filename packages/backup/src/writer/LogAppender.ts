@@ -17,6 +17,7 @@ import { physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Stream } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { isSameLead, spansSince, withReading } from "../log/calendar.ts"
+import { holdsDurably } from "../log/Holder.ts"
 import {
   type BaseEntry,
   encodedBytesOf,
@@ -201,7 +202,7 @@ export class LogAppender implements Timeline {
         },
         changes
       )
-      const isFence = !hasWritten && last.holder?.isDurable === true && last.holder.isReleased !== true
+      const isFence = !hasWritten && holdsDurably(last.holder)
       const attempt = Effect.gen({ self: this }, function* () {
         if (isFence) yield* archive.create(fenceName(number), new Uint8Array())
         const answer = yield* archive.create(logName(number), bytes)

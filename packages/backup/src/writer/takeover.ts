@@ -8,12 +8,15 @@
  * | nothing was added, and it has an earlier time | continues after a gap, because its user has chosen that time |
  * | changes were added during or just after a cluster's `restoreIfEmpty` | continues after a gap, because it has replaced the old database |
  * | any other changes were added | is refused, because the old database is still in use |
+ *
+ * A durable holder is never replaced in the third way, and before its release only by a standby that has asked whether it lives.
  */
 
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { dateOf } from "../log/calendar.ts"
+import { holdsDurably } from "../log/Holder.ts"
 import { readLogObject } from "../log/readLog.ts"
 import { currentBaseOf, endOf, type Timeline, timeText } from "../log/Timeline.ts"
 import type { WriterParts } from "./LogAppender.ts"
@@ -77,9 +80,16 @@ export const planTakeover = Effect.fnUntraced(function* (
   if (planned !== undefined) return planned
   const mark = decodeRestored(marks.restoredText(last.log))
   if (mark === undefined) return undefined
+  if (state.options.tenure === undefined && holdsDurably(last.holder)) {
+    return {
+      type: "refuse",
+      message: `a durable database holds ${archive.name}, and has not closed. Name another archive for this ${noun}. To replace that database, close it and restore again. If it was killed, first open one with durable, write to it, and close it`
+    }
+  }
   const reason = `a restored ${noun} has taken over the archive`
   if (mark.content !== contentOf(timeline)) {
-    if (mark.isAutomatic && physicalMsOf(last.to) - physicalMsOf(mark.endTs) <= overlapMsMax) {
+    const mayDrop = mark.isAutomatic && last.holder?.isDurable !== true
+    if (mayDrop && physicalMsOf(last.to) - physicalMsOf(mark.endTs) <= overlapMsMax) {
       const lacking = `without the changes that the old one has sent after ${timeText(dateOf(last, mark.target))}`
       return { type: "gap", reason: `${reason}, ${lacking}` }
     }

@@ -14,7 +14,18 @@ import { gateOf } from "@reefkv/client/internal/embedded"
 import { Clock, Effect, Fiber, Stream } from "effect"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
 import { makeClients } from "../../../network-client/src/internal/index.ts"
-import { dayMs, gated, inWorld, keysAt, namesIn, openStore, until, viewOf } from "../writerWorld.ts"
+import {
+  dayMs,
+  gated,
+  inWorld,
+  keysAt,
+  namesIn,
+  openStore,
+  problemOf,
+  startWriter,
+  until,
+  viewOf
+} from "../writerWorld.ts"
 
 /** While `link.isStalled` is set, an upload to the log waits for the latch. */
 const start = Effect.fnUntraced(function* (shared, volume?) {
@@ -30,7 +41,7 @@ const start = Effect.fnUntraced(function* (shared, volume?) {
   yield* keepBackup({ archive, connect, handover, keepMs: dayMs, onNotice() {}, source: "option", writer: "test" })
   const get = (key) =>
     Effect.suspend(() => store.txn.snapshot().get(key)).pipe(Effect.map((value) => value && textOf(value)))
-  return { ...store, archive, get, link }
+  return { ...store, archive, get, handover, link }
 })
 
 const textOf = (bytes) => Buffer.from(bytes).toString()
@@ -233,5 +244,36 @@ test(
     yield* Effect.andThen(old.archive.latch.open, Effect.sleep(2_000))
     for (const db of [old, yield* start(archive)]) expect(yield* db.all).toEqual({ a: "1", c: "3" })
     expect(yield* verifyArchive(archive)).toMatchObject({ problems: [] })
+  })
+)
+
+/** Like a cluster, it has no handover. */
+const restoredCopy = (archive) => Effect.tap(openStore(), ({ endpoint }) => restoreIfEmpty(endpoint, archive))
+
+test(
+  "a writer that cannot ask for the archive gets it only after the durable holder has closed",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ a: "1" })
+    expect(yield* problemOf(yield* startWriter(yield* restoredCopy(archive), archive))).toContain("has not closed")
+    yield* Effect.andThen(db.write({ b: "1" }), db.handover.release)
+    const next = yield* restoredCopy(archive)
+    yield* next.write({ c: "1" })
+    yield* (yield* startWriter(next, archive)).flush
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1", c: "1" })
+  })
+)
+
+test(
+  "a cluster does not go on without the commits that a durable holder has made after the restore",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ a: "1" })
+    const next = yield* restoredCopy(archive)
+    yield* Effect.andThen(db.write({ b: "1" }), db.handover.release)
+    const writer = yield* startWriter(next, archive)
+    yield* Effect.sleep(5_000)
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
+    expect(yield* problemOf(writer)).toContain("a takeover would lose them")
   })
 )
