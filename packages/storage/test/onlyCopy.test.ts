@@ -53,6 +53,22 @@ test("during a long check of pages, a block is empty and leaves its whole range 
   expect(await ask(first.nextKey)).toMatchObject({ count: 3, nextKey: EMPTY })
 })
 
+test("during a long check of pages, the block at the start of a keyspace does not end its range", async () => {
+  const world = await makeTxnWorld({ apiVersion: "V2" })
+  await using _ = { [Symbol.asyncDispose]: () => world.close() }
+  const prefix = "x\0\0\0"
+  await world.prewrite(10, { [prefix]: "1", [`${prefix}a`]: "2", [`${prefix}b`]: "3" })
+  await world.commit(10, 11, [prefix, `${prefix}a`, `${prefix}b`])
+  const checked = Latch.makeUnsafe()
+  Object.assign(world.engine, { checkPages: checked.await })
+  const common = { context: world.context(), ts: 25n, endKey: Buffer.from("x\0\0\x01"), keyPrefixBytes: prefix.length }
+  const ask = (startKey: Uint8Array) => world.call(readBlock, backuppb.ReadBlockRequest.create({ ...common, startKey }))
+  const first = await ask(Buffer.from(prefix))
+  expect([first.count, first.nextKey.length > prefix.length]).toEqual([1, true])
+  checked.openUnsafe()
+  expect(await ask(first.nextKey)).toMatchObject({ count: 2, nextKey: EMPTY })
+})
+
 test("each backup has one check, and only damage is remembered", async () => {
   const [io, corrupt] = [new EngineError({ reason: "io", message: "too many open files" }), damagedFile("a page")]
   const results: Array<Effect.Effect<void, EngineError>> = [

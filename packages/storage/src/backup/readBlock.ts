@@ -6,7 +6,18 @@
  * of another region or epoch, the block has all keys and values.
  */
 import type { RegionStatus } from "@reefkv/core"
-import { backuppb, EMPTY, epochOf, kvrpcpb, releaseItems, sameEpoch, services, toRegionBound } from "@reefkv/wire"
+import {
+  backuppb,
+  compareBytes,
+  EMPTY,
+  epochOf,
+  kvrpcpb,
+  nextKey,
+  releaseItems,
+  sameEpoch,
+  services,
+  toRegionBound
+} from "@reefkv/wire"
 import type { Command, Environment, Plan, WalkPlan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
@@ -97,7 +108,7 @@ interface Since {
 }
 
 const blockPlan = (
-  { since: mark, sinceTs, startKey, ts: backupTs }: Request,
+  { isRaw, keyPrefixBytes, since: mark, sinceTs, startKey, ts: backupTs }: Request,
   env: Environment,
   range: { readonly start: Uint8Array; readonly end: Uint8Array },
   readTs: bigint | undefined,
@@ -110,6 +121,9 @@ const blockPlan = (
   const onVerdict = (verdict: PageVerdict): void => {
     pages = verdict
   }
+  // During the check the client must ask again. It takes a key that is empty without its prefix for the end of the range, so a
+  // block that starts there has just that key.
+  const resumeKey = startKey.length > keyPrefixBytes ? startKey : nextKey(startKey)
   return {
     type: "walk",
     pageCheck: backupTs === 0n ? undefined : { backupTs, onVerdict },
@@ -122,8 +136,11 @@ const blockPlan = (
       // Raw keys have no versions.
       since = sinceMark(mark, readTs === undefined ? 0n : sinceTs, status)
       if (typeof pages !== "string") throw pages
-      if (since.hasNoWrites || pages === "pending") return nothing
-      walk = walkOf(clipped, since)
+      if (since.hasNoWrites) return nothing
+      const end =
+        pages === "pending" ? toRegionBound(env.config.apiVersion, isRaw ? "raw" : "txn", resumeKey) : clipped.end
+      if (pages === "pending" && compareBytes(end, clipped.start) <= 0) return nothing
+      walk = walkOf({ start: clipped.start, end }, since)
       return walk
     },
     reply: () => {
@@ -139,16 +156,13 @@ const blockPlan = (
       return ReadBlockResponse.create({
         items: walk?.items.finish() ?? EMPTY,
         count: walk?.items.count ?? 0,
-        nextKey: pages === "pending" && !since.hasNoWrites ? sameStart(startKey) : (walk?.next ?? EMPTY),
+        nextKey: pages === "pending" && !since.hasNoWrites ? resumeKey : (walk?.next ?? EMPTY),
         hasChangesOnly: since.hasNoWrites || since.hasAllVersions,
         mark: blockMark
       })
     }
   }
 }
-
-/** Makes the client ask for the same block again. An empty key would end the range, and no row has it. */
-const sameStart = (startKey: Uint8Array): Uint8Array => (startKey.length > 0 ? startKey : Uint8Array.of(0))
 
 const nothing: Walk = { over: true, refusal: undefined, step: () => 0 }
 
