@@ -7,7 +7,8 @@ const cacheBytes = 1024 * 1024
 export const checkPages = (path: string): void => {
   const db = connect(path, { cacheBytes, readonly: true })
   try {
-    const found = String(db.pragma("quick_check(1)", { simple: true }))
+    // `quick_check` passes a page that was written to a wrong place, and a damaged key in an index.
+    const found = String(db.pragma("integrity_check(1)", { simple: true }))
     if (found === "ok") return
     // A first line names the database.
     const message = `a page is corrupt, so rows may be missing: ${found.split("\n").at(-1)}`
