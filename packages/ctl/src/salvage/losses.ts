@@ -33,6 +33,7 @@ const keysOf = ({ end, kind, start }: UserLoss): string => {
   if (equalBytes(end, nextKey(start))) return name(start)
   if (start.length + end.length === 0) return kind === "raw" ? "all raw keys" : "all collections and transactional keys"
   const last = end.at(-1) === 0 ? end.subarray(0, -1) : end
+  if (name(start) === name(last)) return `a part of ${name(start)}`
   return `from ${start.length === 0 ? "the start" : name(start)} to ${end.length === 0 ? "the end" : name(last)}`
 }
 

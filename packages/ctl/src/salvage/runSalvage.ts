@@ -20,7 +20,7 @@ export const runSalvage = Effect.fnUntraced(function* (
   const ofCollections = found.filter(({ keyspace, kind }) => kind === "txn" && keyspace === KEYSPACE_ID_DEFAULT)
   const notes = [...copied.notes, ...(ofCollections.length > 0 ? yield* repairIndexes(stage.path, ofCollections) : [])]
   const losses = found.map(describeLoss)
-  const lines = losses.map(({ cause, type, what }) => `${type}: ${what} (${cause})`)
+  const lines = [...new Set(losses.map(({ cause, type, what }) => `${type}: ${what} (${cause})`))]
   // The list comes first, so that no database appears whose losses were not told.
   yield* print({ losses, notes }, () =>
     [...(lines.length > 0 ? lines : ["No key is lost."]), ...notes].map(terminalLine).join("\n")

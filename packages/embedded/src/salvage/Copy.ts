@@ -49,6 +49,14 @@ const damagedValue = "its value is damaged"
 /** The length of a memcomparable key is a multiple of this. */
 const groupBytes = 9
 
+/** A version or a lock. */
+interface Change {
+  readonly type: string
+  readonly startTs: bigint
+  readonly shortValue?: Uint8Array | undefined
+}
+
+const hasLongValue = ({ shortValue, type }: Change): boolean => type === "put" && shortValue === undefined
 const only = (key: Uint8Array): KeyRange => ({ start: key, end: nextKey(key) })
 const withoutVersion = (key: Uint8Array): Uint8Array => (isVersioned(key) ? keyOfVersioned(key) : key)
 
@@ -61,6 +69,11 @@ export class Copy {
   private readonly damaged = new Map<string, Uint8Array>()
   /** The raw keys of families that V2 lacks. */
   private readonly leftOut = new Map<string, Loss>()
+  /**
+   * The start timestamps of the records that refer to a long value, minus those of the long values. Unless it is 0, `finish` looks up
+   * every value: a page whose last write the disk has dropped lacks values, and looks intact.
+   */
+  private valueBalance = 0n
 
   constructor(api: ApiVersion, to: LoadedFamilies) {
     this.api = api
@@ -106,7 +119,8 @@ export class Copy {
     for (const family of Object.values(this.to)) family.flush()
     const ranges = [...this.losses, ...[...this.damaged.values()].map(only)]
     const ofTransactions = ranges.filter(({ start }) => start[0] === prefixes.txn[0])
-    for (const range of ofTransactions) this.deleteVersionsWithoutValue(range)
+    const suspects = this.valueBalance === 0n ? ofTransactions : [this.rangeOf("txn", EMPTY, EMPTY)!]
+    for (const range of suspects) this.deleteVersionsWithoutValue(range)
     if (ofTransactions.length > 0) this.checkLocks()
     for (const key of this.damaged.values()) {
       if (this.to.default.get(encodeMemcomparable(key))?.length !== lostRawValue.length) continue
@@ -189,6 +203,13 @@ export class Copy {
       family.put(stored, encodeRawValue("V2", raw.value, raw.expirySeconds))
     } else family.put(stored, value)
     if (cf === "write") this.noteTimestamp(timestampOf(key))
+    if (mode === "raw" || value === undefined) return
+    if (cf === "write") this.noteReference(decodeWrite(value))
+    if (cf === "default") this.valueBalance -= timestampOf(key)
+  }
+
+  private noteReference(change: Change): void {
+    if (hasLongValue(change)) this.valueBalance += change.startTs
   }
 
   private noteTimestamp(ts: bigint): void {
@@ -199,6 +220,7 @@ export class Copy {
     const lock = decodeStoredLock(value)
     // Such a lock changes no value.
     if (lock.type === "shared") return
+    this.noteReference(lock)
     this.noteTimestamp(lock.startTs)
     this.noteTimestamp(lock.minCommitTs)
     const moved = (key: Uint8Array) => (this.api === "V2" ? key : concatBytes(prefixes.txn, key))
@@ -208,13 +230,8 @@ export class Copy {
     )
   }
 
-  private lacksValue(
-    stored: Uint8Array,
-    { shortValue, startTs, type }: { type: string; startTs: bigint; shortValue?: Uint8Array | undefined }
-  ): boolean {
-    return (
-      type === "put" && shortValue === undefined && this.to.default.get(appendTimestamp(stored, startTs)) === undefined
-    )
+  private lacksValue(stored: Uint8Array, change: Change): boolean {
+    return hasLongValue(change) && this.to.default.get(appendTimestamp(stored, change.startTs)) === undefined
   }
 
   /** Such a version becomes a deletion, so that no older value takes its place. */
