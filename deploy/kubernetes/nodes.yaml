@@ -1,4 +1,4 @@
-# A cluster of nodes: `kubectl apply --filename deploy/kubernetes/nodes.yaml`. First read docs/guide/kubernetes.md.
+# Three nodes: `kubectl apply --server-side --filename deploy/kubernetes/nodes.yaml`. First read docs/guide/kubernetes.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,8 +29,8 @@ metadata:
   name: reefkv
 spec:
   serviceName: reefkv
-  # The number of pods is left out, so that a deploy never scales. Set it with `kubectl scale statefulset reefkv --replicas=3`.
-  # If the manifest that you applied last had that number, read docs/guide/upgrade.md first: Kubernetes would keep one pod.
+  # After `kubectl scale`, write its number here. Without this line, an apply would leave one pod.
+  replicas: 3
   # In order, the first pod would wait for peers that start only when it is ready. Updates still go pod by pod.
   podManagementPolicy: Parallel
   selector:

@@ -6,11 +6,10 @@ import { root, type Tier } from "../tiers.ts"
 
 export const testFolder = "packages/reefkv/test"
 
-/** Some tests run the programs of the manual, or the manifests that users have copied. */
+/** Some tests run the programs of the manual. */
 const fromRelease: ReadonlyArray<string> = [
   testFolder,
   "examples",
-  "deploy",
   "docs",
   "README.md",
   "packages/reefkv/README.md",

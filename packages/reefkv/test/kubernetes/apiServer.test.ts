@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { awaitCondition } from "@reefkv/process/testing"
 import { startControlPlane } from "./ControlPlane.ts"
-import { manifestNames, readManifest } from "./manifests.ts"
+import { guideCommand, manifestNames, readManifest } from "./manifests.ts"
 
 const timeoutMs = 600_000
 const canInstall = process.platform === "linux" && Bun.which("micromamba") !== null
@@ -31,33 +31,37 @@ describe.if(canInstall)("a real API server", () => {
   describe.each([...manifestNames])("%s.yaml", (name) => {
     const { set, text } = readManifest(name)
     const setName = set.metadata?.name
+    const next = text.replace(/image: \w+$/m, "$&:next")
+    const deploy = `apply ${guideCommand("kubectl apply").slice(0, -1).join(" ")} -`
 
     test(
       "gets its pods, and a deploy after `kubectl scale` keeps their number",
       async () => {
         const { awaitText, replicas, run } = await restricted(name)
-        await run("apply --warnings-as-errors --filename=-", text)
+        await run(`${deploy} --warnings-as-errors`, text)
+        await awaitText("get pods", `${setName}-2`)
         await run(`scale statefulset ${setName} --replicas=5`)
         await awaitText("get pods", `${setName}-4`)
-        for (const apply of ["apply", "apply --server-side --force-conflicts"]) {
-          await run(`${apply} --filename=-`, text.replace(/image: \w+$/m, "$&:next"))
-          expect(await replicas()).toBe("5")
-        }
+        await expect(run(deploy, next)).rejects.toThrow(".spec.replicas")
+        expect(await replicas()).toBe("5")
+        await run(deploy, next.replace("replicas: 3", "replicas: 5"))
       },
       timeoutMs
     )
 
     test(
-      "replaces a manifest with `replicas` and without the restrictions, as the upgrade guide says",
+      "keeps three pods if a plain apply replaces a manifest without the restrictions",
       async () => {
         const { awaitText, replicas, run } = await restricted(`${name}-upgraded`)
-        const earlier = text.replace("  serviceName:", "  replicas: 3\n$&").replace(/^ +seccompProfile.*\n/m, "")
+        const earlier = text.replace(/^ +seccompProfile.*\n/m, "")
         await run("apply --filename=-", earlier)
         await awaitText("get events", "violates PodSecurity")
-        await run("apply set-last-applied --filename=-", text)
         await run("apply --filename=-", text)
         expect(await replicas()).toBe("3")
         await awaitText("get pods", `${setName}-2`)
+        // The upgrade guide's step to the server side.
+        await run(`${deploy} --force-conflicts`, text)
+        await run(deploy, next)
       },
       timeoutMs
     )

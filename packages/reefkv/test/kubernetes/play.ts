@@ -15,7 +15,7 @@ const folder = process.argv[2]!
 const play: Play = JSON.parse(process.argv[3]!)
 const manifest = readManifest(play.manifest)
 const pods = makePods({ manifest, folder, network: await makeNetwork(folder), dnsLagMs: play.dnsLagMs })
-const replicas = Number(guideCommand("kubectl scale statefulset reefkv --replicas=")[0])
+const replicas = manifest.set.spec!.replicas!
 
 const certsArguments = guideCommand("reefkv ctl certs")
 if (play.namesEachPod) certsArguments[certsArguments.indexOf("--hosts") + 1] = [0, 1, 2, 3, 4].map(pods.hostOf).join()

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { manifestNames, readManifest, root } from "./manifests.ts"
 
-test.each([...manifestNames])("%s.yaml is restricted, runs as the image's user, and never scales", (name) => {
+test.each([...manifestNames])("%s.yaml is restricted, runs as the image's user, and has three pods", (name) => {
   const { container, pod, set } = readManifest(name)
   const user = Number(/useradd --uid (\d+)/.exec(readFileSync(join(root, "deploy/Dockerfile"), "utf8"))?.[1])
   expect(pod.securityContext).toMatchObject({
@@ -13,5 +13,6 @@ test.each([...manifestNames])("%s.yaml is restricted, runs as the image's user, 
     seccompProfile: { type: "RuntimeDefault" }
   })
   expect(container.securityContext).toEqual({ allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } })
-  expect(set.spec).not.toHaveProperty("replicas")
+  // If the field is dropped, an apply over a released manifest resets it to 1.
+  expect(set.spec?.replicas).toBe(3)
 })
