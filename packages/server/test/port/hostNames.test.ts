@@ -3,6 +3,7 @@ import { hostname } from "node:os"
 import { Effect } from "effect"
 import { openPdPort } from "../../src/PdServer.ts"
 import { json } from "../../src/port/HttpServer.ts"
+import { makeStatusServer } from "../../src/store/status/statusServer.ts"
 
 const known = [
   "127.0.0.1:1",
@@ -28,7 +29,7 @@ test("a request with an Origin reaches a route only under a known host name, and
   Effect.gen(function* () {
     const { address } = yield* openPdPort(
       { bindings: [], http: () => Effect.succeed(json("done")) },
-      { host: "127.0.0.1", port: 0, advertiseAddress: "db.example:1", dashboard: { publicNames: ["proxy.example"] } }
+      { host: "127.0.0.1", port: 0, advertiseAddress: "db.example:1", dashboard: { publicNames: ["Proxy.example"] } }
     )
     for (const method of ["GET", "POST", "DELETE"]) {
       const statusOf = (headers: Record<string, string>) =>
@@ -39,3 +40,15 @@ test("a request with an Origin reaches a route only under a known host name, and
       }
     }
   }).pipe(Effect.scoped, Effect.runPromise))
+
+test.each([
+  ["db.example", 200],
+  ["other.example", 403]
+])("the status port of a store at db.example answers a page under %s with %d", (host, status) =>
+  Effect.gen(function* () {
+    const handler = () => Effect.succeed(json("done"))
+    const { address } = yield* makeStatusServer({ host: "127.0.0.1", port: 0 }, handler, "db.example")
+    const headers = { host, origin: `http://${host}` }
+    expect((yield* Effect.promise(() => fetch(`http://${address}/any`, { headers }))).status).toBe(status)
+  }).pipe(Effect.scoped, Effect.runPromise)
+)

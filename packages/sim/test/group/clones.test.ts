@@ -74,3 +74,13 @@ test("the clone of a standby finds its original's cluster only through its peers
   group.until("w follows the leader", () => leaderOf("w") !== undefined)
   expect(group.at("w").member?.isMoving()).toBe(false)
 })
+
+test("a member moves if its peers name only a member that is down", () => {
+  const group = founded()
+  killAndClone(group, "a", "x")
+  group.kill("b")
+  start(group, "x", ["x", "b"])
+  group.wait(6_000)
+  expect(group.at("x").member?.isMoving()).toBe(false)
+  expect(group.askLeader(get("key"))).toBe("value")
+})
