@@ -224,6 +224,7 @@ test(
     const db = yield* start(archive, store)
     db.link.isStalled = true
     expect(yield* Effect.flip(db.get("a"))).toMatchObject({ reason: "deadline" })
+    expect(db.txn.newestNow(Buffer.from("a"))).toBeUndefined()
     yield* db.archive.latch.open
     expect([yield* db.all, yield* keysAt(archive)]).toEqual([{ a: "1" }, { a: "1" }])
   })
@@ -275,5 +276,57 @@ test(
     yield* Effect.sleep(5_000)
     expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
     expect(yield* problemOf(writer)).toContain("a takeover would lose them")
+  })
+)
+
+test(
+  "the end of one upload shows no commit of the next",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ a: "1" })
+    const watch = yield* soon(Stream.runHead(db.txn.watch({ start: "c", end: "d" })))
+    db.link.isStalled = true
+    const first = yield* soon(db.write({ b: "1" }))
+    const second = yield* soon(db.write({ c: "1" }))
+    const scans = yield* Effect.forEach(["b", "c"], (start) =>
+      soon(Stream.runCollect(db.txn.snapshot().scan({ start, end: "d" })))
+    )
+    yield* Effect.andThen(db.archive.latch.release, Effect.sleep(2_000))
+    expect([first, second, watch, ...scans].map(isRunning)).toEqual([false, true, true, true, true])
+    yield* Effect.andThen(db.archive.latch.open, Fiber.join(watch))
+    expect(yield* Effect.forEach(scans, Fiber.join)).toMatchObject([{ length: 2 }, { length: 1 }])
+  })
+)
+
+test(
+  "a successor whose first object arrives after retention has freed its name stays a standby",
+  inWorld(function* ({ archive, skip }) {
+    const old = yield* start(archive)
+    yield* old.write({ a: "1" })
+    const late = yield* start(archive)
+    old.archive.faults.isAway = true
+    late.link.isStalled = true
+    yield* Effect.flip(late.write({ b: "1" }))
+    expect(late.archive.waiting).toHaveLength(1)
+    const { number } = (yield* readTimeline(archive))!.last
+    old.archive.faults.isAway = false
+    for (const c of "123") yield* Effect.andThen(old.write({ c }), skip(2 * dayMs))
+    yield* until("retention", () => !archive.objects.has(logName(number + 1)))
+    yield* late.archive.latch.open
+    expect(yield* Effect.flip(late.write({ b: "2" }))).toMatchObject({ reason: "deadline" })
+    yield* Effect.andThen(old.handover.release, late.write({ d: "1" }))
+    for (const all of [late.all, keysAt(archive)]) expect(yield* all).toEqual({ a: "1", c: "3", d: "1" })
+    expect(yield* verifyArchive(archive)).toMatchObject({ problems: [] })
+  })
+)
+
+test(
+  "an emptied archive gets all data again",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ a: "1" })
+    archive.objects.clear()
+    yield* Effect.andThen(db.write({ b: "1" }), Effect.sleep(7_000))
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
   })
 )
