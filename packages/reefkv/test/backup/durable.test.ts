@@ -221,10 +221,12 @@ test(
   "the data of a volume is shown only when the archive has it",
   inWorld(function* ({ archive, store }) {
     yield* store.write({ a: "1" })
+    yield* store.all
+    expect(store.txn.newestNow(Buffer.from("a"))).toBeDefined()
     const db = yield* start(archive, store)
+    expect(db.txn.newestNow(Buffer.from("a"))).toBeUndefined()
     db.link.isStalled = true
     expect(yield* Effect.flip(db.get("a"))).toMatchObject({ reason: "deadline" })
-    expect(db.txn.newestNow(Buffer.from("a"))).toBeUndefined()
     yield* db.archive.latch.open
     expect([yield* db.all, yield* keysAt(archive)]).toEqual([{ a: "1" }, { a: "1" }])
   })
