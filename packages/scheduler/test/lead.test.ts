@@ -137,3 +137,32 @@ test("a lead is reported once, and is a problem only while it is new", async () 
   await machine.pass("close", 1_000)
   expect(machine.warnings).toEqual([expect.stringContaining("60 min ahead of the clock")])
 })
+
+test.each([0, hour])("the small steps that correct a drift leave a lead of %d ms as it is", async (leadMs) => {
+  const machine = await new Machine().start()
+  await machine.pass("run", 1_000, -leadMs)
+  for (const stepMs of [-200, 200]) {
+    for (let hours = 0; hours < 500; hours++) await machine.pass("run", hour, machine.wrongMs + stepMs)
+    expect(machine.tso.aheadMs()).toBe(leadMs)
+  }
+})
+
+test.each([0, hour])("leaders whose clocks differ a little leave a lead of %d ms as it is", async (leadMs) => {
+  const machine = await new Machine().start()
+  await machine.pass("run", 1_000, -leadMs)
+  for (let changes = 1; changes < 100; changes++) {
+    await machine.pass("run", 5_000)
+    await machine.pass("close", 20, -leadMs - (changes % 2) * 240)
+  }
+  expect(machine.tso.aheadMs()).toBe(leadMs)
+})
+
+test.each(["run", "close"] as const)("small steps back stop the time for under two seconds: %s", async (how) => {
+  const machine = await new Machine().start()
+  for (let steps = 0; steps < 10; steps++) {
+    const beforeMs = machine.tso.nowMs()
+    await machine.pass(how, 10, machine.wrongMs - 900)
+    expect(machine.tso.nowMs()).toBeGreaterThanOrEqual(beforeMs)
+  }
+  expect(await machine.pass("run", 2_000)).toBeGreaterThan(0)
+})

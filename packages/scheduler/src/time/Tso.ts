@@ -4,6 +4,7 @@
  *
  * - Clock set: `physical` is the time of a SteadyClock. It follows a step forward (Steps.ts), and runs on after a step back.
  *   It then keeps its *lead* over the wall clock, and a date is `physical` minus that lead.
+ * - Drift: the small steps that correct it leave the lead alone, or they would add up. After one back, the time stands still.
  * - Restart: a timestamp is allocated only if it is below a limit on disk, and after a restart new ones start at this limit.
  *   `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the limit;
  *   starting there at once would shorten every TTL by the rest of the window.
@@ -83,20 +84,30 @@ export const makeTso = Effect.fnUntraced(function* (
   const resumed = resume(persisted, wallMs(), Math.max(oldWindowMs, saveAheadMs()))
   const steps = new Steps(clock, elapsedOf)
   let { skippedMs } = resumed
+  /** The time stands at `heldMs` until the clock has made up a small step back. */
+  let heldMs = resumed.heldMs ?? 0
+  let latestMs = wallMs() + resumed.aheadMs
   const time: SteadyClock = new SteadyClock({
     clock,
     referenceMs: wallMs,
     aheadMs: resumed.aheadMs,
     catchUpRate: 0,
     elapsedOf: (stepMs) => {
-      const elapsedMs = steps.elapsedOf(stepMs, time.aheadMs)
+      const shownMs = Math.max(heldMs, latestMs)
+      const isSmall = Math.abs(stepMs) < notableGapMs && shownMs - wallMs() - time.aheadMs < notableGapMs
+      const elapsedMs = steps.elapsedOf(stepMs, isSmall ? 0 : time.aheadMs)
+      const countedMs = isSmall ? stepMs : elapsedMs
+      if (countedMs < elapsedMs) heldMs = shownMs
       skippedMs += elapsedMs
-      return elapsedMs
+      return countedMs
     }
   })
-  const nowMs = (): number => Math.floor(time.nowMs())
+  const nowMs = (): number => {
+    latestMs = time.nowMs()
+    return Math.floor(Math.max(heldMs, latestMs))
+  }
   const aheadMs = (): number => {
-    time.nowMs()
+    nowMs()
     return Math.round(time.aheadMs)
   }
   const startedMs = monotonicMsOf(clock)
@@ -166,7 +177,7 @@ export const makeTso = Effect.fnUntraced(function* (
 
   const ready = Effect.suspend(() =>
     isEarly
-      ? Effect.map(Effect.sleep(Math.max(0, startLimit - nowMs())), () => {
+      ? Effect.map(Effect.sleep(Math.max(0, startLimit - Math.floor(time.nowMs()))), () => {
           isEarly = false
         })
       : Effect.void
@@ -206,7 +217,7 @@ export const makeTso = Effect.fnUntraced(function* (
     if (isClosed) return yield* schedulerError("unavailable", "the scheduler is closed")
     if (toMs > physical) {
       // The time moves too. If only `physical` did, timestamps would stand still, and no lock would expire.
-      const raisedMs = Math.max(0, toMs - nowMs())
+      const raisedMs = toMs > nowMs() ? toMs - Math.floor(latestMs) : 0
       time.aheadMs += raisedMs
       skippedMs += raisedMs
       physical = toMs

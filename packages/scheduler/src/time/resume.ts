@@ -18,6 +18,8 @@ export interface Resumed {
   readonly aheadMs: number
   /** All time that has counted without being measured, with this stop. */
   readonly skippedMs: number
+  /** The time stands here at first, because the clock is a little behind, as that of a new leader can be. */
+  readonly heldMs?: number
   /** Set if the wall clock may have been set while the scheduler was stopped, so that the length of the stop is not known. */
   readonly isStopUnknown: boolean
 }
@@ -35,6 +37,7 @@ export const resume = (
   }
   const { aheadMs, atMs, skippedMs = Math.max(0, aheadMs) } = time
   const stopMs = wallMs + aheadMs - atMs
+  if (stopMs < 0 && stopMs > -notableGapMs) return { aheadMs, heldMs: atMs, skippedMs, isStopUnknown: false }
   const isBelieved = stopMs > 0 && (stopMs <= restartMsMax || aheadMs < skippedMs + notableGapMs)
   const countedMs = wallMs >= atMs ? wallMs - atMs : isBelieved ? stopMs : 0
   return {
