@@ -110,8 +110,8 @@ export interface Schedule extends Pick<Message, "group" | "priority" | "value" |
   readonly overlap?: "skip"
   /** The latest message that it has sent, which has a place. */
   readonly last?: Serial
-  /** Earlier values of `nextMs`, from which the schedule has gone back with the clock. The occurrence before each is not sent again. */
-  readonly rewoundMs?: ReadonlyArray<number>
+  /** Unbroken runs of the values that `nextMs` has had. If the clock is set back, the occurrence before each is not sent again. */
+  readonly runs?: ReadonlyArray<readonly [firstMs: number, lastMs: number]>
 }
 
 /** A date for which a message waits, and the lead of the database when the program gave it. */

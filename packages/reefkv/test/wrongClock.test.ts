@@ -156,3 +156,26 @@ test("retention needs running time or later bases besides the database's time", 
   expect(keptOf([0, 1, 2, 365], 2 * dayMs)).toEqual([2, 365])
   expect(keptOf([0, 1, 2, 3, 4, 5], hour)).toEqual([2, 3, 4, 5])
 })
+
+test.each([
+  [3, [7]],
+  [6, [1, 2, 7]]
+])("a step back of %d hours repeats no occurrence of the last three hours", async (back, expected) => {
+  await using world = await start()
+  const hours: Array<number> = []
+  const repeat = () => world.db.in(jobs).repeat("hourly", 1, { cron: "0 * * * *" })
+  const passHours = async (count: number) => {
+    for (let passed = 0; passed < count; passed++) {
+      world.block(hour - 6_000)
+      await world.clock.pause(6_000)
+    }
+  }
+  await repeat()
+  world.db.in(jobs).consume(({ occurrence }) => void hours.push((Number(occurrence.at) - startMs) / hour))
+  await world.clock.pause(6_000)
+  await passHours(6)
+  await world.step(-back * hour)
+  await repeat()
+  await passHours(back + 1)
+  expect(hours).toEqual([1, 2, 3, 4, 5, 6, ...expected])
+})

@@ -61,8 +61,21 @@ export interface ScheduleHost extends QueueHost {
   readonly nextNumber: () => number
 }
 
-/** A schedule remembers this many steps back of the clock. */
-const rewindsMax = 4
+/** Each downtime and each step of the clock can begin a run. */
+const runsMax = 8
+/** A schedule is silent while the clock passes a run again, so only the end of a run is kept. Unix cron has the same limit. */
+const runMsMax = 3 * 3_600_000
+
+type Runs = NonNullable<Schedule["runs"]>
+
+/** Adds the run from `firstMs` to `lastMs`. It continues one that ends at `beforeMs`. */
+const withRun = (runs: Runs, beforeMs: number, firstMs: number, lastMs: number): Runs => {
+  const continued = runs.filter(([, endMs]) => endMs === beforeMs)
+  const fromMs = Math.max(lastMs - runMsMax, Math.min(firstMs, ...continued.map(([startMs]) => startMs)))
+  return [...runs.filter((run) => !continued.includes(run)), [fromMs, lastMs] as const].slice(-runsMax)
+}
+
+const isInRun = (runs: Runs, ms: number): boolean => runs.some(([firstMs, lastMs]) => firstMs <= ms && ms <= lastMs)
 
 const whereOf = (queue: string, name: string): string => `${queue}: the schedule ${shown(name)}`
 
@@ -105,7 +118,7 @@ export const makeSchedules = <Input, Output>(
         const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(dateMs)
         const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
         const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
-        const ofClock = isSameTime && before?.rewoundMs && { rewoundMs: before.rewoundMs }
+        const ofClock = isSameTime && before?.runs && { runs: before.runs }
         const schedule = { ...stored, ...lane, ...ofOverlap, ...ofClock, cron, timeZone, nextMs, serial }
         // Programs repeat their schedules at each start, and a write of a standby would take the archive.
         if (host.isStandby?.() !== true || !isEqual(before, schedule)) await replace(rows, name, before, schedule)
@@ -157,19 +170,19 @@ export const sendDue = async (
   if (schedule === undefined || (leadMs === 0 && schedule.nextMs > nowMs)) return schedule
   const dateMs = nowMs - leadMs
   const nextAfter = await parseCron(whereOf(queue, name), schedule)
-  const { rewoundMs = [] } = schedule
+  const { runs = [] } = schedule
   if (isSetBack(nextAfter, schedule.nextMs, dateMs)) {
     const rewound = {
       ...schedule,
       nextMs: nextAfter(dateMs),
-      rewoundMs: [...rewoundMs, schedule.nextMs].slice(-rewindsMax)
+      runs: withRun(runs, schedule.nextMs, schedule.nextMs, schedule.nextMs)
     }
     await replace(rows, name, schedule, rewound)
     return rewound
   }
   if (schedule.nextMs > dateMs) return schedule
   const { due, nextMs } = dueOccurrences(nextAfter, schedule.nextMs, dateMs)
-  const unsent = rewoundMs.length === 0 ? due : due.filter((atMs) => !rewoundMs.includes(nextAfter(atMs)))
+  const unsent = due.filter((_, index) => !isInRun(runs, due[index + 1] ?? nextMs))
   const { value, version } = schedule
   const message = { value, ...(version === undefined ? {} : { version }), ...laneFields(queue, schedule), attempts: 0 }
   const sent = await rows.timestamp()
@@ -179,7 +192,8 @@ export const sendDue = async (
     // Each has a place, because a later `repeat` can turn `overlap` on while it runs.
     await rows.add(queueKeys.waiting(nowMs, last), { ...message, occurrence: { name, atMs } })
   }
-  const advanced = { ...schedule, nextMs, ...(last && { last }) }
+  const [firstMs = nextMs, secondMs = nextMs] = due
+  const advanced = { ...schedule, nextMs, runs: withRun(runs, firstMs, secondMs, nextMs), ...(last && { last }) }
   await replace(rows, name, schedule, advanced)
   return advanced
 }
