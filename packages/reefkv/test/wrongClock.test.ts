@@ -5,6 +5,7 @@ import { readTimeline } from "@reefkv/backup/internal"
 import { Effect } from "effect"
 import fc from "fast-check"
 import { dateOf, timesOf, withReading } from "../../backup/src/log/calendar.ts"
+import { planRestore } from "../../backup/src/log/Timeline.ts"
 import { keptBases } from "../../backup/src/writer/retention.ts"
 import { queue, UnrecoverableError, unchecked } from "../src/index.ts"
 import { startMs, virtualStore } from "./virtualStore.ts"
@@ -178,4 +179,20 @@ test.each([
   await repeat()
   await passHours(back + 1)
   expect(hours).toEqual([1, 2, 3, 4, 5, 6, ...expected])
+})
+
+test("a restore refuses a date whose lead the archive has forgotten", () => {
+  const leadAt = (hours: number) => year + hours * 5_000
+  const timeAt = (hours: number) => startMs + year + hours * hour
+  const tsAt = (hours: number) => BigInt(timeAt(hours)) << 18n
+  let spans = []
+  for (let hours = 0; hours <= 100; hours += 0.25) {
+    spans = withReading(spans, { nowMs: timeAt(hours), leadMs: leadAt(Math.floor(hours)), measuredMs: hour / 4 })
+  }
+  const timeline = { bases: [{ timestamp: tsAt(0) }], last: { spans, to: tsAt(100) } }
+  const errorMsAt = (hours: number) =>
+    Number(Effect.runSync(planRestore(timeline, timeAt(hours + 0.5) - leadAt(hours))).target >> 18n) -
+    timeAt(hours + 0.5)
+  expect(errorMsAt(90)).toBe(0)
+  expect(() => errorMsAt(10)).toThrow("was set too often")
 })

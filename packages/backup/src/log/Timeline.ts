@@ -8,7 +8,7 @@ import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError, isDamage } from "../common/BackupError.ts"
-import { dateOf, datesOf, type Interval, timesOf } from "./calendar.ts"
+import { dateOf, datesOf, type Interval, isForgotten, timesOf } from "./calendar.ts"
 import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"
 import { findLastNumber, logName, readLogObject } from "./readLog.ts"
 
@@ -127,6 +127,12 @@ export const planRestore = (
   if (newest === undefined) return fail("the archive has nothing to restore, because its first base was not completed")
   if (at === undefined) return Effect.succeed({ base: newest, target: endOf(timeline, newest) })
   const [ms = 0, ...others] = typeof at === "bigint" ? [] : meaningsOf(timeline, at)
+  const latestMs = others.at(-1) ?? ms
+  if (typeof at === "number" && isForgotten(timeline.last, latestMs)) {
+    return fail(
+      `the database's clock was set too often since ${timeText(at)} to find that date. Give a timestamp instead. By the oldest known setting of the clock, it is ${lastOf(latestMs)}`
+    )
+  }
   if (others.length > 0) {
     const { to } = timeline.last
     const choices = [ms, ...others].map((one) => (one < physicalMsOf(to) ? lastOf(one) : to)).join(" or ")

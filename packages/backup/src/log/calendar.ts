@@ -58,6 +58,10 @@ interface Recorded {
   readonly spans?: ReadonlyArray<Span>
 }
 
+/** True if the span of this time may have been dropped, so that its date is not known. */
+export const isForgotten = ({ spans = [] }: Recorded, ms: number): boolean =>
+  spans.length >= spansMax && spans.every(({ fromMs }) => ms < fromMs)
+
 const leadAt = ({ spans = [] }: Recorded, ms: number): number => {
   const [first] = spans
   // An earlier release has recorded no lead. A time after the first recorded date must have had one.
