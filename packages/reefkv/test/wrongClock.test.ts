@@ -84,7 +84,7 @@ test.each([year, hour, -startMs])(
     await passHour()
     await passHour()
     expect(hours).toEqual(ms === year ? [1, 8_761, 2, 3] : [1, 2, 3])
-    expect(await world.db.in(jobs).repeating()).toMatchObject([{ next: new Date(startMs + 4 * hour) }])
+    expect((await world.db.in(jobs).repeating()).map(({ next }) => next - startMs)).toEqual([4 * hour])
   }
 )
 
@@ -195,4 +195,52 @@ test("a restore refuses a date whose lead the archive has forgotten", () => {
     timeAt(hours + 0.5)
   expect(errorMsAt(90)).toBe(0)
   expect(() => errorMsAt(10)).toThrow("was set too often")
+})
+
+test.each([hour, -hour])(
+  "a date that was postponed to while the clock was behind survives a step of %d ms",
+  async (ms) => {
+    await using world = await start()
+    const { clock, db, trueMs } = world
+    await world.glitch(year)
+    await world.step(-hour)
+    const sentMs = trueMs()
+    // A correction brings the true date closer. After a further step back, the remaining time by the old clock counts.
+    const atMs = sentMs + 30_000 + Math.min(0, ms)
+    const seconds: Array<number> = []
+    await db.in(jobs).send(1)
+    db.in(jobs).consume(async (job) => {
+      if (seconds.push(Math.round((trueMs() - sentMs) / 1_000)) === 1) await job.postpone(new Date(atMs))
+    })
+    await clock.pause(1_000)
+    await world.step(ms)
+    await clock.pause(30_000)
+    expect(seconds).toEqual([0, 30])
+  }
+)
+
+test("a new schedule of a database that is ahead begins by the clock", async () => {
+  await using world = await start()
+  await world.glitch(year)
+  await world.db.in(jobs).repeat("hourly", 1, { cron: "0 * * * *" })
+  expect((await world.db.in(jobs).repeating()).map(({ next }) => next - startMs)).toEqual([hour])
+})
+
+test("the running time before a base does not count for its retention", () => {
+  const bases = [100, 101].map((day) => ({ timestamp: BigInt(day * dayMs) << 18n, ranMs: day * dayMs }))
+  expect(keptBases(bases, { nowMs: year, ranMs: 101 * dayMs }, 2 * dayMs)).toEqual(bases)
+})
+
+test("the backup of an idle database records a step back", async () => {
+  await using world = await virtualStore(quiet)
+  await world.store.close()
+  const story = Effect.gen(function* () {
+    const archive = makeMemoryArchive()
+    yield* startWriter(yield* openStore(quiet), archive, 2 * hour)
+    yield* Effect.sleep(60_000)
+    world.setWallClock(-hour)
+    yield* Effect.sleep(20_000)
+    expect((yield* readTimeline(archive)).last.spans.at(-1).leadMs).toBeCloseTo(hour, -1)
+  })
+  await world.run(Effect.scoped(story))
 })
