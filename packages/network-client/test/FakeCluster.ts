@@ -279,7 +279,8 @@ const storeBindings = (cluster: FakeCluster, storeId: number): ReadonlyArray<Bin
             requestIds: ids,
             transportLayerLoad: 0,
             healthFeedback: undefined,
-            tikvSendTimeNs: 0n
+            tikvSendTimeNs: 0n,
+            features: 0
           })
         }
         if (broken !== undefined) sink.fail(broken.code, broken.message)

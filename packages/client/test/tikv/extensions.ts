@@ -13,7 +13,8 @@ export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
   "pdpb.ReportMinResolvedTsResponse": ["gc"],
   "pdpb.StoreHeartbeatResponse": ["token_time_ms"],
   "pdpb.StoreStats": ["run", "health", "cpu"],
-  "pdpb.TsoResponse": ["lead_ms"]
+  "pdpb.TsoResponse": ["lead_ms"],
+  "tikvpb.BatchCommandsResponse": ["features"]
 }
 
 /** By enum. */

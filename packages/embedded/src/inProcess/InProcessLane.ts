@@ -6,6 +6,7 @@
 import type { BatchedRequest, Lane, Ticket } from "@reefkv/network-client/internal"
 import type { Storage } from "@reefkv/storage"
 import { requestBytes } from "@reefkv/wire"
+import { STORE_FEATURES } from "@reefkv/wire/internal"
 
 /** The store uses its own limit; the dispatcher enforces the caller's timeout. */
 export const noDeadline = 0
@@ -25,6 +26,7 @@ export class InProcessLane implements Lane {
   private writingBytes = 0
   private isDraining = false
   heard = 0
+  readonly features = STORE_FEATURES
 
   constructor(storage: Pick<Storage, "runBatched">) {
     this.storage = storage

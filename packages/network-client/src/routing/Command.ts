@@ -33,6 +33,11 @@ export interface Command<Reply extends RegionReply> {
   readonly resend: boolean
   /** Called if an attempt of a write may have been applied, or may still be, whatever later attempts are answered. */
   readonly onUncertain?: (() => void) | undefined
+  /**
+   * For a member of BatchCommands that needs a `StoreFeature`. If the connection of an attempt lacks it, nothing is sent and the call
+   * ends with `declined`. An earlier attempt may have been applied; see `onUncertain`.
+   */
+  readonly extension?: { readonly feature: number; readonly declined: Reply } | undefined
   readonly transport: BatchTransport<Reply> | UnaryTransport<Reply>
 }
 

@@ -17,7 +17,7 @@
 import { GrpcCode, GrpcError, isDenial, type TokenSource, traceHeaders } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
 import { isOverLimit, type metapb } from "@reefkv/wire"
-import { codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
+import { codeOfText, hasFeature, type KvErrorCode } from "@reefkv/wire/internal"
 import { type Clock, Effect, type Fiber, type Random, Result } from "effect"
 import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { type KvError, type KvErrorReason, nothingWritten, reasonOfText } from "../contract/KvError.ts"
@@ -81,6 +81,12 @@ export class Dispatcher implements CallOwner {
 
   get openCalls(): number {
     return this.open.size
+  }
+
+  /** Whether the known leader of the key has announced this `StoreFeature`. It is a hint; `Command.extension` decides. */
+  offers(key: Uint8Array, feature: number): boolean {
+    const region = this.options.cache.locate(key)
+    return hasFeature(region && this.options.stores.connected(region.peer.storeId)?.lane().features, feature)
   }
 
   /** See StoresOptions. */
@@ -185,8 +191,15 @@ export class Dispatcher implements CallOwner {
     call.sentMs = now
     this.giveTime(call, now)
     this.open.moved(call)
-    if (command.transport.kind === "batch" && call.span === undefined) {
+    const { extension } = command
+    // Only a lane knows the features of its store, so a traced extension has no span there.
+    if (command.transport.kind === "batch" && (call.span === undefined || extension !== undefined)) {
       const lane = to.lane()
+      if (extension !== undefined && !hasFeature(lane.features, extension.feature)) {
+        this.settle(call)
+        call.listener.onReply(extension.declined, region)
+        return
+      }
       call.lane = lane
       call.progressCount = lane.heard
       const ticket: Ticket = { waiter: call, request: command.transport.request(target), id: 0 }

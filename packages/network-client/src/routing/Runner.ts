@@ -51,6 +51,11 @@ export class Runner {
     return Effect.suspend(() => this.run(command, Math.max(1, deadlineMs - this.nowMs())))
   }
 
+  /** See `Dispatcher.offers`. */
+  offers(key: Uint8Array, feature: number): boolean {
+    return this.dispatcher.offers(key, feature)
+  }
+
   /** Throws if the client refuses all calls. */
   check(): void {
     const refusal = this.refusal()

@@ -42,6 +42,8 @@ export interface Lane {
   withdraw(ticket: Ticket): boolean
   /** A progress counter: it grows whenever the store answers a request of this lane or accepts more requests. */
   readonly heard?: number
+  /** The bits of `StoreFeature` that the store has announced on the present connection. No queued request outlives that. */
+  readonly features?: number
 }
 
 const BatchCommands = services.Tikv.methods.BatchCommands
@@ -77,6 +79,7 @@ export class BatchLane implements Lane, RoundLane {
   /** From the store's drain notice: it will not run the later requests of the current stream. */
   private lastAcceptedId = Number.POSITIVE_INFINITY
   heard = 0
+  features = 0
   queuedWrites = 0
   awaitedWrites = 0
   /** Writes up to this id do not count in `awaitedWrites`. */
@@ -186,6 +189,7 @@ export class BatchLane implements Lane, RoundLane {
       {
         message: (message) => {
           const id = lastAcceptedIdIn(message)
+          if (this.stream === stream) this.features = message.features
           if (id === undefined) this.onMessage(message)
           else if (this.stream === stream) {
             this.lastAcceptedId = Math.min(this.lastAcceptedId, id)
@@ -226,6 +230,7 @@ export class BatchLane implements Lane, RoundLane {
 
   private onEnded(error: GrpcError | undefined): void {
     this.stream = undefined
+    this.features = 0
     this.full = false
     const { lastAcceptedId } = this
     this.lastAcceptedId = Number.POSITIVE_INFINITY

@@ -26,6 +26,7 @@ import {
 import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
 import { everyCommand } from "@reefkv/storage"
 import { decode, encode, KEYSPACE_ID_NONE, type KeyCodec, kvrpcpb, makeKeyCodec, type StoreId } from "@reefkv/wire"
+import { STORE_FEATURES } from "@reefkv/wire/internal"
 import { Effect, Result, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"
 import { feedOver } from "./feedStreams.ts"
@@ -181,6 +182,7 @@ const answerMaxMs = 60_000
 
 /** Sends each request as a unary call of its method, not on a BatchCommands stream. */
 class SimLane implements Lane {
+  readonly features = STORE_FEATURES
   private readonly wires: ClientWires
   private readonly store: Host
   private readonly cancels = new Map<Ticket, () => void>()

@@ -621,6 +621,8 @@ export interface BatchCommandsResponse {
   transportLayerLoad: number
   healthFeedback: kvrpcpb.HealthFeedback | undefined
   tikvSendTimeNs: bigint
+  /** ReefKV's own, for its own client: see storeFeatures.ts. */
+  features: number
 }
 
 function makeBatchCommandsResponse(partial: Partial<BatchCommandsResponse> = {}): BatchCommandsResponse {
@@ -629,11 +631,16 @@ function makeBatchCommandsResponse(partial: Partial<BatchCommandsResponse> = {})
     requestIds: partial.requestIds ?? [],
     transportLayerLoad: partial.transportLayerLoad ?? 0,
     healthFeedback: partial.healthFeedback,
-    tikvSendTimeNs: partial.tikvSendTimeNs ?? 0n
+    tikvSendTimeNs: partial.tikvSendTimeNs ?? 0n,
+    features: partial.features ?? 0
   }
 }
 
 export function writeBatchCommandsResponse(m: BatchCommandsResponse, w: Writer): void {
+  if (m.features !== 0) {
+    w.uint32(m.features)
+    w.tag(8000)
+  }
   if (m.tikvSendTimeNs !== 0n) {
     w.uint64(m.tikvSendTimeNs)
     w.tag(40)
@@ -668,7 +675,8 @@ export function readBatchCommandsResponse(r: Reader, end: number): BatchCommands
     requestIds: [],
     transportLayerLoad: 0,
     healthFeedback: undefined,
-    tikvSendTimeNs: 0n
+    tikvSendTimeNs: 0n,
+    features: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -700,8 +708,11 @@ export function readBatchCommandsResponse(r: Reader, end: number): BatchCommands
       case 40:
         m.tikvSendTimeNs = r.uint64()
         break
+      case 8000:
+        m.features = r.uint32()
+        break
       default:
-        r.unknown(tag, "tikvpb.BatchCommandsResponse", [1, 2, 3, 4, 5])
+        r.unknown(tag, "tikvpb.BatchCommandsResponse", [1, 2, 3, 4, 5, 1000])
     }
   }
   return m

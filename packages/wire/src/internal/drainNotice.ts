@@ -12,7 +12,8 @@ export const drainNotice = (lastAcceptedId: number): tikvpb.BatchCommandsRespons
   responses: [{ cmd: { case: "empty", value: { testId: lastAcceptedId } } }],
   transportLayerLoad: 0,
   healthFeedback: undefined,
-  tikvSendTimeNs: 0n
+  tikvSendTimeNs: 0n,
+  features: 0
 })
 
 /** Undefined if the message is not a notice. */

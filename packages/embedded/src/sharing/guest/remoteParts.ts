@@ -63,10 +63,11 @@ const ask = (
   }
 }
 
-const laneOf = (connection: Connection): Lane => {
+const laneOf = (connection: Connection, features: number): Lane => {
   const { owner, inFlight } = connection
   const withdrawals = new WeakMap<Ticket, () => boolean>()
   return {
+    features,
     send: (ticket) => {
       const { request } = ticket
       inFlight.onRequest(request)
@@ -178,7 +179,7 @@ const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint, welcome: 
 
 export const remoteParts = (owner: OwnerConnection, welcome: Welcome, inFlight: InFlight): ReadonlyArray<StorePart> =>
   welcome.parts.map(({ apiVersion, clusterId, storeId }, part) => {
-    const lane = laneOf({ owner, part, inFlight })
+    const lane = laneOf({ owner, part, inFlight }, welcome.features ?? 0)
     const connection: StoreConnection = {
       storeId,
       address: `process ${welcome.pid}`,

@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream"
 import { type Lane, type Ticket, toText } from "@reefkv/network-client/internal"
 import { everyCommand, type Storage } from "@reefkv/storage"
 import { cdcpb, decode, encode, kvrpcpb, tikvpb } from "@reefkv/wire"
+import { STORE_FEATURES } from "@reefkv/wire/internal"
 import { Effect, Result } from "effect"
 import type { HostedPart } from "../../host/Host.ts"
 import { noDeadline } from "../../inProcess/InProcessLane.ts"
@@ -131,6 +132,7 @@ export class GuestConnection {
       keepsBackupState: true,
       answersForBackup: true,
       tellsLead: true,
+      features: STORE_FEATURES,
       parts
     }
     this.link.send(Kind.hello, 0, 0, encodeJson(welcome))

@@ -26,6 +26,7 @@ import {
 import { drainHeader } from "@reefkv/grpc/internal"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
+import { STORE_FEATURES } from "@reefkv/wire/internal"
 import { drainNotice } from "@reefkv/wire/internal/drainNotice"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
@@ -252,7 +253,9 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
         requestIds: whole ? this.readyIds : this.readyIds.slice(from, to),
         transportLayerLoad: 0,
         healthFeedback: this.feedbackDue(),
-        tikvSendTimeNs: 0n
+        tikvSendTimeNs: 0n,
+        // The store behind a forwarded stream can be of another release.
+        features: this.wantsNotice && this.forwarded === undefined ? STORE_FEATURES : 0
       })
       this.inFlight -= to - from
       this.readyBytesTotal -= bytes
