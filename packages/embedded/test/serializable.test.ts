@@ -70,21 +70,6 @@ const beforeCheck = (tx, work) =>
     }
   })
 
-test("a transaction that writes all that it reads commits in one phase, and another one needs two more requests", async () => {
-  await using setup = await observed()
-  await setup.kv.transaction(copy("a", "a"))
-  expect(setup.names()).toEqual(["get", "prewrite"])
-  setup.sent.length = 0
-  await setup.kv.transaction(async (tx) => {
-    await tx.get("c")
-    await copy("a", "b")(tx)
-  })
-  expect(setup.names()).toEqual(["get", "get", "prewrite", "batchGet", "commit"])
-  const [prewrite, check, commit] = setup.sent.slice(2).map(({ value }) => value)
-  expect(prewrite).toMatchObject({ tryOnePc: false, useAsyncCommit: false, minCommitTs: 0n })
-  expect(commit.commitVersion).toBe(check.version)
-})
-
 test("with a store in the process, keys and ranges are checked without a second phase", async () => {
   await using setup = await observed({ isInProcess: true })
   await setup.kv.transaction(async (tx) => {
@@ -150,31 +135,6 @@ test("of two transactions whose checks meet each other's locks, the older one ru
   await Promise.all([run("older", "a", "b"), run("newer", "b", "a")])
   expect(runs).toEqual({ older: 2, newer: 1 })
   expect(await setup.store.snapshot().getString("b")).toBe("none")
-})
-
-test("during a long check the transaction keeps its locks and its versions", async () => {
-  await using setup = await observed()
-  let startTs: bigint
-  setup.hooks.before = (request) => {
-    if (request.case !== "batchGet") return undefined
-    setup.sent.length = 0
-    const isHold = ({ case: name, value }) => name === "get" && value.version === startTs
-    return until(() => setup.names().includes("txnHeartBeat") && setup.sent.some(isHold))
-  }
-  await setup.kv.transaction(async (tx) => {
-    startTs = await tx.timestamp()
-    await copy("a", "b")(tx)
-  })
-  expect(await setup.store.snapshot().getString("b")).toBe("1")
-}, 120_000)
-
-test("a check that gets no answer in time writes nothing, and leaves no lock", async () => {
-  await using setup = await observed()
-  setup.hooks.before = (request) => (request.case === "batchGet" ? new Promise(() => {}) : undefined)
-  const late = setup.kv.transaction(copy("a", "b"), { timeoutMs: 300 })
-  await expect(late).rejects.toMatchObject({ message: expect.stringContaining("nothing was written") })
-  await until(() => !setup.names().includes("prewrite") || setup.names().includes("batchRollback"))
-  expect(await setup.store.snapshot().get("b")).toBeUndefined()
 })
 
 test("a scan that goes on after the commit fails, because its pages were not checked", async () => {

@@ -45,6 +45,8 @@ export const bigintFields: ReadonlySet<string> = new Set([
   "lock_version",
   "locked_with_conflict_ts",
   "max_commit_ts",
+  "read_ts",
+  "check_ts",
   "max_ts",
   "max_version",
   "min_commit_ts",

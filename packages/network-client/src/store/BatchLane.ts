@@ -11,6 +11,7 @@
 import { type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/grpc"
 import { drainOptions } from "@reefkv/grpc/internal"
 import { requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
+import { asksForOnePhase } from "@reefkv/wire/internal"
 import { lastAcceptedIdIn } from "@reefkv/wire/internal/drainNotice"
 import type { Defer } from "../time/Defer.ts"
 import type { RoundLane, WriteRounds } from "./WriteRounds.ts"
@@ -61,7 +62,9 @@ const requestBytesMax = RECEIVE_BYTES_MAX - 2 * messageBytesMax
  * those must not wait for each other.
  */
 const isGathered = ({ request }: Ticket): boolean =>
-  request.case === "rawPut" || request.case === "rawDelete" || (request.case === "prewrite" && request.value.tryOnePc)
+  request.case === "rawPut" ||
+  request.case === "rawDelete" ||
+  (request.case === "prewrite" && asksForOnePhase(request.value))
 
 export class BatchLane implements Lane, RoundLane {
   private readonly channel: Pick<GrpcChannel, "bidi">

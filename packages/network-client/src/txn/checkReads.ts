@@ -7,9 +7,14 @@
  * storage package.
  */
 import { equalBytes, type kvrpcpb, mapKey } from "@reefkv/wire"
+import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
 import { Effect, Stream } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import { endsWithin, type KeyItem } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
+import { isReefKv } from "../contract/Servers.ts"
+import { holds } from "../routing/RegionCache.ts"
+import type { OnlyRead } from "./commands.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import type { Absence, CountRead, KeyRead, RangeRead, ReadSet } from "./ReadSet.ts"
 import type { SnapshotReads } from "./SnapshotReads.ts"
@@ -20,6 +25,8 @@ const batchKeysMax = 1_024
 const batchBytesMax = 4 * 2 ** 20
 /** Steps of one check that run at the same time. */
 const stepsMax = 8
+/** The most bytes of keys and bounds that a prewrite names as its reads. */
+const sentBytesMax = 2 ** 18
 
 /** False if the prewrite checks all that the transaction has read, because it writes each of those keys. */
 export const needsCheck = ({ recorded, writes }: OpenTransaction): boolean => {
@@ -28,6 +35,34 @@ export const needsCheck = ({ recorded, writes }: OpenTransaction): boolean => {
   if (!recorded.isSettled || isOverflowed || hasCounts || ranges.length > 0) return true
   for (const id of keys.keys()) if (!writes.canConflictAt(id)) return true
   return false
+}
+
+/**
+ * Returns the reads if the store of the mutations can check them itself (unchangedReads.ts in the storage package), and allows no
+ * further ones. It cannot check an absence, whose range depends on the commit timestamp.
+ */
+export const readsForStore = (open: OpenTransaction, mutations: ReadonlyArray<KeyItem>): OnlyRead | undefined => {
+  const { parts, recorded, startTs, writes } = open
+  if (recorded?.isSettled !== true || startTs === undefined || !isReefKv(parts.routing)) return undefined
+  recorded.close()
+  const { absences, counts, isOverflowed, keys: singles, ranges: pages } = recorded.readSet
+  if (isOverflowed || absences.size > 0 || pages.length + counts.size > CHECKED_RANGES_MAX) return undefined
+  let keysInRanges = 0
+  for (const { entries } of pages) keysInRanges += entries?.length ?? Number.POSITIVE_INFINITY
+  for (const { count } of counts.values()) keysInRanges += count
+  const keys: Array<Uint8Array> = []
+  for (const [id, { key }] of singles) if (!writes.canConflictAt(id)) keys.push(key)
+  if (Math.max(keys.length, keysInRanges) > CHECKED_KEYS_MAX) return undefined
+  const ranges = [...pages, ...counts.values()].map(({ range }) => range)
+  let bytes = 0
+  for (const { length } of keys) bytes += length
+  for (const { end, start } of ranges) bytes += start.length + end.length
+  const region = mutations[0] && parts.routing.cache.locate(mutations[0].key)
+  if (region === undefined || bytes > sentBytesMax) return undefined
+  const isInRegion =
+    keys.every((key) => holds(region, key)) &&
+    ranges.every((range) => holds(region, range.start) && endsWithin(range, region))
+  return isInRegion ? { ts: startTs, keys, ranges } : undefined
 }
 
 /**

@@ -188,10 +188,17 @@ export interface Writing {
   readonly forUpdateTs: bigint
 }
 
+/** What a serializable transaction has read at `ts`, apart from the single keys that it writes. */
+export interface OnlyRead {
+  readonly ts: bigint
+  readonly keys: ReadonlyArray<Uint8Array>
+  readonly ranges: ReadonlyArray<Range>
+}
+
 export interface Prewriting extends Writing {
   /** All mutations of the transaction. */
   readonly mutations: ReadonlyArray<Mutation>
-  /** The transaction does not commit before it. 0n: readers cannot raise it, so they wait for the locks. */
+  /** The transaction does not commit before it. */
   readonly minCommitTs: bigint
   /** If the stores would have to commit it later, they leave the commit to the client. 0n: no limit. */
   readonly maxCommitTs: bigint
@@ -201,6 +208,8 @@ export interface Prewriting extends Writing {
   readonly allowsAsyncCommit: boolean
   /** The transaction is serializable, and its reads must be checked before its primary key is committed. */
   readonly checksReads: boolean
+  /** With `checksReads`: the store can check these, and commit in one phase. */
+  readonly onlyRead?: OnlyRead | undefined
   /**
    * For a rerun with locks (Turn.ts): the keys, by `mapKey`, that have had no write since its snapshot as long as their lock has this
    * `forUpdateTs`. 0n: any lock of the transaction proves it.
@@ -221,6 +230,18 @@ const noteLostAnswer = (txn: Prewriting): Kind => ({
   }
 })
 
+const checkedReads = (codec: KeyCodec, { minCommitTs, onlyRead }: Prewriting): kvrpcpb.CheckedReads | undefined =>
+  onlyRead && {
+    keys: onlyRead.keys.map((key) => codec.encodeKey(key)),
+    ranges: onlyRead.ranges.map((range) => {
+      // Not clipped to the region: after a split, the store must see that it lacks a part.
+      const { end, start } = codec.encodeRange(range)
+      return { startKey: start, endKey: end }
+    }),
+    readTs: onlyRead.ts,
+    checkTs: minCommitTs - 1n
+  }
+
 const ops = { put: Op.Put, insert: Op.Insert, delete: Op.Del, lock: Op.Lock }
 
 /**
@@ -232,8 +253,8 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
     "prewrite",
     items,
     ({ context }, taken, isRetryRequest) => {
-      const tryOnePc = txn.isSmall && taken.length === txn.mutations.length
-      const useAsyncCommit = txn.isSmall && !tryOnePc && txn.allowsAsyncCommit
+      const isWhole = txn.isSmall && taken.length === txn.mutations.length
+      const useAsyncCommit = txn.isSmall && !isWhole && txn.allowsAsyncCommit
       const isPessimistic = txn.forUpdateTs !== 0n
       const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, txn.primary)
       const guards = txn.guards && taken.map(({ key }) => txn.guards?.get(mapKey(key)))
@@ -247,7 +268,8 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         startVersion: txn.startTs,
         lockTtl: txn.lockTtlMs,
         txnSize: BigInt(txn.mutations.length),
-        minCommitTs: txn.minCommitTs,
+        // Readers cannot push a lock without one. Each push would repeat the check, so with busy readers it might never end.
+        minCommitTs: txn.checksReads ? 0n : txn.minCommitTs,
         maxCommitTs: txn.maxCommitTs,
         forUpdateTs: txn.forUpdateTs,
         pessimisticActions: isPessimistic
@@ -258,7 +280,8 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         forUpdateTsConstraints:
           expected?.flatMap((ts, index) => (ts === undefined || ts === 0n ? [] : { index, expectedForUpdateTs: ts })) ??
           [],
-        tryOnePc,
+        tryOnePc: isWhole && !txn.checksReads,
+        reads: isWhole ? checkedReads(codec, txn) : undefined,
         useAsyncCommit,
         secondaries:
           useAsyncCommit && taken.some(isPrimary)

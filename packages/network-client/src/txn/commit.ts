@@ -12,7 +12,8 @@
  * commit timestamp, and any of them may decline by an answer without one. Then the transaction goes on in two phases.
  * A larger transaction within one region also tries one phase (largeOnePhase.ts).
  *
- * A serializable transaction repeats its reads at the commit timestamp, before it commits the primary key (checkReads.ts).
+ * A serializable transaction within one region names its reads in the prewrite, and the store commits it in one phase if they
+ * still hold. Otherwise it repeats them at the commit timestamp, before it commits the primary key (checkReads.ts).
  */
 import { equalBytes, type kvrpcpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Result } from "effect"
@@ -20,10 +21,11 @@ import { Deferred, Effect, Exit, Result } from "effect"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import { type KeyItem, sizeOf } from "../contract/keys.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
-import { checkReads, needsCheck } from "./checkReads.ts"
+import { fitsOneRequest } from "../routing/runBatch.ts"
+import { checkReads, needsCheck, readsForStore } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
-import { type Begun, isSmall, makeCheckedPrewriting, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
+import { type Begun, isSmall, makePrewriting, PrewriteRound, withCheck } from "./commitAtOnce.ts"
 import { checkLimits, mayLoseLocks, staleView, timeIsOver } from "./commitConditions.ts"
 import { keyOfRerun, mustGiveWay } from "./givingWay.ts"
 import { LockWait } from "./LockWait.ts"
@@ -211,7 +213,13 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     yield* open.settleReads()
     if (!isReefKv(parts.routing)) yield* Effect.mapError(serversOf(parts.routing).learn(deadlineMs), notCommitted)
     const startTs = yield* open.timestamp
-    if (needsCheck(open)) return makeCheckedPrewriting(open, mutations, startTs)
+    if (needsCheck(open)) {
+      const onlyRead = readsForStore(open, mutations)
+      const isOneRequest =
+        onlyRead !== undefined && isSmall(mutations) && fitsOneRequest(parts.routing.cache, mutations)
+      const checkTs = isOneRequest ? yield* parts.timestamp(deadlineMs) : startTs
+      return withCheck(makePrewriting(open, mutations, startTs, checkTs), onlyRead, isOneRequest)
+    }
     // A transaction that committed since this one began may have told others about it. They must not see this one without it.
     const newestTs = isUnstarted || !isSmall(mutations) ? startTs : yield* parts.timestamp(deadlineMs)
     return makePrewriting(open, mutations, startTs, newestTs)

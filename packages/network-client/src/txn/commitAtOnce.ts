@@ -6,9 +6,8 @@ import type { KvError } from "../contract/KvError.ts"
 import { isReefKv } from "../contract/Servers.ts"
 import { fitsOneRequest } from "../routing/runBatch.ts"
 import type { BatchedReply } from "../store/BatchLane.ts"
-import { needsCheck } from "./checkReads.ts"
-import { canCheckNow, isUnchangedNow } from "./checkReadsNow.ts"
-import { type Prewriting, prewriteCommand } from "./commands.ts"
+import { needsCheck, readsForStore } from "./checkReads.ts"
+import { type OnlyRead, type Prewriting, prewriteCommand } from "./commands.ts"
 import { keyOfRerun } from "./givingWay.ts"
 import type { RefusedPrewrite } from "./lockLate.ts"
 import type { Mutation } from "./Mutation.ts"
@@ -83,33 +82,14 @@ export const makePrewriting = (
   }
 }
 
-/**
- * For a transaction whose reads are checked between its two phases. Readers cannot push it: after each push the check would have to
- * be repeated, so with busy readers a long check might never end.
- */
-export const makeCheckedPrewriting = (
-  open: OpenTransaction,
-  mutations: ReadonlyArray<Mutation>,
-  startTs: bigint
-): Prewriting => ({
-  ...makePrewriting(open, mutations, startTs, startTs),
-  minCommitTs: 0n,
-  isSmall: false,
-  checksReads: true
+/** For a transaction whose reads must be checked: by the store if it gets `onlyRead`, or else between the two phases. */
+export const withCheck = (txn: Prewriting, onlyRead: OnlyRead | undefined, isOneRequest: boolean): Prewriting => ({
+  ...txn,
+  isSmall: isOneRequest,
+  allowsAsyncCommit: false,
+  checksReads: true,
+  onlyRead
 })
-
-/** For a transaction whose reads were checked at `checkedTs`. The store may commit it only right after that: see checkReadsNow.ts. */
-const makeCheckedAt = (
-  open: OpenTransaction,
-  mutations: ReadonlyArray<Mutation>,
-  startTs: bigint,
-  checkedTs: bigint
-): Prewriting => {
-  const txn = makePrewriting(open, mutations, startTs, checkedTs)
-  const maxCommitTs = txn.maxCommitTs !== 0n && txn.maxCommitTs <= checkedTs ? txn.maxCommitTs : checkedTs + 1n
-  // No minimum is needed, because the store calculates a timestamp above the reads of the check.
-  return { ...txn, minCommitTs: 0n, maxCommitTs, checksReads: true }
-}
 
 /** 0n: there are none. */
 const leastLimit = (limits: ReadonlyArray<CommitLimit>): bigint => {
@@ -135,6 +115,7 @@ export const commitAtOnce = (
     return
   }
   const checksReads = needsCheck(open)
+  const onlyRead = checksReads ? readsForStore(open, mutations) : undefined
   const sinceMs = runner.nowMs()
   if (
     sinceMs >= open.deadlineMs ||
@@ -143,7 +124,7 @@ export const commitAtOnce = (
     keyOfRerun(open, mutations) !== undefined ||
     !isSmall(mutations) ||
     !fitsOneRequest(cache, mutations) ||
-    (checksReads && !canCheckNow(open))
+    (checksReads && onlyRead === undefined)
   ) {
     goOn(undefined)
     return
@@ -159,12 +140,10 @@ export const commitAtOnce = (
     }
     pd.timestampAtOnce(
       (ts) => {
-        if (checksReads && !isUnchangedNow(open, ts)) return leave(undefined)
         if (!open.isUnstarted && kept.needsCheck(open.lockTsMs)) return leave(undefined)
         const startTs = open.startAt(ts)
-        const txn = checksReads
-          ? makeCheckedAt(open, mutations, startTs, ts)
-          : makePrewriting(open, mutations, startTs, ts)
+        const plain = makePrewriting(open, mutations, startTs, ts)
+        const txn = checksReads ? withCheck(plain, onlyRead, true) : plain
         const { command, taken } = prewriteCommand(codec, mutations, txn)
         runner.send(command, open.answerDeadlineMs, {
           onReply: ({ value }) => {

@@ -19,10 +19,10 @@ export const onePhaseBytesMax = 2 * 2 ** 20
 
 /** TiKV's clients never send such a request, so only ReefKV's stores get it. */
 export const fitsOnePhase = ({ parts: { routing } }: OpenTransaction, txn: Prewriting): boolean => {
-  const { checksReads, isSmall, mutations } = txn
+  const { checksReads, isSmall, mutations, onlyRead } = txn
   const [first, last] = [mutations[0], mutations.at(-1)]
   if (first === undefined || last === undefined || mutations.length > onePhaseKeysMax) return false
-  if (isSmall || checksReads || !isReefKv(routing)) return false
+  if (isSmall || (checksReads && onlyRead === undefined) || !isReefKv(routing)) return false
   const region = routing.cache.locate(first.key)
   // The mutations are in key order.
   if (region === undefined || !holds(region, last.key)) return false

@@ -7,9 +7,11 @@
  * The later seeds add wrong clocks, and take turns with the faults of LeftWork and BusyIds, which need several steps.
  * test/mistakes has the programs by which the chances were chosen.
  */
+
 import type { BatchedReply, BatchedRequest } from "@reefkv/client/parts"
 import { shapeKey } from "@reefkv/format"
 import type { Cluster, Host, Rng, WireTap } from "@reefkv/sim-world/internal"
+import { asksForOnePhase } from "@reefkv/wire/internal"
 import type { AppProcess } from "./AppProcess.ts"
 import { BusyIds } from "./BusyIds.ts"
 import { drawClockLags } from "./clockLags.ts"
@@ -406,7 +408,7 @@ const isShapeKey = (key: Uint8Array): boolean =>
 const rawWrites: ReadonlyArray<string> = ["rawPut", "rawBatchPut", "rawDelete", "rawBatchDelete", "rawDeleteRange"]
 
 const mayCommit = (request: BatchedRequest): boolean => {
-  if (request.case === "prewrite") return request.value.tryOnePc || request.value.useAsyncCommit
+  if (request.case === "prewrite") return asksForOnePhase(request.value) || request.value.useAsyncCommit
   return request.case === "commit" || rawWrites.includes(request.case)
 }
 

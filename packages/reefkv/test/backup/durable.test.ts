@@ -68,19 +68,22 @@ const splitAt = Effect.fnUntraced(function* ({ embedded }, key) {
   yield* Effect.sleep(1_000)
 })
 
+const afterReads = (length) => (db) =>
+  db.txn.transaction(
+    Effect.fnUntraced(function* (own) {
+      yield* own.batchGet(Array.from({ length }, (_, i) => `r${i}`))
+      own.put("b", "1")
+      own.put("c", "1")
+    }),
+    { isolation: "serializable" }
+  )
+
 const commits = {
   "two regions": (db) => db.write({ b: "1", c: "1" }),
   "one phase": (db) => db.write({ b: "1", c: "1" }),
+  "one phase with checked reads": afterReads(1),
   // With so many reads, they are checked between the two phases.
-  "two phases": (db) =>
-    db.txn.transaction(
-      Effect.fnUntraced(function* (own) {
-        yield* own.batchGet(Array.from({ length: 600 }, (_, i) => `r${i}`))
-        own.put("b", "1")
-        own.put("c", "1")
-      }),
-      { isolation: "serializable" }
-    )
+  "two phases": afterReads(1_100)
 }
 
 for (const [name, commit] of Object.entries(commits)) {

@@ -8,11 +8,45 @@ export const inSerializable: MutantsByName = {
     what: "a transaction checks its reads before it locks its writes, and then commits in one phase",
     workload,
     in: "makeCommit",
-    from: "if (needsCheck(open)) return makeCheckedPrewriting(open, mutations, startTs)",
+    from: "if (needsCheck(open))",
     to: `if (needsCheck(open)) {
       const changed = yield* checkReads(open, yield* parts.timestamp(deadlineMs), { isPrewritten: true })
       if (changed !== undefined) return yield* changed
-    }`
+    } else if (false)`
+  },
+  "store-skips-keys": {
+    what: "the store commits in one phase without a look at the keys that were read, which allows write skew",
+    workload,
+    in: "areKeysUnchanged",
+    from: "findKey(reader, key, read)",
+    to: "void key"
+  },
+  "store-skips-ranges": {
+    what: "the store commits in one phase without a look at the ranges that were read, so it misses phantoms",
+    workload,
+    in: "areReadsUnchanged",
+    from: "areRangesUnchanged(check, reads)",
+    to: "true"
+  },
+  "store-misses-proposed-key": {
+    what: "the store's check of keys misses a commit that is proposed and not applied yet",
+    workload,
+    in: "areKeysUnchanged",
+    from: "keys: stored",
+    to: "keys: []"
+  },
+  "store-misses-proposed-phantom": {
+    what: "the store's check of ranges misses a commit that is proposed and not applied yet",
+    workload,
+    in: "areRangesUnchanged",
+    from: "ranges: scan.ranges",
+    to: "ranges: []"
+  },
+  "store-check-is-no-read": {
+    what: "the store's check does not count as a read, so the commit can get a timestamp in the past",
+    workload,
+    in: "areReadsUnchanged",
+    from: "env.txnMemory.onRead(reads.checkTs)"
   },
   "ranges-not-checked": {
     what: "the check reads the keys that a scan has returned, but not its range, so it misses phantoms",
@@ -102,6 +136,6 @@ export const inSerializable: MutantsByName = {
     in: "makeCommit",
     from: "if (changed !== undefined) return changed",
     to: "if (changed !== undefined) return changed; txn.checksReads = false",
-    also: [{ in: "makeCheckedPrewriting", from: "minCommitTs: 0n," }]
+    also: [{ in: "prewriteCommand", from: "txn.checksReads ? 0n : txn.minCommitTs", to: "txn.minCommitTs" }]
   }
 }

@@ -19,9 +19,10 @@ export class CommitCounts {
   onRequest(client: unknown, method: string, bytes: Uint8Array): void {
     switch (method.slice(method.lastIndexOf("/") + 1)) {
       case "KvPrewrite": {
-        const { startVersion, tryOnePc, useAsyncCommit } = decode(kvrpcpb.PrewriteRequest, bytes)
+        const { reads, startVersion, tryOnePc, useAsyncCommit } = decode(kvrpcpb.PrewriteRequest, bytes)
         this.prewritten.set(client, startVersion)
-        this.count(startVersion, tryOnePc ? "onePhase" : useAsyncCommit ? "asyncCommits" : "twoPhases")
+        if (reads !== undefined) this.count(startVersion, "checksByStore")
+        else this.count(startVersion, tryOnePc ? "onePhase" : useAsyncCommit ? "asyncCommits" : "twoPhases")
         break
       }
       case "KvGet":

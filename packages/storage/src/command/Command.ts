@@ -17,6 +17,7 @@ import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import type { Walk } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
+import type { ReadAt } from "./CommitTimestamps.ts"
 import type { Needs } from "./Needs.ts"
 import type { StepShape } from "./TransactionSteps.ts"
 import type { WaitForEntry } from "./WaitGraph.ts"
@@ -58,6 +59,8 @@ export interface Environment {
   readonly expiries: KnownExpiries
   /** The highest commit timestamp that can be calculated in a region now; 0n if none can. See CommitTimestamps.ts. */
   readonly commitTsMax: (regionId: RegionId) => bigint
+  /** True if the read would have to wait for a commit that the view does not have yet. */
+  readonly isCommitting: (regionId: RegionId, read: ReadAt) => boolean
   /** Undefined if this store has no replica of the region any more. */
   readonly region: (regionId: RegionId) => RegionStatus | undefined
 }

@@ -26,6 +26,8 @@ export interface Needs {
   readonly showOnly?: (isShown: (key: Uint8Array) => boolean) => void
   /** With `showOnly`: the right that the client needs for a key to see it. Default: `write`. */
   readonly shownRight?: "read" | "write"
+  /** What a write also looks at, which needs the right to read. After `skip` the request runs without that. */
+  readonly checked?: (Pick<Needs, "keys" | "ranges"> & { readonly skip: () => void }) | undefined
 }
 
 /** In a reverse request `startKey` is the upper bound, exclusive, and `endKey` the lower one. */

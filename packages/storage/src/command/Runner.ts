@@ -154,6 +154,7 @@ export class Runner {
       txnMemory,
       expiries: this.expiries,
       commitTsMax,
+      isCommitting: (regionId, read) => this.commits.blocking(regionId, read) !== undefined,
       region
     }
     this.clocks = clocks

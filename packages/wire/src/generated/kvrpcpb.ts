@@ -667,6 +667,11 @@ export interface PrewriteRequest {
   assertionLevel: AssertionLevel
   forUpdateTsConstraints: PrewriteRequest_ForUpdateTSConstraint[]
   txnFileChunks: bigint[]
+  /**
+   * ReefKV's own: commit in one phase if these reads still hold, and otherwise only lock the keys. It is sent without
+   * `try_one_pc`, so a store that does not know it only locks them too.
+   */
+  reads: CheckedReads | undefined
 }
 
 function makePrewriteRequest(partial: Partial<PrewriteRequest> = {}): PrewriteRequest {
@@ -687,11 +692,18 @@ function makePrewriteRequest(partial: Partial<PrewriteRequest> = {}): PrewriteRe
     maxCommitTs: partial.maxCommitTs ?? 0n,
     assertionLevel: partial.assertionLevel ?? 0,
     forUpdateTsConstraints: partial.forUpdateTsConstraints ?? [],
-    txnFileChunks: partial.txnFileChunks ?? []
+    txnFileChunks: partial.txnFileChunks ?? [],
+    reads: partial.reads
   }
 }
 
 export function writePrewriteRequest(m: PrewriteRequest, w: Writer): void {
+  if (m.reads !== undefined) {
+    const start = w.mark()
+    writeCheckedReads(m.reads, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   if (m.txnFileChunks.length > 0) {
     const list = w.mark()
     for (let i = m.txnFileChunks.length - 1; i >= 0; i--) w.uint64(m.txnFileChunks[i]!)
@@ -790,7 +802,8 @@ export function readPrewriteRequest(r: Reader, end: number): PrewriteRequest {
     maxCommitTs: 0n,
     assertionLevel: 0,
     forUpdateTsConstraints: [],
-    txnFileChunks: []
+    txnFileChunks: [],
+    reads: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -867,8 +880,14 @@ export function readPrewriteRequest(r: Reader, end: number): PrewriteRequest {
         r.leavePacked(to)
         break
       }
+      case 8002: {
+        const to = r.enter()
+        m.reads = readCheckedReads(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.PrewriteRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 100])
+        r.unknown(tag, "kvrpcpb.PrewriteRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 100, 1000])
     }
   }
   return m
@@ -930,6 +949,85 @@ export const PrewriteRequest_ForUpdateTSConstraint: Codec<PrewriteRequest_ForUpd
   create: makePrewriteRequest_ForUpdateTSConstraint,
   encode: writePrewriteRequest_ForUpdateTSConstraint,
   decode: readPrewriteRequest_ForUpdateTSConstraint
+}
+
+/** ReefKV's own. */
+export interface CheckedReads {
+  keys: Uint8Array[]
+  ranges: KeyRange[]
+  /** The timestamp of the transaction's snapshot. */
+  readTs: bigint
+  /** A timestamp that the client took after its last read or lock. The commit gets a higher one. */
+  checkTs: bigint
+}
+
+function makeCheckedReads(partial: Partial<CheckedReads> = {}): CheckedReads {
+  return {
+    keys: partial.keys ?? [],
+    ranges: partial.ranges ?? [],
+    readTs: partial.readTs ?? 0n,
+    checkTs: partial.checkTs ?? 0n
+  }
+}
+
+export function writeCheckedReads(m: CheckedReads, w: Writer): void {
+  if (m.checkTs !== 0n) {
+    w.uint64(m.checkTs)
+    w.tag(32)
+  }
+  if (m.readTs !== 0n) {
+    w.uint64(m.readTs)
+    w.tag(24)
+  }
+  for (let i = m.ranges.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeKeyRange(m.ranges[i]!, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  for (let i = m.keys.length - 1; i >= 0; i--) {
+    w.bytes(m.keys[i]!)
+    w.tag(10)
+  }
+}
+
+export function readCheckedReads(r: Reader, end: number): CheckedReads {
+  const m: CheckedReads = {
+    keys: [],
+    ranges: [],
+    readTs: 0n,
+    checkTs: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.keys.push(r.bytes())
+        break
+      case 18: {
+        const to = r.enter()
+        m.ranges.push(readKeyRange(r, to))
+        r.leave(to)
+        break
+      }
+      case 24:
+        m.readTs = r.uint64()
+        break
+      case 32:
+        m.checkTs = r.uint64()
+        break
+      default:
+        r.unknown(tag, "kvrpcpb.CheckedReads", [1, 2, 3, 4])
+    }
+  }
+  return m
+}
+
+export const CheckedReads: Codec<CheckedReads> = {
+  name: "kvrpcpb.CheckedReads",
+  create: makeCheckedReads,
+  encode: writeCheckedReads,
+  decode: readCheckedReads
 }
 
 export interface PrewriteResponse {

@@ -183,6 +183,7 @@ export const codecs: readonly Codec<object>[] = [
   kvrpcpb.ScanResponse,
   kvrpcpb.PrewriteRequest,
   kvrpcpb.PrewriteRequest_ForUpdateTSConstraint,
+  kvrpcpb.CheckedReads,
   kvrpcpb.PrewriteResponse,
   kvrpcpb.PessimisticLockRequest,
   kvrpcpb.PessimisticLockKeyResult,

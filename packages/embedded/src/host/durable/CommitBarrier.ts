@@ -16,7 +16,7 @@ import {
   type Storage
 } from "@reefkv/storage"
 import { type cdcpb, errorpb, type kvrpcpb, mapKey, services, TIMESTAMP_MAX } from "@reefkv/wire"
-import { CHECK_SOURCE, droppedText } from "@reefkv/wire/internal"
+import { asksForOnePhase, CHECK_SOURCE, droppedText } from "@reefkv/wire/internal"
 import { Effect, type Scope } from "effect"
 import { type Reply, regionError, replyTo } from "../gateReplies.ts"
 import { type FeedRules, HeldFeed } from "./HeldFeed.ts"
@@ -231,7 +231,7 @@ export class CommitBarrier implements FeedRules {
   }
 
   private prewrite(request: kvrpcpb.PrewriteRequest, write: Write): void {
-    const { mutations, startVersion, tryOnePc } = request
+    const { mutations, startVersion } = request
     const { problem, writer } = this
     if (this.unarchived.commits.has(startVersion)) return void write.answer(notYet(problem ?? "an upload is under way"))
     // Without a writer the policy of the gate answers, which then asks for the archive.
@@ -239,7 +239,7 @@ export class CommitBarrier implements FeedRules {
       return void write.answer(notYet(problem ?? "its writer is starting"))
     }
     const keys = mutations.map(({ key }) => key)
-    const commit = tryOnePc ? this.unarchived.add(startVersion, keys.map(mapKey)) : undefined
+    const commit = asksForOnePhase(request) ? this.unarchived.add(startVersion, keys.map(mapKey)) : undefined
     // An async commit is decided by its locks, which the log does not have. The client then commits in two phases.
     write.send({ case: "prewrite", value: { ...request, useAsyncCommit: false, secondaries: [] } }, (reply) => {
       if (reply.case !== "prewrite") throw new Error(`a prewrite was answered with ${reply.case}`)

@@ -33,12 +33,18 @@ export const denialOf = <Request extends CommandRequest, Response>(
 ): Denial<Response> | undefined => {
   if (client.level !== "any") return undefined
   const { apiVersion } = storage.config
-  const { isWholeRegion, keys, ranges, right, rollbackTs, shownRight = "write", showOnly } = needs(request)
+  const { checked, isWholeRegion, keys, ranges, right, rollbackTs, shownRight = "write", showOnly } = needs(request)
   const denied = (why: string | undefined) => (why === undefined ? undefined : { why })
   if (rollbackTs !== undefined && physicalMsOf(rollbackTs) > clocks.nowSeconds() * 1_000 + ROLLBACK_AHEAD_MS_MAX) {
     return denied(client.refusalOfKeys(apiVersion, "write", keys))
   }
   if (right === "any" || right === "admin") return denied(client.refusal(right, method.name))
+  const unreadable = checked && client.refusalOfKeys(apiVersion, "read", checked.keys, checked.ranges)
+  if (unreadable !== undefined) {
+    if (where === "forwarded") return { why: unreadable }
+    // It may be a range of which the client sees a part. Its own reads check that part, or are refused.
+    checked?.skip()
+  }
   if (!isWholeRegion) {
     const why = client.refusalOfKeys(apiVersion, right, keys, ranges)
     // The other store would not leave out the entries of other clients: it sees only this store's certificate.

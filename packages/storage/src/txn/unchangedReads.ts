@@ -1,0 +1,86 @@
+/**
+ * The check of `PrewriteRequest.reads`, with which a serializable transaction commits in one phase. It runs in the same turn as the
+ * calculation of the commit timestamp C. Another write of a key that was read is then in one of these states:
+ *
+ *   applied, as a version or a lock          the check finds it in the view
+ *   proposed, with a calculated timestamp    the check finds it among the commits under way
+ *   its timestamp is not chosen yet          it gets C or more, because the check counts as a read (CommitTimestamps.ts)
+ *
+ * So these keys need no latches. Commits that share C take effect in the order of their checks, and no snapshot lies between them.
+ */
+import { compareBytes, compareEnds, kvrpcpb, type metapb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
+import type { Environment } from "../command/Command.ts"
+import { orKeyError } from "../mvcc/KeyFailure.ts"
+import { mvccKey } from "../mvcc/MvccKey.ts"
+import type { MvccReader } from "../mvcc/MvccReader.ts"
+import { findKey, readOf } from "../mvcc/read.ts"
+import { keyOutside } from "../region/ranges.ts"
+import { refusalOfRead } from "./checks.ts"
+import { kvScan } from "./scan.ts"
+
+/** The check blocks the thread, so it gives up after so many versions in all ranges together. */
+const versionsMax = 4 * CHECKED_KEYS_MAX
+
+interface Check {
+  readonly env: Environment
+  readonly reader: MvccReader
+  readonly region: metapb.Region
+  /** Reads with it fail at each newer version, and at each lock of a write. */
+  readonly context: kvrpcpb.Context
+}
+
+/** False also if this store cannot tell. The client then compares the results itself, and gets the errors of ordinary reads. */
+export const areReadsUnchanged = (
+  env: Environment,
+  reader: MvccReader,
+  asked: kvrpcpb.Context | undefined,
+  reads: kvrpcpb.CheckedReads
+): boolean => {
+  const region = env.region(asked?.regionId ?? 0)?.region
+  if (asked === undefined || region === undefined) return false
+  if (reads.keys.length > CHECKED_KEYS_MAX || reads.ranges.length > CHECKED_RANGES_MAX) return false
+  env.txnMemory.onRead(reads.checkTs)
+  const check = { env, reader, region, context: { ...asked, isolationLevel: kvrpcpb.IsolationLevel.RCCheckTS } }
+  return areKeysUnchanged(check, reads) && areRangesUnchanged(check, reads)
+}
+
+const areKeysUnchanged = ({ context, env, reader, region }: Check, reads: kvrpcpb.CheckedReads): boolean => {
+  if (reads.keys.length === 0) return true
+  if (refusalOfRead(env, context, reads.keys, reads.readTs) !== undefined) return false
+  const keys = reads.keys.map(mvccKey)
+  const stored = keys.map((key) => key.stored)
+  if (keyOutside(stored, region) !== undefined) return false
+  if (env.isCommitting(region.id, { ts: TIMESTAMP_MAX, keys: stored, ranges: [] })) return false
+  const read = readOf(context, reads.readTs)
+  return orKeyError(
+    () => {
+      for (const key of keys) findKey(reader, key, read)
+      return true
+    },
+    () => false
+  )
+}
+
+const areRangesUnchanged = ({ context, env, reader, region }: Check, reads: kvrpcpb.CheckedReads): boolean => {
+  let versionsLeft = versionsMax
+  let keysLeft = CHECKED_KEYS_MAX
+  for (const bounds of reads.ranges) {
+    const request = { ...bounds, context, version: reads.readTs, keyOnly: true, limit: keysLeft + 1 }
+    const scan = kvScan.plan(kvrpcpb.ScanRequest.create(request), env)
+    if (scan.type !== "walk") return false
+    if (env.isCommitting(region.id, { ts: TIMESTAMP_MAX, keys: [], ranges: scan.ranges })) return false
+    for (const range of scan.ranges) {
+      if (compareBytes(range.start, region.startKey) < 0 || compareEnds(range.end, region.endKey) > 0) return false
+      const walk = scan.walk(range, region)
+      while (!walk.over && versionsLeft > 0) {
+        versionsLeft -= Math.max(1, walk.step(reader.view, Math.min(versionsLeft, env.config.scanSliceEntries)))
+      }
+      if (!walk.over || walk.refusal !== undefined) return false
+    }
+    const { pairs } = scan.reply()
+    keysLeft -= pairs.length
+    if (keysLeft < 0 || pairs.some(({ error }) => error !== undefined)) return false
+  }
+  return true
+}
