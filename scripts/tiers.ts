@@ -12,7 +12,7 @@ const waiting: ReadonlyArray<string> = [
 /** Patient tests that share no build with others. If the real clients run too, these use the time that the clients spend waiting. */
 const besideClients: ReadonlyArray<string> = [
   "packages/reefkv/test/fromGit.system.test.ts",
-  "packages/sim/test/{applications.system,determinism,mutants}.test.ts",
+  "packages/sim/test/{applications.system,disk,mutants,scenarios,seeds,transactions}.test.ts",
   "scripts/{released,typeErrors}.system.test.ts"
 ]
 
@@ -23,7 +23,6 @@ const besideClients: ReadonlyArray<string> = [
 const patient: ReadonlyArray<string> = [
   ...besideClients,
   "packages/reefkv/test/betterAuth/suites.system.test.ts",
-  "packages/reefkv/test/frameworks/recipes.test.ts",
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts"
 ]
 
@@ -58,13 +57,13 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "chaos/test/moreFailedStops.test.ts",
     "packages/client/test/tikv/variants.test.ts",
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
-    "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
+    "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",
     "packages/reefkv/test/{judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/kubernetes/apiServer.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",
-    "packages/sim/test/random.test.ts"
+    "packages/sim/test/{determinism,generic,random}.test.ts"
   ]
 }
 

@@ -1,7 +1,4 @@
-/**
- * The recipes of docs/guide/frameworks.md with the other bundler, in development, and installed from git. Each build takes as long
- * as one of recipes.test.ts, so `hunt` runs these and CI does not.
- */
+/** The recipes of docs/guide/frameworks.md with the other bundler, in development, and installed from git. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
