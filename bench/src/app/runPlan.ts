@@ -48,7 +48,8 @@ interface Pass {
 const loadRows: ReadonlyArray<RowName> = ["load", "disk", "memory-load"]
 
 const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> => {
-  if (suite === "jobs" || suite === "hot-row") return [{ phases: [suite], rows, size }]
+  if (suite === "hot-row") return rows.map((row) => ({ phases: [suite], rows: [row], size }))
+  if (suite === "jobs") return [{ phases: [suite], rows, size }]
   const others = rows.filter((row) => !isAboutClear(row) && !isAboutStream(row))
   const passes: ReadonlyArray<Pass> = [
     { phases: others.every((row) => loadRows.includes(row)) ? ["load"] : ["load", "use"], rows: others, size },

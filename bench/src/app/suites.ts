@@ -76,7 +76,7 @@ const suites = {
     ]
   },
   // Its size is the number of stocks, of which one is hot.
-  "hot-row": { size: 100, systems: ["reefkv", "reefkv-node", "postgres"], rows: ["hot-row-4x12"] }
+  "hot-row": { size: 100, systems: ["reefkv", "reefkv-node", "postgres"], rows: ["hot-row-4x12", "hot-row-grouped"] }
 } as const
 
 export type RowName = (typeof suites)[SuiteName]["rows"][number]

@@ -99,15 +99,18 @@ const failedCalls = (failures: ReadonlyArray<string>): string => {
   return counts.join(", ") || "0"
 }
 
-const contentionTable = ({ systems }: PlanRun): string =>
+const contentionTable = ({ plan, systems }: PlanRun): string =>
   table(
     ["system", "failed calls", "smallest share, %", "calls a second", "CPU time of a call", "longest call"],
-    systems.map((run) => {
-      const result = resultOf(run, "hot-row-4x12")
-      if (result?.kind !== "contention") return [run.name, "-", "-", "-", "-", "-"]
-      const { failures, longestMs, perSecond, shareMin } = result
-      return [run.name, failedCalls(failures), shareMin * 100, perSecond, duration(result.cpuMs), duration(longestMs)]
-    })
+    systems.flatMap((run) =>
+      plan.rows.flatMap((row) => {
+        const [result, isGrouped] = [resultOf(run, row), row === "hot-row-grouped"]
+        const name = isGrouped ? `${run.name}, groupCommit` : run.name
+        if (result?.kind !== "contention") return isGrouped ? [] : [[name, "-", "-", "-", "-", "-"]]
+        const { failures, longestMs, perSecond, shareMin } = result
+        return [[name, failedCalls(failures), shareMin * 100, perSecond, duration(result.cpuMs), duration(longestMs)]]
+      })
+    )
   )
 
 export const tablesOf = (run: PlanRun): string => {

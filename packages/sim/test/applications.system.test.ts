@@ -13,6 +13,7 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["tenants", [1, 2], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
   ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
   ["locks", [3, 4], ["leases", "leasesLost", "leasesRenewed"]],
+  ["hot-rows", [1], ["committed", "failed", "runsOnUncommitted", "callsChecked"]],
   ["counters", [1], ["additions", "totalsChecked", "createdWithTtl"]]
 ]
 

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises"
 import { importShop } from "../shops/importShop.ts"
 import { firstAmount, range } from "../shops/orders.ts"
-import type { Shop } from "../shops/Shop.ts"
+import { present, type Shop } from "../shops/Shop.ts"
 import type { Task } from "../Task.ts"
 import { Meter } from "./Meter.ts"
 import { serve, startWorker } from "./workers.ts"
@@ -28,13 +28,17 @@ interface Tally {
 const reasonOf = (error: unknown): string =>
   error instanceof Error && "reason" in error ? String(error.reason) : String(error)
 
-const restock = async (shop: Shop, { product, seconds }: Round): Promise<Tally> => {
+/** Each task has one row. Undefined if the system lacks it. */
+const callOf = ({ rows }: Task, shop: Shop): Shop["restock"] | undefined =>
+  rows.includes("hot-row-grouped") ? shop.restockGrouped : shop.restock
+
+const restock = async (call: Shop["restock"], { product, seconds }: Round): Promise<Tally> => {
   const tally = { succeeded: 0, inTime: 0, failures: [] as Array<string>, longestMs: 0 }
   const endMs = performance.now() + seconds * 1000
   const caller = async () => {
     for (let startMs = performance.now(); startMs < endMs; startMs = performance.now()) {
       try {
-        await shop.restock(product)
+        await call(product)
         tally.succeeded++
         if (performance.now() < endMs) tally.inTime++
       } catch (error) {
@@ -51,7 +55,7 @@ const restock = async (shop: Shop, { product, seconds }: Round): Promise<Tally> 
 
 export const serveRestocks = async (task: Task): Promise<void> => {
   const shop = await (await importShop(task))()
-  await serve((round: Round) => restock(shop, round))
+  await serve((round: Round) => restock(present(callOf(task, shop)), round))
 }
 
 /** This process is one of the four. It opens first, so it is the owner of a shared directory. */
@@ -59,13 +63,15 @@ export const measureHotRow = async (task: Task): Promise<void> => {
   const { seconds } = task
   const meter = new Meter(task)
   const shop = await (await importShop(task))()
+  const [row, call] = [present(task.rows[0]), callOf(task, shop)]
+  if (call === undefined) return void (await shop.close())
   await shop.create()
   const workers = await Promise.all(
     range(1, processes).map(() => startWorker<Round, Tally>({ ...task, phase: "restock" }))
   )
   for (const { pid } of workers) meter.countCpuOf(pid)
   const inAll = (roundOf: (process: number) => Round) =>
-    Promise.all([...workers.map((worker, i) => worker.ask(roundOf(i + 1))), restock(shop, roundOf(0))])
+    Promise.all([...workers.map((worker, i) => worker.ask(roundOf(i + 1))), restock(call, roundOf(0))])
 
   // Each process warms up on a row of its own.
   const warmUps = await inAll((i) => ({ product: hotProduct + 1 + i, seconds: Math.min(seconds, warmUpSecondsMax) }))
@@ -73,7 +79,7 @@ export const measureHotRow = async (task: Task): Promise<void> => {
     throw new Error(`a process cannot write: ${warmUps.flatMap(({ failures }) => failures)[0]}`)
   }
   const stop = meter.start()
-  const tallies = await meter.profiled("hot-row-4x12", () => inAll(() => ({ product: hotProduct, seconds })))
+  const tallies = await meter.profiled(row, () => inAll(() => ({ product: hotProduct, seconds })))
   const succeeded = tallies.reduce((sum, tally) => sum + tally.succeeded, 0)
   const { cpuMs } = stop(succeeded)
   const inTime = tallies.reduce((sum, tally) => sum + tally.inTime, 0)
@@ -84,7 +90,7 @@ export const measureHotRow = async (task: Task): Promise<void> => {
   if (added < succeeded || added > succeeded + undetermined) {
     throw new Error(`the row grew by ${added}, but ${succeeded} calls succeeded and ${undetermined} are undetermined`)
   }
-  meter.report("hot-row-4x12", {
+  meter.report(row, {
     kind: "contention",
     perSecond: inTime / seconds,
     cpuMs,

@@ -36,6 +36,8 @@ export interface Shop {
   stock(product: number): Answer<number>
   /** Adds 1 to the stock. */
   restock(product: number): Answer<unknown>
+  /** The same with the option `groupCommit`. */
+  restockGrouped?(product: number): Answer<unknown>
   addCityIndex(): Answer<unknown>
   /** Deletes all orders, and returns their number. */
   clear(): Answer<number>

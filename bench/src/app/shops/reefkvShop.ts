@@ -5,6 +5,16 @@ import type { Task } from "../Task.ts"
 import { firstAmount, type Order, orderSchema, range, smallTableRowsOf } from "./orders.ts"
 import { type OpenShop, present, type Shop } from "./Shop.ts"
 
+/** The package of an older checkout refuses a newer option. */
+const ifSupported = <A>(define: () => A): A | undefined => {
+  try {
+    return define()
+  } catch (error) {
+    if (String(error).includes("unknown option")) return undefined
+    throw error
+  }
+}
+
 export const reefkvShop = async (task: Task): Promise<OpenShop> => {
   const { collection, openDatabase, queue } = await importReefkv(task)
   const byCustomer = ["customer", "createdAt"] as const
@@ -16,6 +26,7 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
   const accounts = amounts("accounts")
   const prices = amounts("prices")
   const stocks = amounts("stocks")
+  const grouped = ifSupported(() => collection("stocks", { key: [Number], value: stocks.schema, groupCommit: true }))
   const mails = queue("mails", { value: z.object({ order: z.string() }) })
 
   return async () => {
@@ -77,6 +88,9 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
         }),
       stock: async (product) => present(await db.in(stocks).get(product)).amount,
       restock: (product) => db.in(stocks).update([product], (stock) => ({ amount: present(stock).amount + 1 })),
+      ...(grouped && {
+        restockGrouped: (product) => db.in(grouped).update([product], ({ amount }) => ({ amount: amount + 1 }))
+      }),
       addCityIndex: () => db.indexed(ordersWithCity),
       clear: () => db.in(orders).clear(),
       close: () => db.close()

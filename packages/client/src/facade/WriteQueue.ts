@@ -38,6 +38,7 @@ export interface QueueClock {
 }
 
 export interface Turn {
+  readonly place?: Place | undefined
   /** Call it when the transaction of the write begins, or before any wait for the program. Throws if `close` has given up. */
   begin(): void
 }
@@ -52,9 +53,11 @@ interface Group extends PromiseWithResolvers<void> {
 
 class Write implements Turn {
   isStarting = true
+  readonly place: Place
   private readonly queue: WriteQueue
 
-  constructor(queue: WriteQueue) {
+  constructor(queue: WriteQueue, place: Place) {
+    this.place = place
     this.queue = queue
   }
 
@@ -149,12 +152,6 @@ export class WriteQueue {
     this.onEnded?.()
   }
 
-  /** For a call that becomes a part of an accepted write. */
-  checkAccepts(): void {
-    const refusal = this.refusal()
-    if (refusal !== undefined) throw refusal
-  }
-
   /** What commits after `close` has given up could be missing from the last upload of the backup. */
   checkNotGivenUp(): void {
     if (this.state === "closed") throw closedError()
@@ -231,12 +228,14 @@ export class WriteQueue {
   }
 
   private start<A>(space: Space, place: Place, start: Start<A>): Promise<A> {
-    const write = new Write(this)
+    const write = new Write(this, place)
     this.starting++
     let running: Promise<A>
     try {
-      this.checkNotGivenUp()
-      running = this.snapshots?.then(() => start(write)) ?? start(write)
+      if (place.outcome === undefined) {
+        this.checkNotGivenUp()
+        running = this.snapshots?.then(() => start(write)) ?? start(write)
+      } else running = Promise.resolve(place.outcome() as A)
     } catch (error) {
       running = Promise.reject(error)
     }

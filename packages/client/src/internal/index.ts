@@ -19,6 +19,7 @@ export {
   outsideTransaction,
   ownTransaction,
   type PdClient,
+  type Place,
   partlyWritten,
   pdRecordsPrefix,
   planOfOption,

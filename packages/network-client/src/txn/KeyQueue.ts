@@ -21,6 +21,8 @@ export class Place {
   onTurn: ((previous: Place) => void) | undefined
   /** For the owners of the following places: the work of this one has failed because a store did not answer. */
   hasStalled = false
+  /** Set if the owner of an earlier place has done the work of this one. It returns the result, or a promise of it. */
+  outcome: (() => unknown) | undefined
   /** The number of earlier places that this one waits for. */
   ahead = 0
   followers: Array<Place> | undefined
@@ -33,6 +35,19 @@ export class Place {
 
   get isWaiting(): boolean {
     return this.ahead > 0
+  }
+
+  /** The places that follow this one with no other between them, as long as `byClaim` has work for them that `fits`. */
+  nextInLine<Work>(byClaim: WeakMap<object, Work>, fits: (work: Work) => boolean, max: number): Array<[Place, Work]> {
+    const line: Array<[Place, Work]> = []
+    for (let { followers } = this as Place; followers?.length === 1 && line.length < max; ) {
+      const next = followers[0] as Place
+      const work = typeof next.claim === "string" ? undefined : byClaim.get(next.claim)
+      if (work === undefined || next.ahead > 1 || !fits(work)) break
+      line.push([next, work])
+      followers = next.followers
+    }
+    return line
   }
 }
 

@@ -1,4 +1,4 @@
-/** `db.add`: additions to counters outside of transactions. */
+/** `db.add`. The addition that has its turn at a counter also writes those that wait behind it, and they succeed or fail together. */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Space, Turn, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
@@ -7,12 +7,6 @@ import { type AddOptions, checkedChange } from "./counters.ts"
 import { type Change, changeCounter } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart> | KeyPart
-
-interface Addition {
-  readonly change: Change
-  readonly resolve: (sum: bigint) => void
-  readonly reject: (error: unknown) => void
-}
 
 /** Calls of `add` of one database that can be open at the same time, as many as the client has for other calls. */
 const additionsMax = 65_536
@@ -24,22 +18,10 @@ interface Caller {
   readonly blocksOthers: boolean
 }
 
-/** Additions that are written together, in the asynchronous context of the first one. */
-interface Batch {
-  readonly caller: Caller | undefined
-  readonly additions: Array<Addition>
-  readonly space: Space
-}
-
-/**
- * Adds outside of transactions, in the order of the calls. Calls that arrive while their counter is being written are
- * written together, as the next ones.
- */
 export class Adder {
   private readonly store: ByteStore
   private readonly writes: WriteQueue
-  /** The last batch of each counter, until it begins. */
-  private readonly waiting = new Map<string, Batch>()
+  private readonly additions = new WeakMap<Uint8Array, { change: Change; caller: Caller | undefined }>()
   private readonly spaces = new WeakMap<Caller, Space>()
   private open = 0
 
@@ -50,40 +32,14 @@ export class Adder {
 
   async add(key: Key, amount: bigint, options: AddOptions | undefined, caller: Caller | undefined): Promise<bigint> {
     const change = checkedChange(key, amount, options)
-    this.writes.checkAccepts()
     if (this.open >= additionsMax) {
       const message = `add: ${additionsMax} calls are open already; wait for some of them`
       throw new KvError({ reason: "unavailable", code: "too-many-calls", message })
     }
     this.open += 1
-    return new Promise<bigint>((resolve, reject) => this.enqueue({ change, resolve, reject }, caller)).finally(() => {
-      this.open -= 1
-    })
-  }
-
-  private enqueue(addition: Addition, caller: Caller | undefined): void {
-    const { packed } = addition.change
-    const id = Buffer.from(packed).toString("latin1")
-    const space = this.spaceOf(caller)
-    const last = this.waiting.get(id)
-    if (last?.space === space && last.caller === caller) {
-      last.additions.push(addition)
-      return
-    }
-    const batch: Batch = { caller, additions: [addition], space }
-    const seal = (): void => {
-      if (this.waiting.get(id) === batch) this.waiting.delete(id)
-    }
-    const start = (turn: Turn): Promise<void> => {
-      seal()
-      turn.begin()
-      return this.write(packed, batch.additions)
-    }
-    this.waiting.set(id, batch)
-    this.writes.run(space, id, start).catch((error: unknown) => {
-      seal()
-      for (const { reject } of batch.additions) reject(error)
-    })
+    this.additions.set(change.packed, { change, caller })
+    const adding = this.writes.run(this.spaceOf(caller), change.packed, (turn) => this.write(turn, change, caller))
+    return adding.finally(() => this.open--)
   }
 
   /** A caller that holds locks or a turn does not wait for the calls of others, which may be waiting for it. */
@@ -94,23 +50,20 @@ export class Adder {
     return space
   }
 
-  private async write(packed: Uint8Array, additions: ReadonlyArray<Addition>): Promise<void> {
-    let sum = await this.writeSum(packed, additions)
-    for (const { change, resolve } of additions) {
-      sum += change.amount
-      resolve(sum)
+  private async write(turn: Turn, first: Change, caller: Caller | undefined): Promise<bigint> {
+    turn.begin()
+    const followers = turn.place?.nextInLine(this.additions, (one) => one.caller === caller, additionsMax) ?? []
+    // All additions happen at one timestamp, so only the first one can create the counter and set its TTL.
+    const sum = { ...first }
+    for (const [place, { change }] of followers) {
+      sum.amount += change.amount
+      sum.mayExpire ||= change.mayExpire
+      const { amount } = sum
+      place.outcome = async () => (await before) + amount
     }
-  }
-
-  /** Returns what the counter was before. All additions happen at one timestamp, so only the first one can create the counter. */
-  private writeSum(packed: Uint8Array, additions: ReadonlyArray<Addition>): Promise<bigint> {
-    const together: Change = {
-      packed,
-      amount: additions.reduce((sum, { change }) => sum + change.amount, 0n),
-      ttlMs: additions[0]?.change.ttlMs,
-      mayExpire: additions.some(({ change }) => change.mayExpire)
-    }
+    if (this.writes.snapshots !== undefined) await this.writes.snapshots
     // Only if another process writes the counter at the same time, a lock is worth its request. Then the rerun takes one.
-    return this.store.transaction((txn) => changeCounter(txn, txn.get, together))
+    const before = this.store.transaction((txn) => changeCounter(txn, txn.get, sum))
+    return (await before) + first.amount
   }
 }

@@ -219,12 +219,13 @@ export const makeDatabase = (
     getNow,
     isStandby,
     write: isStandby === undefined ? store.transaction : writeAsStandby,
+    writes,
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write of db")
       const meter = startingMeter()
       if (meter === undefined) return inRowOrder(space, claim, start)
       return inRowOrder(space, claim, (turn) => {
-        const own = { begin: () => turn.begin() }
+        const own = { place: turn.place, begin: () => turn.begin() }
         attachMeter(own, meter)
         return start(own)
       })

@@ -4,6 +4,7 @@ import { indexes } from "./collections/indexes.ts"
 import { migrations } from "./collections/migrations.ts"
 import { rows } from "./collections/rows.ts"
 import { counters } from "./counters.ts"
+import { hotRows } from "./hotRows.ts"
 import { live } from "./live.ts"
 import { locks } from "./locks.ts"
 import { queues } from "./queues/index.ts"
@@ -19,5 +20,6 @@ export const applications: ReadonlyArray<Application> = [
   tenants,
   schedules,
   locks,
-  counters
+  counters,
+  hotRows
 ]

@@ -110,8 +110,8 @@ export const inJobs: MutantsByName = {
     what: "an addition is written again after its answer was lost",
     workload: "counters",
     in: "Adder.write",
-    from: "await this.writeSum(packed, additions)",
-    to: "await this.writeSum(packed, additions).catch(() => this.writeSum(packed, additions))"
+    from: "this.store.transaction((txn) => changeCounter(txn, txn.get, sum))",
+    to: "this.store.transaction((txn) => changeCounter(txn, txn.get, sum)).catch(() => this.store.transaction((txn) => changeCounter(txn, txn.get, sum)))"
   },
   "counter-ttl-extended": {
     what: "each addition extends the TTL of a counter",

@@ -43,6 +43,13 @@ export const inTurns: MutantsByName = {
     in: "firstCommit",
     from: 'found.write.type === "rollback" &&'
   },
+  "shared-commit-repeated": {
+    what: "the followers of an undetermined commit run again",
+    workload: "hot-rows",
+    in: "withGroupCommit",
+    from: 'reason === "undetermined"',
+    to: "false"
+  },
   "turn-without-end": {
     what: "a rerun keeps its turn while its function waits for a write behind it",
     workload: "scenario/txn/rerun-waits-for-a-write",

@@ -33,6 +33,7 @@ export interface Collection<
   readonly keyFields?: ReadonlyArray<string>
   readonly generate?: IdKind
   readonly fresh?: boolean
+  readonly groupCommit?: boolean
   onWrite?(value: Output, stored: Output | undefined): Output
   /** The limits for values, if they differ from the default limits. */
   readonly limits?: Limits
@@ -89,6 +90,11 @@ export interface CollectionOptions<
    * equals the stored one stays. Without the option it stays too, and the event `transform-skipped` reports that.
    */
   readonly fresh?: boolean
+  /**
+   * Lets the calls of `update`, `patch` and `upsert` that wait for one row in one `db` share a commit. Each keeps its
+   * order, checks, result and error. Watches and snapshots see only the last value of each commit.
+   */
+  readonly groupCommit?: boolean
   /**
    * The fields in which no two rows can have the same value. A nested array names fields whose combination is unique.
    * `{ on: "username", ignoreCase: true }` also refuses a value that differs only in its case.
@@ -164,6 +170,7 @@ export const collection = <
   const {
     fresh,
     generate,
+    groupCommit,
     index = [],
     key,
     keyFields,
@@ -176,7 +183,7 @@ export const collection = <
   const unknown = Object.keys(others)
   if (unknown.length > 0)
     throw wrong(
-      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, fresh, onWrite, unique, index and migrations`
+      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, fresh, groupCommit, onWrite, unique, index and migrations`
     )
   if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
   const keyTypes = key.map((type) => {
@@ -197,6 +204,8 @@ export const collection = <
   }
   if (fresh !== undefined && typeof fresh !== "boolean")
     throw wrong(`fresh must be true or false, this is ${shown(fresh)}`)
+  if (groupCommit !== undefined && typeof groupCommit !== "boolean")
+    throw wrong(`groupCommit must be true or false, this is ${shown(groupCommit)}`)
   if (onWrite !== undefined && typeof onWrite !== "function") {
     throw wrong(`onWrite must be a function that returns the value to store, this is ${shown(onWrite)}`)
   }
@@ -211,6 +220,7 @@ export const collection = <
     index,
     migrations: [...migrations],
     ...(fresh !== undefined && { fresh }),
+    ...(groupCommit !== undefined && { groupCommit }),
     ...(onWrite !== undefined && { onWrite }),
     ...(keyFields !== undefined && { keyFields: [...keyFields] }),
     ...(generate !== undefined && { generate })

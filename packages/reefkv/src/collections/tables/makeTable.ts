@@ -1,6 +1,14 @@
 /** Writes the rows of a collection. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { type Claim, checkOptions, checkSurplus, type Space, type Start, type Turn } from "@reefkv/client/internal"
+import {
+  type Claim,
+  checkOptions,
+  checkSurplus,
+  type Space,
+  type Start,
+  type Turn,
+  type WriteQueue
+} from "@reefkv/client/internal"
 import { type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { partOfBytes } from "@reefkv/wire"
 import { metered } from "../../common/CallMeter.ts"
@@ -35,9 +43,12 @@ import type { Body, Mode, RowWriter } from "../writes/RowWriter.ts"
 import { changing, patching } from "../writes/rewriteRow.ts"
 import { expireRow, expiryIn, ttlOf } from "../writes/rowExpiry.ts"
 import { explainIndexError } from "./explainIndexError.ts"
+import { withGroupCommit } from "./groupCommit.ts"
 import { makeTableReader } from "./makeTableReader.ts"
 
 export interface WriteAccess extends ReadAccess {
+  /** Undefined in a transaction. */
+  readonly writes?: WriteQueue
   /** Runs `body` in the open transaction, or in one of its own. */
   readonly write: <A>(body: (txn: KvTransaction) => Promise<A>) => Promise<A>
   /** Calls `start` after the earlier writes of the claimed keys. A write calls it before its first `await`. */
@@ -95,6 +106,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const preparing = access.shapes.beforeWrite(definition)
     preparing?.catch(reportedInTurn)
     return access.inOrder(collection, claim, (turn) => begin(turn, body, preparing))
+  }
+  const update = <A>(packed: Uint8Array, body: Body<A>): Promise<A> => {
+    if (definition.groupCommit !== true || access.writes === undefined) return write(packed, body)
+    return access.inOrder(collection, packed, withGroupCommit(access.writes, definition, packed, body, begin))
   }
   /** A write takes its place at the call, although an asynchronous schema is still checking its values. */
   const writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
@@ -182,7 +197,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     }
     return count
   }
-  const writer: RowWriter = { access, definition, encode, putRow, rows, wait, withSchema, write, writeChecked }
+  const writer: RowWriter = { access, definition, encode, putRow, rows, update, wait, withSchema, write, writeChecked }
   const inSteps: InSteps = (claim, work) =>
     access.inOrder(collection, claim, (turn) => work((body) => begin(turn, body)))
 

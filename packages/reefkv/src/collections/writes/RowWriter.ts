@@ -9,7 +9,7 @@ import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection, Shape } from "../shapes/shapes.ts"
 
 /** The part of a write that runs in its transaction. It runs again after a conflict. */
-export type Body<A> = (txn: KvTransaction, shape: Shape) => Promise<A>
+export type Body<A> = (txn: KvTransaction, shape: Shape, store?: RowStore) => Promise<A>
 
 export type Mode = "put" | "insert"
 
@@ -26,6 +26,8 @@ export interface RowWriter {
   readonly wait: Wait
   /** Runs `body` after the earlier writes of the claimed keys. */
   readonly write: <A>(claim: Claim, body: Body<A>) => Promise<A>
+  /** Works like `write`, but may share a commit. Then `body` gets a `store`, which must take its writes. */
+  readonly update: <A>(packed: Uint8Array, body: Body<A>) => Promise<A>
   /** Works like `write`, while an asynchronous schema is still checking the values. */
   readonly writeChecked: <A>(claim: Claim, checking: Promise<Body<A>>) => Promise<A>
   /** `row` is in the written form; see inWrittenForm.ts. */

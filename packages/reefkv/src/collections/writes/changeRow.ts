@@ -14,12 +14,12 @@ type Key = ReadonlyArray<KeyPart>
 
 /** Resolves with undefined if there is no such row. */
 export const updateRow = (writer: RowWriter, key: Key, rewrite: Rewrite): Promise<unknown> => {
-  const { definition, rows, write } = writer
+  const { definition, rows, update } = writer
   const packed = packedKey(rows, definition, key)
-  return write(packed, async (txn, shape) => {
+  return update(packed, async (txn, shape, store) => {
     const previous = await findRow(txn, definition.name, packed)
     if (previous === undefined || previous.isExpired) return undefined
-    return rewriteRow(writer, txn, shape, { packed, previous }, rewrite)
+    return rewriteRow(writer, txn, shape, { packed, previous }, rewrite, store)
   })
 }
 
@@ -29,7 +29,7 @@ export const upsertRow = async (
   change: (value: never) => unknown,
   options: PutOptions | undefined
 ): Promise<unknown> => {
-  const { definition, rows, write } = writer
+  const { definition, rows, update } = writer
   const { name, schema } = definition
   const fresh = freshIn(name, options)
   const keeping = changing(
@@ -43,9 +43,9 @@ export const upsertRow = async (
     ? (stored, details) => validatedNow(schema, change(stored as never), details, (output) => output)
     : keeping
   const packed = packedKey(rows, definition, key)
-  return write(packed, async (txn, shape) => {
+  return update(packed, async (txn, shape, store) => {
     const previous = await findRow(txn, name, packed)
     const expiresMs = ttlMs === undefined ? undefined : await expiryIn(txn, rows, packed, ttlMs)
-    return rewriteRow(writer, txn, shape, { packed, previous, expiresMs }, rewrite)
+    return rewriteRow(writer, txn, shape, { packed, previous, expiresMs }, rewrite, store)
   })
 }

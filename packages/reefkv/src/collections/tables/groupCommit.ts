@@ -1,0 +1,84 @@
+/**
+ * The option `groupCommit`. The update that has its turn, the leader, also runs the updates that wait directly behind it. These
+ * followers keep their places in the queue. So if the leader fails and has written nothing, each goes on with its own time limit.
+ */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { isInsideTransaction, type Place, type Start, type Turn, type WriteQueue } from "@reefkv/client/internal"
+import { mapKey } from "@reefkv/wire"
+import { KvError } from "../../common/errors.ts"
+import type { RowStore } from "../rows/writeRow.ts"
+import type { AnyCollection } from "../shapes/shapes.ts"
+import type { Body } from "../writes/RowWriter.ts"
+import { explainIndexError } from "./explainIndexError.ts"
+
+export const followersMax = 255
+/** After this time the leader commits without the remaining followers. An asynchronous schema may even be waiting for the leader. */
+export const followersMsMax = 100
+
+const updates = new WeakMap<Uint8Array, { readonly definition: AnyCollection; readonly body: Body<unknown> }>()
+
+/** `transact` runs a body in a transaction of its own. */
+export const withGroupCommit = <A>(
+  writes: WriteQueue,
+  definition: AnyCollection,
+  packed: Uint8Array,
+  body: Body<A>,
+  transact: (turn: Turn, body: Body<A>) => Promise<A>
+): Start<A> => {
+  // Such a call may wait for a lock of the calling transaction, and other callers must not fail with it.
+  if (isInsideTransaction()) return (turn) => transact(turn, body)
+  const inContext = process.getBuiltinModule("node:async_hooks").AsyncLocalStorage.snapshot()
+  updates.set(packed, { definition, body: (...given) => inContext(body, ...given) })
+  return async (turn) => {
+    const outcomes = new Map<Place, () => unknown>()
+    const lead: Body<A> = async (txn, shape) => {
+      outcomes.clear()
+      // They are chosen before the first read, so that the snapshot is not older than any of the calls.
+      const followers = turn.place?.nextInLine(updates, (one) => one.definition === definition, followersMax) ?? []
+      const result = await inContext(body, txn, shape)
+      if (followers.length === 0) return result
+      const [ended, endMs] = [new AbortController(), writes.clock.nowMs() + followersMsMax]
+      const timeout = writes.clock.pause(followersMsMax, ended.signal)
+      for (const [place, follower] of followers) {
+        const { apply, store } = staged(txn)
+        const [settled] = (await Promise.race([Promise.allSettled([follower.body(txn, shape, store)]), timeout])) ?? []
+        if (settled === undefined) break
+        if (settled.status === "fulfilled") {
+          outcomes.set(place, () => settled.value)
+          apply()
+        } else outcomes.set(place, () => Promise.reject(explainIndexError(settled.reason, definition)))
+        if (writes.clock.nowMs() >= endMs) break
+      }
+      ended.abort()
+      await writes.snapshots
+      return result
+    }
+    try {
+      const result = await transact(turn, lead)
+      for (const [place, outcome] of outcomes) place.outcome = outcome
+      return result
+    } catch (error) {
+      const reason = error instanceof KvError && outcomes.size > 0 ? error.reason : undefined
+      // The value of a follower may have exceeded a limit.
+      if (reason === "refused" || reason === "invalid-argument") return transact(turn, body)
+      if (reason === "undetermined") for (const place of outcomes.keys()) place.outcome = () => Promise.reject(error)
+      throw error
+    }
+  }
+}
+
+/** Keeps a follower's writes out of the transaction until it has succeeded. */
+const staged = (txn: KvTransaction): { readonly store: RowStore; readonly apply: () => void } => {
+  const written = new Map<string, { readonly key: Uint8Array; readonly value?: Uint8Array }>()
+  const store: RowStore = {
+    inner: txn,
+    timestamp: txn.timestamp,
+    get: async (key) => (written.has(mapKey(key)) ? written.get(mapKey(key))?.value : txn.get(key)),
+    put: (key, value) => written.set(mapKey(key), { key, value }),
+    delete: (key) => written.set(mapKey(key), { key })
+  }
+  const apply = (): void => {
+    for (const { key, value } of written.values()) value === undefined ? txn.delete(key) : txn.put(key, value)
+  }
+  return { store, apply }
+}
