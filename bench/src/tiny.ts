@@ -34,7 +34,7 @@ export const tinyOptions = {
   aging: "--engine sqlite --systems embedded --workloads overwrites --keys 20 --overwrites 500",
   failover: "--kills 1 --stops 0 --freezes 0 --starts 0 --rounds 0",
   backup: "--only restore --megabytes 0.1",
-  app: "--suites embedded --sizes 100 --clear-size 20 --scale 0.001"
+  app: "--suites embedded,order-entry --sizes 100 --clear-size 20 --scale 0.001"
 } as const
 
 export type BenchName = keyof typeof tinyOptions

@@ -50,7 +50,7 @@ app
   --systems LIST         of ${appSystems.join(", ")}
                          (default: all but sqlite-unprepared)
   --rows LIST            of ${appRowLines} (default all)
-  --sizes LIST           orders or waiting jobs (default: embedded ${defaultSizeOf("embedded")}, server ${defaultSizeOf("server")}, jobs ${defaultSizeOf("jobs")})
+  --sizes LIST           orders or waiting jobs (default: embedded ${defaultSizeOf("embedded")}, server ${defaultSizeOf("server")}, jobs ${defaultSizeOf("jobs")}, order-entry ${defaultSizeOf("order-entry")})
   --clear-size N         orders for clear and count-cleared (default: the size, but at most ${clearSizeMax})
   --scale N              multiplies the operations of a row (default ${appDefaults.scale})
   --seconds N            duration of the suite hot-row (default ${appDefaults.seconds})

@@ -59,7 +59,9 @@ const checks = {
   failover: ({ results }) =>
     expect(results.pauses[0]).toMatchObject({ system: "ReefKV", signal: "SIGKILL", errors: [] }),
   backup: ({ rows }) => expectRows(rows, 2, ([, figure]) => figure > 0),
-  app: ({ results: [{ plan, systems }] }, output) => {
+  app: ({ results: [{ plan, systems }, orderEntry] }, output) => {
+    for (const system of orderEntry.systems)
+      expect(system.results.map(({ kind }) => kind)).toEqual(["timing", "timing"])
     expect(systems.map(({ name }) => name)).toEqual(["reefkv", "sqlite"])
     const answers = { count: 100, "count-index": 25, update: 1, clear: 20, "count-cleared": 0 }
     for (const system of systems) {

@@ -1,8 +1,18 @@
 /** What the benchmark asks of a measured process, and what that process reports. */
 import type { RowName, SuiteName, SystemName } from "./suites.ts"
 
-/** The benchmark starts the first seven. The last two are workers, which a measured process starts. */
-export type Phase = "load" | "stream" | "use" | "clear" | "jobs" | "hot-row" | "own" | "consume" | "restock"
+/** The benchmark starts all but the last two. Those are workers, which a measured process starts. */
+export type Phase =
+  | "load"
+  | "stream"
+  | "use"
+  | "clear"
+  | "jobs"
+  | "hot-row"
+  | "order-entry"
+  | "own"
+  | "consume"
+  | "restock"
 
 /** The only argument of the program, as JSON. */
 export interface Task {

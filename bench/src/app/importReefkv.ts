@@ -8,5 +8,5 @@ export const importReefkv = async (task: Task) => {
     task.system === "reefkv-node"
       ? reefkv.connect(`127.0.0.1:${portOf(task)}`, options)
       : reefkv.open(task.dataDirectory, options)
-  return { collection: reefkv.collection, queue: reefkv.queue, openDatabase }
+  return { collection: reefkv.collection, queue: reefkv.queue, unchecked: reefkv.unchecked, openDatabase }
 }

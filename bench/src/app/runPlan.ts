@@ -48,7 +48,7 @@ interface Pass {
 const loadRows: ReadonlyArray<RowName> = ["load", "disk", "memory-load"]
 
 const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> => {
-  if (suite === "hot-row") return rows.map((row) => ({ phases: [suite], rows: [row], size }))
+  if (suite === "hot-row" || suite === "order-entry") return rows.map((row) => ({ phases: [suite], rows: [row], size }))
   if (suite === "jobs") return [{ phases: [suite], rows, size }]
   const others = rows.filter((row) => !isAboutClear(row) && !isAboutStream(row))
   const passes: ReadonlyArray<Pass> = [

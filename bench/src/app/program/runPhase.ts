@@ -3,6 +3,7 @@ import type { Phase, Task } from "../Task.ts"
 import { serveConsumers } from "./consumers.ts"
 import { measureHotRow, serveRestocks } from "./hotRow.ts"
 import { measureJobs } from "./jobRows.ts"
+import { measureOrderEntry } from "./orderEntryRows.ts"
 import { clearOrders, loadOrders, streamOrders, useOrders } from "./orderRows.ts"
 import { ownDirectory } from "./ownDirectory.ts"
 
@@ -13,6 +14,7 @@ const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
   clear: clearOrders,
   jobs: measureJobs,
   "hot-row": measureHotRow,
+  "order-entry": measureOrderEntry,
   own: ownDirectory,
   consume: serveConsumers,
   restock: serveRestocks
