@@ -17,9 +17,9 @@ import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { Acknowledger } from "./Acknowledger.ts"
 import { errorText, withDetails } from "./failureDetails.ts"
-import { Held, type Holder, type Taken } from "./Held.ts"
-import { crashesOfSuspect, type Isolation } from "./Isolation.ts"
+import { type Holder, JobLease, type Taken } from "./JobLease.ts"
 import { runAsJob } from "./jobContext.ts"
+import { crashesOfSuspect, type PoisonMessages } from "./PoisonMessages.ts"
 import { without } from "./QueueRows.ts"
 import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
 import type { RetryDelay } from "./retries.ts"
@@ -66,7 +66,7 @@ export interface Worker<Output> extends Holder {
   readonly retryDelay: RetryDelay
   readonly timeoutMs: number | undefined
   readonly acknowledger: Acknowledger
-  readonly isolation: Isolation
+  readonly isolation: PoisonMessages
   readonly onEvent: OnEvent
   readonly background: Lifetime
   /** Aborted when the consumer begins no more jobs. */
@@ -88,7 +88,7 @@ const returnedAfterLease = "the handler has returned after its lease had ended, 
 export class Attempt<Output> {
   private readonly worker: Worker<Output>
   private readonly taken: Taken
-  private readonly held: Held
+  private readonly lease: JobLease
   private readonly aborting = new AbortController()
   /** Aborted by the time limit alone. A function whose lease was lost may still commit, if no other consumer has the message. */
   private readonly timedOut = new AbortController()
@@ -105,7 +105,7 @@ export class Attempt<Output> {
   constructor(worker: Worker<Output>, taken: Taken) {
     this.worker = worker
     this.taken = taken
-    this.held = new Held(worker, taken, (reason) => this.aborting.abort(reason))
+    this.lease = new JobLease(worker, taken, (reason) => this.aborting.abort(reason))
   }
 
   /** Enters the isolation before it returns. Ends when the outcome is stored, and never rejects. */
@@ -113,11 +113,11 @@ export class Attempt<Output> {
     const { background, failed, isolation } = this.worker
     const ended = AbortSignal.any([this.finished.signal, background.signal])
     abortWith(background.signal, this.aborting, ended)
-    const renewing = this.held.renewUntil(ended)
+    const renewing = this.lease.renewUntil(ended)
     let mayBegin = true
     if (this.taken.message.isSuspect) mayBegin = await this.awaitTurn()
     else isolation.enter()
-    if (mayBegin && !this.held.hasTimeLeft) mayBegin = await this.isRenewed(this.held.confirm())
+    if (mayBegin && !this.lease.hasTimeLeft) mayBegin = await this.isRenewed(this.lease.confirm())
     const sharing = this.isAlone ? this.shareLater(ended) : undefined
     if (mayBegin && !this.worker.stopped.aborted) void this.call(ended)
     else this.outcome.resolve({ type: "handed back" })
@@ -169,7 +169,7 @@ export class Attempt<Output> {
   }
 
   private mark(company: "alone" | "with others"): Promise<boolean> {
-    return this.isRenewed(this.held.markRunning(company))
+    return this.isRenewed(this.lease.markRunning(company))
   }
 
   private isRenewed(renewal: Promise<boolean>): Promise<boolean> {
@@ -200,7 +200,7 @@ export class Attempt<Output> {
         },
         done: (tx) => {
           this.postponing = undefined
-          return this.refusal === undefined ? this.held.done(tx) : Promise.reject(this.refusal)
+          return this.refusal === undefined ? this.lease.done(tx) : Promise.reject(this.refusal)
         },
         postpone: (until, tx, ...surplus: ReadonlyArray<unknown>) => {
           this.postponing = this.postpone(until, tx, surplus)
@@ -237,7 +237,7 @@ export class Attempt<Output> {
       throw errorIn(name, "the second argument of postpone must be the tx of db.transaction")
     }
     if (this.refusal !== undefined) throw this.refusal
-    await this.held.postpone(due, tx)
+    await this.lease.postpone(due, tx)
   }
 
   private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {
@@ -255,10 +255,10 @@ export class Attempt<Output> {
   }
 
   private async store(outcome: Outcome): Promise<void> {
-    const { held, worker } = this
+    const { lease, worker } = this
     if (outcome.type === "failed") return this.fail(outcome.error)
-    if (outcome.type === "done") return held.succeed((key, message) => worker.acknowledger.delete(key, message))
-    await held.handBack()
+    if (outcome.type === "done") return lease.succeed((key, message) => worker.acknowledger.delete(key, message))
+    await lease.handBack()
   }
 
   private async fail(error: unknown): Promise<void> {
@@ -274,11 +274,11 @@ export class Attempt<Output> {
     let isDead = false
     try {
       if (message.attempts >= attemptsMax || isUnrecoverable(error)) {
-        isDead = await this.held.kill(withDetails(message, error))
+        isDead = await this.lease.kill(withDetails(message, error))
       } else {
         const report = (problem: unknown) => failed("computing the backoff of", problem)
         const waitMs = retryDelay({ ...failure, countedBefore: before.attempts }, report)
-        await this.held.release(message, (nowMs) => nowMs + waitMs)
+        await this.lease.release(message, (nowMs) => nowMs + waitMs)
       }
     } finally {
       // A listener sees the stored outcome, and learns of the error also if the store does not answer.

@@ -9,7 +9,7 @@ import { windDownMs } from "./Attempt.ts"
 import { type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
 import { countMessages } from "./counts.ts"
 import { makeDeadLetters } from "./deadLetters.ts"
-import { Isolation } from "./Isolation.ts"
+import { PoisonMessages } from "./PoisonMessages.ts"
 import { makePausing } from "./pausing.ts"
 import type { QueueAccess } from "./QueueAccess.ts"
 import type { QueueHost } from "./QueueHost.ts"
@@ -50,7 +50,7 @@ export class Queues {
       onEvent: guarded(host.onEvent),
       restoreGate: new RestoreGate(host.store, guarded(host.onEvent)),
       processed: new Set(),
-      isolation: new Isolation(host.background.clock),
+      isolation: new PoisonMessages(host.background.clock),
       closing: this.closing.signal,
       interrupting: this.interrupting.signal,
       nextNumber: () => number++

@@ -29,8 +29,8 @@ import { Bookmarks } from "./Bookmarks.ts"
 import { Choice, type Chosen } from "./Choice.ts"
 import { DueRows, keyAfter, keyAt } from "./DueRows.ts"
 import { EndedLeases } from "./EndedLeases.ts"
-import type { Holder, Taken } from "./Held.ts"
-import { crashesOfSuspect } from "./Isolation.ts"
+import type { Holder, Taken } from "./JobLease.ts"
+import { crashesOfSuspect } from "./PoisonMessages.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
 
 /** So many messages are taken, and so many deleted, in one transaction. With usual names its keys are few enough to commit in one round. */

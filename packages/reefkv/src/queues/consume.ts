@@ -10,8 +10,8 @@ import { type Duration, millisOf, msMax } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { Acknowledger, type Finished } from "./Acknowledger.ts"
 import { Attempt, type Job, type Worker, windDownMs } from "./Attempt.ts"
-import type { Taken } from "./Held.ts"
-import type { Isolation } from "./Isolation.ts"
+import type { Taken } from "./JobLease.ts"
+import type { PoisonMessages } from "./PoisonMessages.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
 import { QueueWatch, type TakeResult } from "./QueueWatch.ts"
 import type { Queue } from "./queue.ts"
@@ -61,7 +61,7 @@ export interface Consumer extends AsyncDisposable {
 export interface ConsumerHost extends QueueHost {
   /** See `TakerOptions`. */
   readonly processed: Set<string>
-  readonly isolation: Isolation
+  readonly isolation: PoisonMessages
   /** Aborted when the database begins to close. */
   readonly closing: AbortSignal
   /** Aborted when the closing database waits no longer for running jobs. */

@@ -5,7 +5,7 @@ export const inJobs: MutantsByName = {
   "job-commits-without-message": {
     what: "job.done lets a transaction commit although another one has deleted the message",
     workload: "queues",
-    in: "Held.done",
+    in: "JobLease.done",
     from: 'throw errorIn(messages.name, "another consumer has taken the message", "conflict")'
   },
   "job-taken-early": {
@@ -46,7 +46,7 @@ export const inJobs: MutantsByName = {
   "postponed-job-lost": {
     what: "the return of a handler deletes the message that it has postponed",
     workload: "queues",
-    in: "Held.postpone",
+    in: "JobLease.postpone",
     from: "this.isDone = true"
   },
   "own-id-dropped": {

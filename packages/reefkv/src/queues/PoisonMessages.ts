@@ -8,7 +8,7 @@ import { msMax } from "../common/duration.ts"
 /** A message runs alone after so many lost leases. One says nothing about the message: processes are killed for many reasons. */
 export const crashesOfSuspect = 2
 
-export class Isolation {
+export class PoisonMessages {
   private readonly clock: Clock
   /** The jobs that run beside each other, and the consumers that are taking messages. */
   private sharing = 0

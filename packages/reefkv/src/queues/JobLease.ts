@@ -48,7 +48,7 @@ export interface Holder {
   readonly failed: (work: string, error: unknown) => void
 }
 
-export class Held {
+export class JobLease {
   private readonly holder: Holder
   private readonly taken: Taken
   private readonly serial: Serial
