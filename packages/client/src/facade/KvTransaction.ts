@@ -6,6 +6,7 @@ import {
   invalidArgument,
   KvError,
   ownTransaction,
+  presumeAbsenceIn,
   type Snapshot,
   type Transaction,
   type TxnClientService,
@@ -69,6 +70,10 @@ class PromisedTransaction implements KvTransaction {
   frozen(): FrozenView {
     const reads = frozenReadsOf(this.txn)
     return { ...snapshotOf(reads), inner: this, isolation: this.isolation, release: reads.release }
+  }
+
+  static presumeAbsence(promised: KvTransaction): boolean {
+    return promised instanceof PromisedTransaction && presumeAbsenceIn(promised.txn)
   }
 
   private get snapshot(): KvSnapshot {
@@ -146,6 +151,9 @@ export interface FrozenView extends KvSnapshot {
 
 /** Reads that see the writes which the transaction has made so far, and no later ones. */
 export const frozenView = (txn: KvTransaction): FrozenView => (txn as PromisedTransaction).frozen()
+
+/** See `presumeAbsenceIn`. */
+export const presumeAbsence = (txn: KvTransaction): boolean => PromisedTransaction.presumeAbsence(txn)
 
 type PromisedLimit = Parameters<KvTransaction["limitCommit"]>[0]
 type Limit = Parameters<Transaction["limitCommit"]>[0]

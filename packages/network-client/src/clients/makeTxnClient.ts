@@ -133,6 +133,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           }
         } else open.unlock()
         known = undefined
+        if (open.isPresuming) continue
         reruns ??= new Reruns(parts, clearLocks, call)
         reruns.onLost(open, conflict)
         if (contention.attempts === attemptsMax) return yield* contention.named(conflict)

@@ -43,7 +43,7 @@ export { type DirectReads, directReads, type HasDirectReads } from "../txn/Direc
 export { type Claim, KeyQueue, type Place } from "../txn/KeyQueue.ts"
 export { onePhaseBytesMax, onePhaseKeysMax } from "../txn/largeOnePhase.ts"
 export { OnFailure } from "../txn/makeCollector.ts"
-export { frozenReadsOf } from "../txn/OpenTransaction.ts"
+export { frozenReadsOf, presumeAbsenceIn } from "../txn/OpenTransaction.ts"
 export { ReadSet, readSetBounds } from "../txn/ReadSet.ts"
 export { ofThisMoment } from "../txn/ReadTimestamp.ts"
 export { recording } from "../txn/RecordedReads.ts"

@@ -14,7 +14,7 @@ import { type Bytes, checkedKey, checkedValue, own, toKey } from "../contract/By
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import type { Isolation, TxnScanOptions } from "../contract/options.ts"
 import { BodyLocks } from "./BodyLocks.ts"
-import { answerDeadlineMs, type Call } from "./Call.ts"
+import { answerDeadlineMs, type Call, isLastAttempt } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { Writing } from "./commands.ts"
 import { DirectReads, directReads, type HasDirectReads } from "./DirectReads.ts"
@@ -44,12 +44,25 @@ type Buffered = Pick<BufferView, "find">
 /** Reads that see the writes which the transaction has made so far, and no later ones. */
 export const frozenReadsOf = (txn: Transaction): Snapshot & { release(): void } => (txn as OpenTransaction).frozen()
 
+/**
+ * Returns true if this run may insert keys instead of reading them first. If a store then refuses its prewrite, it neither waits nor
+ * fails: the function runs again at once, within the same time limit, and gets false.
+ */
+export const presumeAbsenceIn = (txn: Transaction): boolean => {
+  const open = txn as OpenTransaction
+  const { call } = open
+  open.isPresuming = call.contention.attempts === 1 && !isLastAttempt(call) && !call.nesting.isInner && !open.holdsLocks
+  return open.isPresuming
+}
+
 export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   readonly writes = new WriteBuffer()
   readonly nesting: Nesting
   innerKeys: Run["innerKeys"]
   hasInner = false
   isOpen = true
+  /** See `presumeAbsenceIn`. */
+  isPresuming = false
   /** Why the client has given the transaction up while its body was running. */
   abandoned: KvError | undefined
   commitLimits: ReadonlyArray<CommitLimit> = []

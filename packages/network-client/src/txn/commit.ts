@@ -143,6 +143,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
         if (round.answered < txn.mutations.length) continue
         return { commitTs, hasLocks, failure: undefined }
       }
+      if (open.isPresuming) return failed(mustRead())
       const errors: Array<kvrpcpb.KeyError> = []
       for (const one of refused)
         errors.push(...(txn.guards === undefined ? one.errors : yield* lockLate(open, txn, one)))
@@ -303,6 +304,8 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       }
       const isAnswered = Result.isSuccess(result)
       rollBack(isAnswered && !isInDoubt ? [...progress.locked] : mutations)
+      // A store that refuses all writes must not hide that the key exists.
+      if (open.isPresuming && failure.reason === "refused") return mustRead()
       return isAnswered && failure.reason === "conflict" ? failure : yield* notCommitted(failure)
     }
     if (commitTs !== 0n) {
@@ -339,6 +342,8 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   return (open, begun) =>
     open.recorded === undefined && isReefKv(parts.routing) ? commit(open, begun) : open.holding(commit(open, begun))
 }
+
+const mustRead = (): KvError => conflictAt(undefined, "must read the keys that it has presumed absent")
 
 /** For the failed prewrite of a transaction that cannot commit any more. The error of a request does not know that. */
 const notCommitted = (error: KvError): KvError => {

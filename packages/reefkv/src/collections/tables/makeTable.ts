@@ -38,6 +38,7 @@ import { updateRow, upsertRow } from "../writes/changeRow.ts"
 import { createRow } from "../writes/createRow.ts"
 import { encodeRows } from "../writes/encodeRows.ts"
 import { areFinal, finalRows } from "../writes/finalRows.ts"
+import { insertRow } from "../writes/insertRow.ts"
 import { type PutValue, putValue } from "../writes/putValue.ts"
 import type { Body, Mode, RowWriter } from "../writes/RowWriter.ts"
 import { changing, patching } from "../writes/rewriteRow.ts"
@@ -144,7 +145,9 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       const row = { packed, encoded, withBase }
       const [written = row] =
         areFinal(definition, shape) && !withBase ? [] : await finalRows(writer, txn, shape, [row], mode)
-      await putRow(txn, shape, mode, written, ttlMs)
+      await (mode === "insert"
+        ? insertRow(writer, txn, shape, written, ttlMs)
+        : putRow(txn, shape, mode, written, ttlMs))
     }
   const putOne = (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
     try {

@@ -13,6 +13,7 @@ import { lockLastId, nextId, storeLastId } from "../keys/serialIds.ts"
 import { uuidv7 } from "../keys/uuidv7.ts"
 import { updatedValue } from "../rows/handedOut.ts"
 import { areFinal, finalRows } from "./finalRows.ts"
+import { insertRow } from "./insertRow.ts"
 import { type KeyedRow, keyedRow } from "./keyedRow.ts"
 import type { Body, RowWriter } from "./RowWriter.ts"
 import { ttlOf } from "./rowExpiry.ts"
@@ -99,13 +100,13 @@ const insertingSerial =
 const inserting =
   ({ field, ttlMs, writer }: Creation, row: KeyedRow, generated?: string | number): Body<unknown> =>
   async (txn, shape) => {
-    const { definition, putRow } = writer
+    const { definition } = writer
     const { encoded, output } = row
     if (generated !== undefined && fieldOf(output, field) !== generated) {
       const problem = `the schema has changed the generated ${field} from ${shown(generated)} to ${shown(fieldOf(output, field))}`
       throw new CollectionError("invalid-value", problem, { collection: definition.name, field })
     }
     const [final] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], "insert")
-    await putRow(txn, shape, "insert", final ?? row, ttlMs)
+    await insertRow(writer, txn, shape, final ?? row, ttlMs)
     return updatedValue(definition, final?.result ?? encoded, output)
   }

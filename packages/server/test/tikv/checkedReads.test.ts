@@ -1,0 +1,42 @@
+/** The answer to a prewrite must not show whether keys have changed that its client may not read. */
+import { expect, test } from "bun:test"
+import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
+import { kvrpcpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { Clients } from "../../src/access/Clients.ts"
+import { bytes, makeStore, run } from "../support/store.ts"
+
+const { privateKey, publicKey } = makeTokenKeys()
+const rules = { allowedNames: undefined, certificates: undefined, tokenKeys: readTokenKeys(publicKey) }
+const token = signToken(privateKey, { sub: "shop", exp: 1_000, rights: { write: ["shop/"], read: ["prices/"] } })
+
+test.each([
+  ["a readable key", { keys: [bytes("prices/a")] }, 9n],
+  ["a readable range", { ranges: [{ startKey: bytes("prices/a"), endKey: bytes("prices/z") }] }, 9n],
+  ["another key", { keys: [bytes("prices/a"), bytes("bill/a")] }, 0n],
+  ["a wider range", { ranges: [{ startKey: bytes("prices/a"), endKey: bytes("z") }] }, 0n]
+])("the store checks only what the client may read: %s", (_, read, commitTs) =>
+  run(
+    Effect.gen(function* () {
+      const { channel, context } = yield* makeStore({
+        raw: { apiVersion: "V1" },
+        clients: new Clients(
+          () => rules,
+          () => 0
+        )
+      })
+      const key = bytes("shop/a")
+      const request = kvrpcpb.PrewriteRequest.create({
+        context: context(),
+        mutations: [kvrpcpb.Mutation.create({ key, value: key })],
+        primaryLock: key,
+        startVersion: 7n,
+        reads: kvrpcpb.CheckedReads.create({ ...read, readTs: 7n, checkTs: 8n })
+      })
+      const reply = yield* channel.unary(services.Tikv.methods.KvPrewrite, request, {
+        headers: { authorization: `Bearer ${token}` }
+      })
+      expect([reply.errors, reply.onePcCommitTs]).toEqual([[], commitTs])
+    })
+  )
+)
