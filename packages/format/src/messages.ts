@@ -68,16 +68,25 @@ export interface MessageLease {
   readonly endMs: number
   /** The timestamp of the transaction that took the message. */
   readonly taken: bigint
-  /** The job has begun, and no other job runs in its process. */
+  /** The process of the job, as `host:pid`. Packages before 0.6 do not store it. */
+  readonly process?: string
+  /** The job has begun, and no other job of its queue runs in its process. */
   readonly isAlone?: true
   /** The number of its slot, if the consumer has a limit for each group. */
   readonly slot?: number
 }
 
-/** The slot is free from `endMs` on, so a dead process keeps it for its lease only. */
-export interface Slot {
+/**
+ * The lease of a running handler, which can outlast its message. The slot is free from `endMs` on, so a dead process keeps it for its
+ * lease only. Packages before 0.6 store only `serial` and `endMs`.
+ */
+export interface Slot extends Partial<Pick<MessageLease, "process" | "taken">> {
   readonly serial: Serial
   readonly endMs: number
+  /** The id that the program gave the message. */
+  readonly id?: string
+  /** The attempt has ended by a timeout or a stop, but the handler has not returned. */
+  readonly isHung?: true
 }
 
 export interface Place {

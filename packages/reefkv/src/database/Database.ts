@@ -148,6 +148,8 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
 export interface DatabaseOptions {
   readonly backupStatus?: Database["backupStatus"] | undefined
   readonly flushBackup?: Database["flushBackup"] | undefined
+  /** What the leases of jobs call this process. By default it is `host:pid`. */
+  readonly processName?: string
   /** See `Background.isDeferred`. */
   readonly defersWork?: (() => boolean) | undefined
   /** With `restoreIfEmpty`: true if a write would ask another database for the archive. */
@@ -183,6 +185,7 @@ export const makeDatabase = (
     isEmbedded = false,
     isStandby,
     peekTime,
+    processName,
     leaseMs,
     newestNow = () => undefined,
     onEvent,
@@ -320,7 +323,17 @@ export const makeDatabase = (
   }
   const write = transactionIn({ ...store, transaction: isStandby === undefined ? store.transaction : writeAsStandby })
   const queues: Queues = new Queues(
-    { store, shapes, background, isStandby, onEvent, transaction, write, snapshot: () => snapshotOf(store.snapshot()) },
+    {
+      store,
+      shapes,
+      background,
+      isStandby,
+      onEvent,
+      processName,
+      transaction,
+      write,
+      snapshot: () => snapshotOf(store.snapshot())
+    },
     writes
   )
 

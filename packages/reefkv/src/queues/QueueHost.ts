@@ -18,6 +18,7 @@ export interface QueueSnapshot {
 export interface QueueHost {
   readonly store: ByteStore
   readonly shapes: Shapes
+  readonly processName?: string | undefined
   readonly background: Background
   readonly restoreGate: RestoreGate
   readonly isStandby?: (() => boolean) | undefined

@@ -55,10 +55,13 @@ export const without = (message: Message, ...fields: Array<Exclude<keyof Message
 /** Whether the message has a promotion, and may have a slot. */
 const isLinked = ([key, message]: Stored): boolean => hasLane(message) && key[0] === "waiting" && !isInLane(key)
 
-const slotOf = ([key, { group, lease }]: Stored): Array<[QueueKey, Slot]> =>
-  group === undefined || lease?.slot === undefined
-    ? []
-    : [[queueKeys.slot(group, lease.slot), { serial: serialOf(key), endMs: key[1] }]]
+/** The row of the slot that the lease of a message names, if any. */
+export const slotOf = ([key, { group, id, lease }]: Stored): Array<[QueueKey, Slot]> => {
+  if (group === undefined || lease?.slot === undefined) return []
+  const { process, slot, taken } = lease
+  const holder = { serial: serialOf(key), taken, ...(process && { process }), ...(id && { id }) }
+  return [[queueKeys.slot(group, slot), { ...holder, endMs: key[1] }]]
+}
 
 /** A message with a priority or a group as it is stored. A lease that has ended moves into the lane too, so that its taker learns of it. */
 const placed = ([key, message]: Stored, nowMs: number): Stored => {

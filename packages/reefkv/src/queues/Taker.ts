@@ -54,6 +54,7 @@ const lostLease = "its lease has ended while it ran alone: its process has died,
 
 export interface TakerOptions extends Holder {
   readonly shapes: Shapes
+  readonly process: string
   readonly attemptsMax: number
   readonly groupConcurrency: number | undefined
   /** The number of migrations that this program has. */
@@ -238,7 +239,7 @@ export class Taker {
   }
 
   private async lease({ due, endMs, nowMs, rows, timestamp }: Run, chosen: ReadonlyArray<Chosen>): Promise<Leased> {
-    const { attemptsMax, leaseMs, messages } = this.options
+    const { attemptsMax, leaseMs, messages, process } = this.options
     const { events, taken }: Leased = { taken: [], events: [] }
     for (const { slot, stored } of chosen) {
       const [key, before] = stored
@@ -255,7 +256,7 @@ export class Taker {
         }
       }
       if (after.isSuspect) events.push({ type: "job-suspected", ...job, attempt: attemptsOf(after) + 1 })
-      const lease = { endMs: nowMs + leaseMs, taken: timestamp, ...(slot !== undefined && { slot }) }
+      const lease = { endMs: nowMs + leaseMs, taken: timestamp, process, ...(slot !== undefined && { slot }) }
       const message = { ...(hasLane(after) ? without(after, "dueMs", "isPostponed") : after), lease }
       taken.push({ key: queueKeys.waiting(lease.endMs, serialOf(key)), message, endMs, dueMs: dueMsOf(key, before) })
     }

@@ -93,7 +93,8 @@ export const consume = <Input, Output>(
   const changes = new QueueWatch(store, name, clock)
   const failed = (work: string, error: unknown): void => reportFailure(host, `${work} ${name}`, error)
   const holder = { ...limits, messages, clock, store, transaction, failed }
-  const taker = new Taker({ ...holder, processed, shapes, version: migrations.length })
+  const processName = host.processName ?? `${process.getBuiltinModule("node:os").hostname()}:${process.pid}`
+  const taker = new Taker({ ...holder, process: processName, processed, shapes, version: migrations.length })
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
   const acknowledger = new Acknowledger((key) => {

@@ -235,7 +235,14 @@ export class Incarnation implements Running {
     }
     return makeDatabase(
       { ...store, transaction: this.withConflicts(store) },
-      { leaseMs: plan.leaseMs, clock, onEvent, slowMs: options.slowMs, timeoutMs: options.timeoutMs }
+      {
+        leaseMs: plan.leaseMs,
+        clock,
+        onEvent,
+        processName: this.name,
+        slowMs: options.slowMs,
+        timeoutMs: options.timeoutMs
+      }
     )
   }
 
