@@ -30,7 +30,7 @@ const observed = async ({ isInProcess = false } = {}) => {
   }
   const stores = {
     ...part.stores,
-    ...(isInProcess ? {} : { getNow: undefined, scanNow: undefined }),
+    ...(isInProcess ? {} : { readNow: undefined }),
     connected: (id) => observe(part.stores.connected(id))
   }
   const { clients, close } = await openClients(clientsOfPart({ ...part, stores }, { isolation: "serializable" }))

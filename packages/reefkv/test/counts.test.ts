@@ -51,7 +51,7 @@ for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older sto
         return { ...connection, lane: () => lane }
       }
       const connected = (id) => observe(part.stores.connected(id))
-      const stores = { ...part.stores, getNow: undefined, scanNow: undefined, isEmbedded: false, connected }
+      const stores = { ...part.stores, readNow: undefined, isEmbedded: false, connected }
       const clients = isOnTikv() ? world : await world.run(clientsOfPart({ ...part, stores }, {}))
       store = makeKv({ raw: clients.raw, txn: clients.txn }, async () => {})
       const every = (value, next, { method }) => {

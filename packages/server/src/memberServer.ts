@@ -62,6 +62,8 @@ export interface MemberServerService extends PdServer {
   readonly isRemovedWith?: (storeId: number) => boolean
   /** True while the directory is at a new address, and may still prove to be a copy. */
   readonly isMoving?: () => boolean
+  /** The allocator of timestamps, while this member leads under a lease. It is for use within the same call. */
+  readonly localTso?: () => Served["tso"] | undefined
 }
 
 export class MemberServer extends Context.Service<MemberServer, MemberServerService>()("@reefkv/server/MemberServer") {}
@@ -101,7 +103,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
         (exit) => (Exit.hasInterrupts(exit) ? Effect.succeed(json("the scheduler's leader has changed", 503)) : exit)
       )
     const bindings = [...handlers.bindings, ...etcdMemberBindings(port, peers, scheme, () => scheduler.etcd.revision())]
-    return { bindings: new Map(bindings.map((binding) => [binding.path, binding])), http }
+    return { bindings: new Map(bindings.map((binding) => [binding.path, binding])), http, tso: scheduler }
   })
 
   const peers = yield* makePeers
@@ -141,6 +143,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
     isLed: Effect.asVoid(leaderOf(member)),
     isRemovedWith: member.isRemovedWith,
     isMoving: member.isMoving,
+    localTso: () => member.now()?.served.tso,
     retire: handOver(member, peers)
   }
 })

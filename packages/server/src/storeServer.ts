@@ -42,10 +42,11 @@ import {
   type StoreFiles
 } from "@reefkv/engine"
 import { type ListenError, makeGrpcServer, makeHealth, Security } from "@reefkv/grpc"
+import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { makeStoreTime } from "@reefkv/scheduler"
 import { Notices } from "@reefkv/scheduler/internal"
 import { assembleStore, type StorageSettings } from "@reefkv/storage"
-import { type ApiVersion, type ClusterId, metapb } from "@reefkv/wire"
+import { type ApiVersion, type ClusterId, composeTimestamp, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope, type Tracer } from "effect"
 import { guardBindings, refusalOfCall } from "./access/guardBindings.ts"
 import { PortAccess } from "./access/PortAccess.ts"
@@ -93,6 +94,8 @@ export interface StoreServerOptions {
   readonly labels?: ReadonlyArray<metapb.StoreLabel>
   /** The address of the node that runs the store. An empty store replaces that node's previous store. */
   readonly nodeAddress?: string | undefined
+  /** That of the node's member. While it leads, a client's first read needs no request for its timestamp. */
+  readonly localTso?: (() => Pick<SchedulerServiceShape, "tsoUnsafe"> | undefined) | undefined
   /** Default: permanent. */
   readonly tenure?: metapb.Tenure | undefined
   /** The version of the program, for operators. It has no effect. */
@@ -245,6 +248,10 @@ const makeStoreServer = Effect.fnUntraced(function* (
     apiVersion,
     aloneAfterMs,
     storage: options.storage,
+    timestampNow: () => {
+      const ts = options.localTso?.()?.tsoUnsafe(1)
+      return ts && composeTimestamp(ts.physical, ts.logical)
+    },
     time: Effect.tap(makeStoreTime(engine, scheduler.timestamp), (storeMs) =>
       Effect.sync(() => access.clients?.time.use(storeMs))
     ),
@@ -267,6 +274,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
     storage,
     clocks,
     nowMs,
+    takesTimestamps: () => options.localTso?.() !== undefined,
     limits: defaultTikvLimits,
     forwardTargets: yield* makeForwardTargets(() => addresses.last.values()),
     traces: options.tracer && new RequestTraces(options.tracer, clocks, nowMs)

@@ -3,7 +3,6 @@
  *
  *   run        a command by its value: unary calls, tests, the embedded store
  *   runBatched a member of a BatchCommands frame
- *   newestNow  a read of one key within the call (txn/newestNow.ts): the embedded store
  *   openFeed   a client's stream of changes (feed/ChangeFeed.ts)
  */
 import type { WriteTrace } from "@reefkv/core"
@@ -23,7 +22,6 @@ import { endExpired } from "./locks/endExpired.ts"
 import { keepingCommits } from "./locks/keepingCommits.ts"
 import type { Fork } from "./region/SlicedReads.ts"
 import type { StorageConfig } from "./StorageConfig.ts"
-import type { NewestNow } from "./txn/newestNow.ts"
 
 /** Takes the one reply to a request. Must not throw. */
 export type Done<Response> = (response: Response) => void
@@ -59,7 +57,6 @@ export interface Storage {
     done: Done<BatchReply>,
     replyInstead?: ReplyInstead
   ) => boolean
-  readonly newestNow: (user: Uint8Array) => NewestNow | undefined
   readonly openFeed: (output: FeedOutput) => FeedInput
   readonly stats: Runner["stats"]
   readonly waits: Runner["waits"]
@@ -106,7 +103,6 @@ export const makeStorage = Effect.fnUntraced(function* (
       run?.(request, deadlineMs, done, replyInstead)
       return run !== undefined
     },
-    newestNow: (user) => runner.newestNow(user),
     openFeed: (output) => runner.feed.open(output),
     stats: () => runner.stats(),
     waits: () => runner.waits(),

@@ -45,6 +45,8 @@ export interface StoreParts<Links extends TransportService> {
   readonly deadlocks?: Effect.Effect<DeadlockDetector, never, Scope.Scope>
   /** For resolved timestamps and old locks. A store that is alone needs none. */
   readonly others?: OtherStores
+  /** As in RunnerParts. */
+  readonly timestampNow?: (() => bigint | undefined) | undefined
   readonly steps?: TransactionStepSink
   /** Default: those of Effect's Clock. */
   readonly clocks?: StorageClocks
@@ -80,6 +82,7 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
     config: { ...defaultStorageConfig, ...parts.storage, apiVersion, keyMaxBytes, valueMaxBytes },
     clocks,
     router,
+    timestampNow: parts.timestampNow,
     engine: yield* Engine,
     scheduler: yield* SchedulerClient,
     ...(parts.deadlocks && { deadlocks: yield* parts.deadlocks }),

@@ -1,5 +1,7 @@
 /** Reads without a timestamp and without waiting, for programs that have the store in their process. */
 import { expect, test } from "bun:test"
+import { kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { kvRead } from "../src/txn/read.ts"
 import { makeTxnWorld } from "./support/txns.ts"
 import { bytes, text } from "./support/world.ts"
 
@@ -9,9 +11,16 @@ const makeNewestWorld = async () => {
   const world = await makeTxnWorld()
   /** "none" if there is no value, "later" if the read has to wait. */
   const newest = (key: string): string => {
-    const found = world.storage.newestNow(bytes(key))
-    if (found === undefined) return "later"
-    return found.value === undefined ? "none" : text(found.value)
+    let found = "no answer"
+    world.storage.run(
+      kvRead,
+      kvrpcpb.ReadRequest.create({ keys: [bytes(key)], version: TIMESTAMP_MAX }),
+      0,
+      ({ absent, values }) => {
+        found = values.length === 0 ? "later" : absent.length > 0 ? "none" : text(values[0])
+      }
+    )
+    return found
   }
   return { ...world, newest }
 }

@@ -71,6 +71,8 @@ export const bigintFields: ReadonlySet<string> = new Set([
   "kvrpcpb.Context.committed_locks",
   "kvrpcpb.GetRequest.version",
   "kvrpcpb.ScanRequest.version",
+  "kvrpcpb.ReadRequest.version",
+  "kvrpcpb.ReadResponse.version",
   "kvrpcpb.BatchGetRequest.version",
   "kvrpcpb.BufferBatchGetRequest.version",
   "kvrpcpb.PrepareFlashbackToVersionRequest.version",

@@ -31,10 +31,10 @@ export const replyBytes = (given: object): number => {
   const pairs = reply.pairs ?? reply.kvs
   if (pairs !== undefined) for (const pair of pairs) bytes += pairBytes(pair)
   if (reply.locks !== undefined) for (const lock of reply.locks) bytes += lockBytes(lock)
+  if (reply.values !== undefined) for (const value of reply.values) bytes += value.length
   if (reply.errors === undefined) return bytes
   for (const error of reply.errors) bytes += errorBytes(error)
   // The reply to a pessimistic lock request can have values.
-  if (reply.values !== undefined) for (const value of reply.values) bytes += value.length
   if (reply.results !== undefined) for (const { value } of reply.results) bytes += value.length
   return bytes
 }

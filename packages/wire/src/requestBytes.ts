@@ -10,6 +10,7 @@ interface AnyRequest {
   readonly primaryLock?: Uint8Array
   readonly primaryKey?: Uint8Array
   readonly secondaries?: ReadonlyArray<Uint8Array>
+  readonly rowPrefix?: Uint8Array
   readonly startKey?: Uint8Array
   readonly endKey?: Uint8Array
   readonly ranges?: ReadonlyArray<Partial<KeyRange> | { readonly start: Uint8Array }>
@@ -26,7 +27,8 @@ const elementBytes = 8
 export const requestBytes = (request: AnyRequest): number => {
   // The most frequent requests have one key.
   if (request.key !== undefined) return smallBytes + request.key.length + (request.value?.length ?? 0)
-  let bytes = smallBytes + ((request.primaryLock ?? request.primaryKey)?.length ?? 0) + boundsBytes(request)
+  let bytes =
+    smallBytes + ((request.primaryLock ?? request.primaryKey ?? request.rowPrefix)?.length ?? 0) + boundsBytes(request)
   const pairs = request.pairs ?? request.mutations
   if (pairs !== undefined) for (const { key, value } of pairs) bytes += elementBytes + key.length + value.length
   const keys = request.keys ?? request.secondaries

@@ -5,11 +5,11 @@
 export const StoreFeature = {
   /** The command KvRead. */
   read: 1,
-  /** Conditions in a prewrite. */
-  conditions: 2
+  /** The scheduler's leader is in the store's process at present, so KvRead can take its timestamp there. */
+  timestamp: 2
 } as const
 
-/** Those of this release. */
-export const STORE_FEATURES: number = StoreFeature.read | StoreFeature.conditions
+/** All of them. */
+export const STORE_FEATURES: number = StoreFeature.read | StoreFeature.timestamp
 
 export const hasFeature = (features: number | undefined, feature: number): boolean => ((features ?? 0) & feature) !== 0

@@ -1,15 +1,22 @@
 /** `DirectReads` with promises instead of Effects. */
-import { type DirectReads, directReads, type HasDirectReads } from "@reefkv/network-client/internal"
+import {
+  type DirectReads,
+  directReads,
+  type HasDirectReads,
+  type LookedUp,
+  type Lookup
+} from "@reefkv/network-client/internal"
 import type { Effect } from "effect"
 import type { KvSnapshot } from "./ByteStore.ts"
-import { run } from "./idle.ts"
+import { hold, run } from "./idle.ts"
 
 type Promised<Read extends "count" | "peekKeys"> = (
   ...args: Parameters<DirectReads[Read]>
 ) => Promise<Effect.Success<ReturnType<DirectReads[Read]>>>
 
 export interface KvDirectReads
-  extends Pick<DirectReads, "getManyNow" | "mayHaveLocked" | "mayScanNow" | "relyOn" | "scanNow" | "timestampNow"> {
+  extends Pick<DirectReads, "lookUpNow" | "mayScanNow" | "mayHaveLocked" | "relyOn" | "timestampNow"> {
+  readonly lookUpLater: (lookup: Lookup) => Promise<LookedUp | undefined> | undefined
   readonly count: Promised<"count">
   readonly peekKeys: Promised<"peekKeys">
 }
@@ -36,8 +43,11 @@ const promised = (direct: DirectReads): KvDirectReads => ({
   mayHaveLocked: (range) => direct.mayHaveLocked(range),
   mayScanNow: (range) => direct.mayScanNow(range),
   timestampNow: () => direct.timestampNow(),
-  getManyNow: (keys) => direct.getManyNow(keys),
-  scanNow: (range, limit, reverse) => direct.scanNow(range, limit, reverse),
+  lookUpNow: (lookup) => direct.lookUpNow(lookup),
+  lookUpLater: (lookup) => {
+    const send = direct.lookUpLater(lookup)
+    return send && hold(new Promise(send))
+  },
   relyOn: (name, absence) => direct.relyOn(name, absence),
   count: (range, limit, reverse) => run(direct.count(range, limit, reverse)),
   peekKeys: (range, limit) => run(direct.peekKeys(range, limit))

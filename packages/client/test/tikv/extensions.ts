@@ -14,7 +14,9 @@ export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
   "pdpb.StoreHeartbeatResponse": ["token_time_ms"],
   "pdpb.StoreStats": ["run", "health", "cpu"],
   "pdpb.TsoResponse": ["lead_ms"],
-  "tikvpb.BatchCommandsResponse": ["features"]
+  "tikvpb.BatchCommandsResponse": ["features"],
+  "tikvpb.BatchCommandsRequest.Request": ["Read"],
+  "tikvpb.BatchCommandsResponse.Response": ["Read"]
 }
 
 /** By enum. */
@@ -27,7 +29,8 @@ export const ownMethods: ReadonlyArray<string> = [
   "/pdpb.PD/RaiseTimestamps",
   "/pdpb.PD/UpdateBackupState",
   "/recoverypb.Recovery/CreateRegion",
-  "/recoverypb.Recovery/KeepReplica"
+  "/recoverypb.Recovery/KeepReplica",
+  "/tikvpb.Tikv/KvRead"
 ]
 
 /** All other metadata is forbidden. Those of TiKV and PD: tikv `src/server/proxy.rs`, pd `pkg/utils/grpcutil/grpcutil.go`. */

@@ -152,6 +152,7 @@ const start = Effect.fnUntraced(function* (
       cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs,
       trustsTimestamps: true
     },
+    timestampNow: scheduler.timestampUnsafe,
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),

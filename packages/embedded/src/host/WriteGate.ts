@@ -100,7 +100,6 @@ export class WriteGate {
       ...{ checkLeader, cleaned, config, expiredKeysDeleted, safeTs, stats, waits },
       run: (command, request, deadlineMs, done, trace) => current().run(command, request, deadlineMs, done, trace),
       runBatched: (request, deadlineMs, done, instead) => current().runBatched(request, deadlineMs, done, instead),
-      newestNow: (key) => current().newestNow(key),
       openFeed: (output) => current().openFeed(output)
     }
   }

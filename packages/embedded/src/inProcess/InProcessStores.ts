@@ -4,8 +4,9 @@
  */
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import type { OpenFeed, StoreCall, StoreConnection, Stores } from "@reefkv/network-client/internal"
-import { type Command, type CommandRequest, commandOf, type Storage } from "@reefkv/storage"
-import { type StoreId, services } from "@reefkv/wire"
+import { commandOf, type Storage } from "@reefkv/storage"
+import { kvRead } from "@reefkv/storage/internal"
+import type { kvrpcpb, StoreId } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Damage } from "./Damage.ts"
 import { InProcessLane, noDeadline } from "./InProcessLane.ts"
@@ -20,9 +21,6 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
     feed: inProcessFeed(storage),
     lane: () => lane
   }
-  const getNow = readNow(storage, commandOf(services.Tikv.methods.KvGet))
-  const scanNow = readNow(storage, commandOf(services.Tikv.methods.KvScan))
-  const batchGetNow = readNow(storage, commandOf(services.Tikv.methods.KvBatchGet))
   const find = (id: StoreId): StoreConnection | undefined => (id === storeId ? connection : undefined)
   return {
     connected: (id) => (damage.ofStore() === undefined ? find(id) : undefined),
@@ -30,31 +28,20 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
       const error = damage.ofStore()
       done(error === undefined ? Result.succeed(find(id)) : Result.fail(error))
     },
-    getNow: (request) => (damage.ofStore() === undefined ? getNow(request) : undefined),
-    scanNow: (request) => (damage.ofStore() === undefined ? scanNow(request) : undefined),
-    batchGetNow: (request) => (damage.ofStore() === undefined ? batchGetNow(request) : undefined),
-    newestNow: (key) => (damage.ofStore() === undefined ? storage.newestNow(key) : undefined),
+    readNow: (request) => {
+      let response: kvrpcpb.ReadResponse | undefined
+      if (damage.ofStore() !== undefined) return undefined
+      // Only the gate of a durable backup answers later. That answer is dropped.
+      storage.run(kvRead, request, noDeadline, (answer) => {
+        response = answer
+      })
+      return response
+    },
     suspect: () => {},
     answersAll: true,
     isEmbedded: true,
     // Waiting requests are counted by the store itself.
     stats: () => ({ openRequests: 0, lookUps: 0 })
-  }
-}
-
-/** With a lease the leader answers within the call, unless the read is long or has to wait for a commit. */
-const readNow = <Request extends CommandRequest, Response>(
-  storage: Storage,
-  command: Command<Request, Response> | undefined
-) => {
-  if (command === undefined) throw new Error("no storage command serves this read")
-  return (request: Request): Response | undefined => {
-    let response: Response | undefined
-    // An answer that comes later is dropped.
-    storage.run(command, request, noDeadline, (answer) => {
-      response = answer
-    })
-    return response
   }
 }
 

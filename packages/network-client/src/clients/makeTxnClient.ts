@@ -5,7 +5,7 @@
  *    ▲  └─────┴─▶ conflict ─▶ remove the locks, wait for a turn at the key (Reruns.ts) ───┐
  *    └────────────────────────────────────────────────────────────────────────────────────┘
  */
-import { makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
+import { makeAllKeyspacesCodec, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Cause, Effect, Exit, Random, type Scope } from "effect"
 import { ifServed } from "../backup/blocks.ts"
 import { countOf, isolationOf, keyItems, signalOf, timeoutOf } from "../contract/arguments.ts"
@@ -17,11 +17,13 @@ import type { Call } from "../txn/Call.ts"
 import { Contention } from "../txn/Contention.ts"
 import { makeCheckGiven } from "../txn/checkGiven.ts"
 import { makeClearLocks } from "../txn/clearLocks.ts"
+import { plainRead } from "../txn/commands.ts"
 import { makeCommit } from "../txn/commit.ts"
 import { type Begun, commitAtOnce } from "../txn/commitAtOnce.ts"
 import { staleView } from "../txn/commitConditions.ts"
 import { DirectReads, directReads } from "../txn/DirectReads.ts"
 import { HistoryStart } from "../txn/HistoryStart.ts"
+import { lookUpNow } from "../txn/Lookup.ts"
 import { makeCollector } from "../txn/makeCollector.ts"
 import { Nesting } from "../txn/Nesting.ts"
 import { OpenTransaction } from "../txn/OpenTransaction.ts"
@@ -199,6 +201,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     throw error instanceof Thrown ? error.error : error
   }
 
+  const newest = plainRead(TIMESTAMP_MAX)
   const leadMs = Effect.suspend(() => routing.pd.leadMs(runner.nowMs() + settings.timeoutMs))
 
   return {
@@ -248,7 +251,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     },
     newestNow: (key) => {
       runner.check()
-      return routing.stores.newestNow?.(routing.codec.encodeKey(key))
+      const values = lookUpNow(routing, { keys: [key] }, newest)?.values
+      return values?.length === 1 ? { value: values[0] } : undefined
     },
     readBlock: (range, timestamp, since) =>
       runner.started(() => {

@@ -14,7 +14,6 @@ import { type kvrpcpb, metapb, type StoreId } from "@reefkv/wire"
 import { Clock, Effect, Exit, type Fiber, Result, Scope, Semaphore } from "effect"
 import type { ClientStats } from "../contract/ClientStats.ts"
 import type { KvError } from "../contract/KvError.ts"
-import type { FoundNow } from "../contract/options.ts"
 import { isReefKv } from "../contract/Servers.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import { afterInput } from "../time/afterInput.ts"
@@ -67,13 +66,8 @@ export interface Stores {
   readonly answersAll?: boolean
   /** The store runs on the thread of a program: this one, or the owner of a shared directory. */
   readonly isEmbedded?: boolean
-  /** Only of a store in this process. Undefined: the store cannot answer now, so the request must be sent. */
-  readonly getNow?: (request: kvrpcpb.GetRequest) => kvrpcpb.GetResponse | undefined
-  /** The same for a scan. Absent while the store is in another process. */
-  readonly scanNow?: ((request: kvrpcpb.ScanRequest) => kvrpcpb.ScanResponse | undefined) | undefined
-  readonly batchGetNow?: (request: kvrpcpb.BatchGetRequest) => kvrpcpb.BatchGetResponse | undefined
-  /** The same for the newest value of a key, in the form of requests. The value must not be changed. */
-  readonly newestNow?: (requestKey: Uint8Array) => FoundNow | undefined
+  /** KvRead within the call. It is absent while the store is in another process, and returns undefined if the answer has to wait. */
+  readonly readNow?: ((request: kvrpcpb.ReadRequest) => kvrpcpb.ReadResponse | undefined) | undefined
 }
 
 type Waiting = Array<(resolved: Resolved) => void>

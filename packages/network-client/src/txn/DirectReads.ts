@@ -1,14 +1,16 @@
 /**
- * The reads of a snapshot, or of a transaction's frozen view, that only ReefKV's own packages use: counts, and small reads of a store in
- * this process without a fiber. Keys and ranges are not checked or copied.
+ * The reads of a snapshot, or of a transaction's frozen view, that only ReefKV's own packages use: counts, and lookups
+ * (Lookup.ts). Keys and ranges are not checked or copied.
  */
+
+import { prefixEnd } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Runner } from "../routing/Runner.ts"
 import { restOf } from "../scan/pages.ts"
-import type { ScanPage } from "../scan/ReadAhead.ts"
+import { firstKeyOf, type LookedUp, type Lookup } from "./Lookup.ts"
 import type { Absence } from "./ReadSet.ts"
 import type { Counted, PeekedKeys, SnapshotReads } from "./SnapshotReads.ts"
 import type { BufferView } from "./WriteBuffer.ts"
@@ -21,7 +23,6 @@ export interface HasDirectReads {
 
 const everywhere: Range = { start: new Uint8Array(), end: new Uint8Array() }
 
-/** Each method with `Now` returns undefined if it cannot answer within the call, and bytes that must not be changed. */
 export class DirectReads {
   private readonly runner: Runner
   private readonly reads: (readable?: Uint8Array) => SnapshotReads
@@ -43,22 +44,24 @@ export class DirectReads {
     return this.open().timestampNow()
   }
 
-  getManyNow(keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> | undefined {
-    const { writes } = this
-    const reads = this.open()
-    return writes !== undefined && keys.some((key) => writes.find(key)) ? undefined : reads.batchGetNow(keys)
-  }
-
-  /** False if `scanNow` would not answer for any page of the range. */
+  /** False if `lookUpNow` would not answer for any page of the range. */
   mayScanNow(range: Range): boolean {
     return this.open().isInProcess && this.writes?.mayHave(range) !== true
   }
 
-  /** One page, which ends with its region. `limit` is 1 or more. */
-  scanNow(range: Range, limit: number, reverse: boolean): ScanPage | undefined {
+  /** For a store in this process. Undefined: use the ordinary reads. */
+  lookUpNow(asked: Lookup): LookedUp | undefined {
     const reads = this.open()
-    if (nonEmpty(range.start, range.end) === undefined) return { entries: [], rest: undefined }
-    return this.writes?.mayHave(range) === true ? undefined : reads.scanNow(range, limit, reverse)
+    const lookup = reads.isInProcess ? this.unwritten(asked) : undefined
+    return lookup && reads.lookUpNow(lookup)
+  }
+
+  /** The same for a store in another process. Undefined if it has not announced KvRead; otherwise the function that sends it. */
+  lookUpLater(
+    asked: Lookup
+  ): ((done: (found: LookedUp | undefined) => void, onFail: (error: KvError) => void) => void) | undefined {
+    const lookup = this.open().maySend(asked) ? this.unwritten(asked) : undefined
+    return lookup && ((done, onFail) => this.reads(firstKeyOf(lookup)).send(lookup, done, onFail))
   }
 
   /** With a limit, `rest` is the range without the counted keys: the way to skip entries without reading them. */
@@ -93,6 +96,17 @@ export class DirectReads {
   /** A serializable transaction commits only if the absence holds at its commit timestamp. Equal names stand for equal absences. */
   relyOn(name: string, absence: Absence): void {
     this.open().relyOn(name, absence)
+  }
+
+  /** What the store can answer of a lookup. It does not know the writes of the transaction. */
+  private unwritten(lookup: Lookup): Lookup | undefined {
+    const { writes } = this
+    const { keys, page, rowPrefix } = lookup
+    if (page !== undefined && nonEmpty(page.range.start, page.range.end) === undefined) return undefined
+    if (writes === undefined) return lookup
+    if (keys.some((key) => writes.find(key)) || (page !== undefined && writes.mayHave(page.range))) return undefined
+    const rows = rowPrefix && { start: rowPrefix, end: prefixEnd(rowPrefix) }
+    return rows !== undefined && (writes.mayHave(rows) || writes.mayHaveLocked(rows)) ? { keys, page } : lookup
   }
 
   private open(): SnapshotReads {

@@ -8,6 +8,8 @@ import { isReefKv } from "../contract/Servers.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 export class ReadTimestamp {
+  /** Any new timestamp will do, so a store may take it with the first read. */
+  readonly mayComeFromStore: boolean = true
   protected readonly parts: TxnParts
   protected readonly deadlineMs: () => number
   private ts: bigint | undefined
@@ -64,6 +66,7 @@ export const ofThisMoment = Symbol("of this moment")
 
 /** The timestamp of such a snapshot. A failure is final, because a later timestamp would show later writes. */
 export class MomentTimestamp extends ReadTimestamp {
+  override readonly mayComeFromStore = false
   private failure: KvError | undefined
 
   override get take(): Effect.Effect<bigint, KvError> {
@@ -90,6 +93,7 @@ export class MomentTimestamp extends ReadTimestamp {
 
 /** A timestamp that a program has passed in. No read uses it before `check` has succeeded. */
 export class GivenTimestamp extends ReadTimestamp {
+  override readonly mayComeFromStore = false
   private readonly given: bigint
   private readonly check: () => Effect.Effect<void, KvError>
 

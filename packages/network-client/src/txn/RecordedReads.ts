@@ -1,10 +1,10 @@
 /** Reads at one timestamp that add each result to a read set, before the caller gets it. */
-import { mapKey, nextKey } from "@reefkv/wire"
+import { concatBytes, mapKey, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import type { KeyItem, Range } from "../contract/keys.ts"
-import type { FoundNow, SnapshotOptions } from "../contract/options.ts"
-import type { ScanPage } from "../scan/ReadAhead.ts"
+import type { KeyItem } from "../contract/keys.ts"
+import type { SnapshotOptions } from "../contract/options.ts"
+import type { LookedUp, Lookup } from "./Lookup.ts"
 import type { Absence, CountRead, ReadSet } from "./ReadSet.ts"
 import { type ScannedPage, SnapshotReads } from "./SnapshotReads.ts"
 import { hasEnded } from "./TxnParts.ts"
@@ -61,12 +61,6 @@ export class RecordedReads extends SnapshotReads {
     )
   }
 
-  override getNow(key: Uint8Array): FoundNow | undefined {
-    const found = super.getNow(key)
-    if (found !== undefined) this.readSet.addKey(key, found.value)
-    return found
-  }
-
   override async getAsync(key: Uint8Array): Promise<Uint8Array | undefined> {
     this.openReads++
     try {
@@ -87,14 +81,35 @@ export class RecordedReads extends SnapshotReads {
     )
   }
 
-  override batchGetNow(keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> | undefined {
-    const values = super.batchGetNow(keys)
-    if (values !== undefined) for (const [i, key] of keys.entries()) this.readSet.addKey(key, values[i])
-    return values
+  override lookUpNow(lookup: Lookup): LookedUp | undefined {
+    return this.isClosed ? undefined : super.lookUpNow(lookup)
   }
 
-  override scanNow(range: Range, limit: number, reverse: boolean): ScanPage | undefined {
-    return this.isClosed ? undefined : super.scanNow(range, limit, reverse)
+  override maySend(lookup: Lookup): boolean {
+    return !this.isClosed && super.maySend(lookup)
+  }
+
+  override send(lookup: Lookup, done: (found: LookedUp | undefined) => void, onFail: (error: KvError) => void): void {
+    const ending =
+      <A>(use: (result: A) => void) =>
+      (result: A): void => {
+        use(result)
+        this.endRead()
+      }
+    this.openReads++
+    super.send(lookup, ending(done), ending(onFail))
+  }
+
+  protected override accept(lookup: Lookup, answer: LookedUp | undefined): LookedUp | undefined {
+    const found = super.accept(lookup, answer)
+    if (found === undefined) return undefined
+    const { keys, page, rowPrefix } = lookup
+    const { entries, values } = found
+    for (let i = 0; i < values.length; i++) {
+      const key = keys[i] ?? concatBytes(rowPrefix!, page === undefined ? values[0]! : entries[i - keys.length]![1])
+      this.readSet.addKey(key, values[i])
+    }
+    return found
   }
 
   override relyOn(name: string, absence: Absence): void {

@@ -1,31 +1,22 @@
 /** Reads at one timestamp, for snapshots and for transactions. */
 
-import { equalBytes, type kvrpcpb, mapKey, printable } from "@reefkv/wire"
+import { type kvrpcpb, mapKey, printable } from "@reefkv/wire"
+import { StoreFeature } from "@reefkv/wire/internal"
 import { Effect, Option, Scope, Stream } from "effect"
 import { type Block, type BlockSince, blockCommand, blockOf } from "../backup/blocks.ts"
 import { limitOf, rangeOf } from "../contract/arguments.ts"
 import { own } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
-import { endsWithin, type KeyItem, type Range } from "../contract/keys.ts"
+import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../contract/options.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
-import { type CachedRegion, holds } from "../routing/RegionCache.ts"
 import { firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
-import {
-  batchGetCommand,
-  batchGetRequest,
-  getCommand,
-  getRequest,
-  type ReadPoint,
-  reading,
-  scanCommand,
-  scanRequest,
-  type TxnPageOptions
-} from "./commands.ts"
+import { batchGetCommand, getCommand, type ReadPoint, reading, scanCommand, type TxnPageOptions } from "./commands.ts"
 import { type Hold, someKey } from "./Holds.ts"
+import { firstKeyOf, type LookedUp, type Lookup, lookedUpIn, lookUpNow, lookupCommand } from "./Lookup.ts"
 import type { Absence, CountRead } from "./ReadSet.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
@@ -126,97 +117,71 @@ export class SnapshotReads {
     )
   }
 
-  /**
-   * As `get`, without waiting. Undefined: the store is not in this process, does not know the region yet, or cannot
-   * answer now. Then `get` finds out why.
-   */
+  /** As `get`, without waiting. Undefined: the store is not in this process, or cannot answer now. Then `get` finds out why. */
   getNow(key: Uint8Array): FoundNow | undefined {
-    const { cache, codec, stores } = this.parts.routing
-    const region = stores.getNow && cache.locate(key)
-    if (region === undefined) return undefined
-    const at = this.pointNow()
-    if (at === undefined) return undefined
-    const reply = stores.getNow?.(getRequest(codec, key, at, region))
-    if (reply === undefined || reply.regionError !== undefined || reply.error !== undefined) return undefined
-    return reply.notFound ? absent : { value: own(reply.value) }
+    const values = this.lookUpNow({ keys: [key] })?.values
+    if (values?.length !== 1) return undefined
+    return values[0] === undefined ? absent : { value: own(values[0]) }
   }
 
-  /** As `batchGet`, like `getNow`. The values must not be changed, because the store may keep them. */
-  batchGetNow(keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> | undefined {
-    const { cache, codec, stores } = this.parts.routing
-    const at = stores.scanNow && this.pointNow()
-    if (at === undefined) return undefined
-    const byRegion = new Map<CachedRegion, Array<KeyItem & { readonly place: number }>>()
-    let region: CachedRegion | undefined
-    for (const [place, key] of keys.entries()) {
-      if (region === undefined || !holds(region, key)) region = cache.locate(key)
-      if (region === undefined) return undefined
-      if (byRegion.get(region)?.push({ key, place }) === undefined) byRegion.set(region, [{ key, place }])
-    }
-    const values = keys.map((): Uint8Array | undefined => undefined)
-    for (const [one, items] of byRegion) {
-      const request = batchGetRequest(codec, items, at, one)
-      const reply = stores.batchGetNow?.(request)
-      if (!isPlain(reply)) return undefined
-      // Our stores answer in the order of the request, and leave out absent keys.
-      let next = 0
-      for (const [i, key] of request.keys.entries()) {
-        const pair = reply.pairs[next]
-        if (pair === undefined || (pair.key !== key && !equalBytes(pair.key, key))) continue
-        values[items[i]!.place] = pair.value
-        next++
-      }
-    }
-    return values
+  /** KvRead within the call, like `getNow`. */
+  lookUpNow(lookup: Lookup): LookedUp | undefined {
+    const ts = this.isInProcess ? this.timestampNow() : undefined
+    return ts === undefined ? undefined : this.accept(lookup, lookUpNow(this.parts.routing, lookup, this.pointAt(ts)))
   }
 
-  /** One page of a scan, like `batchGetNow`. The range must not be empty. In reverse it must lie in one region. */
-  scanNow(range: Range, limit: number, reverse: boolean): ScanPage | undefined {
-    const { cache, codec, stores } = this.parts.routing
-    const region = stores.scanNow && cache.locate(range.start)
-    const at = region !== undefined && (!reverse || endsWithin(range, region)) ? this.pointNow() : undefined
-    if (region === undefined || at === undefined) return undefined
-    const reply = stores.scanNow?.(scanRequest(codec, range, at, { keysOnly: false, limit, reverse }, region))
-    if (!isPlain(reply)) return undefined
+  /** Whether the store of the lookup is in another process, and has announced KvRead. */
+  maySend(lookup: Lookup): boolean {
+    return (
+      !this.isInProcess &&
+      !this.isReplicaRead &&
+      this.parts.routing.runner.offers(firstKeyOf(lookup), StoreFeature.read)
+    )
+  }
+
+  /** KvRead as a request. If it is the first read and the store can take a timestamp, that becomes the snapshot's. */
+  send(lookup: Lookup, done: (found: LookedUp | undefined) => void, onFail: (error: KvError) => void): void {
+    const { codec, runner } = this.parts.routing
+    const send = (): void =>
+      runner.send(lookupCommand(codec, lookup, this.pointAt(this.ts.known ?? 0n)), this.deadlineMs(), {
+        onReply: ({ value }, region) => done(this.accept(lookup, lookedUpIn(codec, lookup, value, region))),
+        onFail
+      })
+    if (
+      this.ts.known !== undefined ||
+      (this.ts.mayComeFromStore && runner.offers(firstKeyOf(lookup), StoreFeature.timestamp))
+    )
+      send()
+    else this.ts.takeAtOnce(send, () => done(undefined))
+  }
+
+  /** Undefined if another read has set a different timestamp in the meantime. */
+  protected accept({ page }: Lookup, found: LookedUp | undefined): LookedUp | undefined {
+    if (found === undefined || this.ts.set(found.ts) !== found.ts) return undefined
+    if (page === undefined) return found
+    const { limit, range, reverse } = page
+    const { entries, rest } = found
     this.scanned = range.start
-    const entries = reply.pairs.map(({ key, value }): Entry => [codec.decodeKey(key), value])
-    const lastKey = entries[limit - 1]?.[0]
-    const rest = restOf(range, region, lastKey, reverse)
-    const covered = readOf(range, rest, reverse)
     this.onPage?.({
-      range: covered,
+      range: readOf(range, rest, reverse),
       entries,
-      lastKey,
+      lastKey: entries[limit - 1]?.[0],
       scanStart: range.start,
       reverse,
       keysOnly: false,
       writes: undefined
     })
-    return { entries, rest }
+    return found
   }
 
   get isInProcess(): boolean {
-    return this.parts.routing.stores.scanNow !== undefined
+    return this.parts.routing.stores.readNow !== undefined
   }
 
   /** The timestamp, if it is known or the scheduler is in this process. */
   timestampNow(): bigint | undefined {
     if (this.ts.known === undefined && this.isInProcess) this.ts.takeAtOnce(nothing, nothing)
     return this.ts.known
-  }
-
-  private pointNow(): ReadPoint | undefined {
-    if (this.ts.known === undefined) this.ts.takeAtOnce(nothing, nothing)
-    const ts = this.ts.known
-    if (ts === undefined) return undefined
-    return {
-      ts,
-      ignored: this.ignored,
-      committed: this.committed,
-      isCheck: this.isCheck,
-      isReplicaRead: false,
-      isStale: false
-    }
   }
 
   /** As `get`, without a fiber, unless a lock is in the way. */
@@ -507,15 +472,6 @@ export class SnapshotReads {
     })
   }
 }
-
-/** The store has answered, and no key was locked. */
-const isPlain = <Reply extends kvrpcpb.ScanResponse | kvrpcpb.BatchGetResponse>(
-  reply: Reply | undefined
-): reply is Reply =>
-  reply !== undefined &&
-  reply.regionError === undefined &&
-  reply.error === undefined &&
-  reply.pairs.every(({ error }) => error === undefined)
 
 const stillLocked = ({ key, lockVersion }: kvrpcpb.LockInfo): KvError =>
   new KvError({

@@ -14,6 +14,7 @@ type TxnName =
   | "get"
   | "batchGet"
   | "scan"
+  | "read"
   | "prewrite"
   | "commit"
   | "batchRollback"
@@ -30,11 +31,12 @@ export interface TxnReply<Name extends TxnName> extends RegionReply {
   readonly value: ReplyOf<Name>
 }
 
-const commandFor = <Name extends TxnName>(
+export const commandFor = <Name extends TxnName>(
   name: Name,
   key: Uint8Array,
   request: (region: CachedRegion) => RequestOf<Name>,
-  { before = false, write = true, isReplicaRead = false, onUncertain }: Kind = {}
+  { before = false, write = true, isReplicaRead = false, onUncertain }: Kind = {},
+  extension?: Command<TxnReply<Name>>["extension"]
 ): Command<TxnReply<Name>> => ({
   name,
   key,
@@ -43,6 +45,7 @@ const commandFor = <Name extends TxnName>(
   isReplicaRead,
   resend: true,
   onUncertain,
+  extension,
   transport: {
     kind: "batch",
     request: (region) => ({ case: name, value: request(region) }) as BatchedRequest,
@@ -113,7 +116,7 @@ export const plainRead = (ts: bigint): ReadPoint => ({
 
 const kindOf = ({ isReplicaRead }: ReadPoint): Kind => ({ write: false, isReplicaRead })
 export const reading = (
-  { context }: CachedRegion,
+  { context }: Pick<CachedRegion, "context">,
   { committed, ignored, isCheck, isReplicaRead, isStale, isStaleOnce }: ReadPoint
 ): kvrpcpb.Context => {
   const staleRead = isReplicaRead && isStale && (!isStaleOnce || context.replicaRead)

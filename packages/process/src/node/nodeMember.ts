@@ -103,6 +103,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
     /** Undefined for an empty directory. */
     foundStoreId: ident?.storeId,
     isRemovedWith: (storeId: number) => current.server.isRemovedWith?.(storeId) === true,
+    localTso: () => current.server.localTso?.(),
     mayStartStore: (foundClusterId === undefined ? untilLed : untilMoved)(() => current.server),
     retire: Effect.suspend(() => current.server.retire)
   }

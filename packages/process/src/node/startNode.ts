@@ -132,7 +132,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
   // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
   const starting = member.mayStartStore.pipe(
     Effect.andThen(prepareNodeFolder(parts.store.storage)),
-    Effect.andThen(Layer.build(storeProcess(parts.store, parts.address, tenure))),
+    Effect.andThen(Layer.build(storeProcess(parts.store, parts.address, tenure, member.localTso))),
     Effect.catch((error) => explainTombstone(error, removedWith(member.foundStoreId ?? 0)))
   )
   const stores = yield* Scope.fork(yield* Effect.scope, "parallel")

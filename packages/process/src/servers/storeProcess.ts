@@ -3,7 +3,7 @@ import { ConfigProblems, type storeKeys, type Values } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
 import { expandHome } from "@reefkv/disk/internal"
 import { layerNotices } from "@reefkv/scheduler/internal"
-import { GrpcSchedulerClient, StoreServer, storeServerLayerInDirectory } from "@reefkv/server"
+import { GrpcSchedulerClient, StoreServer, type StoreServerOptions, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
 import { layerCpuMeter } from "../runtime/cpuMeter.ts"
@@ -42,8 +42,13 @@ const makeTracer = Effect.fnUntraced(function* (endpoint: string) {
   return yield* makeOtlpTracer({ url: endpoint, serviceName: "reefkv-store" })
 })
 
-/** `nodeAddress` and `tenure`: of the node that the store is part of. */
-export const storeProcess = (values: StoreValues, nodeAddress?: string, tenure?: metapb.Tenure) =>
+/** The further arguments are of the node that the store is part of. */
+export const storeProcess = (
+  values: StoreValues,
+  nodeAddress?: string,
+  tenure?: metapb.Tenure,
+  localTso?: StoreServerOptions["localTso"]
+) =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { server, storage } = values
@@ -67,6 +72,7 @@ export const storeProcess = (values: StoreValues, nodeAddress?: string, tenure?:
           status,
           labels,
           nodeAddress,
+          localTso,
           tenure,
           tracer,
           release: version,

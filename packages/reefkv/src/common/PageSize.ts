@@ -9,10 +9,16 @@ const growth = 4
 export class PageSize {
   /** How many rows to ask for. */
   rows = firstRows
+  private fitting = firstRows
   private readonly rowsMax: number
 
   constructor(rowsMax: number) {
     this.rowsMax = rowsMax
+  }
+
+  /** For a read that mostly needs one page. Short results before it do not make it ask for only a few small rows. */
+  get rowsOfFirstPage(): number {
+    return Math.max(this.rows, Math.min(this.rowsMax, this.fitting, firstRows * growth))
   }
 
   /** Returns the first of the rows that make one page, and chooses the next number by the sizes of all. */
@@ -24,8 +30,8 @@ export class PageSize {
       bytes += bytesOf(row)
     }
     // Few rows say little about the next ones, so the number grows only with what was seen.
-    const fitting = bytes === 0 ? firstRows : Math.ceil((pageBytesMax * rows.length) / bytes)
-    this.rows = Math.min(this.rowsMax, this.rows * growth, Math.max(firstRows, rows.length * growth), fitting)
+    this.fitting = bytes === 0 ? firstRows : Math.ceil((pageBytesMax * rows.length) / bytes)
+    this.rows = Math.min(this.rowsMax, this.rows * growth, Math.max(firstRows, rows.length * growth), this.fitting)
     return rows.slice(0, count)
   }
 

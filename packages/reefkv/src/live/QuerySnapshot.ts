@@ -120,8 +120,8 @@ export class QuerySnapshot {
     return {
       ...direct,
       mayScanNow: (range) => !this.hasEnded && direct.mayScanNow(range),
-      getManyNow: (keys) => (this.hasEnded ? undefined : direct.getManyNow(keys)),
-      scanNow: (...args) => (this.hasEnded ? undefined : direct.scanNow(...args)),
+      lookUpNow: (lookup) => (this.hasEnded ? undefined : direct.lookUpNow(lookup)),
+      lookUpLater: (lookup) => this.read(async () => direct.lookUpLater(lookup)),
       count: (...args) => this.read(() => direct.count(...args)),
       peekKeys: (...args) => this.read(() => direct.peekKeys(...args))
     }

@@ -14,7 +14,7 @@ import {
   rowsOf,
   unpackKey
 } from "@reefkv/format/internal"
-import { entryPages, valuesOf } from "../common/quickReads.ts"
+import { entryPages, valuesOf } from "../common/storedEntries.ts"
 import type { Stored } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
 

@@ -13,7 +13,7 @@ import {
 import { gateOf } from "@reefkv/client/internal/embedded"
 import { Clock, Effect, Fiber, Stream } from "effect"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { makeClients } from "../../../network-client/src/internal/index.ts"
+import { directReads, makeClients } from "../../../network-client/src/internal/index.ts"
 import {
   dayMs,
   gated,
@@ -333,5 +333,24 @@ test(
     archive.objects.clear()
     yield* Effect.andThen(db.write({ b: "1" }), Effect.sleep(7_000))
     expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
+  })
+)
+
+test(
+  "a row that an index entry names is not shown before its upload, and other rows are",
+  inWorld(function* ({ archive }) {
+    const db = yield* start(archive)
+    yield* db.write({ i1: "a", i2: "b", ra: "old", rb: "old" })
+    const rowsOf = (entry) => {
+      const [start, end, rowPrefix] = [entry, `${entry}0`, "r"].map((key) => Buffer.from(key))
+      return [{ keys: [start] }, { keys: [], page: { range: { start, end }, limit: 1, reverse: false } }]
+        .map((lookup) => db.txn.snapshot()[directReads].lookUpNow({ ...lookup, rowPrefix }))
+        .map((found) => found && textOf(found.values.at(-1)))
+    }
+    db.link.isStalled = true
+    const write = yield* soon(db.write({ ra: "new" }))
+    expect([...rowsOf("i1"), ...rowsOf("i2")]).toEqual([undefined, undefined, "old", "old"])
+    yield* Effect.andThen(db.archive.latch.open, Fiber.join(write))
+    expect(rowsOf("i1")).toEqual(["new", "new"])
   })
 )

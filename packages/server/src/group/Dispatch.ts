@@ -1,6 +1,7 @@
 /** Decides where a request to a member is served: in its own term, by the leader, or nowhere. */
 
 import type { Binding } from "@reefkv/grpc"
+import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { GroupMember, Member, Term } from "@reefkv/scheduler-group"
 import { Effect, type Fiber } from "effect"
 import type { HttpHandler } from "../port/HttpServer.ts"
@@ -12,6 +13,7 @@ const ELECTION_POLL_MS = 10
 
 /** The handlers of one term. */
 export interface Served {
+  readonly tso: Pick<SchedulerServiceShape, "tsoUnsafe">
   readonly bindings: ReadonlyMap<string, Binding>
   readonly http: HttpHandler
 }

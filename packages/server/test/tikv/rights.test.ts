@@ -94,6 +94,13 @@ const touching: Readonly<Record<string, (key: Uint8Array) => ReadonlyArray<Reque
       { mutations: [mutation(own)], primaryKey: key }
     ].map((request) => ({ ...request, startTs: 30n, generation: 1 })),
   KvBufferBatchGet: (key) => [{ keys: [own, key], version: 30n }],
+  KvRead: (key) =>
+    [
+      { keys: [own, key] },
+      { ...range(key), limit: 1 },
+      { ...wide(key), limit: 1 },
+      { keys: [own], rowPrefix: key }
+    ].map((asked) => ({ ...asked, version: 5n })),
   MvccGetByKey: (key) => [{ key }],
   ReadBlock: (key) => [range(key), wide(key)].map((asked) => ({ ...asked, ts: 5n }))
 }

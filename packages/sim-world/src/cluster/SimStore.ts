@@ -15,19 +15,19 @@ import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService }
 import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
 import { handOverReplicas, schedulerClientOver } from "@reefkv/server/parts"
 import { assembleStore, everyCommand, type OtherStores, type Storage, type TransactionStep } from "@reefkv/storage"
-import { decode, encode, metapb, type StoreId, services as wireServices } from "@reefkv/wire"
+import { composeTimestamp, decode, encode, metapb, type StoreId, services as wireServices } from "@reefkv/wire"
 import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
 import { ObservedRegions } from "../checkers/ObservedRegions.ts"
 import { type OpenDisk, SimDisk } from "../disk/SimDisk.ts"
 import { connectOver, detectHandlers } from "../network/deadlockStreams.ts"
 import { feedHandlers } from "../network/feedStreams.ts"
-import { connectToPd, type PdPorts } from "../network/pdChannel.ts"
+import { connectToPd } from "../network/pdChannel.ts"
 import type { Handler } from "../network/Rpc.ts"
 import { makeTransport, type StoreNetwork, snapshotHandlers } from "../network/storeTransport.ts"
 import { Host } from "../world/Host.ts"
 import type { World } from "../world/World.ts"
-import type { SchedulerProcess } from "./Schedulers.ts"
+import type { SchedulerProcess, Schedulers } from "./Schedulers.ts"
 
 /** Timeout of a graceful stop. */
 const gracefulStopMs = 1_500
@@ -45,7 +45,7 @@ export interface StoreEnvironment {
   readonly isCollecting: boolean
   readonly world: World
   readonly net: StoreNetwork
-  readonly scheduler: () => PdPorts
+  readonly scheduler: () => Schedulers
   readonly config: StoreConfig
   readonly record: Partial<metapb.Store>
   readonly hasProductionTimes: boolean
@@ -217,6 +217,11 @@ export class SimStore {
           expiryMarginSeconds: env.expiryMarginSeconds,
           // Most runs end before a server would use its cheap check for conflicts.
           trustsTimestamps: true
+        },
+        // As if each store were in the process of the scheduler's leader.
+        timestampNow: () => {
+          const ts = env.scheduler().service?.tsoUnsafe(1)
+          return ts && composeTimestamp(ts.physical, ts.logical)
         },
         wrapRouter: (plain, handle) => self.observe(plain, handle, open),
         transport: Effect.sync(() => makeTransport(host, env.net)),

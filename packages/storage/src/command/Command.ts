@@ -18,6 +18,7 @@ import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import type { Walk } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import type { ReadAt } from "./CommitTimestamps.ts"
+import type { LeaseReads } from "./LeaseReads.ts"
 import type { Needs } from "./Needs.ts"
 import type { StepShape } from "./TransactionSteps.ts"
 import type { WaitForEntry } from "./WaitGraph.ts"
@@ -32,6 +33,8 @@ export interface Command<Request extends CommandRequest, Response> {
   readonly plan: (request: Request, env: Environment) => Plan<Response>
   /** Which keys the request reads and writes, also those that other requests will touch because of it. */
   readonly needs: (request: Request) => Needs
+  /** What a reply has shown, for a read that finds its keys as it runs. Default: all that it needs. */
+  shown?(request: Request, response: Response): Pick<Needs, "keys" | "ranges">
   /** How the reply carries a region error. */
   readonly regionError: (error: errorpb.Error) => Response
   /** How the reply carries an error of the request itself, which a repetition would not change. */
@@ -68,6 +71,7 @@ export interface Environment {
 export type Plan<Response> =
   | AnswerPlan<Response>
   | ReadPlan<Response>
+  | LeasePlan<Response>
   | WalkPlan<Response>
   | WritePlan<Response>
   | AtomicPlan<Response>
@@ -88,6 +92,14 @@ export interface ReadPlan<Response> {
   /** The timestamp of a transactional read. */
   readonly readTs?: bigint
   readonly reply: (view: ReadView) => Response
+}
+
+/** Reads within the call, in any regions whose lease the store has. */
+export interface LeasePlan<Response> {
+  readonly type: "lease"
+  readonly reply: (store: LeaseReads) => Response
+  /** The reply if the engine fails. */
+  readonly declined: Response
 }
 
 /** Reads ranges of one region, in slices when they are long. `ranges` in stored form; an empty end is +∞. */

@@ -12,7 +12,7 @@
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
 import type { RegionChange, RegionObserver } from "@reefkv/core"
-import { composeTimestamp, EMPTY, type KeyRange, mapKey, type RegionId, TIMESTAMP_MAX } from "@reefkv/wire"
+import { composeTimestamp, EMPTY, type KeyRange, mapKey, type RegionId } from "@reefkv/wire"
 import { ChurnSet, firstNotBelow } from "@reefkv/wire/internal"
 import { Effect, Exit, Schedule } from "effect"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
@@ -135,13 +135,6 @@ export class CommitTimestamps implements RegionObserver {
         return first !== undefined && (end === "" || first < end)
       })
     return all.find(({ names, startTs }) => startTs < ts && isRead(names))
-  }
-
-  /** True if a write of this key is under way. */
-  isWriting(regionId: RegionId, key: Uint8Array): boolean {
-    return (
-      this.underWay.size > 0 && this.blocking(regionId, { ts: TIMESTAMP_MAX, keys: [key], ranges: [] }) !== undefined
-    )
   }
 
   // ---- as an observer of regions

@@ -4,6 +4,7 @@
  *   answer   ─▶ reply
  *   read     ─▶ router allows the read ─▶ reply from the view
  *                                      └▶ a commit under way has to be seen ─▶ wait, read again (CommitTimestamps.ts)
+ *   lease    ─▶ reply from the regions that can be read at once (LeaseReads.ts)
  *   walk     ─▶ router allows the read ─▶ first slice at once, the rest in later turns ─▶ reply
  *   write    ─▶ one proposal ─▶ reply when it is applied
  *   atomic   ─▶ latches ─▶ read ─▶ run ─▶ one proposal in the term of the read ─▶ release ─▶ reply
@@ -46,10 +47,10 @@ import { onEveryChange } from "../region/onEveryChange.ts"
 import { exactBoundsError, isRawRequest, needsExactBounds, roundedError, withExactId } from "../region/roundedBounds.ts"
 import { type Fork, fiberFailure, SlicedReads } from "../region/SlicedReads.ts"
 import type { StorageClocks, StorageConfig } from "../StorageConfig.ts"
-import { type NewestNow, newestNow } from "../txn/newestNow.ts"
 import { AtomicWrites } from "./AtomicWrites.ts"
 import type { Command, CommandRequest, Environment, SweepPlan } from "./Command.ts"
 import { CommitTimestamps, type TakeTimestamp } from "./CommitTimestamps.ts"
+import { LeaseReads } from "./LeaseReads.ts"
 import { type DeadlockDetector, LockWaits } from "./LockWaits.ts"
 import { Reads } from "./Reads.ts"
 import { type OnExpired, type ReadRegion, ResolvedTimestamps } from "./ResolvedTimestamps.ts"
@@ -66,6 +67,8 @@ export interface RunnerParts {
   readonly deadlocks?: DeadlockDetector
   /** Without them only the locks whose primary key is on this store are resolved, and idle regions with other replicas are not. */
   readonly others?: OtherStores
+  /** A new timestamp, while the scheduler's leader is in this process and has one at once. */
+  readonly timestampNow?: (() => bigint | undefined) | undefined
   /** Receives what transactions do, while it listens. */
   readonly steps?: TransactionStepSink
 }
@@ -124,6 +127,7 @@ export class Runner {
   private readonly fork: Fork
   private readonly router: RouterService
   private readonly reads: Reads
+  private readonly leaseReads: LeaseReads
   private readonly atomic: AtomicWrites
   private readonly commits: CommitTimestamps
   private readonly resolved: ResolvedTimestamps
@@ -135,7 +139,7 @@ export class Runner {
   readonly feed: ChangeFeed
 
   constructor(
-    { clocks, config, deadlocks, engine, router, scheduler, steps }: RunnerParts,
+    { clocks, config, deadlocks, engine, router, scheduler, steps, timestampNow }: RunnerParts,
     fork: Fork,
     onExpired: OnExpired
   ) {
@@ -171,6 +175,13 @@ export class Runner {
       requests: () => this.requests
     })
     const { commits, lockWaits, slicedReads } = this
+    this.leaseReads = new LeaseReads({
+      router,
+      commits,
+      txnMemory,
+      timestampNow,
+      sliceEntries: config.scanSliceEntries
+    })
     this.reads = new Reads({ router, commits, txnMemory, slicedReads, sliceEntries: config.scanSliceEntries })
     const { latchWaitersMax } = config
     this.atomic = new AtomicWrites({
@@ -252,6 +263,10 @@ export class Runner {
       return
     }
     if (plan.type !== "walk" || !plan.isBackground) this.requests++
+    if (plan.type === "lease") {
+      done(this.leaseReads.run(plan.reply) ?? plan.declined)
+      return
+    }
     const plain = headerOf(request.context, deadlineMs)
     const header = trace === undefined ? plain : { ...plain, trace }
     const isStale = request.context?.staleRead ?? false
@@ -357,11 +372,6 @@ export class Runner {
       answer(response)
       end(response)
     }
-  }
-
-  /** See txn/newestNow.ts. */
-  newestNow(user: Uint8Array): NewestNow | undefined {
-    return newestNow(this.router, this.commits, user)
   }
 
   /** Every commit of the region up to this timestamp is on this store; for the regions that have stale reads. */

@@ -29,6 +29,7 @@ import { mvccGetByStartTs } from "../txn/mvccGetByStartTs.ts"
 import { kvPessimisticLock } from "../txn/pessimisticLock.ts"
 import { kvPessimisticRollback } from "../txn/pessimisticRollback.ts"
 import { kvPrewrite } from "../txn/prewrite.ts"
+import { kvRead } from "../txn/read.ts"
 import { kvResolveLock } from "../txn/resolveLock.ts"
 import { kvBatchRollback, kvCleanup } from "../txn/rollback.ts"
 import { kvScan } from "../txn/scan.ts"
@@ -61,6 +62,7 @@ export const everyCommand = <A>(use: UseCommand<A>): ReadonlyArray<A> => [
   use(kvGet, batchMember("get")),
   use(kvBatchGet, batchMember("batchGet")),
   use(kvScan, batchMember("scan")),
+  use(kvRead, batchMember("read")),
   use(kvPrewrite, batchMember("prewrite")),
   use(kvCommit, batchMember("commit")),
   use(kvBatchRollback, batchMember("batchRollback")),

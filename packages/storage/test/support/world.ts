@@ -73,6 +73,7 @@ export const makeWorld = async (
       clocks: { nowSeconds: () => clock.seconds, monotonicMs: () => clock.ms },
       router,
       engine,
+      timestampNow: () => clock.timestamp || undefined,
       ...(steps === undefined ? {} : { steps }),
       scheduler: {
         timestamp: Effect.sync(() => clock.timestamp),

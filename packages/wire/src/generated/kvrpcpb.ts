@@ -480,6 +480,247 @@ export const ScanRequest: Codec<ScanRequest> = {
   decode: readScanRequest
 }
 
+/** ReefKV's own: keys, a range, and the rows that entries name. The store finds their regions itself. */
+export interface ReadRequest {
+  context: Context | undefined
+  /** 0: the store takes a new timestamp. The highest number: the newest value of a single key. */
+  version: bigint
+  keys: Uint8Array[]
+  /** As in ScanRequest, but within one region. With a limit of 0 there is no range. */
+  startKey: Uint8Array
+  endKey: Uint8Array
+  limit: number
+  reverse: boolean
+  /**
+   * Unless it is empty, this prefix and the value of each entry make the key of a row. The entries are the pairs of the range,
+   * or without a range the first key.
+   */
+  rowPrefix: Uint8Array
+}
+
+function makeReadRequest(partial: Partial<ReadRequest> = {}): ReadRequest {
+  return {
+    context: partial.context,
+    version: partial.version ?? 0n,
+    keys: partial.keys ?? [],
+    startKey: partial.startKey ?? EMPTY,
+    endKey: partial.endKey ?? EMPTY,
+    limit: partial.limit ?? 0,
+    reverse: partial.reverse ?? false,
+    rowPrefix: partial.rowPrefix ?? EMPTY
+  }
+}
+
+export function writeReadRequest(m: ReadRequest, w: Writer): void {
+  if (m.rowPrefix.length > 0) {
+    w.bytes(m.rowPrefix)
+    w.tag(66)
+  }
+  if (m.reverse) {
+    w.bool(m.reverse)
+    w.tag(56)
+  }
+  if (m.limit !== 0) {
+    w.uint32(m.limit)
+    w.tag(48)
+  }
+  if (m.endKey.length > 0) {
+    w.bytes(m.endKey)
+    w.tag(42)
+  }
+  if (m.startKey.length > 0) {
+    w.bytes(m.startKey)
+    w.tag(34)
+  }
+  for (let i = m.keys.length - 1; i >= 0; i--) {
+    w.bytes(m.keys[i]!)
+    w.tag(26)
+  }
+  if (m.version !== 0n) {
+    w.uint64(m.version)
+    w.tag(16)
+  }
+  if (m.context !== undefined) {
+    const start = w.mark()
+    w.alike(m.context, writeContext)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readReadRequest(r: Reader, end: number): ReadRequest {
+  const m: ReadRequest = {
+    context: undefined,
+    version: 0n,
+    keys: [],
+    startKey: EMPTY,
+    endKey: EMPTY,
+    limit: 0,
+    reverse: false,
+    rowPrefix: EMPTY
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.context = r.alike(to, readContext)
+        r.leave(to)
+        break
+      }
+      case 16:
+        m.version = r.uint64()
+        break
+      case 26:
+        m.keys.push(r.bytes())
+        break
+      case 34:
+        m.startKey = r.bytes()
+        break
+      case 42:
+        m.endKey = r.bytes()
+        break
+      case 48:
+        m.limit = r.uint32()
+        break
+      case 56:
+        m.reverse = r.bool()
+        break
+      case 66:
+        m.rowPrefix = r.bytes()
+        break
+      default:
+        r.unknown(tag, "kvrpcpb.ReadRequest", [1, 2, 3, 4, 5, 6, 7, 8])
+    }
+  }
+  return m
+}
+
+export const ReadRequest: Codec<ReadRequest> = {
+  name: "kvrpcpb.ReadRequest",
+  create: makeReadRequest,
+  encode: writeReadRequest,
+  decode: readReadRequest
+}
+
+/** ReefKV's own. */
+export interface ReadResponse {
+  regionError: errorpb.Error | undefined
+  error: KeyError | undefined
+  /** The timestamp of the read. 0: the store declines, and the client uses the other commands. */
+  version: bigint
+  pairs: KvPair[]
+  /** Those of the keys, and then those of the rows. The list ends early if the store cannot read the rest at once. */
+  values: Uint8Array[]
+  /** The places in `values` of the keys that do not exist. */
+  absent: number[]
+}
+
+function makeReadResponse(partial: Partial<ReadResponse> = {}): ReadResponse {
+  return {
+    regionError: partial.regionError,
+    error: partial.error,
+    version: partial.version ?? 0n,
+    pairs: partial.pairs ?? [],
+    values: partial.values ?? [],
+    absent: partial.absent ?? []
+  }
+}
+
+export function writeReadResponse(m: ReadResponse, w: Writer): void {
+  if (m.absent.length > 0) {
+    const list = w.mark()
+    for (let i = m.absent.length - 1; i >= 0; i--) w.uint32(m.absent[i]!)
+    w.lengthSince(list)
+    w.tag(50)
+  }
+  for (let i = m.values.length - 1; i >= 0; i--) {
+    w.bytes(m.values[i]!)
+    w.tag(42)
+  }
+  for (let i = m.pairs.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeKvPair(m.pairs[i]!, w)
+    w.lengthSince(start)
+    w.tag(34)
+  }
+  if (m.version !== 0n) {
+    w.uint64(m.version)
+    w.tag(24)
+  }
+  if (m.error !== undefined) {
+    const start = w.mark()
+    writeKeyError(m.error, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.regionError !== undefined) {
+    const start = w.mark()
+    errorpb.writeError(m.regionError, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readReadResponse(r: Reader, end: number): ReadResponse {
+  const m: ReadResponse = {
+    regionError: undefined,
+    error: undefined,
+    version: 0n,
+    pairs: [],
+    values: [],
+    absent: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.regionError = errorpb.readError(r, to)
+        r.leave(to)
+        break
+      }
+      case 18: {
+        const to = r.enter()
+        m.error = readKeyError(r, to)
+        r.leave(to)
+        break
+      }
+      case 24:
+        m.version = r.uint64()
+        break
+      case 34: {
+        const to = r.enter()
+        m.pairs.push(readKvPair(r, to))
+        r.leave(to)
+        break
+      }
+      case 42:
+        m.values.push(r.bytes())
+        break
+      case 48:
+        m.absent.push(r.uint32())
+        break
+      case 50: {
+        const to = r.enterPacked()
+        while (r.pos < to) m.absent.push(r.uint32())
+        r.leavePacked(to)
+        break
+      }
+      default:
+        r.unknown(tag, "kvrpcpb.ReadResponse", [1, 2, 3, 4, 5, 6])
+    }
+  }
+  return m
+}
+
+export const ReadResponse: Codec<ReadResponse> = {
+  name: "kvrpcpb.ReadResponse",
+  create: makeReadResponse,
+  encode: writeReadResponse,
+  decode: readReadResponse
+}
+
 /** ReefKV's own. */
 export interface ScanCount {
   count: number

@@ -179,6 +179,8 @@ export const codecs: readonly Codec<object>[] = [
   kvrpcpb.GetRequest,
   kvrpcpb.GetResponse,
   kvrpcpb.ScanRequest,
+  kvrpcpb.ReadRequest,
+  kvrpcpb.ReadResponse,
   kvrpcpb.ScanCount,
   kvrpcpb.ScanResponse,
   kvrpcpb.PrewriteRequest,

@@ -855,6 +855,14 @@ export const Tikv = {
       requestStream: false,
       responseStream: false
     },
+    KvRead: {
+      name: "KvRead",
+      path: "/tikvpb.Tikv/KvRead",
+      request: kvrpcpb.ReadRequest,
+      response: kvrpcpb.ReadResponse,
+      requestStream: false,
+      responseStream: false
+    },
     KvPrewrite: {
       name: "KvPrewrite",
       path: "/tikvpb.Tikv/KvPrewrite",

@@ -123,6 +123,7 @@ export interface BatchCommandsRequest_Request {
     | { readonly case: "getHealthFeedback"; readonly value: kvrpcpb.GetHealthFeedbackRequest }
     | { readonly case: "broadcastTxnStatus"; readonly value: kvrpcpb.BroadcastTxnStatusRequest }
     | { readonly case: "empty"; readonly value: BatchCommandsEmptyRequest }
+    | { readonly case: "read"; readonly value: kvrpcpb.ReadRequest }
     | undefined
 }
 
@@ -135,6 +136,13 @@ function makeBatchCommandsRequest_Request(partial: Partial<BatchCommandsRequest_
 export function writeBatchCommandsRequest_Request(m: BatchCommandsRequest_Request, w: Writer): void {
   if (m.cmd !== undefined) {
     switch (m.cmd.case) {
+      case "read": {
+        const start = w.mark()
+        kvrpcpb.writeReadRequest(m.cmd.value, w)
+        w.lengthSince(start)
+        w.tag(16002)
+        break
+      }
       case "empty": {
         const start = w.mark()
         writeBatchCommandsEmptyRequest(m.cmd.value, w)
@@ -601,8 +609,14 @@ export function readBatchCommandsRequest_Request(r: Reader, end: number): BatchC
         r.leave(to)
         break
       }
+      case 16002: {
+        const to = r.enter()
+        m.cmd = { case: "read", value: kvrpcpb.readReadRequest(r, to) }
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "tikvpb.BatchCommandsRequest.Request", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 33, 34, 35, 36, 37, 38, 39, 40, 255])
+        r.unknown(tag, "tikvpb.BatchCommandsRequest.Request", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 33, 34, 35, 36, 37, 38, 39, 40, 255, 2000])
     }
   }
   return m
@@ -762,6 +776,7 @@ export interface BatchCommandsResponse_Response {
     | { readonly case: "getHealthFeedback"; readonly value: kvrpcpb.GetHealthFeedbackResponse }
     | { readonly case: "broadcastTxnStatus"; readonly value: kvrpcpb.BroadcastTxnStatusResponse }
     | { readonly case: "empty"; readonly value: BatchCommandsEmptyResponse }
+    | { readonly case: "read"; readonly value: kvrpcpb.ReadResponse }
     | undefined
 }
 
@@ -774,6 +789,13 @@ function makeBatchCommandsResponse_Response(partial: Partial<BatchCommandsRespon
 export function writeBatchCommandsResponse_Response(m: BatchCommandsResponse_Response, w: Writer): void {
   if (m.cmd !== undefined) {
     switch (m.cmd.case) {
+      case "read": {
+        const start = w.mark()
+        kvrpcpb.writeReadResponse(m.cmd.value, w)
+        w.lengthSince(start)
+        w.tag(16002)
+        break
+      }
       case "empty": {
         const start = w.mark()
         writeBatchCommandsEmptyResponse(m.cmd.value, w)
@@ -1240,8 +1262,14 @@ export function readBatchCommandsResponse_Response(r: Reader, end: number): Batc
         r.leave(to)
         break
       }
+      case 16002: {
+        const to = r.enter()
+        m.cmd = { case: "read", value: kvrpcpb.readReadResponse(r, to) }
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "tikvpb.BatchCommandsResponse.Response", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 33, 34, 35, 36, 37, 38, 39, 40, 255])
+        r.unknown(tag, "tikvpb.BatchCommandsResponse.Response", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 33, 34, 35, 36, 37, 38, 39, 40, 255, 2000])
     }
   }
   return m

@@ -4,7 +4,7 @@
  *
  *   the deciding request ─▶ its keys are unarchived ─▶ the store commits ─▶ the writer uploads ─▶ all replies about these keys leave
  *
- * It knows a command by its `needs`. So a new command that reads is covered, and a new one that writes is refused.
+ * It knows a command by its `needs` and `shown`. So a new command that reads is covered, and a new one that writes is refused.
  */
 import {
   type BatchReply,
@@ -55,7 +55,7 @@ const readTsOf = (request: object): bigint =>
   "version" in request && typeof request.version === "bigint" && request.version > 0n ? request.version : TIMESTAMP_MAX
 
 /** The members of a store that show data. */
-export type Doors = Pick<Storage, "newestNow" | "openFeed" | "run" | "runBatched">
+export type Doors = Pick<Storage, "openFeed" | "run" | "runBatched">
 
 /** A prewrite or a commit on its way through the barrier. */
 interface Write {
@@ -170,26 +170,21 @@ export class CommitBarrier implements FeedRules {
         // With this request a client looks its own commit up.
         if (member.case === "checkSecondaryLocks" && member.value.startVersion < this.floorTs)
           return answer(never(lostText))
-        this.read(command, batch.requestOf(member)!, (onReply) => send(member, onReply), done, answer)
+        this.read(
+          command,
+          batch.requestOf(member)!,
+          (onReply) => send(member, (reply) => onReply(batch.responseOf(reply))),
+          (response) => done(batch.replyWith(response))
+        )
       })
     })
     return {
       run: (command, request, deadlineMs, done, trace) =>
-        this.read(
-          command,
-          request,
-          (onReply) => storage.run(command, request, deadlineMs, onReply, trace),
-          done,
-          (reply) => done(reply(command))
-        ),
+        this.read(command, request, (onReply) => storage.run(command, request, deadlineMs, onReply, trace), done),
       runBatched: (member, deadlineMs, done) => {
         members.get(member.case)?.(member, deadlineMs, done)
         return members.has(member.case)
       },
-      newestNow: (key) =>
-        this.isConfirmed && this.unarchived.shownBy({ keys: [key] }, TIMESTAMP_MAX).length === 0
-          ? storage.newestNow(key)
-          : undefined,
       openFeed: (output) => new HeldFeed(storage, output, this)
     }
   }
@@ -201,13 +196,13 @@ export class CommitBarrier implements FeedRules {
   }
 
   /** Every command except prewrites and commits. */
-  private read<Request extends CommandRequest, Response, Answer>(
+  private read<Request extends CommandRequest, Response>(
     command: Command<Request, Response>,
     request: Request,
-    send: (done: Done<Answer>) => void,
-    done: Done<Answer>,
-    answer: Write["answer"]
+    send: (done: Done<Response>) => void,
+    done: Done<Response>
   ): void {
+    const answer: Write["answer"] = (reply) => done(reply(command))
     const { path } = command.method
     if (passing.has(path)) return void send(done)
     const needs = command.needs(request)
@@ -223,7 +218,7 @@ export class CommitBarrier implements FeedRules {
     const readTs = readTsOf(request)
     if (readTs < floorTs) return void answer((refusing) => refusing.refused(droppedText))
     send((reply) =>
-      this.after(this.unarchived.shownBy(needs, readTs), (problem) => {
+      this.after(this.unarchived.shownBy(command.shown?.(request, reply) ?? needs, readTs), (problem) => {
         if (problem === undefined && floorTs === this.floorTs) done(reply)
         else answer(notYet(problem ?? lostText))
       })

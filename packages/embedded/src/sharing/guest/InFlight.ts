@@ -48,6 +48,9 @@ export class InFlight {
       case "scan":
         this.onRead(request.value.version)
         return
+      case "read":
+        if (request.value.version !== 0n) this.onRead(request.value.version)
+        return
       case "prewrite":
       case "pessimisticLock":
       case "txnHeartBeat":
@@ -57,6 +60,7 @@ export class InFlight {
 
   /** Once a transaction is decided, any process can end it. */
   onReply(request: BatchedRequest, reply: BatchedReply | undefined): void {
+    if (reply?.case === "read" && reply.value.version !== 0n) this.onRead(reply.value.version)
     const isCommitted =
       (reply?.case === "prewrite" && reply.value.onePcCommitTs !== 0n) ||
       (reply?.case === "commit" && reply.value.regionError === undefined && reply.value.error === undefined)

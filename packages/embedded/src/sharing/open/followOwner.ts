@@ -138,12 +138,9 @@ export const followOwner = Effect.fnUntraced(function* (
           })
         )
       },
-      getNow: (request) => now()?.stores.getNow?.(request),
-      get scanNow() {
-        return now()?.stores.scanNow
+      get readNow() {
+        return now()?.stores.readNow
       },
-      batchGetNow: (request) => now()?.stores.batchGetNow?.(request),
-      newestNow: (key) => now()?.stores.newestNow?.(key),
       suspect: () => {},
       answersAll: true,
       isEmbedded: true,

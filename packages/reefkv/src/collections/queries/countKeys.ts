@@ -25,7 +25,7 @@ import {
 import { EMPTY, equalBytes, mapKey } from "@reefkv/wire"
 import { isOutsideRights } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
-import { type DirectReader, directOf, smallReadMax, storable, valuesOf } from "../../common/quickReads.ts"
+import { type DirectReader, directOf, smallReadMax, storable, valuesOf } from "../../common/storedEntries.ts"
 import { Turns } from "../../common/Turns.ts"
 import { isIn } from "../keys/LowestPlaces.ts"
 import type { ShapeReader } from "../shapes/shapes.ts"

@@ -4,7 +4,7 @@ import { indexOf, join, placesOf, plainNameOf, restOf, rowsOf, tuplesWith } from
 import { mapKey } from "@reefkv/wire"
 import { errorIn } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
-import { smallReadMax, storable, valuesOf } from "../../common/quickReads.ts"
+import { smallReadMax, storable, valuesOf } from "../../common/storedEntries.ts"
 import { rowIn, scanRows } from "../../common/storedRows.ts"
 import { Turns } from "../../common/Turns.ts"
 import type { FindOptions } from "../contract/List.ts"

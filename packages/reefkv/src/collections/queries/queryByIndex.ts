@@ -2,7 +2,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { indexOf, join, placesOf, type Range, rowsOf, tupleLength, tuplesWith } from "@reefkv/format/internal"
 import { partOfBytes } from "@reefkv/wire"
-import { firstEntries } from "../../common/quickReads.ts"
+import { firstEntries } from "../../common/storedEntries.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import type { Scope } from "../keys/cursors.ts"
 import { placeOfCursor, rangeAfter } from "../keys/cursors.ts"
@@ -28,9 +28,21 @@ export const queryByIndex = (shapes: Shapes, whole: Search, cursor: unknown): Qu
     after: placeOfCursor(collection, scope, cursor, fits),
     searches: [whole],
     rowRange: tuplesWith(rowsOf(collection)),
-    open: async (view, after) => {
+    open: (view, after) => {
       const asked = after === undefined ? whole : { ...whole, range: rangeAfter(all, join(head(), after), reverse) }
-      return finderOf(shapes, view, asked, await planOf(shapes, view, asked), after !== undefined)
+      let plan: Plan | undefined
+      const planned = async (): Promise<Finder> => {
+        plan ??= await planOf(shapes, view, asked)
+        return finderOf(shapes, view, asked, plan, after !== undefined)
+      }
+      return {
+        // A plan takes a request of its own, and the first rows need none.
+        rows: (limit) => searchIndex(shapes, view, asked, limit, plan),
+        keys: async (limit) => (await planned()).keys(limit),
+        count: async (limit) => (await planned()).count(limit),
+        skip: async (count) => (await planned()).skip(count),
+        has: async (listed) => (await planned()).has(listed)
+      }
     }
   }
 }

@@ -18,10 +18,10 @@ import {
   tupleLength,
   tuplesWith
 } from "@reefkv/format/internal"
-import { partOfBytes } from "@reefkv/wire"
+import { equalBytes, partOfBytes } from "@reefkv/wire"
 import { onRowsRead } from "../../common/CallMeter.ts"
 import { PageSize } from "../../common/PageSize.ts"
-import { firstEntries, valuesOf } from "../../common/quickReads.ts"
+import { directOf, firstEntries, storable, valuesOf } from "../../common/storedEntries.ts"
 import { hasExpired, scanRows } from "../../common/storedRows.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
@@ -99,6 +99,74 @@ export const planOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search):
   return { search: ready === undefined ? asked : stored, ready, hasPaths, isLiteral }
 }
 
+const pageSizeOf = (definition: AnyCollection): PageSize => {
+  const known = pageSizes.get(definition)
+  if (known !== undefined) return known
+  const size = new PageSize(pageMax)
+  pageSizes.set(definition, size)
+  return size
+}
+
+interface FirstPage {
+  readonly found: ReadonlyArray<Listed>
+  readonly rest: Range | undefined
+  readonly plan: Plan
+}
+
+/**
+ * The first rows of a search and what is left of its range, by one request for the entries, their rows and the shape. It needs no
+ * plan, because the same shape gives the same index as last time. Undefined: the search needs a plan, or the store has declined.
+ */
+const firstPage = async (
+  shapes: Shapes,
+  reader: KvSnapshot,
+  search: Search,
+  wanted: number
+): Promise<FirstPage | undefined> => {
+  const { all, definition, holes, isOneValue, name, range, reverse } = search
+  const index = shapes.likelyIndex(definition, name)
+  if (index?.field !== name || index.defaults.length + holes.length + pathsOfIndex(name).length > 0) return undefined
+  const isPoint = index.isUnique && isOneValue
+  if (all.start.length >= keyBytesMax || (isPoint && range !== all)) return undefined
+  const rowPrefix = rowsOf(definition.name)
+  const size = pageSizeOf(definition)
+  const keys = isPoint ? [all.start, index.shapeKey] : [index.shapeKey]
+  const page = isPoint ? undefined : { range: storable(range), limit: Math.min(wanted, size.rowsOfFirstPage), reverse }
+  const direct = directOf(reader)
+  const lookup = { keys, page, rowPrefix }
+  const answer = direct?.lookUpNow(lookup) ?? (await direct?.lookUpLater(lookup))
+  if (answer === undefined || (isPoint && answer.values.length === 0)) return undefined
+  const [packed] = answer.values
+  const hits = hitsOf(search, isPoint && packed !== undefined ? [[all.start, packed]] : answer.entries, index.isUnique)
+  const rowKeys = hits.map((hit) => join(rowPrefix, hit.packed))
+  let { values } = answer
+  if (values.length < keys.length + hits.length)
+    values = [...values, ...(await valuesOf(reader, [...keys, ...rowKeys].slice(values.length)))]
+  const shapeBytes = values[keys.length - 1]
+  if (shapeBytes === undefined || !equalBytes(shapeBytes, index.shapeBytes)) {
+    shapes.onOtherShape(definition)
+    return undefined
+  }
+  const stored = values.slice(keys.length)
+  if (!isPoint && stored.length > 0) size.cut(stored, (bytes) => bytes?.length ?? 0)
+  onRowsRead(reader, hits.length)
+  const placeStart = indexOf(definition.name, name).length
+  const found: Array<Listed> = []
+  for (let i = 0; i < hits.length; i++) {
+    const { place } = hits[i]!
+    const bytes = stored[i]
+    if (bytes === undefined || (index.isUnique && !isIn(range, place))) continue
+    const row = decodeRow(bytes)
+    if (Number.isFinite(row.expiresMs) && (await hasExpired(rowKeys[i]!, row, reader))) continue
+    found.push([rowKeys[i]!, row, partOfBytes(place, placeStart)])
+  }
+  return {
+    found,
+    rest: answer.rest,
+    plan: { search, ready: { index, gaps: noGaps }, hasPaths: false, isLiteral: false }
+  }
+}
+
 export const searchIndex = async function* (
   shapes: Shapes,
   reader: KvSnapshot,
@@ -106,18 +174,22 @@ export const searchIndex = async function* (
   limit = Number.POSITIVE_INFINITY,
   plan?: Plan
 ): AsyncGenerator<ReadonlyArray<Listed>> {
-  const { hasPaths, isLiteral, ready, search } = plan ?? (await planOf(shapes, reader, asked))
+  const first = plan === undefined && limit > 0 ? await firstPage(shapes, reader, asked, limit) : undefined
+  let wanted = limit - (first?.found.length ?? 0)
+  if (first !== undefined) {
+    if (first.found.length > 0) yield first.found
+    if (first.rest === undefined || wanted === 0) return
+  }
+  const { hasPaths, isLiteral, ready, search } = plan ?? first?.plan ?? (await planOf(shapes, reader, asked))
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
   const lowest = new LowestPlaces(definition.name, { field: name, isLiteral }, search.all)
   // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
   const mayRepeat = ready !== undefined && hasPaths
-  const atOnce = pageSizes.get(definition) ?? new PageSize(pageMax)
-  pageSizes.set(definition, atOnce)
+  const atOnce = pageSizeOf(definition)
   const gaps = ready?.gaps.unmerged()
-  let { range } = search
-  let wanted = limit
+  let range = first?.rest ?? search.range
   let skipped = 0
   while (wanted > 0) {
     // Expired rows take the places of others. The more there were, the more will probably follow.

@@ -20,7 +20,7 @@ import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../../common/Clock.ts"
 import { CollectionError } from "../../common/errors.ts"
 import type { OnEvent } from "../../common/events.ts"
-import { directOf } from "../../common/quickReads.ts"
+import { directOf } from "../../common/storedEntries.ts"
 import { type Index, nameOf } from "../definitions/indexEntries.ts"
 import { checkSearchedIndexes, noteProperties } from "../definitions/indexOptions.ts"
 import {
@@ -117,6 +117,7 @@ export class Shapes {
     Need,
     { readonly index: ReadyIndex; readonly from: bigint; readonly to: bigint }
   >()
+  private readonly lastReady = new WeakMap<AnyCollection, Map<string, ReadyIndex>>()
   private readonly reported = new WeakSet<Need | FieldDefault>()
 
   constructor(
@@ -202,7 +203,8 @@ export class Shapes {
     if (need === undefined) return undefined
     const timestamp = directOf(reader)?.timestampNow() ?? (await reader.timestamp())
     const known = reader.readsShape === true || reader.isolation === "serializable" ? undefined : this.ready.get(need)
-    if (known !== undefined && known.from <= timestamp && timestamp <= known.to) return known.index
+    const isLikely = known !== undefined && known.index === this.likelyIndex(definition, field)
+    if (isLikely && known.from <= timestamp && timestamp <= known.to) return known.index
     const shapeBytes = await reader.get(shapeKey(definition.name))
     if (shapeBytes === undefined) return undefined
     const shape = decodeShape(shapeBytes)
@@ -224,8 +226,19 @@ export class Shapes {
       shapeKey: shapeKey(definition.name),
       shapeBytes
     }
+    this.lastReady.set(definition, (this.lastReady.get(definition) ?? new Map<string, ReadyIndex>()).set(field, index))
     this.ready.set(need, { index, from: timestamp, to: later(timestamp, this.leaseMs) })
     return index
+  }
+
+  /** The last result of `readyIndex`. It holds for each reader that finds its `shapeBytes`. */
+  likelyIndex(definition: AnyCollection, field: string): ReadyIndex | undefined {
+    return this.lastReady.get(definition)?.get(field)
+  }
+
+  /** A reader has found another shape than that of `likelyIndex`. */
+  onOtherShape(definition: AnyCollection): void {
+    this.lastReady.delete(definition)
   }
 
   /**

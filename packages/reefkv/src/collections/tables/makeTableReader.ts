@@ -3,7 +3,7 @@ import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, msOf, rowsOf, unpackKey } from "@reefkv/format"
 import { startingMeter } from "../../common/CallMeter.ts"
-import { valuesOf } from "../../common/quickReads.ts"
+import { firstValue, valuesOf } from "../../common/storedEntries.ts"
 import { hasExpired, rowIn } from "../../common/storedRows.ts"
 import { rowsPerTurn } from "../../common/Turns.ts"
 import type { GivenBound, GivenPrefix } from "../contract/arguments.ts"
@@ -82,12 +82,14 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
         await checking
       }
       const now = getNow(packed)
+      const view = now === undefined ? reader() : undefined
       // Each `await` would cost a part of the time that the read takes.
-      const bytes = now === undefined ? await reader().get(packed) : now.value
+      const bytes = view === undefined ? now?.value : await firstValue(view, packed)
       if (bytes === undefined) return undefined
       if (meter !== undefined) meter.rowsRead += 1
       const row = decodeRow(bytes)
-      if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, reader()))) return undefined
+      if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, view ?? reader())))
+        return undefined
       return handedOut(access, definition, row, packed) as O
     },
     expiresIn: async (...args: ReadonlyArray<unknown>) => {

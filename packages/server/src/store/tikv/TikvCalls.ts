@@ -16,6 +16,8 @@ import { StoreHealth } from "./StoreHealth.ts"
 export interface TikvParts {
   readonly clusterId: ClusterId
   readonly router: RouterService
+  /** See `StoreFeature.timestamp`. */
+  readonly takesTimestamps?: () => boolean
   readonly storage: Storage
   readonly clocks: StorageClocks
   /** Wall-clock time in milliseconds since the epoch, because gRPC deadlines use it. */

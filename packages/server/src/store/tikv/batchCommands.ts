@@ -26,7 +26,7 @@ import {
 import { drainHeader } from "@reefkv/grpc/internal"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
-import { STORE_FEATURES } from "@reefkv/wire/internal"
+import { StoreFeature } from "@reefkv/wire/internal"
 import { drainNotice } from "@reefkv/wire/internal/drainNotice"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
@@ -254,8 +254,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
         transportLayerLoad: 0,
         healthFeedback: this.feedbackDue(),
         tikvSendTimeNs: 0n,
-        // The store behind a forwarded stream can be of another release.
-        features: this.wantsNotice && this.forwarded === undefined ? STORE_FEATURES : 0
+        features: this.features()
       })
       this.inFlight -= to - from
       this.readyBytesTotal -= bytes
@@ -268,6 +267,12 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     // After the connection has passed these replies to its socket.
     if (this.backlog.length > 0) queueMicrotask(() => this.proceed())
     else this.proceed()
+  }
+
+  private features(): number {
+    // The store behind a forwarded stream can be of another release.
+    if (!this.wantsNotice || this.forwarded !== undefined) return 0
+    return StoreFeature.read | (this.calls.parts.takesTimestamps?.() === true ? StoreFeature.timestamp : 0)
   }
 
   /** The backlog starts first: its bytes must count before a paused stream may deliver more. */

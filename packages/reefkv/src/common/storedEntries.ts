@@ -1,4 +1,4 @@
-/** Reads that a store in this process mostly answers within the call, without a fiber or a copy. Other stores take the ordinary way. */
+/** Values and pages of entries. A store in this process gives them within the call, without a fiber or a copy. */
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads } from "@reefkv/client/internal"
 import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
@@ -22,12 +22,22 @@ export const storable = (range: Range): Range => {
 }
 
 type Entries = ReadonlyArray<Entry>
-type Page = NonNullable<ReturnType<KvDirectReads["scanNow"]>>
+type Page = Pick<NonNullable<ReturnType<KvDirectReads["lookUpNow"]>>, "entries" | "rest">
 type Values = ReadonlyArray<Uint8Array | undefined>
 
+/** As `reader.get`. As the first read of a snapshot it saves the request for a timestamp. */
+export const firstValue = async (reader: DirectReader, key: Uint8Array): Promise<Uint8Array | undefined> => {
+  const asking = directOf(reader)?.lookUpLater({ keys: [key] })
+  const found = asking && (await asking)
+  return found?.values.length === 1 ? found.values[0] : reader.get(key)
+}
+
 /** The values must not be changed. */
-export const valuesOf = (reader: DirectReader, keys: ReadonlyArray<Uint8Array>): Values | Promise<Values> =>
-  (keys.length <= smallReadMax ? directOf(reader)?.getManyNow(keys) : undefined) ?? reader.getMany(keys)
+export const valuesOf = (reader: DirectReader, keys: ReadonlyArray<Uint8Array>): Values | Promise<Values> => {
+  if (keys.length === 0) return []
+  const values = keys.length <= smallReadMax ? directOf(reader)?.lookUpNow({ keys })?.values : undefined
+  return values?.length === keys.length ? values : reader.getMany(keys)
+}
 
 /** The first entries of the range. They must not be changed. `limit` is at most `smallReadMax`. */
 export const firstEntries = (
@@ -38,7 +48,7 @@ export const firstEntries = (
 ): Entries | Promise<Entries> => {
   const range = storable(asked)
   const scan = (rest: Range, left: number) => reader.scan({ ...rest, reverse, limit: left }).toArray()
-  const page = directOf(reader)?.scanNow(range, limit, reverse)
+  const page = directOf(reader)?.lookUpNow({ keys: [], page: { range, limit, reverse } })
   if (page === undefined) return scan(range, limit)
   const { entries, rest } = page
   if (rest === undefined || entries.length === limit) return entries
@@ -65,7 +75,9 @@ export const entryPages = async function* (
     for (let left = limit, size = pageEntriesMax; range !== undefined && left > 0; ) {
       const asked = Math.min(left, size)
       // A scan reads several sparse regions at once, and lets other work run between them.
-      const now: Page | undefined = isSparse ? undefined : direct.scanNow(range, asked, reverse)
+      const now: Page | undefined = isSparse
+        ? undefined
+        : direct.lookUpNow({ keys: [], page: { range, limit: asked, reverse } })
       if (now === undefined) hold ??= reader.hold?.()
       const { entries, rest }: Page = now ?? (await scannedPage(reader, range, asked, reverse))
       range = rest

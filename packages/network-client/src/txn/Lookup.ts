@@ -1,0 +1,92 @@
+/** What the client asks with KvRead, and what it gets. The command is described in storage/src/txn/read.ts. */
+import { EMPTY, type KeyCodec, kvrpcpb } from "@reefkv/wire"
+import { StoreFeature } from "@reefkv/wire/internal"
+import { type Range, requestBounds } from "../contract/keys.ts"
+import type { Entry } from "../contract/options.ts"
+import type { Command } from "../routing/Command.ts"
+import type { Routing } from "../routing/makeRouting.ts"
+import { restOf } from "../scan/pages.ts"
+import type { ScanPage } from "../scan/ReadAhead.ts"
+import { commandFor, type ReadPoint, reading, type TxnReply } from "./commands.ts"
+
+export interface Lookup {
+  readonly keys: ReadonlyArray<Uint8Array>
+  /** The first entries of a range, up to the end of a region. `limit` is 1 or more. */
+  readonly page?: { readonly range: Range; readonly limit: number; readonly reverse: boolean } | undefined
+  /** This prefix and the value of an entry make the key of its row. Without a page, the first key is the entry. */
+  readonly rowPrefix?: Uint8Array | undefined
+}
+
+/** Its bytes must not be changed, because a store in this process may keep them. */
+export interface LookedUp extends ScanPage {
+  readonly ts: bigint
+  /** Those of the keys, and then those of the rows. The list ends early if the store could not read the rest at once. */
+  readonly values: ReadonlyArray<Uint8Array | undefined>
+}
+
+const { APIVersion, Context, ReadResponse } = kvrpcpb
+const everywhere: Range = { start: EMPTY, end: EMPTY }
+const noEntries: ReadonlyArray<Entry> = []
+/** A store in this process needs no region. */
+const inV1 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V1 }) }
+const inV2 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V2 }) }
+
+const requestOf = (
+  codec: KeyCodec,
+  { keys, page, rowPrefix }: Lookup,
+  at: ReadPoint,
+  region: typeof inV1
+): kvrpcpb.ReadRequest => {
+  const bounds = page && requestBounds(codec, region, page.range, page.reverse)
+  return {
+    context: reading(region, at),
+    version: at.ts,
+    keys: keys.map(codec.encodeKey),
+    startKey: bounds?.startKey ?? EMPTY,
+    endKey: bounds?.endKey ?? EMPTY,
+    limit: page?.limit ?? 0,
+    reverse: page?.reverse ?? false,
+    rowPrefix: rowPrefix === undefined ? EMPTY : codec.encodeKey(rowPrefix)
+  }
+}
+
+/** Undefined if the store has declined or refused. The ordinary commands then wait, or report the cause. */
+export const lookedUpIn = (
+  codec: KeyCodec,
+  { page }: Lookup,
+  reply: kvrpcpb.ReadResponse,
+  region: Range
+): LookedUp | undefined => {
+  const { absent, pairs, version: ts } = reply
+  if (ts === 0n) return undefined
+  const values: Array<Uint8Array | undefined> = reply.values.slice()
+  for (const at of absent) values[at] = undefined
+  if (page === undefined) return { ts, values, entries: noEntries, rest: undefined }
+  const entries = pairs.map(({ key, value }): Entry => [codec.decodeKey(key), value])
+  return { ts, values, entries, rest: restOf(page.range, region, entries[page.limit - 1]?.[0], page.reverse) }
+}
+
+/** Undefined also if the store is in another process. */
+export const lookUpNow = ({ cache, codec, stores }: Routing, lookup: Lookup, at: ReadPoint): LookedUp | undefined => {
+  const { readNow } = stores
+  if (readNow === undefined) return undefined
+  const { page } = lookup
+  const anywhere = codec.api === "V2" ? inV2 : inV1
+  const region =
+    page === undefined ? anywhere : page.reverse ? cache.locateBefore(page.range.end) : cache.locate(page.range.start)
+  const reply = region && readNow(requestOf(codec, lookup, at, region))
+  return region && reply && lookedUpIn(codec, lookup, reply, region)
+}
+
+/** A key that the lookup reads, or the start of its range. */
+export const firstKeyOf = ({ keys, page }: Lookup): Uint8Array => page?.range.start ?? keys[0] ?? EMPTY
+
+const extension = { feature: StoreFeature.read, declined: { regionError: undefined, value: ReadResponse.create() } }
+
+/** With the timestamp 0 the store takes one. */
+export const lookupCommand = (codec: KeyCodec, lookup: Lookup, at: ReadPoint): Command<TxnReply<"read">> => {
+  const { page } = lookup
+  const before = page?.reverse === true
+  const key = before ? page.range.end : firstKeyOf(lookup)
+  return commandFor("read", key, (region) => requestOf(codec, lookup, at, region), { before, write: false }, extension)
+}

@@ -1,0 +1,82 @@
+/** Reads that end within the call, in any regions whose lease this store has. Reads.ts has those that can wait. */
+import type { RouterService } from "@reefkv/core"
+import { EngineError, type ReadView } from "@reefkv/engine"
+import { compareEnds, type KeyRange, keyInRange, type metapb, TIMESTAMP_MAX, WireError } from "@reefkv/wire"
+import type { MvccKey } from "../mvcc/MvccKey.ts"
+import type { TxnMemory } from "../mvcc/TxnMemory.ts"
+import { type Walk, WalkSequence } from "../region/Walk.ts"
+import type { CommitTimestamps } from "./CommitTimestamps.ts"
+
+export interface LeaseReadsParts {
+  readonly router: RouterService
+  readonly commits: CommitTimestamps
+  readonly txnMemory: TxnMemory
+  /** The most entries that a walk may read. */
+  readonly sliceEntries: number
+  readonly timestampNow: (() => bigint | undefined) | undefined
+}
+
+interface Walks {
+  readonly ranges: ReadonlyArray<KeyRange>
+  readonly walk: (range: KeyRange, region: metapb.Region) => Walk
+}
+
+export class LeaseReads {
+  private readonly parts: LeaseReadsParts
+
+  constructor(parts: LeaseReadsParts) {
+    this.parts = parts
+  }
+
+  /** Undefined if the engine has failed. The read that the client sends next reports that, with its region (readFailure.ts). */
+  run<Response>(read: (store: LeaseReads) => Response): Response | undefined {
+    try {
+      return read(this)
+    } catch (error) {
+      if (error instanceof EngineError || error instanceof WireError) return undefined
+      throw error
+    }
+  }
+
+  /** A new timestamp, if the scheduler is in this process and has one at once. */
+  timestamp(): bigint | undefined {
+    return this.parts.timestampNow?.()
+  }
+
+  /** How many of the first keys can be read at `ts` now. There is no view if none can. */
+  readable(keys: ReadonlyArray<MvccKey>, ts: bigint): { readonly count: number; readonly view: ReadView | undefined } {
+    const { commits, router, txnMemory } = this.parts
+    txnMemory.onRead(ts)
+    let view: ReadView | undefined
+    let count = 0
+    while (count < keys.length) {
+      const stored = [keys[count]!.stored]
+      const leased = router.readNow(stored[0]!)
+      if (leased === undefined) break
+      const { endKey, id, startKey } = leased.region
+      for (let at = count + 1; at < keys.length && keyInRange(keys[at]!.stored, startKey, endKey); at++)
+        stored.push(keys[at]!.stored)
+      if (commits.blocking(id, { ts, keys: stored, ranges: [] }) !== undefined) break
+      router.onKeysRead(id, stored.length, ts === TIMESTAMP_MAX ? undefined : stored)
+      // All regions of a store are in one engine.
+      view = leased.view
+      count += stored.length
+    }
+    return { count, view }
+  }
+
+  /** True if each range lies in one region, and its walk has ended within a slice. */
+  walk({ ranges, walk }: Walks, ts: bigint): boolean {
+    const { commits, router, sliceEntries, txnMemory } = this.parts
+    txnMemory.onRead(ts)
+    return ranges.every((range) => {
+      const leased = router.readNow(range.start)
+      if (leased === undefined || compareEnds(range.end, leased.region.endKey) > 0) return false
+      const { region, view } = leased
+      if (commits.blocking(region.id, { ts, keys: [], ranges }) !== undefined) return false
+      const steps = new WalkSequence([walk(range, region)])
+      router.onKeysRead(region.id, steps.step(view, sliceEntries), [range.start])
+      return steps.over && steps.refusal === undefined
+    })
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * KvRead, which is ReefKV's own: keys, a range, and the rows that index entries name, in one turn of the store. What it returns is what
+ * KvGet and KvScan return at the same timestamp. It never waits: it leaves out what is locked, is being committed, is too large, or
+ * is not under a lease of this store, and the client reads that with the other commands.
+ *
+ * The store can take the timestamp for the client. The newest state would be no substitute: a commit whose timestamp is calculated
+ * can still arrive, and sort before what the client has already seen on another store.
+ */
+import type { ReadView } from "@reefkv/engine"
+import { EMPTY, type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
+import { slabJoin } from "@reefkv/wire/internal"
+import type { Command, Environment } from "../command/Command.ts"
+import type { LeaseReads } from "../command/LeaseReads.ts"
+import { askedRange } from "../command/Needs.ts"
+import { aborted, orKeyError } from "../mvcc/KeyFailure.ts"
+import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
+import { MvccReader } from "../mvcc/MvccReader.ts"
+import { readerOfKeys } from "../mvcc/PagedReader.ts"
+import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
+import { findKey, type MvccRead, readKey, readOf } from "../mvcc/read.ts"
+import { ReplyBudget } from "../region/ReplyBudget.ts"
+import { refusalOfRead } from "./checks.ts"
+import { kvScan } from "./scan.ts"
+
+const { KeyError, KvPair, ReadResponse, ScanRequest } = kvrpcpb
+
+/** The most keys of a request, and its highest limit. */
+export const readKeysMax = 2_048
+
+const declined = ReadResponse.create()
+const failed = (error: kvrpcpb.KeyError): kvrpcpb.ReadResponse => ReadResponse.create({ error })
+
+interface Reply extends kvrpcpb.ReadResponse {
+  readonly values: Array<Uint8Array>
+  readonly absent: Array<number>
+}
+
+export const kvRead: Command<kvrpcpb.ReadRequest, kvrpcpb.ReadResponse> = {
+  method: services.Tikv.methods.KvRead,
+  // An entry can name any key with the prefix, and no other.
+  needs: (request) => {
+    const { keys, rowPrefix } = request
+    const rows = rowPrefix.length === 0 ? [] : [{ start: rowPrefix, end: prefixEnd(rowPrefix) }]
+    return { right: "read", keys, ranges: [...rangesOf(request), ...rows] }
+  },
+  shown: (request, reply) => ({ keys: [...request.keys, ...rowKeysOf(request, reply)], ranges: rangesOf(request) }),
+  regionError: (regionError) => ReadResponse.create({ regionError }),
+  refused: (abort) => failed(KeyError.create({ abort })),
+  plan: (request, env) => ({
+    type: "lease",
+    declined,
+    reply: (store) => orKeyError(() => answer(request, env, store), failed)
+  })
+}
+
+const rangesOf = (request: kvrpcpb.ReadRequest): ReadonlyArray<KeyRange> =>
+  request.limit === 0 ? [] : [askedRange(request, request.reverse)]
+
+const rowKeysOf = (
+  { limit, rowPrefix }: kvrpcpb.ReadRequest,
+  { absent, pairs, values }: kvrpcpb.ReadResponse
+): ReadonlyArray<Uint8Array> => {
+  if (rowPrefix.length === 0) return []
+  if (limit > 0) return pairs.map(({ value }) => slabJoin(rowPrefix, value))
+  return values[0] === undefined || absent[0] === 0 ? [] : [slabJoin(rowPrefix, values[0])]
+}
+
+/** Throws KeyFailure. */
+const checkForm = ({ endKey, keys, limit, reverse, rowPrefix, startKey, version }: kvrpcpb.ReadRequest): void => {
+  if (limit === 0 && (reverse || startKey.length + endKey.length > 0))
+    throw aborted("the range of a read needs a limit")
+  if (limit === 0 && keys.length === 0) throw aborted("a read needs a key or a range")
+  const count = Math.max(limit, keys.length)
+  if (count > readKeysMax) throw aborted(`a read can ask for up to ${readKeysMax} keys, this one asks for ${count}`)
+  if (version === TIMESTAMP_MAX && (limit > 0 || keys.length > 1 || rowPrefix.length > 0))
+    throw aborted("only a single key can be read without a timestamp")
+}
+
+const answer = (request: kvrpcpb.ReadRequest, env: Environment, store: LeaseReads): kvrpcpb.ReadResponse => {
+  checkForm(request)
+  const { context, endKey, keys, limit, reverse, rowPrefix, startKey } = request
+  // It comes before the look at the leases, so no later leader can have committed below it.
+  const version = request.version === 0n ? store.timestamp() : request.version
+  if (version === undefined) return declined
+  const named = rowPrefix.length === 0 ? keys : [...keys, rowPrefix]
+  const refusal = named.length === 0 ? undefined : refusalOfRead(env, context, named, version)
+  if (refusal !== undefined) return failed(refusal)
+  const read = readOf(context, version)
+  const budget = new ReplyBudget(env.config.replyMaxBytes)
+  let { pairs } = declined
+  if (limit > 0) {
+    const scan = kvScan.plan(ScanRequest.create({ context, startKey, endKey, limit, reverse, version }), env)
+    if (scan.type === "answer") return ReadResponse.create({ error: scan.reply.error })
+    if (scan.type !== "walk" || !store.walk(scan, version)) return declined
+    pairs = scan.reply().pairs
+    if (!pairs.every(({ error, key, value }) => error === undefined && budget.take(key, value))) return declined
+  }
+  const reply: Reply = { regionError: undefined, error: undefined, version, pairs, values: [], absent: [] }
+  if (addValues(reply, keys, store, read, budget) && rowPrefix.length > 0) {
+    const rows = rowKeysOf(request, reply)
+    if (rows.length > 0 && refusalOfRead(env, context, rows, version) === undefined)
+      addValues(reply, rows, store, read, budget)
+  }
+  return reply
+}
+
+/** Returns false if it has not added all. */
+const addValues = (
+  reply: Reply,
+  users: ReadonlyArray<Uint8Array>,
+  store: LeaseReads,
+  read: MvccRead,
+  budget: ReplyBudget
+): boolean => {
+  const keys = users.map(mvccKey)
+  const { count, view } = store.readable(keys, read.ts)
+  if (view === undefined) return keys.length === 0
+  const values = orKeyError(
+    () => (count === 1 ? oneValue(view, keys[0]!, read, budget) : manyValues(view, keys.slice(0, count), read, budget)),
+    () => []
+  )
+  for (const value of values) {
+    if (value === undefined) reply.absent.push(reply.values.length)
+    reply.values.push(value ?? EMPTY)
+  }
+  return values.length === keys.length
+}
+
+type Values = ReadonlyArray<Uint8Array | undefined>
+
+const oneValue = (view: ReadView, key: MvccKey, read: MvccRead, budget: ReplyBudget): Values => {
+  // Without a timestamp no lock can be passed: its transaction may have committed by another key.
+  if (read.ts === TIMESTAMP_MAX && view.get("lock", key.stored) !== undefined) return []
+  const value = readKey(new MvccReader(view), key, read)?.value
+  return budget.take(EMPTY, value ?? EMPTY) ? [value] : []
+}
+
+const absentPair = KvPair.create()
+
+const manyValues = (view: ReadView, keys: ReadonlyArray<MvccKey>, read: MvccRead, budget: ReplyBudget): Values => {
+  const reader = readerOfKeys(view, keys)
+  const found = new ReplyPairs(budget)
+  const fits = keys.every((key) => {
+    const one = findKey(reader, key, read)
+    if (one === undefined) return found.add(absentPair)
+    return "value" in one
+      ? found.add({ error: undefined, key: key.user, value: one.value, commitTs: 0n })
+      : found.addPut(view, key, one.write, 0n)
+  })
+  return fits && found.readValues(view) ? found.pairs.map((pair) => (pair === absentPair ? undefined : pair.value)) : []
+}
