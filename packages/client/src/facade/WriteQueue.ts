@@ -2,10 +2,19 @@
  * The single writes of one database or client, from their call to their end. Writes of the same key take effect in the
  * order of their calls, and `close` waits for all that were accepted.
  *
- *   called ─▶ in a group, during a large burst ─▶ behind earlier writes of its keys ─▶ starting ─▶ begun ─▶ ended
+ * These are all the waits of a write, in their order. A transaction of the program begins at 3, and CallOrder.ts orders its calls.
  *
- * The calls of a group share one promise, so each keeps little besides its arguments. Only the starting writes hold
- * the groups back. A write that waits for a key or has begun does not, because it may be waiting for a later call.
+ * 1. Back-pressure (here). In a burst, calls wait in groups that share one promise, so each keeps little besides its arguments.
+ *    Only writes between 2 and the start of their function hold the groups back: any other may be waiting for a later call.
+ * 2. Call order (here): behind the earlier writes of its keys, the timestamps of snapshots, and lists with its row (ListWrite.ts).
+ *    The write ahead may commit this one too, which then ends without the further steps (groupCommit.ts, Adder.ts).
+ * 3. Admission (admission.ts) bounds the open transactions of the process. Then the timeout starts, and the function runs.
+ * 4. Its first lock waits for this client's earlier requests for that key (QueueWait.ts), because each waiting request costs the
+ *    store work. Without locks it cannot be in a deadlock. All locks then wait in the store, the oldest first (LockWait.ts).
+ * 5. A small commit waits for this client's earlier commits of its keys (QueueWait.ts). From a wait in the store, the answers would
+ *    arrive one by one, and later requests would share no messages. At a lock it waits or gives way (prewriteConflicts.ts).
+ * 6. After a conflict (Reruns.ts) it waits for this client's earlier reruns (RerunQueue.ts), locks the keys if other clients write
+ *    them (Turn.ts), and runs the function again. Steps 2, 4, 5 and 6 each use a KeyQueue. Only 1 and 2 decide the order of writes.
  */
 import {
   type Claim,

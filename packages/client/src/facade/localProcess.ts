@@ -4,7 +4,7 @@
  */
 import { realTimers } from "@reefkv/network-client/internal"
 import { Context, Scheduler } from "effect"
-import { makePaced, type Paced } from "./paced.ts"
+import { makePaced, type Paced } from "./admission.ts"
 
 export interface LocalProcess {
   /** The context of all fibers behind promises. */

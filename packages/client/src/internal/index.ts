@@ -40,6 +40,7 @@ export {
   makePdClient,
   withSecurity
 } from "@reefkv/network-client/internal/connect"
+export { makePaced } from "../facade/admission.ts"
 export { answersOf } from "../facade/answersOf.ts"
 export { checkOptions } from "../facade/checkOptions.ts"
 export { connectStore } from "../facade/connect.ts"
@@ -50,7 +51,6 @@ export { frozenView, presumeAbsence } from "../facade/KvTransaction.ts"
 export { checkOfCaller, enterProcess, type LocalProcess, localProcess } from "../facade/localProcess.ts"
 export { openStore } from "../facade/open.ts"
 export { throughQueue } from "../facade/orderedWrites.ts"
-export { makePaced } from "../facade/paced.ts"
 export { checkingSurplus, checkSurplus, warnOfArgument, warnOfUnknown } from "../facade/unusedArguments.ts"
 export { pagesInBackground } from "../facade/Watch.ts"
 export { type Space, type Start, type Turn, WriteQueue } from "../facade/WriteQueue.ts"

@@ -9,9 +9,9 @@ import { isReefKv } from "../contract/Servers.ts"
 import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { Writing } from "./commands.ts"
-import { FirstLock } from "./FirstLock.ts"
 import { type GrantedLock, LockWait } from "./LockWait.ts"
 import { unlockLater } from "./lockLife.ts"
+import { QueueWait } from "./QueueWait.ts"
 import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
@@ -43,7 +43,7 @@ export class BodyLocks {
   lockedAt: Map<string, bigint> | undefined
   private readonly open: LockingAttempt
   private readonly clearLocks: ClearLocks
-  private first: FirstLock | undefined
+  private first: QueueWait | undefined
 
   constructor(open: LockingAttempt, clearLocks: ClearLocks) {
     this.open = open
@@ -59,10 +59,11 @@ export class BodyLocks {
       const [item] = items
       // An outer function may hold the lock for which the earlier transactions wait.
       if (item === undefined || this.first !== undefined || open.blocksOthers || open.call.nesting.isInner) return asked
-      const first = new FirstLock(open.parts, item.key, open.deadlineMs)
+      const first = new QueueWait(open.parts, open.parts.firstLocks, item.key)
       this.first = first
+      const turn = Effect.callback<void>((resume) => first.inTurn(open.deadlineMs, () => resume(Effect.yieldNow)))
       return Effect.ensuring(
-        Effect.andThen(first.wait(), asked),
+        first.place.isWaiting ? Effect.andThen(turn, asked) : asked,
         Effect.sync(() => first.leave())
       )
     })

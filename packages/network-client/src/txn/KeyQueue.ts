@@ -2,7 +2,7 @@
  * Gives work on the same key its turn in the order of arrival. Work on different keys does not wait.
  *
  * A place takes all its keys in one step, and waits only for earlier places, so places cannot deadlock. Each place
- * belongs to an open call, and the callers bound the number of those.
+ * belongs to an open call, and the callers bound the number of those. WriteQueue.ts of @reefkv/client lists all queues.
  */
 import { mapKey } from "@reefkv/wire"
 import { ChurnMap } from "@reefkv/wire/internal"
@@ -25,6 +25,8 @@ export class Place {
   outcome: (() => unknown) | undefined
   /** The number of earlier places that this one waits for. */
   ahead = 0
+  /** The position in the claim of the first key at which this place had to wait. */
+  awaitedIndex: number | undefined
   followers: Array<Place> | undefined
   ids: ReadonlyArray<string> | undefined
   hasLeft = false
@@ -120,6 +122,7 @@ export class KeyQueue {
     place.ids = ids
     for (const id of ids) {
       follow(place, this.lastOfKey.get(id))
+      if (place.isWaiting) place.awaitedIndex ??= ids.indexOf(id)
       this.lastOfKey.set(id, place)
     }
     if (this.ranges === undefined) return

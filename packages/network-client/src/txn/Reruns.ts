@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { Call } from "./Call.ts"
-import { changedKeys, writtenKeys } from "./changedKeys.ts"
+import { isSameValue } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { Turn } from "./Turn.ts"
@@ -17,6 +17,8 @@ export const lostKeysMax = 16
  * behind it, and the client cannot tell that from slow work.
  */
 export const turnMsMin = 200
+/** `rememberChanged` reads each key twice. */
+const comparedKeysMax = 1_024
 
 export class Reruns {
   turn: Turn | undefined
@@ -26,8 +28,8 @@ export class Reruns {
   /** By `mapKey`, or by the range in which the key was found. The oldest loss is the first. */
   private readonly lost = new Map<string, Uint8Array>()
   private readonly backoff = new Backoff()
-  /** What the last run has written. */
-  private written: ReadonlyArray<Uint8Array> | undefined
+  /** What the last run has written, by `mapKey`. */
+  private written: ReadonlySet<string> | undefined
   private needsLocks = false
   private longestRunMs = 0
 
@@ -45,12 +47,9 @@ export class Reruns {
     call.nesting.endTurnsAt(key)
     call.contention.key = key
     this.countWait()
-    if (contended === undefined) this.remember(`key ${mapKey(key)}`, key)
-    else {
-      // No lock keeps new keys out of a range. Its readers take turns at its start, whichever key each of them has met.
-      this.remember(`key ${mapKey(contended)}`, contended)
-      if (turn !== undefined) this.remember(`range ${mapKey(contended)}`, key)
-    }
+    // No lock keeps new keys out of a range. Its readers take turns at its start, whichever key each of them has met.
+    this.remember(contended ?? key)
+    if (contended !== undefined && turn !== undefined) this.remember(key, `range ${mapKey(contended)}`)
     const isOtherClient = winnerTs !== undefined && !parts.reruns.isOwn(winnerTs)
     this.needsLocks ||= isOtherClient || turn !== undefined || call.nesting.isInner
   }
@@ -71,8 +70,7 @@ export class Reruns {
       if (isHelpless || open.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
       const repeated = call.nesting.checkRerun(open)
       if (repeated !== undefined) return yield* repeated
-      const again = conflict.keyHex === undefined ? [] : this.writtenAgain(open)
-      if (again.length > 0) for (const key of yield* changedKeys(open, again)) this.remember(`key ${mapKey(key)}`, key)
+      if (conflict.keyHex !== undefined) yield* this.rememberChanged(open)
       const keys = this.lostKeys()
       if (keys.length === 0) return
       if (!this.hasTurnAt(keys)) this.end()
@@ -103,16 +101,25 @@ export class Reruns {
     return turn.keys.every((key, i) => compareBytes(key, keys[i] as Uint8Array) === 0)
   }
 
-  /** The keys that this run and the one before have written, apart from those that are known as lost. */
-  private writtenAgain(open: OpenTransaction): ReadonlyArray<Uint8Array> {
-    const before = this.written
-    this.written = writtenKeys(open)
-    if (before === undefined) return []
-    const ids = new Set(before.map((key) => mapKey(key)))
-    return this.written.filter((key) => ids.has(mapKey(key)) && !this.lost.has(`key ${mapKey(key)}`))
+  /**
+   * A conflict names only one key. If that differs from run to run, as the index entries of a hot row do, a turn at it is of no use.
+   * So after a further loss the client looks for the keys that both runs have written, and that others have changed.
+   */
+  private rememberChanged(open: OpenTransaction): Effect.Effect<void, KvError> {
+    return Effect.gen({ self: this }, function* () {
+      const written = open.writes.mutations().slice(0, comparedKeysMax)
+      const again = written.filter(({ key }) => this.written?.has(mapKey(key)) && !this.lost.has(`key ${mapKey(key)}`))
+      this.written = new Set(written.map(({ key }) => mapKey(key)))
+      if (again.length === 0 || open.startTs === undefined) return
+      const items = again.map(({ key }) => ({ key }))
+      const before = yield* open.readsAt(open.startTs).batchGet(items)
+      const now = yield* open.readsAt(yield* open.parts.timestamp(open.deadlineMs)).batchGet(items)
+      for (const { key } of items) if (!isSameValue(before.get(mapKey(key)), now.get(mapKey(key)))) this.remember(key)
+      // A refusal means that the versions of the snapshot are deleted. The next run does not need them.
+    }).pipe(Effect.catch((error) => (error.reason === "refused" ? Effect.void : Effect.fail(error))))
   }
 
-  private remember(name: string, key: Uint8Array): void {
+  private remember(key: Uint8Array, name = `key ${mapKey(key)}`): void {
     this.lost.delete(name)
     this.lost.set(name, key)
     const [oldest] = this.lost.keys()

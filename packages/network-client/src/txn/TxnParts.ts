@@ -12,7 +12,6 @@ import { type Backoff, backoffs } from "../time/backoff.ts"
 import { Holds } from "./Holds.ts"
 import { KeptVersions } from "./KeptVersions.ts"
 import { KeyQueue } from "./KeyQueue.ts"
-import { KeyTurns } from "./KeyTurns.ts"
 import { RerunQueue } from "./RerunQueue.ts"
 import { RunningBodies } from "./RunningBodies.ts"
 
@@ -21,9 +20,8 @@ export class TxnParts {
   readonly kept: KeptVersions
   readonly holds: Holds
   readonly bodies: RunningBodies
-  readonly turns = new KeyTurns()
+  readonly commits = new KeyQueue()
   readonly reruns = new RerunQueue()
-  /** See FirstLock.ts. */
   readonly firstLocks = new KeyQueue()
   /**
    * This client's transactions whose locks it is committing or rolling back in the background, by their start timestamps. Each

@@ -8,10 +8,10 @@ import { fitsOneRequest } from "../routing/runBatch.ts"
 import type { BatchedReply } from "../store/BatchLane.ts"
 import { needsCheck, readsForStore } from "./checkReads.ts"
 import { type OnlyRead, type Prewriting, prewriteCommand } from "./commands.ts"
-import { keyOfRerun } from "./givingWay.ts"
-import type { RefusedPrewrite } from "./lockLate.ts"
 import type { Mutation } from "./Mutation.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
+import { keyOfRerun, type RefusedPrewrite } from "./prewriteConflicts.ts"
+import { QueueWait } from "./QueueWait.ts"
 import type { CommitLimit } from "./TxnClient.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
@@ -103,7 +103,7 @@ const leastLimit = (limits: ReadonlyArray<CommitLimit>): bigint => {
  * locked no keys.
  */
 export const commitAtOnce = (
-  { kept, routing, turns }: TxnParts,
+  { commits, kept, routing }: TxnParts,
   open: OpenTransaction,
   mutations: ReadonlyArray<Mutation>,
   onCommitted: () => void,
@@ -129,13 +129,15 @@ export const commitAtOnce = (
     goOn(undefined)
     return
   }
-  turns.take(mutations, open.deadlineMs, (end, awaited) => {
+  const wait = new QueueWait(open.parts, commits, () => mutations.map(({ key }) => key))
+  const { awaitedIndex } = wait.place
+  wait.inTurn(open.deadlineMs, () => {
     const leave = (begun: Begun | undefined): void => {
-      end()
+      wait.leave()
       goOn(begun)
     }
-    if (awaited !== undefined) {
-      open.call.contention.onWaited(awaited, runner.nowMs() - sinceMs)
+    if (awaitedIndex !== undefined) {
+      open.call.contention.onWaited((mutations[awaitedIndex] as Mutation).key, runner.nowMs() - sinceMs)
       if (runner.nowMs() >= open.deadlineMs || keyOfRerun(open, mutations) !== undefined) return leave(undefined)
     }
     pd.timestampAtOnce(
@@ -148,7 +150,7 @@ export const commitAtOnce = (
         runner.send(command, open.answerDeadlineMs, {
           onReply: ({ value }) => {
             if (value.onePcCommitTs !== 0n && value.errors.length === 0) {
-              end()
+              wait.leave()
               onCommitted()
               return
             }

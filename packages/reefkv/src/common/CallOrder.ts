@@ -17,16 +17,14 @@ let context: AsyncLocalStorage<Part> | undefined
 let openParts = 0
 
 export class CallOrder {
-  /** The calls in `line` from `next` on wait. The time limit of the transaction bounds their number. */
-  private line: Array<() => void> = []
-  private next = 0
-  private isBusy = false
+  /** The last call in the line. The time limit of the transaction bounds their number. */
+  private last: { startNext: (() => void) | undefined } | undefined
   private open = 0
   private onSettled: (() => void) | undefined
 
   /** True if a call that is made now has to wait. */
   get hasEarlier(): boolean {
-    return this.isBusy && !this.isInPart
+    return this.last !== undefined && !this.isInPart
   }
 
   private get isInPart(): boolean {
@@ -82,24 +80,17 @@ export class CallOrder {
 
   private async inLine<A>(call: () => A | Promise<A>): Promise<A> {
     this.open++
-    if (this.isBusy) await new Promise<void>((resolve) => this.line.push(resolve))
-    this.isBusy = true
+    const previous = this.last
+    const own: typeof previous = { startNext: undefined }
+    this.last = own
+    if (previous !== undefined) await new Promise<void>((resolve) => (previous.startNext = resolve))
     try {
       return await call()
     } finally {
-      this.startNext()
+      if (this.last === own) this.last = undefined
+      own.startNext?.()
       this.end()
     }
-  }
-
-  private startNext(): void {
-    const start = this.line[this.next]
-    this.isBusy = start !== undefined
-    if (start === undefined) return
-    start()
-    if (++this.next * 2 < this.line.length) return
-    this.line = this.line.slice(this.next)
-    this.next = 0
   }
 
   private end(): void {

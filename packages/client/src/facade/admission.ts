@@ -1,5 +1,5 @@
 /**
- * Lets a burst of transactions begin over several turns of the event loop, such as `Promise.all` over the rows of a large file.
+ * Admission control: a burst of transactions, such as `Promise.all` over many rows, begins over several turns of the event loop.
  * Started at once, they would all take each step together, and reach their deadline together, with nothing written.
  *
  * Turns alone do not slow a client whose cluster is the slower part, so the number of open transactions has a limit too. The limit

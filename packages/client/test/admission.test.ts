@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { setImmediate as nextTurn } from "node:timers/promises"
+import { makePaced } from "../src/facade/admission.ts"
 import { localProcess } from "../src/facade/localProcess.ts"
-import { makePaced } from "../src/facade/paced.ts"
 
 const { paced } = localProcess
 
