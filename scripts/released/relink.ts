@@ -10,6 +10,9 @@ import { publicEntry } from "./select.ts"
 /** Today's names of internal exports that have been renamed. */
 const renamed: ReadonlyMap<string, string> = new Map([])
 
+/** Tests that hide from a client that its store is in their process unset these members of the internal `Stores`. */
+const inProcessMembers = ["getNow: undefined, scanNow: undefined", "readNow: undefined"] as const
+
 const namedImport = /^import \{([^}]*)\} from "((?:\.\.\/)+(?:[\w-]+\/)?src\/[^"]+|@reefkv\/[\w-]+\/internal[^"]*)"/gm
 const dynamicImport = /(?<=import\(["`])(?:\.\.\/)+src\/[\w/]+\.ts/g
 
@@ -55,5 +58,5 @@ export const relinked = async (file: string, text: string): Promise<string> => {
     const imports = await Promise.all(values.map((binding) => importOf(binding, specifier, folder)))
     result = result.replace(statement, () => imports.join(" ") + statement.replace(/[^\n]/g, ""))
   }
-  return result
+  return result.replaceAll(...inProcessMembers)
 }

@@ -79,6 +79,20 @@ const setUp = (batchMax = 4, { rounds, tasks } = makeClient()) => {
 }
 
 describe("a lane", () => {
+  test("knows the features of its store only while the stream lasts", () => {
+    const { lane, log, send, streams, turn } = setUp()
+    send("a")
+    turn()
+    expect(lane.features).toBe(0)
+    const announce = () => streams[0].listener.message({ requestIds: [], responses: [], features: 3 })
+    announce()
+    expect(lane.features).toBe(3)
+    send("b")
+    streams[0].listener.ended(undefined)
+    announce()
+    expect([lane.features, log]).toEqual([0, ["a lost, sent", "b lost"]])
+  })
+
   test("ends a message by the bytes of keys too", () => {
     const { lane, streams, turn } = setUp(128)
     const key = new Uint8Array(1024 * 1024)

@@ -1,4 +1,4 @@
-/** The round trips of commits on one node. */
+/** The round trips of commits and reads on one node. */
 import { expect, spyOn, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -10,7 +10,7 @@ import { collection, open, unchecked } from "../src/index.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["name"] })
 
-test("an insert, and the commit of a serializable transaction, take a timestamp and one request", async () => {
+test("an insert, and the commit of a serializable transaction, take a timestamp and one request; a read takes one request", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-trips-"))
   using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) }
   const peers = freeAddresses(1)
@@ -40,4 +40,14 @@ test("an insert, and the commit of a serializable transaction, take a timestamp 
     reset()
   }
   expect(await tripsOf(() => db.transaction(body, { isolation: "serializable" }))).toEqual(["timestamp", "prewrite"])
+
+  await db.in(users).putMany(Array.from({ length: 30 }, (_, i) => [[200 + i], { name: "b" }]))
+  const reads = [
+    async (from) => expect(await from.in(users).get(3)).toEqual({ email: 3, name: "a" }),
+    async (from) => expect(await from.in(users).getBy("email", 3)).toEqual([[3], { email: 3, name: "a" }]),
+    async (from) =>
+      expect(await from.in(users).by("name", "b", { reverse: true, limit: 20 }).toArray()).toHaveLength(20)
+  ]
+  for (const read of reads) expect(await tripsOf(() => read(db))).toEqual(["read"])
+  for (const search of reads.slice(1)) expect(await tripsOf(() => db.transaction(search))).toEqual(["read"])
 }, 60_000)

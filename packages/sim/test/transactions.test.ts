@@ -5,6 +5,7 @@ import { runSeed } from "../src/index.ts"
 import { append } from "../src/workloads/append.ts"
 import { bank } from "../src/workloads/bank.ts"
 import { dual } from "../src/workloads/dual.ts"
+import { lookups } from "../src/workloads/lookups.ts"
 import { olderClients } from "../src/workloads/olderClients.ts"
 import { reshape } from "../src/workloads/reshape.ts"
 import { serializable, serializableWith } from "../src/workloads/serializable.ts"
@@ -72,3 +73,13 @@ test("a cluster starts when the loss ends that has broken every snapshot for a n
   expect(runSeed({ ...reshape, options, play }, 1_051_752, { echo }).failure).toBeUndefined()
   expect(startedMs).toBeGreaterThan(30_000)
 })
+
+test("lookups reads keys, ranges and rows with KvRead, and the rest in the ordinary way", () => {
+  let missing = ["keyLookups", "rangeLookups", "rowLookups", "ordinaryReads"]
+  for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
+    const { counts, failure } = runSeed(lookups, seed)
+    expect(failure).toBeUndefined()
+    missing = missing.filter((name) => !(counts[name] > 0))
+  }
+  expect(missing).toEqual([])
+}, 120_000)

@@ -14,6 +14,20 @@ export const inSerializable: MutantsByName = {
       if (changed !== undefined) return yield* changed
     } else if (false)`
   },
+  "lookup-passes-commits": {
+    what: "KvRead reads keys whose commit in one phase is under way",
+    workload: "lookups",
+    in: "LeaseReads.readable",
+    from: "commits.blocking(id, { ts, keys: stored, ranges: [] }) !== undefined",
+    to: "false"
+  },
+  "lookup-not-recorded": {
+    what: "a transaction does not check the keys and rows that KvRead has returned",
+    workload: "lookups",
+    in: "RecordedReads.accept",
+    from: "this.readSet.addKey(key, values[i])",
+    to: "void key"
+  },
   "store-skips-keys": {
     what: "the store commits in one phase without a look at the keys that were read, which allows write skew",
     workload,

@@ -8,6 +8,7 @@ import { genericWorkloads } from "./generic/index.ts"
 import { group } from "./group/index.ts"
 import { health } from "./health/index.ts"
 import { lifecycle } from "./lifecycle.ts"
+import { lookups } from "./lookups.ts"
 import { mix, small } from "./mix.ts"
 import { olderClients } from "./olderClients.ts"
 import { raw } from "./raw.ts"
@@ -38,6 +39,7 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   olderClients,
   reshape,
   serializable,
+  lookups,
   watch,
   dual,
   reads,

@@ -14,7 +14,7 @@ import { Rng } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"
 import type { Workload } from "../Workload.ts"
 import { drawCollecting } from "./collecting.ts"
-import { type ListOperations, type ListWorkload, runListClients } from "./ListClient.ts"
+import { type ListOperations, type ListWorkload, type Reader, runListClients } from "./ListClient.ts"
 import type { Lists, Reading } from "./Lists.ts"
 import { drawSmallOptions, type RunOptions } from "./options.ts"
 import { trouble } from "./trouble.ts"
@@ -63,18 +63,24 @@ const readKinds = ["keys", "ranges", "limits", "reverse limits"] as const
 const drawReadKinds = (rng: Rng) => (rng.chance(0.6) ? [rng.pick(readKinds)] : readKinds)
 
 /** `shared` draws what all clients of a run have in common. */
-export const serializableOperations = (shared: Rng, isolation: Isolation): ListWorkload["operations"] => {
+export const serializableOperations = (
+  shared: Rng,
+  isolation: Isolation,
+  through = (reader: Reader) => reader
+): ListWorkload["operations"] => {
   const kinds = drawReadKinds(shared)
-  return (lists, rng) => operationsOf(lists, rng, isolation, kinds)
+  return (lists, rng) => operationsOf(lists, rng, isolation, kinds, through)
 }
 
 const operationsOf = (
   lists: Lists,
   rng: Rng,
   isolation: Isolation,
-  kinds: ReadonlyArray<(typeof readKinds)[number]>
+  kinds: ReadonlyArray<(typeof readKinds)[number]>,
+  through: (reader: Reader) => Reader
 ): ListOperations => {
-  const read: ListOperations["read"] = (from, reading, keys) => {
+  const read: ListOperations["read"] = (reader, reading, keys) => {
+    const from = through(reader)
     const kind = rng.pick(kinds)
     if (kind === "keys")
       return rng.chance(0.5) ? reading.batchGet(from, keys) : Effect.asVoid(reading.get(from, rng.pick(keys)))
