@@ -1,5 +1,7 @@
 /** The options of storage commands: the API version, the limits, and the clocks. The code that starts a store provides them. */
 import type { ApiVersion } from "@reefkv/wire"
+import type { SummarizedScan } from "./mvcc/ScanWalk.ts"
+import type { BlockLimits } from "./mvcc/summary/Block.ts"
 
 export interface StorageConfig {
   /**
@@ -43,6 +45,9 @@ export interface StorageConfig {
    * conflicts at once, and not only after two minutes. Default false.
    */
   readonly trustsTimestamps?: boolean
+  /** For the simulator, whose few keys need small blocks, and which compares each answer from them with a plain scan. */
+  readonly blockLimits?: BlockLimits
+  readonly onSummarized?: (scan: SummarizedScan) => void
 }
 
 const mib = 1024 * 1024

@@ -1,9 +1,9 @@
 /** Scans seek past versions and jump over deleted keys, and return the same as if they had read them. */
 import { expect, spyOn, test } from "bun:test"
-import { DeletedSpans } from "../src/mvcc/DeletedSpans.ts"
 import { ReplyPairs } from "../src/mvcc/ReplyPairs.ts"
 import { readOf } from "../src/mvcc/read.ts"
 import { ScanWalk } from "../src/mvcc/ScanWalk.ts"
+import { BlockSummary } from "../src/mvcc/summary/BlockSummary.ts"
 import { ReplyBudget } from "../src/region/ReplyBudget.ts"
 import { makeTxnWorld, type TxnWorld } from "./support/txns.ts"
 import { bytes } from "./support/world.ts"
@@ -41,8 +41,7 @@ const walkAll = (world: TxnWorld, reverse: boolean) => {
   const reply = new ReplyPairs(new ReplyBudget(1e6))
   const all = { start: bytes(""), end: bytes("") }
   const options = { reverse, keyOnly: false, limit: 1_000 }
-  const spans = new DeletedSpans().forScan(1, all.start, all.end, 600n)
-  const walk = new ScanWalk(readOf(undefined, 600n), all, options, reply, spans)
+  const walk = new ScanWalk(readOf(undefined, 600n), all, options, reply, new BlockSummary().forScan(1))
   while (!walk.over) walk.step(view, 512)
   return { ...asked, pairs: reply.pairs.length }
 }
@@ -119,18 +118,6 @@ for (const reverse of [false, true]) {
     await world.close()
   })
 }
-
-test("a region that has changed knows no spans, also not those of a scan from before", () => {
-  const spans = new DeletedSpans()
-  const span = { start: bytes("a"), end: bytes("b"), ts: 1n }
-  const scan = () => spans.forScan(1, bytes(""), bytes(""), 5n)
-  const early = scan()
-  early.add(span)
-  expect(scan().known).toEqual([span])
-  spans.forget(1)
-  early.add(span)
-  expect(scan().known).toEqual([])
-})
 
 for (const seed of [1, 2, 3]) {
   test(`scans of any range, direction and timestamp agree with a model, while writes go on (seed ${seed})`, async () => {

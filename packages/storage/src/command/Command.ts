@@ -12,7 +12,7 @@ import type { errorpb, KeyRange, kvrpcpb, Method, metapb, RegionId } from "@reef
 import type { Effect } from "effect"
 import type { PageVerdict } from "../backup/PageChecks.ts"
 import type { KnownExpiries } from "../gc/KnownExpiries.ts"
-import type { DeletedSpans } from "../mvcc/DeletedSpans.ts"
+import type { BlockSummary } from "../mvcc/summary/BlockSummary.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import type { Walk } from "../region/Walk.ts"
@@ -57,7 +57,7 @@ export interface Environment {
   /** Wall time in whole seconds since the epoch: what expiries are compared with. */
   readonly nowSeconds: () => number
   readonly txnMemory: TxnMemory
-  readonly deletedSpans: DeletedSpans
+  readonly summary: BlockSummary
   /** Learns the expiry of each value that is written. */
   readonly expiries: KnownExpiries
   /** The highest commit timestamp that can be calculated in a region now; 0n if none can. See CommitTimestamps.ts. */

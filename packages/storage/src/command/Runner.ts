@@ -41,7 +41,7 @@ import { PageChecks } from "../backup/PageChecks.ts"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
 import type { OtherStores } from "../gc/OtherStores.ts"
-import { DeletedSpans } from "../mvcc/DeletedSpans.ts"
+import { BlockSummary } from "../mvcc/summary/BlockSummary.ts"
 import { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { onEveryChange } from "../region/onEveryChange.ts"
 import { exactBoundsError, isRawRequest, needsExactBounds, roundedError, withExactId } from "../region/roundedBounds.ts"
@@ -150,10 +150,10 @@ export class Runner {
     this.commits = new CommitTimestamps(txnMemory, scheduler.timestamp, clocks.nowSeconds, fork, config)
     const commitTsMax: Environment["commitTsMax"] = (regionId) => this.commits.max(regionId)
     const region: Environment["region"] = (regionId) => router.region(regionId)
-    const deletedSpans = new DeletedSpans()
+    const summary = new BlockSummary(config.blockLimits)
     this.env = {
       config,
-      deletedSpans,
+      summary,
       nowSeconds: clocks.nowSeconds,
       txnMemory,
       expiries: this.expiries,
@@ -208,7 +208,7 @@ export class Runner {
       onChange: onEveryChange((regionId) => this.lockWaits.releaseRegion(regionId))
     })
     const { resolved } = this
-    router.observe({ onChange: onEveryChange((regionId) => deletedSpans.forget(regionId)) })
+    router.observe({ onChange: onEveryChange((regionId) => summary.forget(regionId)) })
     // The router has one observer of writes, and the feed needs one only while clients watch.
     const observeWrites = (feed: WriteObserver | undefined) =>
       router.observeWrites(feed === undefined ? always : bothObservers(always, feed))
@@ -222,7 +222,7 @@ export class Runner {
       monotonicMs,
       fork
     })
-    const always = bothObservers(deletedSpans, this.feed.deletedRanges)
+    const always = bothObservers(summary, this.feed.deletedRanges)
     observeWrites(undefined)
   }
 

@@ -1,5 +1,6 @@
 /** What a scan finds that counts keys instead of returning them. */
 import { decodeMemcomparable, EMPTY, type kvrpcpb } from "@reefkv/wire"
+import { bytesOfName } from "./summary/Block.ts"
 
 /** Rows of the write family after which a count answers with the key at which to resume. */
 export const countRowsMax = 32_768
@@ -7,11 +8,11 @@ export const countRowsMax = 32_768
 export const rowsPerLock = 16
 
 export class KeyCount {
-  private readonly limit: number
+  readonly limit: number
   private count = 0
   private isCut = false
   /** The count is complete up to the stored key in the first `lastLength` bytes. */
-  private last: Uint8Array | undefined
+  private last: Uint8Array | string | undefined
   private lastLength = 0
 
   constructor(limit: number) {
@@ -26,6 +27,18 @@ export class KeyCount {
     return !this.isCut
   }
 
+  /** The number of keys up to the limit. */
+  get left(): number {
+    return this.limit - this.count
+  }
+
+  /** Counts fewer keys than are `left`, which completes the count up to the key with this name. */
+  addMany(keys: number, last: string): void {
+    this.count += keys
+    this.last = last
+    this.lastLength = last.length
+  }
+
   /** Ends the count with this key, or with the last one that it has counted. */
   cut(stored?: Uint8Array): void {
     if (stored !== undefined) {
@@ -36,7 +49,8 @@ export class KeyCount {
   }
 
   get reply(): kvrpcpb.ScanCount {
-    const { count, isCut, last } = this
+    const { count, isCut } = this
+    const last = typeof this.last === "string" ? bytesOfName(this.last) : this.last
     const lastKey = isCut && last !== undefined ? decodeMemcomparable(last.subarray(0, this.lastLength)) : EMPTY
     return { count, isCut, lastKey }
   }

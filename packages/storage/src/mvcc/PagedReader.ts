@@ -5,9 +5,9 @@
  */
 import type { ReadView, VersionRow } from "@reefkv/engine"
 import { compareBytes, EMPTY, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
-import { afterVersions } from "./DeletedSpans.ts"
 import { isVersionOf, type MvccKey } from "./MvccKey.ts"
 import { MvccReader, type Version } from "./MvccReader.ts"
+import { afterVersions } from "./versionRows.ts"
 import { decodeWrite, isChange } from "./WriteRecord.ts"
 
 /** With fewer keys, one useless page would be a large share of the work. */

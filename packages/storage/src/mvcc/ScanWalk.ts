@@ -8,14 +8,12 @@
  * A locked key gives a pair with an error in its place, as in TiKV, and the scan continues behind it. A count ends there.
  *
  * Engines read many rows with one call, which is wasted on keys with many versions. The walk seeks past such a key. While it meets
- * more of them, it reads two rows for each key, and counts the versions of one ever less often. It jumps over ranges of deleted keys
- * (DeletedSpans.ts).
+ * more of them, it reads two rows for each key, and counts the versions of one ever less often. Where earlier scans have left
+ * blocks (summary/BlockSummary.ts), it reads no rows: it looks up the keys that they list, or adds their counts.
  */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import { appendTimestamp, compareBytes, EMPTY, type KeyRange, kvrpcpb, nextKey } from "@reefkv/wire"
 import type { Refused, Walk } from "../region/Walk.ts"
-import { DeletedRun } from "./DeletedRun.ts"
-import { afterVersions, type ScanSpans, type Span } from "./DeletedSpans.ts"
 import { countRowsMax, type KeyCount, rowsPerLock } from "./KeyCount.ts"
 import { orKeyError } from "./KeyFailure.ts"
 import { keyOf, LockCursor, type Locked } from "./LockCursor.ts"
@@ -23,7 +21,19 @@ import type { MvccKey } from "./MvccKey.ts"
 import { MvccReader } from "./MvccReader.ts"
 import type { ReplyPairs } from "./ReplyPairs.ts"
 import { checkCommitted, checkNotNewer, latestTs, type MvccRead } from "./read.ts"
-import { areOfOneKey, type Change, changeIn, isNewerThan, storedIn } from "./versionRows.ts"
+import { type Block, bytesOfName, rowsPerLookup } from "./summary/Block.ts"
+import { BlockCursor } from "./summary/BlockCursor.ts"
+import type { ScanBlocks } from "./summary/BlockSummary.ts"
+import {
+  afterVersions,
+  areOfOneKey,
+  type Change,
+  changeAt,
+  changeIn,
+  isNewerThan,
+  storedIn,
+  visibleAt
+} from "./versionRows.ts"
 
 /** Reading more versions of a key takes longer than to seek past them. */
 const versionsMax = 16
@@ -31,6 +41,8 @@ const versionsMax = 16
 const seekRows = 2
 /** After so many seeks at most, the walk counts the versions of a key again. */
 const seeksMax = 32
+/** Listed keys that are looked up at once. */
+const lookupsMax = 128
 
 export interface ScanOptions {
   readonly reverse: boolean
@@ -40,6 +52,16 @@ export interface ScanOptions {
   readonly isShown?: ((key: Uint8Array) => boolean) | undefined
   /** Keys are counted here, up to its own limit. The pairs are only the errors. */
   readonly count?: KeyCount | undefined
+  readonly onSummarized?: ((scan: SummarizedScan) => void) | undefined
+}
+
+/** A finished scan that has used blocks. The view is valid only during the call. */
+export interface SummarizedScan {
+  readonly view: ReadView
+  readonly read: MvccRead
+  readonly range: KeyRange
+  readonly options: ScanOptions
+  readonly pairs: ReadonlyArray<kvrpcpb.KvPair>
 }
 
 interface RowsRead {
@@ -60,9 +82,9 @@ export class ScanWalk implements Walk {
   /** `latestTs` as a versioned key ends with it. */
   private readonly latest: Uint8Array
   private rowsRead = 0
-  /** What is left of the range, for versions. */
-  private start: Uint8Array
-  private end: Uint8Array
+  private readonly range: KeyRange
+  /** A count that needs nothing but the number of live keys. */
+  private readonly plainCount: KeyCount | undefined
   /** A row of the key whose versions are being read, and the newest of them that the read may see. */
   private current: Uint8Array | undefined
   private visible: Change | undefined
@@ -70,26 +92,28 @@ export class ScanWalk implements Walk {
   private hasNewer = false
   private versions = 0
   /** The most rows of the next read. */
-  private rows = Number.POSITIVE_INFINITY
+  private rows: number
   /** The keys in a row that were passed by a seek, and their number at which the walk counts versions again. */
   private seeks = 0
   private countAt = 0
-  /** The spans that lie ahead, the nearest one last. */
-  private readonly spans: Array<Span>
-  private readonly run: DeletedRun
+  private readonly blocks: BlockCursor
   private readonly locks: LockCursor
 
-  constructor(read: MvccRead, range: KeyRange, options: ScanOptions, reply: ReplyPairs, spans: ScanSpans) {
+  constructor(read: MvccRead, range: KeyRange, options: ScanOptions, reply: ReplyPairs, blocks: ScanBlocks) {
     this.read = read
     this.options = options
     this.reply = reply
     this.latest = appendTimestamp(EMPTY, latestTs(read))
-    this.start = range.start
-    this.end = range.end
+    this.range = range
+    // A key is finished by the row after it, and a read of `seekRows` would be taken for a seek.
+    this.rows = (options.count?.limit ?? options.limit) + seekRows
     this.over = options.limit === 0 && options.count === undefined
     this.locks = new LockCursor(range, read, options.reverse)
-    this.spans = options.reverse ? [...spans.known] : spans.known.toReversed()
-    this.run = new DeletedRun(spans, options.reverse)
+    const count = options.isShown === undefined && !read.onlyNewest ? options.count : undefined
+    this.plainCount = count
+    const countBlock = count && ((block: Block, view: ReadView) => this.countBlock(count, block, view))
+    this.blocks = new BlockCursor(blocks, range, read, options.reverse, countBlock)
+    if (this.over) blocks.close()
   }
 
   get refusal(): Refused | undefined {
@@ -99,23 +123,58 @@ export class ScanWalk implements Walk {
   step(view: ReadView, entries: number): number {
     const seen = this.advance(view, entries)
     if (!this.reply.readValues(view)) this.over = true
+    const { blocks, options, over, range, read, reply } = this
+    blocks.endStep(over)
+    if (over && blocks.hasUsedBlocks && reply.refusal === undefined)
+      options.onSummarized?.({ view, read, range, options, pairs: reply.pairs })
     return seen
   }
 
   private advance(view: ReadView, entries: number): number {
-    const { reverse } = this.options
+    const { blocks, options } = this
     const reader = new MvccReader(view)
     // The first step has the latest state, whose locks are in memory.
     this.locks.preload(reader)
-    const span = this.spans.at(-1)
-    const start = reverse && span !== undefined ? span.end : this.start
-    const end = !reverse && span !== undefined ? span.start : this.end
+    const left = options.count?.left ?? options.limit - this.reply.pairs.length
+    const wanted = Math.min(left, entries, lookupsMax)
+    // A count cannot add a block while keys before it wait.
+    let seen = blocks.advance(view, this.plainCount === undefined ? wanted : 1, entries)
+    if (blocks.keys.length > 0) seen += this.lookUp(reader, blocks.keys.splice(0, wanted).map(bytesOfName))
+    else if (blocks.stretch !== undefined) seen += this.readStretch(reader, blocks.stretch, entries)
+    if (!this.over && blocks.isOver && this.addLocked(reader, undefined)) this.over = true
+    return Math.min(seen, entries)
+  }
+
+  private countBlock(count: KeyCount, block: Block, view: ReadView): boolean {
+    if (block.count >= count.left) return false
+    const last = block.keys.at(this.options.reverse ? 0 : -1)!
+    if (!this.locks.isOver) {
+      const stored = bytesOfName(last)
+      const locked = this.locks.peek(new MvccReader(view), stored)
+      const direction = this.options.reverse ? -1 : 1
+      if (locked !== undefined && direction * compareBytes(locked.key.stored, stored) <= 0) return false
+    }
+    count.addMany(block.count, last)
+    return true
+  }
+
+  private lookUp(reader: MvccReader, keys: ReadonlyArray<Uint8Array>): number {
+    const found = visibleAt(reader.view, keys, latestTs(this.read))
+    for (let at = 0; at < keys.length; at++) {
+      this.rowsRead += rowsPerLookup
+      if (!this.addKeyOrCut(reader, keys[at]!, found[at]!.change)) break
+    }
+    return keys.length
+  }
+
+  private readStretch(reader: MvccReader, { end, start }: KeyRange, entries: number): number {
+    const { reverse } = this.options
     const isEmpty = end.length > 0 && compareBytes(start, end) >= 0
     const limit = Math.min(entries, this.rows)
     const { isCut, keys, last, seen } = isEmpty ? nothingRead : this.readRows(reader, { start, end }, limit)
     if (this.over) return seen
     if (!isCut && seen < limit) {
-      if (this.finishKey(reader) && (span === undefined || !this.jump(span))) this.finish(reader)
+      if (this.finishKey(reader)) this.blocks.endStretch()
       return seen
     }
     const isSeeking = isCut || (keys === 1 && limit <= seekRows && this.rows === seekRows)
@@ -123,9 +182,12 @@ export class ScanWalk implements Walk {
     if (isCut) this.countAt = this.seeks + Math.min(this.seeks - 1, seeksMax)
     if (!isSeeking) this.rows *= 4
     else this.rows = this.seeks >= this.countAt ? versionsMax + 1 : seekRows
-    if (isSeeking || (!reverse && this.visible !== undefined)) this.passKey(reader)
-    else if (reverse) this.end = last!
-    else this.start = nextKey(last!)
+    if (isSeeking || (!reverse && this.visible !== undefined)) {
+      const stored = storedIn(this.current!)
+      this.blocks.stretch = reverse ? { start, end: stored } : { start: afterVersions(stored), end }
+      if (isSeeking) this.versions += rowsPerLookup
+      this.passKey(reader, stored)
+    } else this.blocks.stretch = reverse ? { start, end: last! } : { start: nextKey(last!), end }
     return seen
   }
 
@@ -155,78 +217,53 @@ export class ScanWalk implements Walk {
   }
 
   /** Finishes the current key without reading its other versions one by one. */
-  private passKey(reader: MvccReader): void {
-    const current = storedIn(this.current!)
-    const { reverse } = this.options
-    if (reverse || this.visible === undefined) {
-      const key = keyOf(current)
+  private passKey(reader: MvccReader, stored: Uint8Array): void {
+    if (this.options.reverse || this.visible === undefined) {
       const ts = latestTs(this.read)
-      const newest = reader.newestChange(key, this.hasNewer ? ts : undefined)
-      const isTooNew = newest !== undefined && newest.commitTs > ts
-      this.hasNewer ||= isTooNew
-      const change = isTooNew ? reader.newestChange(key, ts) : newest
-      this.visible = change && { ...change, isPut: change.write.type === "put" }
+      if (this.hasNewer) this.visible = changeAt(reader.view, stored, ts)
+      else {
+        const { change, hasNewer } = visibleAt(reader.view, [stored], ts)[0]!
+        this.visible = change
+        this.hasNewer = hasNewer
+      }
     }
-    if (reverse) this.end = current
-    else this.start = afterVersions(current)
     this.finishKey(reader)
-  }
-
-  /** False if the range ends in the span. */
-  private jump({ end, start }: Span): boolean {
-    this.spans.pop()
-    if (this.options.reverse) {
-      this.run.onSpan(end, start)
-      this.end = start
-      return compareBytes(this.start, start) < 0
-    }
-    this.run.onSpan(start, end)
-    this.start = end
-    return this.end.length === 0 || compareBytes(end, this.end) < 0
-  }
-
-  private finish(reader: MvccReader): void {
-    this.run.end()
-    if (this.addLocked(reader, undefined)) this.over = true
   }
 
   /** Adds the pair of the current key and those of locked keys before it. False: the scan is over. */
   private finishKey(reader: MvccReader): boolean {
-    const { current, hasNewer, visible } = this
+    const { current, hasNewer, plainCount, visible } = this
     if (current === undefined) return true
+    this.blocks.onKey(current, this.versions, visible, hasNewer)
     this.current = undefined
     this.visible = undefined
     this.hasNewer = false
     this.versions = 0
-    const { count, isShown } = this.options
-    const isPlainCount = count !== undefined && isShown === undefined && !this.read.onlyNewest
     // The common case of a count, which needs no form of the key.
-    if (isPlainCount && visible?.isPut === true && this.locks.isOver && this.rowsRead < countRowsMax) {
-      this.run.end()
-      return this.goesOnIf(count.add(current, current.length - versionBytes))
-    }
-    const stored = storedIn(current)
-    if (!this.addKey(reader, stored, visible, hasNewer)) return false
+    if (plainCount !== undefined && this.locks.isOver && this.rowsRead < countRowsMax)
+      return visible?.isPut !== true || this.goesOnIf(plainCount.add(current, current.length - versionBytes))
+    return this.addKeyOrCut(reader, storedIn(current), visible)
+  }
+
+  private addKeyOrCut(reader: MvccReader, stored: Uint8Array, visible: Change | undefined): boolean {
+    const { count, isShown } = this.options
+    if (!this.addKey(reader, stored, visible)) return false
     if (count === undefined || this.rowsRead < countRowsMax) return true
     // The reply must not name a key that is hidden from the client.
     if (isShown?.(keyOf(stored).user) === false) return true
-    this.run.end()
     count.cut(stored)
     return this.goesOnIf(false)
   }
 
-  private addKey(reader: MvccReader, stored: Uint8Array, visible: Change | undefined, hasNewer: boolean): boolean {
-    const deletedTs = visible === undefined ? 0n : visible.isPut ? undefined : visible.commitTs
-    const isDeleted = deletedTs !== undefined && deletedTs <= this.read.ts
-    if (isDeleted && !hasNewer) this.run.onDeleted(stored, deletedTs)
-    else this.run.end()
+  private addKey(reader: MvccReader, stored: Uint8Array, visible: Change | undefined): boolean {
     if (!this.addLocked(reader, stored)) return false
     const locked = this.locks.peek(reader, stored)
     if (locked !== undefined && compareBytes(locked.key.stored, stored) === 0) {
       this.locks.next()
       return this.addLock(reader, locked)
     }
-    return visible === undefined || isDeleted || this.addVersion(reader, keyOf(stored), visible)
+    const isAbsent = visible === undefined || (!visible.isPut && visible.commitTs <= this.read.ts)
+    return isAbsent || this.addVersion(reader, keyOf(stored), visible)
   }
 
   private addVersion(reader: MvccReader, key: MvccKey, change: Change): boolean {

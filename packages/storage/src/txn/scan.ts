@@ -58,9 +58,9 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
         ],
         reverse,
         walk: (range, { id }) => {
-          const spans = env.deletedSpans.forScan(id, range.start, range.end, version)
-          const options = { keyOnly, limit, reverse, isShown: filters.get(request), count }
-          return new ScanWalk(read, range, options, reply, spans)
+          const { onSummarized } = config
+          const options = { keyOnly, limit, reverse, isShown: filters.get(request), count, onSummarized }
+          return new ScanWalk(read, range, options, reply, env.summary.forScan(id))
         },
         reply: () => ScanResponse.create({ pairs: reply.pairs, counted: count?.reply, showsReadable })
       }

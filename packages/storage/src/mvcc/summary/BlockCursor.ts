@@ -1,0 +1,157 @@
+/** Leads one scan through the blocks of its range, and makes new blocks of the rows that the scan reads between them. */
+import type { ReadView } from "@reefkv/engine"
+import { type KeyRange, mapKey } from "@reefkv/wire"
+import { firstNotBelow } from "@reefkv/wire/internal"
+import type { MvccRead } from "../read.ts"
+import type { Change } from "../versionRows.ts"
+import { type Block, bytesOfName, caughtUp, openEnd, rowsPerLookup } from "./Block.ts"
+import { BlockBuilder } from "./BlockBuilder.ts"
+import { firstAfter, type ScanBlocks } from "./BlockSummary.ts"
+
+/** Adds all keys of a block to a count. False if they have to be counted one by one. */
+export type CountBlock = (block: Block, view: ReadView) => boolean
+
+export class BlockCursor {
+  /** What the scan reads next: it takes these keys out and looks them up, and then it reads the rows of `stretch`. */
+  readonly keys: Array<string> = []
+  stretch: KeyRange | undefined
+  hasUsedBlocks = false
+  private readonly blocks: ScanBlocks
+  private readonly range: KeyRange
+  private readonly read: MvccRead
+  private readonly reverse: boolean
+  private readonly countBlock: CountBlock | undefined
+  private readonly start: string
+  private readonly end: string
+  /** The bound behind `keys` and `stretch`, and the position of the next block. */
+  private reached: string
+  private at: number
+  private builder: BlockBuilder | undefined
+  private found: Array<Block> = []
+
+  constructor(
+    blocks: ScanBlocks,
+    range: KeyRange,
+    read: MvccRead,
+    reverse: boolean,
+    countBlock: CountBlock | undefined
+  ) {
+    const { known } = blocks
+    this.blocks = blocks
+    this.range = range
+    this.read = read
+    this.reverse = reverse
+    this.countBlock = countBlock
+    this.start = mapKey(range.start)
+    this.end = mapKey(range.end) || openEnd
+    this.reached = reverse ? this.end : this.start
+    this.at = reverse
+      ? firstNotBelow(known.length, (at) => known[at]!.start < this.end) - 1
+      : firstAfter(known, this.start)
+  }
+
+  get isOver(): boolean {
+    return this.keys.length === 0 && this.stretch === undefined && this.isAtEnd
+  }
+
+  /** Passes blocks until there is something to read, or it has done the work of `rowsMax` rows. Returns that work. */
+  advance(view: ReadView, keysWanted: number, rowsMax: number): number {
+    const { keys, read, reverse } = this
+    let rows = 0
+    while (this.stretch === undefined && keys.length < keysWanted && rows < rowsMax && !this.isAtEnd) {
+      let block = this.nextBlock()
+      if (block === undefined || (reverse ? block.end < this.reached : block.start > this.reached)) {
+        if (!read.onlyNewest) this.builder = new BlockBuilder(this.reached, reverse, this.blocks.limits)
+        this.readUpTo(reverse ? (block?.end ?? this.start) : (block?.start ?? this.end))
+        break
+      }
+      this.at += reverse ? -1 : 1
+      block.usedAt = this.blocks.evictions
+      const isExact = block.ts <= read.ts && !read.onlyNewest
+      if (isExact && block.changed !== undefined) {
+        rows += block.changed.size * rowsPerLookup
+        block = caughtUp(block, view, read.ts, this.blocks.limits)
+        this.found.push(block)
+      }
+      const far = reverse ? block.start : block.end
+      if ((isExact && this.passWhole(block, view)) || this.takeKeys(block, isExact)) {
+        this.reached = far
+        this.hasUsedBlocks = true
+      } else this.readUpTo(far)
+    }
+    return rows
+  }
+
+  /** The scan has read a key of the stretch. */
+  onKey(versioned: Uint8Array, rows: number, visible: Change | undefined, hasNewer: boolean): void {
+    const { builder } = this
+    if (builder === undefined) return
+    const { limits } = this.blocks
+    builder.add(versioned, Math.min(rows, limits.rowsMax), visible, hasNewer)
+    if (builder.rows < limits.rowsMax) return
+    const { reached } = builder
+    this.keep(builder, reached)
+    this.builder = new BlockBuilder(reached, this.reverse, limits)
+  }
+
+  endStretch(): void {
+    this.stretch = undefined
+    if (this.builder === undefined || this.isAtEnd) return
+    // However small the gap before a block is, it would cost each scan a call of the engine.
+    this.keep(this.builder, this.reached)
+    this.builder = undefined
+  }
+
+  /** Gives the summary the new blocks after each step, because a long scan may never end. */
+  endStep(isLast: boolean): void {
+    const { blocks, builder } = this
+    if (isLast && builder !== undefined && builder.rows >= blocks.limits.rowsMin) this.keep(builder)
+    if (this.found.length > 0) {
+      blocks.add(this.found)
+      this.found = []
+    }
+    if (isLast) blocks.close()
+  }
+
+  private get isAtEnd(): boolean {
+    return this.reverse ? this.reached <= this.start : this.reached >= this.end
+  }
+
+  /** Only a count has a use for blocks without a list. Other scans read through them, and may find parts that are worth one. */
+  private nextBlock(): Block | undefined {
+    for (const { known } = this.blocks; this.at >= 0 && this.at < known.length; this.at += this.reverse ? -1 : 1) {
+      const block = known[this.at]!
+      if (this.reverse ? block.end <= this.start : block.start >= this.end) return undefined
+      if (block.isListed || this.countBlock !== undefined) return block
+    }
+    return undefined
+  }
+
+  private passWhole(block: Block, view: ReadView): boolean {
+    if (block.count === 0) return true
+    if (this.countBlock === undefined || this.keys.length > 0) return false
+    return block.keys[0]! >= this.start && block.keys.at(-1)! < this.end && this.countBlock(block, view)
+  }
+
+  private takeKeys({ changed, deletedTs, isListed, keys }: Block, isExact: boolean): boolean {
+    if (!isListed || deletedTs > this.read.ts) return false
+    const all = isExact || changed === undefined ? keys : [...new Set([...keys, ...changed])].sort()
+    for (const name of this.reverse ? all.toReversed() : all)
+      if (name >= this.start && name < this.end) this.keys.push(name)
+    return true
+  }
+
+  private readUpTo(bound: string): void {
+    const [start, end] = this.reverse ? [bound, this.reached] : [this.reached, bound]
+    this.stretch = {
+      start: start <= this.start ? this.range.start : bytesOfName(start),
+      end: end >= this.end ? this.range.end : bytesOfName(end)
+    }
+    this.reached = bound
+  }
+
+  private keep(builder: BlockBuilder, to?: string): void {
+    const block = builder.isListed || this.countBlock !== undefined ? builder.build(to ?? builder.reached) : undefined
+    if (block !== undefined) this.found.push(block)
+  }
+}
