@@ -84,6 +84,7 @@ export const runSeed = (workload: Workload, seed: number, hooks: RunHooks = {}):
       memberChanges: cluster.group?.operator.changes ?? 0,
       states: cluster.replicas.statesCompared,
       entries: cluster.replicas.entriesCompared,
+      blockScans: cluster.stores.reduce((sum, store) => sum + store.scansCompared, 0),
       timestamps: cluster.timestamps.count,
       ...run.counts
     },

@@ -15,6 +15,7 @@ import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService }
 import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
 import { handOverReplicas, schedulerClientOver } from "@reefkv/server/parts"
 import { assembleStore, everyCommand, type OtherStores, type Storage, type TransactionStep } from "@reefkv/storage"
+import { differenceFromPlainScan } from "@reefkv/storage/testing"
 import { composeTimestamp, decode, encode, metapb, type StoreId, services as wireServices } from "@reefkv/wire"
 import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
@@ -37,6 +38,8 @@ const extraStopMs = 5_000
 const gcAskMs = 300
 const resolveEveryMs = 100
 const otherStoreAnswerMs = 200
+/** Small enough for the few keys of a run to make blocks, and to exceed their memory. */
+const blockLimits = { rowsMax: 12, rowsMin: 2, changedMax: 4, bytesMax: 12_000 }
 const aloneAfterMs = 1_000
 export const ttlCheckPollIntervalMs = 300
 
@@ -100,6 +103,8 @@ export class SimStore {
   beside: SchedulerProcess | undefined
   private hasStartedAlone = false
   private readonly env: StoreEnvironment
+  /** The scans that were answered from blocks. Each was compared with a plain scan. */
+  scansCompared = 0
 
   constructor(env: StoreEnvironment, slot: number) {
     this.env = env
@@ -216,7 +221,13 @@ export class SimStore {
           ...(env.hasProductionTimes ? {} : { gcAskMs, resolveEveryMs, ttlCheckPollIntervalMs }),
           expiryMarginSeconds: env.expiryMarginSeconds,
           // Most runs end before a server would use its cheap check for conflicts.
-          trustsTimestamps: true
+          trustsTimestamps: true,
+          blockLimits,
+          onSummarized: (scan) => {
+            self.scansCompared++
+            const difference = differenceFromPlainScan(scan)
+            if (difference !== undefined) env.world.fail(`${host.name}: ${difference}`)
+          }
         },
         // As if each store were in the process of the scheduler's leader.
         timestampNow: () => {

@@ -1,6 +1,7 @@
 /** All planted bugs. */
 
 import { inBackups } from "./inBackups.ts"
+import { inBlocks } from "./inBlocks.ts"
 import { inClient } from "./inClient.ts"
 import { inCollection } from "./inCollection.ts"
 import { inDual } from "./inDual.ts"
@@ -37,6 +38,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inSerializable,
   inTurns,
   inCollection,
+  inBlocks,
   inWatches,
   inBackups,
   inHandovers,

@@ -44,6 +44,7 @@ import { transfers } from "./snapshots/transfers.ts"
 import { earlyChildren } from "./splits/earlyChild.ts"
 import { splits } from "./splits/faults.ts"
 import { idsAndEpochs } from "./splits/idsAndEpochs.ts"
+import { blocks } from "./transactions/blocks.ts"
 import { cachedVersions } from "./transactions/cachedVersions.ts"
 import { churn } from "./transactions/churn.ts"
 import { collection } from "./transactions/collection.ts"
@@ -95,6 +96,7 @@ const files = [
   cachedVersions,
   collection,
   churn,
+  blocks,
   commits,
   lostAnswers,
   rangeDeletions,
