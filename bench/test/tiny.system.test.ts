@@ -63,7 +63,15 @@ const checks = {
     for (const system of orderEntry.systems)
       expect(system.results.map(({ kind }) => kind)).toEqual(["timing", "timing"])
     expect(systems.map(({ name }) => name)).toEqual(["reefkv", "sqlite"])
-    const answers = { count: 100, "count-index": 25, update: 1, clear: 20, "count-cleared": 0 }
+    const answers = {
+      "count-first": 100,
+      count: 100,
+      "aged-count": 200,
+      "count-index": 25,
+      update: 1,
+      clear: 20,
+      "count-cleared": 0
+    }
     for (const system of systems) {
       expect(system.results.map(({ row }) => row).sort()).toEqual(plan.rows.toSorted())
       for (const [row, answer] of Object.entries(answers)) expect(resultOf(system, row)).toMatchObject({ answer })

@@ -6,6 +6,7 @@ export type Phase =
   | "load"
   | "stream"
   | "use"
+  | "aged"
   | "clear"
   | "jobs"
   | "hot-row"

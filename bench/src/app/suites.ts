@@ -29,7 +29,9 @@ const reads = [
   "get-32",
   "get-unique",
   "newest-20",
+  "count-first",
   "count",
+  "count-index-first",
   "count-index",
   "page-offset",
   "scan-filter"
@@ -49,6 +51,10 @@ const suites = {
       ...writes,
       "get-put-32",
       "add-index",
+      "aged-list-first",
+      "aged-list",
+      "aged-top-20",
+      "aged-count",
       "clear",
       "count-cleared",
       "disk",
@@ -91,6 +97,9 @@ export const isAboutClear = (row: RowName): boolean => row === "clear" || row ==
 
 /** These rows get a database of their own too. */
 export const isAboutStream = (row: RowName): boolean => row === "stream" || row === "memory-stream"
+
+/** And so do these. */
+export const isAged = (row: RowName): boolean => row.startsWith("aged-")
 
 /** What the flags ask for. Undefined stands for the default. */
 export interface Choice {

@@ -80,8 +80,14 @@ const measureReads = async (meter: Meter, shop: Shop, { size, suite }: Task): Pr
   )
 
   const scans = Math.ceil((isEmbedded ? 90_000 : 30_000) / size)
-  await alone("count", scans, () => shop.count())
-  await alone("count-index", scans, () => shop.countByStatus("paid"))
+  const firstAndRepeated = async (row: "count" | "count-index", count: () => unknown) => {
+    const first = `${row}-first` as const
+    if (meter.wants(first)) await meter.row(first, () => meter.time(first, 1, count))
+    else if (meter.wants(row)) await count()
+    await alone(row, scans, count)
+  }
+  await firstAndRepeated("count", () => shop.count())
+  await firstAndRepeated("count-index", () => shop.countByStatus("paid"))
   await alone("page-offset", 10 * scans, async () => {
     const { orders, total } = await shop.page(Math.floor(size / 3))
     return total + present(orders.at(-1)).total

@@ -1,5 +1,6 @@
 /** The measured program: `node runPhase.mjs TASK` runs one phase of one system. */
 import type { Phase, Task } from "../Task.ts"
+import { readAged } from "./agedRows.ts"
 import { serveConsumers } from "./consumers.ts"
 import { measureHotRow, serveRestocks } from "./hotRow.ts"
 import { measureJobs } from "./jobRows.ts"
@@ -11,6 +12,7 @@ const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
   load: loadOrders,
   stream: streamOrders,
   use: useOrders,
+  aged: readAged,
   clear: clearOrders,
   jobs: measureJobs,
   "hot-row": measureHotRow,

@@ -4,6 +4,16 @@ import type { Order, Status } from "./orders.ts"
 /** SQLite answers at once. A promise around each of its calls would add to its cost. */
 type Answer<A> = A | Promise<A>
 
+/** A table of players with an index on their scores. */
+export interface Ranking {
+  /** Gives each player the score at its position, in one commit. */
+  setScores(scores: ReadonlyArray<number>): Answer<unknown>
+  /** The highest scores, the highest first. */
+  top(limit: number): Answer<ReadonlyArray<number>>
+  /** Counts by the index. */
+  count(): Answer<number>
+}
+
 export interface Shop {
   /** Makes the tables, and fills those of accounts, prices and stocks. */
   create(): Answer<unknown>
@@ -41,6 +51,8 @@ export interface Shop {
   addCityIndex(): Answer<unknown>
   /** Deletes all orders, and returns their number. */
   clear(): Answer<number>
+  /** Only embedded stores have it. */
+  createRanking?(): Ranking
   close(): Answer<unknown>
 }
 

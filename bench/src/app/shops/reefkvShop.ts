@@ -93,6 +93,17 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
       }),
       addCityIndex: () => db.indexed(ordersWithCity),
       clear: () => db.in(orders).clear(),
+      createRanking: () => {
+        const players = db.in(
+          collection("players", { key: [Number], value: z.object({ score: z.number() }), index: ["score"] })
+        )
+        return {
+          setScores: (scores) => players.putMany(scores.map((score, id) => [[id], { score }] as const)),
+          top: async (limit) =>
+            (await players.listBy("score", { reverse: true, limit }).toArray()).map(([, { score }]) => score),
+          count: () => players.listBy("score").count()
+        }
+      },
       close: () => db.close()
     }
   }

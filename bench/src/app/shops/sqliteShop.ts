@@ -127,6 +127,20 @@ export const sqliteShop =
       restock: (product) => statements.restock().run({ key: product }),
       addCityIndex: () => file.exec(cityIndexSql),
       clear: () => db.delete(orders).run().changes,
+      createRanking: () => {
+        file.exec(
+          "create table players (id integer primary key, amount integer); create index scores on players (amount)"
+        )
+        const players = amounts("players")
+        const top = db.select().from(players).orderBy(desc(players.amount)).limit(key).prepare()
+        const counted = db.select({ rows: count() }).from(players).where(gte(players.amount, 0)).prepare()
+        const replace = file.prepare("replace into players values (?, ?)")
+        return {
+          setScores: (scores) => db.transaction(() => scores.map((score, id) => replace.run(id, score))),
+          top: (limit) => top.all({ key: limit }).map(({ amount }) => amount),
+          count: () => present(counted.get()).rows
+        }
+      },
       close: () => file.close()
     }
   }
