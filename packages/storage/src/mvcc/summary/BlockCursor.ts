@@ -69,9 +69,10 @@ export class BlockCursor {
       block.usedAt = this.blocks.evictions
       const isExact = block.ts <= read.ts && !read.onlyNewest
       if (isExact && block.changed !== undefined) {
-        rows += block.changed.size * rowsPerLookup
+        const marks = block.changed.size
+        rows += marks * rowsPerLookup
         block = caughtUp(block, view, read.ts, this.blocks.limits)
-        this.found.push(block)
+        if (block.changed?.size !== marks) this.found.push(block)
       }
       const far = reverse ? block.start : block.end
       if ((isExact && this.passWhole(block, view)) || this.takeKeys(block, isExact)) {
