@@ -62,7 +62,7 @@ export type DatabaseEvent =
   | { readonly type: "schedule-ambiguous"; readonly queue: string; readonly name: string; readonly message: string }
   /**
    * Several processes have died while this message was running, so its next attempt runs alone. Until then and during
-   * it, the consumers of this database start no other jobs, in any queue.
+   * it, the consumers of this database start no other jobs of its queue.
    */
   | { readonly type: "job-suspected"; readonly queue: string; readonly id: string; readonly attempt: number }
   /**

@@ -1,7 +1,7 @@
 /**
  * One attempt at a message that a consumer has taken. It ends in one of three ways:
  *
- *    done          the function has returned: the message is deleted
+ *    done          the function has returned: the message is deleted, unless the function has asked to postpone it
  *    failed        the function has thrown, its time is over, or it may have stopped at the end of its lease: the attempt counts,
  *                  and is reported
  *    handed back   the consumer stops: the message is due again, as if it had not been taken
@@ -11,16 +11,15 @@
 import { checkSurplus } from "@reefkv/client/internal"
 import { attemptsOf, type Message, messageId, serialOf } from "@reefkv/format/internal"
 import { abortWith } from "../common/abortWith.ts"
-import type { Lifetime } from "../common/Background.ts"
+import type { Background } from "../common/Background.ts"
 import type { Duration } from "../common/duration.ts"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
-import type { Acknowledger } from "./Acknowledger.ts"
 import { errorText, withDetails } from "./failureDetails.ts"
-import { type Holder, JobLease, type Taken } from "./JobLease.ts"
+import { type Acknowledge, type Holder, JobLease, type Taken } from "./JobLease.ts"
 import { runAsJob } from "./jobContext.ts"
 import { crashesOfSuspect, type PoisonMessages } from "./PoisonMessages.ts"
-import { without } from "./QueueRows.ts"
+import { holderOf, without } from "./QueueRows.ts"
 import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
 import type { RetryDelay } from "./retries.ts"
 import { dueTimeOf } from "./send.ts"
@@ -53,7 +52,7 @@ export interface Job<Value> {
   /**
    * Returns the message to the queue for a delay or until a time, without counting an attempt. Return from the handler
    * afterwards. With `tx`, this happens only if the transaction commits, under the rules of `done`. If `postpone`
-   * rejects, the attempt fails even if the handler returns.
+   * rejects or is rolled back, and no `done` commits, the attempt fails even if the handler returns.
    */
   postpone(until: Duration | Date, tx?: Pick<QueueTransaction, "in">): Promise<void>
 }
@@ -65,10 +64,13 @@ export interface Worker<Output> extends Holder {
   readonly attemptsMax: number
   readonly retryDelay: RetryDelay
   readonly timeoutMs: number | undefined
-  readonly acknowledger: Acknowledger
-  readonly isolation: PoisonMessages
+  readonly acknowledge: Acknowledge
+  /** These three are those of `ConsumerHost`. */
+  readonly suspects: PoisonMessages
+  readonly blamed: PoisonMessages
+  readonly processed: Set<string>
   readonly onEvent: OnEvent
-  readonly background: Lifetime
+  readonly background: Background
   /** Aborted when the consumer begins no more jobs. */
   readonly stopped: AbortSignal
 }
@@ -84,6 +86,7 @@ export const windDownMs = 500
 const patienceMs = 300_000
 const patienceDoublingsMax = 10
 const returnedAfterLease = "the handler has returned after its lease had ended, so it may not have finished"
+const notPostponed = "the handler has returned, but its postpone has not committed"
 
 export class Attempt<Output> {
   private readonly worker: Worker<Output>
@@ -95,7 +98,11 @@ export class Attempt<Output> {
   private readonly finished = new AbortController()
   /** The first outcome counts. The function can go on after it. */
   private readonly outcome = Promise.withResolvers<Outcome>()
-  private isAlone = false
+  /** Aborted when the handler has returned. Only a job with a slot has it. */
+  private returned: AbortController | undefined
+  /** Where this job runs alone. */
+  private readonly turns: Array<PoisonMessages> = []
+  private hasCalledPostpone = false
   private isInterrupted = false
   /** Why the message no longer belongs to the function. */
   private refusal: KvError | undefined
@@ -108,31 +115,38 @@ export class Attempt<Output> {
     this.lease = new JobLease(worker, taken, (reason) => this.aborting.abort(reason))
   }
 
-  /** Enters the isolation before it returns. Ends when the outcome is stored, and never rejects. */
+  /** Ends when the outcome is stored, and never rejects. */
   async run(): Promise<void> {
-    const { background, failed, isolation } = this.worker
+    const { attemptsMax, background, blamed, failed, processed, stopped, suspects } = this.worker
+    const { attempts, isSuspect, lease } = this.taken.message
+    const report = (error: unknown): void => failed("ending a message of", error)
+    const holder = holderOf({ serial: serialOf(this.taken.key), taken: lease.taken })
+    if (lease.slot !== undefined) {
+      processed.add(holder)
+      this.returned = new AbortController()
+    }
     const ended = AbortSignal.any([this.finished.signal, background.signal])
     abortWith(background.signal, this.aborting, ended)
     const renewing = this.lease.renewUntil(ended)
+    const lines = isSuspect && (attempts > 0 || attemptsMax === 1) ? [blamed, suspects] : [suspects]
     let mayBegin = true
-    if (this.taken.message.isSuspect) mayBegin = await this.awaitTurn()
-    else isolation.enter()
+    if (isSuspect) mayBegin = await this.awaitTurns(lines)
+    else suspects.enter()
     if (mayBegin && !this.lease.hasTimeLeft) mayBegin = await this.isRenewed(this.lease.confirm())
-    const sharing = this.isAlone ? this.shareLater(ended) : undefined
-    if (mayBegin && !this.worker.stopped.aborted) void this.call(ended)
-    else this.outcome.resolve({ type: "handed back" })
+    const sharing = this.turns.length > 0 ? this.shareLater(ended) : undefined
+    if (mayBegin && !stopped.aborted) void this.call(ended)
+    else this.onReturn({ type: "handed back" })
     const outcome = await this.outcome.promise
     this.finished.abort()
     await renewing
     await sharing
-    try {
-      await this.store(outcome)
-    } catch (error) {
-      failed("ending a message of", error)
-    }
+    const keeping = this.returned && this.lease.keepSlotUntil(this.returned.signal, background.signal).catch(report)
+    await this.store(outcome).catch(report)
+    // Neither the consumer nor its stop waits for a hung handler.
+    if (keeping) background.run(() => keeping.finally(() => processed.delete(holder)))
     // Only now: until its outcome is stored, the death of the process would be blamed on a job that has run alone.
-    if (this.isAlone) isolation.endAlone()
-    isolation.leave()
+    for (const line of this.turns) line.endAlone()
+    for (const line of lines) line.leave()
   }
 
   /**
@@ -154,22 +168,18 @@ export class Attempt<Output> {
   }
 
   /** Returns whether the job of a suspect may begin. */
-  private async awaitTurn(): Promise<boolean> {
-    const { isolation, stopped } = this.worker
-    this.isAlone = await isolation.enterAlone(this.patienceMs, stopped)
-    return !stopped.aborted && this.mark(this.isAlone ? "alone" : "with others")
+  private async awaitTurns(lines: ReadonlyArray<PoisonMessages>): Promise<boolean> {
+    const { stopped } = this.worker
+    for (const line of lines) if (await line.enterAlone(this.patienceMs, stopped)) this.turns.push(line)
+    const company = this.turns.length === lines.length ? "alone" : "with others"
+    return !stopped.aborted && this.isRenewed(this.lease.markRunning(company))
   }
 
   private async shareLater(ended: AbortSignal): Promise<void> {
     await this.worker.clock.pause(this.patienceMs, ended)
     if (ended.aborted) return
-    await this.mark("with others")
-    this.isAlone = false
-    this.worker.isolation.endAlone()
-  }
-
-  private mark(company: "alone" | "with others"): Promise<boolean> {
-    return this.isRenewed(this.lease.markRunning(company))
+    await this.isRenewed(this.lease.markRunning("with others"))
+    for (const line of this.turns.splice(0)) line.endAlone()
   }
 
   private isRenewed(renewal: Promise<boolean>): Promise<boolean> {
@@ -203,6 +213,7 @@ export class Attempt<Output> {
           return this.refusal === undefined ? this.lease.done(tx) : Promise.reject(this.refusal)
         },
         postpone: (until, tx, ...surplus: ReadonlyArray<unknown>) => {
+          this.hasCalledPostpone = true
           this.postponing = this.postpone(until, tx, surplus)
           // The attempt reports the rejection, so it need not end a process that has not awaited the call.
           this.postponing.catch(() => {})
@@ -221,7 +232,12 @@ export class Attempt<Output> {
     } catch (error) {
       outcome = { type: "failed", error }
     }
-    this.outcome.resolve(this.isInterrupted ? { type: "handed back" } : outcome)
+    this.onReturn(this.isInterrupted ? { type: "handed back" } : outcome)
+  }
+
+  private onReturn(outcome: Outcome): void {
+    this.returned?.abort()
+    this.outcome.resolve(outcome)
   }
 
   private async postpone(
@@ -257,8 +273,9 @@ export class Attempt<Output> {
   private async store(outcome: Outcome): Promise<void> {
     const { lease, worker } = this
     if (outcome.type === "failed") return this.fail(outcome.error)
-    if (outcome.type === "done") return lease.succeed((key, message) => worker.acknowledger.delete(key, message))
-    await lease.handBack()
+    if (outcome.type === "handed back") await lease.handBack()
+    else if (!this.hasCalledPostpone) await lease.succeed(worker.acknowledge)
+    else if (!(await lease.endPostponed())) await this.fail(errorIn(worker.queue.name, notPostponed, "conflict"))
   }
 
   private async fail(error: unknown): Promise<void> {

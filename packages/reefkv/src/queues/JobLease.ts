@@ -1,5 +1,6 @@
 /**
- * A message that a consumer has taken, while its function runs. The lease is the time in the message's key, so each renewal moves it.
+ * What a job holds: its message, and a slot if its group has a limit. The lease is the time in the message's key, so each renewal moves
+ * it. The message can go first, by `done`, `postpone`, a timeout or a stop. The slot stays until the handler returns.
  *
  * A function that computes without a pause for longer than the lease may lose its message to another process. Its success counts
  * all the same, wherever the message is by then. Otherwise the processes would take it from each other until it is a dead letter.
@@ -15,6 +16,7 @@ import {
   type QueueKey,
   queueKeys,
   type Serial,
+  type Slot,
   serialOf
 } from "@reefkv/format/internal"
 import type { Clock } from "../common/Clock.ts"
@@ -23,7 +25,7 @@ import { leadOf } from "../common/leadOf.ts"
 import { hasTimeLeft, Renewals } from "../common/Renewals.ts"
 import { makeSequence } from "../common/sequence.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
-import { QueueRows, type Stored, without } from "./QueueRows.ts"
+import { holderOf, QueueRows, type Stored, slotOf, without } from "./QueueRows.ts"
 import type { Messages, QueueTransaction, Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
 
@@ -48,6 +50,16 @@ export interface Holder {
   readonly failed: (work: string, error: unknown) => void
 }
 
+/** Deletes the message and frees its slot in the consumer's next take. False: it was not under its key, or the take has failed. */
+export type Acknowledge = (stored: Stored) => Promise<boolean>
+
+/** `QueueRows` leaves the slot of such a message alone. */
+const withoutSlot = (message: Message): Message => {
+  if (message.lease?.slot === undefined) return message
+  const { slot: _, ...lease } = message.lease
+  return { ...message, lease }
+}
+
 export class JobLease {
   private readonly holder: Holder
   private readonly taken: Taken
@@ -67,6 +79,9 @@ export class JobLease {
   /** The program has called `done` or `postpone`. Its transaction may have committed or not. */
   private isDone = false
   private isPostponed = false
+  private readonly slot: readonly [QueueKey, Slot] | undefined
+  /** The attempt has ended, and its handler goes on. */
+  private isHung = false
 
   constructor(holder: Holder, taken: Taken, onLost: (reason: KvError) => void) {
     this.holder = holder
@@ -77,19 +92,22 @@ export class JobLease {
     this.key = taken.key
     this.keys = [taken.key]
     this.endMs = taken.endMs
+    this.slot = slotOf([taken.key, taken.message])[0]
   }
 
   async renewUntil(signal: AbortSignal): Promise<void> {
     const { clock, failed, leaseMs, messages } = this.holder
     const lose = () => this.onLost(errorIn(messages.name, "the lease of the message has ended", "deadline"))
-    const lease = new Renewals(clock, leaseMs, this.taken.endMs)
+    const lease = new Renewals(clock, leaseMs, this.endMs)
     // Also after the lease is over: a function that goes on should keep its message if it can.
     for (;;) {
       await lease.untilDue(signal)
       if (signal.aborted) return
       if (lease.isOverAfterPause()) lose()
       try {
-        if (!(await this.renew({ timeoutMs: lease.begin() }))) return this.isDone ? undefined : lose()
+        const { hasMessage, hasSlot } = await this.renew({ timeoutMs: lease.begin() })
+        if ((!hasMessage && !this.isDone) || (!hasSlot && this.slot !== undefined)) lose()
+        if (!hasMessage && !hasSlot) return
         lease.renewed()
       } catch (error) {
         failed("renewing the lease of a message of", error)
@@ -98,27 +116,34 @@ export class JobLease {
     }
   }
 
+  /** Keeps the slot for a handler that outlasts its attempt. Call it before the outcome is stored. */
+  async keepSlotUntil(returned: AbortSignal, closed: AbortSignal): Promise<void> {
+    if (returned.aborted) return
+    this.isHung = true
+    await this.renewUntil(AbortSignal.any([returned, closed]))
+    this.isHung = !returned.aborted
+    if (returned.aborted) await this.end(async () => true)
+  }
+
   /** False if the lease has ended or is about to end. The message may then be cancelled, or run in another process. */
   get hasTimeLeft(): boolean {
     return hasTimeLeft(this.holder.clock, this.holder.leaseMs, this.endMs)
   }
 
-  /** Renews a lease that has no time left. Returns whether its job may begin. */
+  /** Renews the lease. Returns whether its job may begin. */
   async confirm(): Promise<boolean> {
-    return (await this.renew()) && this.hasTimeLeft
+    const { hasMessage, hasSlot } = await this.renew()
+    return hasMessage && (hasSlot || this.slot === undefined) && this.hasTimeLeft
   }
 
-  /**
-   * Stores that the job of a suspect runs, and whether a lost lease is its fault from now on. Returns false if another consumer has taken
-   * the message.
-   */
+  /** Stores that the job of a suspect runs, and whether a lost lease is its fault from now on. Returns what `confirm` does. */
   markRunning(company: "alone" | "with others"): Promise<boolean> {
     const { isAlone: _, ...lease } = this.message.lease
     this.message =
       company === "alone"
         ? { ...this.message, lease: { ...lease, isAlone: true } }
         : { ...without(this.message, "isSuspect"), lease }
-    return this.renew()
+    return this.confirm()
   }
 
   /** Deletes the message in a transaction of the program. Only one transaction can, so only one has its other writes. */
@@ -144,7 +169,7 @@ export class JobLease {
       const key = queueKeys.waiting(Math.max(nowMs + 1, nowMs + delayMs, timeOfDate(date)), this.serial)
       const rest = without(this.taken.message, "isSuspect", "lease")
       const message: Message = { ...rest, hasPlace: true, ...(hasLane(rest) && { isPostponed: true }) }
-      await rows.unlink([[own, this.message]])
+      await rows.unlink([[own, withoutSlot(this.message)]])
       // Both begin at once, so a transaction that has not awaited this call cannot commit the delete alone.
       await Promise.all([rows.messages.delete(...own), rows.messages.put(key, message)])
       await rows.put([[key, message]])
@@ -167,14 +192,19 @@ export class JobLease {
     return new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
   }
 
-  /** `deleteWithOthers`: see `Acknowledger.delete`. */
-  async succeed(deleteWithOthers: (key: QueueKey, message: Message) => Promise<boolean>): Promise<void> {
-    if (!this.isDone && (await deleteWithOthers(this.key, this.message))) return
-    const { messages, transaction } = this.holder
-    await transaction(async (tx) => {
-      const rows = new QueueRows(tx, messages)
-      // After `done` the message is nearly always gone, and each search would read all that wait.
-      return (await this.finishOwn(rows)) || this.isDone || this.finishAnywhere(rows)
+  async succeed(acknowledge: Acknowledge): Promise<void> {
+    if (!this.isDone && (await acknowledge([this.key, this.message]))) return
+    // After `done` the message is nearly always gone, and each search would read all that wait.
+    await this.end(async (rows) => (await this.finishOwn(rows)) || this.isDone || this.finishAnywhere(rows))
+  }
+
+  /** Ends a job whose `postpone` has committed. Returns false, and changes nothing, if the job still has its message. */
+  endPostponed(): Promise<boolean> {
+    return this.holder.transaction(async (tx) => {
+      const rows = new QueueRows(tx, this.holder.messages)
+      if ((await this.findOwn(rows)) !== undefined) return false
+      if (this.slot !== undefined) await rows.freeSlot(...this.slot)
+      return true
     })
   }
 
@@ -199,47 +229,61 @@ export class JobLease {
   /** Makes the message a dead letter. Returns false if another consumer has taken it. */
   kill(message: Message): Promise<boolean> {
     return this.move(async (rows) =>
-      rows.putDead([this.key, { ...message, hasPlace: true }], await leadOf(this.holder.store))
+      rows.putDead([this.key, { ...withoutSlot(message), hasPlace: true }], await leadOf(this.holder.store))
     )
   }
 
-  private renew(options: { timeoutMs?: number } = {}): Promise<boolean> {
+  /** Renews what the job still holds. */
+  private renew(options: { timeoutMs?: number } = {}): Promise<{ hasMessage: boolean; hasSlot: boolean }> {
     return this.inOrder(async () => {
-      const { clock, leaseMs } = this.holder
+      const { clock, leaseMs, messages, transaction } = this.holder
       const startMs = clock.nowMs()
-      let key = this.key
-      const isHeld = await this.move(async (rows) => {
+      const { key, ...held } = await transaction(async (tx) => {
+        const rows = new QueueRows(tx, messages)
         const endMs = (await rows.nowMs()) + leaseMs
-        key = queueKeys.waiting(endMs, this.serial)
-        this.keys = [key, ...this.keys].slice(0, keysMax)
-        this.message = { ...this.message, hasPlace: true, lease: { ...(await this.leaseToRenew(rows)), endMs } }
-        await rows.put([[key, this.message]])
+        const hasMessage = !this.isHung && (await this.deleteAt(rows, await this.findOwn(rows)))
+        const hasSlot = await this.renewSlot(rows, endMs)
+        if (!hasMessage) return { hasMessage, hasSlot, key: this.key }
+        const next = queueKeys.waiting(endMs, this.serial)
+        this.keys = [next, ...this.keys].slice(0, keysMax)
+        this.message = { ...this.message, hasPlace: true, lease: { ...this.message.lease, endMs } }
+        await rows.put([[next, hasSlot ? this.message : withoutSlot(this.message)]])
+        return { hasMessage, hasSlot, key: next }
       }, options)
-      if (!isHeld) return false
       this.key = key
       this.endMs = startMs + leaseMs
-      return true
+      return held
     })
   }
 
-  /** After the end of the lease, another job can have its slot. `deleteOwn` has freed it otherwise. */
-  private async leaseToRenew({ slots }: QueueRows): Promise<MessageLease> {
-    const { group, lease } = this.message
-    const { slot, ...others } = lease
-    if (group === undefined || slot === undefined) return lease
-    return (await slots.get(...queueKeys.slot(group, slot))) === undefined ? lease : others
+  /** After the end of the lease, another job can have the slot. */
+  private async renewSlot({ slots }: QueueRows, endMs: number): Promise<boolean> {
+    if (this.slot === undefined) return false
+    const [key, own] = this.slot
+    if (holderOf((await slots.get(...key)) ?? own) !== holderOf(own)) return false
+    await slots.put(key, { ...own, endMs, ...(this.isHung && { isHung: true }) })
+    return true
+  }
+
+  /** Stores the outcome of the attempt. The same transaction frees the slot, unless the handler still runs. */
+  private end(write: (rows: QueueRows) => Promise<boolean>): Promise<boolean> {
+    const { leaseMs, messages, transaction } = this.holder
+    return transaction(async (tx) => {
+      const rows = new QueueRows(tx, messages)
+      if (this.isHung) await this.renewSlot(rows, (await rows.nowMs()) + leaseMs)
+      else if (this.slot !== undefined) await rows.freeSlot(...this.slot)
+      return write(rows)
+    })
   }
 
   /** Deletes the message, and lets `write` replace it. Returns false if another consumer has taken it. */
-  private move(write: (rows: QueueRows) => Promise<void>, options: { timeoutMs?: number } = {}): Promise<boolean> {
-    const { messages, transaction } = this.holder
-    return transaction(async (tx) => {
-      const rows = new QueueRows(tx, messages)
+  private move(write: (rows: QueueRows) => Promise<void>): Promise<boolean> {
+    return this.end(async (rows) => {
       // A consumer that took the message after this lease hands it back under the key of this lease, with a newer count of attempts.
       if (!(await this.deleteAt(rows, await this.findOwn(rows)))) return false
       await write(rows)
       return true
-    }, options)
+    })
   }
 
   private async deleteOwn(rows: QueueRows): Promise<boolean> {
@@ -249,7 +293,7 @@ export class JobLease {
 
   private async deleteAt(rows: QueueRows, key: QueueKey | undefined): Promise<boolean> {
     if (key === undefined || !(await rows.messages.delete(...key))) return false
-    await rows.unlink([[key, this.message]])
+    await rows.unlink([[key, withoutSlot(this.message)]])
     return true
   }
 
@@ -266,7 +310,7 @@ export class JobLease {
 
   private async finishOwn(rows: QueueRows): Promise<boolean> {
     if (!(await this.deleteOwn(rows))) return false
-    await rows.forget([[this.key, this.message]], "done")
+    await rows.forget([[this.key, withoutSlot(this.message)]], "done")
     return true
   }
 
@@ -275,7 +319,7 @@ export class JobLease {
     const found = (await rows.find(this.serial)) ?? (await this.search(rows))
     if (found === undefined) return false
     await rows.messages.delete(...found[0])
-    await rows.forget([found], "done")
+    await rows.forget([[found[0], withoutSlot(found[1])]], "done")
     return true
   }
 

@@ -1,6 +1,6 @@
 /**
- * Lets a job run alone among all jobs of a database, like the writer of a readers-writer lock. If the process dies then, that job can be
- * blamed. While a job waits for its turn, consumers take no messages, so the running jobs come to an end.
+ * Finds the messages that kill their process. A suspect runs alone among the jobs of its queue, like the writer of a readers-writer
+ * lock, so that a crash can be blamed on it. While it waits, the consumers of that queue take no messages, so their jobs come to an end.
  */
 import type { Clock } from "../common/Clock.ts"
 import { msMax } from "../common/duration.ts"
@@ -10,13 +10,12 @@ export const crashesOfSuspect = 2
 
 export class PoisonMessages {
   private readonly clock: Clock
-  /** The jobs that run beside each other, and the consumers that are taking messages. */
+  /** The jobs that run, and the consumers that are taking messages. */
   private sharing = 0
-  private hasLoneJob = false
-  /** The jobs that wait to run alone. Each holds a slot of its consumer, which bounds their number. */
+  /** Exists while a job runs alone, and is aborted afterwards. */
+  private loneJob: AbortController | undefined
+  /** The jobs that wait to run alone. Each counts towards the concurrency of its consumer, which bounds their number. */
   private readonly line = new Set<AbortController>()
-  /** The jobs that have left the line, and wait only for the end of the job that is alone. */
-  private readonly impatient = new Set<AbortController>()
   /** Called when consumers may take messages again. */
   readonly onOpen = new Set<() => void>()
 
@@ -26,7 +25,7 @@ export class PoisonMessages {
 
   /** Whether consumers may take messages. */
   get isOpen(): boolean {
-    return !this.hasLoneJob && this.line.size === 0
+    return this.loneJob === undefined && this.line.size === 0
   }
 
   enter(): void {
@@ -45,37 +44,30 @@ export class PoisonMessages {
    */
   async enterAlone(patienceMs: number, signal: AbortSignal): Promise<boolean> {
     const turn = new AbortController()
-    const woken = AbortSignal.any([turn.signal, signal])
     this.line.add(turn)
     this.advance()
-    await this.clock.pause(patienceMs, woken)
-    const isAlone = turn.signal.aborted
+    await this.clock.pause(patienceMs, AbortSignal.any([turn.signal, signal]))
     this.line.delete(turn)
-    if (!isAlone && this.hasLoneJob) {
-      this.impatient.add(turn)
-      await this.clock.pause(msMax, woken)
-      this.impatient.delete(turn)
-    }
     this.enter()
     this.advance()
+    const isAlone = turn.signal.aborted
+    if (!isAlone && this.loneJob) await this.clock.pause(msMax, AbortSignal.any([this.loneJob.signal, signal]))
     return isAlone
   }
 
   /** Other jobs may run beside the one that was alone. */
   endAlone(): void {
-    this.hasLoneJob = false
+    this.loneJob?.abort()
+    this.loneJob = undefined
     this.advance()
   }
 
   private advance(): void {
-    if (this.hasLoneJob) return
-    // Each of them enters, and then advances.
-    for (const turn of this.impatient) turn.abort()
-    if (this.impatient.size > 0) return
+    if (this.loneJob !== undefined) return
     const [first] = this.line
     if (first === undefined) for (const wake of this.onOpen) wake()
     else if (this.sharing === 0) {
-      this.hasLoneJob = true
+      this.loneJob = new AbortController()
       first.abort()
     }
   }

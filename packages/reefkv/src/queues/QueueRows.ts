@@ -7,6 +7,7 @@
 import {
   attemptsOf,
   type GivenDate,
+  generatedId,
   hasLane,
   type IdClaim,
   isInLane,
@@ -54,6 +55,9 @@ export const without = (message: Message, ...fields: Array<Exclude<keyof Message
 
 /** Whether the message has a promotion, and may have a slot. */
 const isLinked = ([key, message]: Stored): boolean => hasLane(message) && key[0] === "waiting" && !isInLane(key)
+
+/** Names one call of a handler. The serial is not enough: a retry can run beside a handler that has timed out. */
+export const holderOf = ({ serial, taken }: Pick<Slot, "serial" | "taken">): string => `${generatedId(serial)} ${taken}`
 
 /** The row of the slot that the lease of a message names, if any. */
 export const slotOf = ([key, { group, id, lease }]: Stored): Array<[QueueKey, Slot]> => {
@@ -142,10 +146,16 @@ export class QueueRows {
     if (linked.length === 0) return
     const slots = linked.flatMap(slotOf)
     const found = slots.length === 0 ? [] : await this.slots.getMany(slots.map(([key]) => key))
-    // After the end of a lease, another job can have the slot.
-    const own = slots.filter(([, { serial }], i) => found[i] !== undefined && isSame(found[i].serial, serial))
+    // After the end of a lease, another job can have the slot, or its handler can have renewed it without the message.
+    const own = slots.filter(([, { endMs, serial }], i) => found[i]?.endMs === endMs && isSame(found[i].serial, serial))
     const promotions = linked.map(([key]) => queueKeys.promote(key[1], serialOf(key)))
     await this.messages.deleteMany([...promotions, ...own.map(([key]) => key)])
+  }
+
+  /** Frees a slot that a handler has held apart from its message, unless another handler has it by now. */
+  async freeSlot(key: QueueKey, slot: Slot): Promise<void> {
+    const found = await this.slots.get(...key)
+    if (found !== undefined && holderOf(found) === holderOf(slot)) await this.slots.delete(...key)
   }
 
   /** Writes a new message with its place and its id, which must not be in use. `earlier`: see `passOn`. */

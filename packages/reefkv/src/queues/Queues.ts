@@ -50,7 +50,8 @@ export class Queues {
       onEvent: guarded(host.onEvent),
       restoreGate: new RestoreGate(host.store, guarded(host.onEvent)),
       processed: new Set(),
-      isolation: new PoisonMessages(host.background.clock),
+      suspects: new Map(),
+      blamed: new PoisonMessages(host.background.clock),
       closing: this.closing.signal,
       interrupting: this.interrupting.signal,
       nextNumber: () => number++

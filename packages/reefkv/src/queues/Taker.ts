@@ -31,7 +31,7 @@ import { DueRows, keyAfter, keyAt } from "./DueRows.ts"
 import { EndedLeases } from "./EndedLeases.ts"
 import type { Holder, Taken } from "./JobLease.ts"
 import { crashesOfSuspect } from "./PoisonMessages.ts"
-import { QueueRows, type Stored, without } from "./QueueRows.ts"
+import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
 
 /** So many messages are taken, and so many deleted, in one transaction. With usual names its keys are few enough to commit in one round. */
 export const messagesAtOnce = 32
@@ -59,7 +59,7 @@ export interface TakerOptions extends Holder {
   readonly groupConcurrency: number | undefined
   /** The number of migrations that this program has. */
   readonly version: number
-  /** The generated ids of the messages that jobs of this database have now. None is taken again, even if its lease has ended. */
+  /** The messages (`generatedId`) and slots (`holderOf`) that jobs of this database have. None is taken again, even after its lease. */
   readonly processed: ReadonlySet<string>
 }
 
@@ -194,8 +194,8 @@ export class Taker {
   private async freeSlots({ nowMs, rows }: Run, group: string, limit: number): Promise<Array<number>> {
     const [kind] = queueKeys.slot(group, 0)
     const used = new Set<number>()
-    for await (const [[, number], { endMs, serial }] of rows.slots.list({ prefix: [kind] })) {
-      if (endMs > nowMs || this.options.processed.has(generatedId(serial))) used.add(number)
+    for await (const [[, number], slot] of rows.slots.list({ prefix: [kind] })) {
+      if (slot.endMs > nowMs || this.options.processed.has(holderOf(slot))) used.add(number)
     }
     const count = Math.min(messagesAtOnce, limit - used.size)
     const free: Array<number> = []

@@ -8,11 +8,11 @@ import { generatedId, serialOf, shown } from "@reefkv/format/internal"
 import { deferredMs } from "../common/Background.ts"
 import { type Duration, millisOf, msMax } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
-import { Acknowledger, type Finished } from "./Acknowledger.ts"
 import { Attempt, type Job, type Worker, windDownMs } from "./Attempt.ts"
-import type { Taken } from "./JobLease.ts"
-import type { PoisonMessages } from "./PoisonMessages.ts"
+import type { Acknowledge, Taken } from "./JobLease.ts"
+import { PoisonMessages } from "./PoisonMessages.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
+import type { Stored } from "./QueueRows.ts"
 import { QueueWatch, type TakeResult } from "./QueueWatch.ts"
 import type { Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
@@ -28,12 +28,12 @@ export interface ConsumeOptions extends RetryOptions {
   readonly groupConcurrency?: number
   /**
    * After this many failed attempts, a message becomes a dead letter. A lost lease counts only if the job ran alone in
-   * its process. Default 5.
+   * its queue and process. Default 5.
    */
   readonly attempts?: number
   /**
    * The time limit of an attempt. After it, the attempt fails, `job.signal` is aborted, and the consumer takes the next
-   * message. By default there is no limit.
+   * message. The handler counts towards `groupConcurrency` until it returns. By default there is no limit.
    */
   readonly timeout?: Duration
   /**
@@ -61,11 +61,22 @@ export interface Consumer extends AsyncDisposable {
 export interface ConsumerHost extends QueueHost {
   /** See `TakerOptions`. */
   readonly processed: Set<string>
-  readonly isolation: PoisonMessages
+  /** By the name of the queue. */
+  readonly suspects: Map<string, PoisonMessages>
+  /**
+   * Here the suspects of all queues take turns if they have lost an attempt, or have only one. Otherwise a healthy one would start
+   * with the poison message of another queue after each crash, until both are dead letters.
+   */
+  readonly blamed: PoisonMessages
   /** Aborted when the database begins to close. */
   readonly closing: AbortSignal
   /** Aborted when the closing database waits no longer for running jobs. */
   readonly interrupting: AbortSignal
+}
+
+interface Finished {
+  readonly stored: Stored
+  readonly resolve: (isDeleted: boolean) => void
 }
 
 export const defaultLease: Duration = "30s"
@@ -83,7 +94,7 @@ export const consume = <Input, Output>(
   options: ConsumeOptions = {}
 ): { readonly consumer: Consumer; readonly stopped: AbortSignal; readonly ended: Promise<void> } => {
   const { messages, migrations, name } = queue
-  const { background, closing, interrupting, isolation, onEvent, processed, shapes, store, transaction } = host
+  const { background, closing, interrupting, onEvent, processed, shapes, store, transaction } = host
   const { clock } = background
   const { concurrency, stopTimeoutMs, ...limits } = checked(name, options)
   if (typeof handle !== "function") throw errorIn(name, "consume needs a function")
@@ -97,11 +108,17 @@ export const consume = <Input, Output>(
   const taker = new Taker({ ...holder, process: processName, processed, shapes, version: migrations.length })
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
-  const acknowledger = new Acknowledger((key) => {
-    working.delete(generatedId(serialOf(key)))
-    wake()
-  })
-  const worker: Worker<Output> = { ...holder, acknowledger, background, handle, isolation, onEvent, queue, stopped }
+  /** The next take deletes these messages. They are at most `concurrency`. */
+  const waiting: Array<Finished> = []
+  const acknowledge: Acknowledge = (stored) =>
+    new Promise((resolve) => {
+      waiting.push({ stored, resolve })
+      working.delete(generatedId(serialOf(stored[0])))
+      wake()
+    })
+  const suspects = host.suspects.get(name) ?? new PoisonMessages(clock)
+  host.suspects.set(name, suspects)
+  const worker: Worker<Output> = { ...host, ...holder, acknowledge, handle, queue, stopped, suspects }
   const running = new Set<Attempt<Output>>()
 
   /** Ends the wait of the loop. `Promise.race` would keep memory for each call while one function runs. */
@@ -127,7 +144,7 @@ export const consume = <Input, Output>(
   let reportedVersion = 0
   const finishAndTake = async (free: number, finished: ReadonlyArray<Finished>): Promise<TakeResult> => {
     // What this transaction takes starts at once, so no job may begin to run alone meanwhile.
-    isolation.enter()
+    suspects.enter()
     let batch: Batch | undefined
     try {
       if (!(await host.restoreGate.isOpen(name)))
@@ -147,13 +164,12 @@ export const consume = <Input, Output>(
       return batch
     } finally {
       for (const [i, { resolve }] of finished.entries()) resolve(batch?.deleted[i] ?? false)
-      isolation.leave()
+      suspects.leave()
     }
   }
 
   /** After a stop it goes on for the running jobs, and takes nothing. */
   const takeUntilEnded = async (): Promise<void> => {
-    const { waiting } = acknowledger
     while (!stopped.aborted || running.size > 0) {
       const finished = waiting.splice(0, messagesAtOnce)
       const isDeferred = !stopped.aborted && background.isDeferred()
@@ -161,7 +177,7 @@ export const consume = <Input, Output>(
         await clock.pause(deferredMs, stopped)
         continue
       }
-      const mayTake = !stopped.aborted && !isDeferred && isolation.isOpen
+      const mayTake = !stopped.aborted && !isDeferred && suspects.isOpen
       const free = mayTake ? Math.min(messagesAtOnce, concurrency - working.size - waiting.length) : 0
       if (free === 0 && finished.length === 0) {
         await new Promise<void>((resolve) => {
@@ -196,9 +212,9 @@ export const consume = <Input, Output>(
 
   const loop = async (): Promise<void> => {
     stopped.addEventListener("abort", interruptLater, { once: true })
-    isolation.onOpen.add(wake)
+    suspects.onOpen.add(wake)
     await takeUntilEnded()
-    isolation.onOpen.delete(wake)
+    suspects.onOpen.delete(wake)
     allEnded.abort()
   }
 

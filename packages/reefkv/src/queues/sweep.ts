@@ -1,9 +1,10 @@
 /** Deletes the rows of a queue that lead to no message. No call depends on it; it only gives back space. */
 
 import { generatedId, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import type { ConsumerHost } from "./consume.ts"
 import { followDates } from "./givenDates.ts"
-import { type QueueHost, reportFailure } from "./QueueHost.ts"
-import { movedMsMax, QueueRows } from "./QueueRows.ts"
+import { reportFailure } from "./QueueHost.ts"
+import { holderOf, movedMsMax, QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
 
 const intervalMs = 60_000
@@ -24,7 +25,7 @@ interface Swept {
 }
 
 /** Runs until the signal. Any number of processes may run it for one queue. */
-export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSignal): Promise<void> => {
+export const sweep = async (host: ConsumerHost, messages: Messages, signal: AbortSignal): Promise<void> => {
   const step = <A>(body: (rows: QueueRows) => Promise<A>) => host.transaction((tx) => body(new QueueRows(tx, messages)))
   let places: From = ["place"]
   let slots: From = [slotsStart]
@@ -39,7 +40,7 @@ export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSi
       }
       await followDates(host, messages, "due", signal)
       const firstSlot: From = slots
-      slots = await step<From>((rows) => deleteEndedSlots(rows, firstSlot))
+      slots = await step<From>((rows) => deleteEndedSlots(rows, firstSlot, host.processed))
       // Most places belong to a message, so the next page is read only at the next interval, unless this one had some to delete.
       for (let goesOn = true; goesOn && !signal.aborted; ) {
         const from: From = places
@@ -64,11 +65,13 @@ const deleteKeptIds = async (rows: QueueRows, from: From): Promise<QueueKey | un
   return page.at(-1)?.[0]
 }
 
-/** Deletes a page of the slots whose message an older package has taken over. Returns the key from which to go on. */
-const deleteEndedSlots = async (rows: QueueRows, from: From): Promise<From> => {
+/** Deletes a page of the slots that dead processes have left behind. Returns the key from which to go on. */
+const deleteEndedSlots = async (rows: QueueRows, from: From, held: ReadonlySet<string>): Promise<From> => {
   const nowMs = await rows.nowMs()
   const found = await rows.slots.list({ from, to: [slotsEnd], limit: pageRows + 1 }).toArray()
-  const ended = found.slice(0, pageRows).filter(([, { endMs }]) => endMs < nowMs - intervalMs)
+  const ended = found
+    .slice(0, pageRows)
+    .filter(([, slot]) => slot.endMs < nowMs - intervalMs && !held.has(holderOf(slot)))
   if (ended.length > 0) await rows.slots.deleteMany(ended.map(([key]) => key))
   return found[pageRows]?.[0] ?? [slotsStart]
 }

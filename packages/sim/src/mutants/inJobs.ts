@@ -26,8 +26,8 @@ export const inJobs: MutantsByName = {
     what: "a message that a stopping consumer should hand back is deleted",
     workload: "queues",
     in: "Attempt.store",
-    from: 'outcome.type === "done"',
-    to: "true"
+    from: 'outcome.type === "handed back"',
+    to: "false"
   },
   "id-not-kept": {
     what: "an id with keepId is free as soon as its message is done",
@@ -47,7 +47,8 @@ export const inJobs: MutantsByName = {
     what: "the return of a handler deletes the message that it has postponed",
     workload: "queues",
     in: "JobLease.postpone",
-    from: "this.isDone = true"
+    from: "this.isDone = true",
+    also: [{ in: "Attempt.call", from: "this.hasCalledPostpone = true" }]
   },
   "own-id-dropped": {
     what: "the message that a job sends with its own id is dropped as a duplicate",
@@ -59,7 +60,7 @@ export const inJobs: MutantsByName = {
     what: "a consumer counts only its own jobs of a group",
     workload: "tenants",
     in: "Taker.freeSlots",
-    from: "endMs > nowMs ||"
+    from: "slot.endMs > nowMs ||"
   },
   "priority-reversed": {
     what: "the lowest priority runs first",
