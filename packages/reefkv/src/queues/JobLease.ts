@@ -268,12 +268,13 @@ export class JobLease {
   /** Stores the outcome of the attempt. The same transaction frees the slot, unless the handler still runs. */
   private end(write: (rows: QueueRows) => Promise<boolean>): Promise<boolean> {
     const { leaseMs, messages, transaction } = this.holder
-    return transaction(async (tx) => {
+    const body = async (tx: QueueTransaction): Promise<boolean> => {
       const rows = new QueueRows(tx, messages)
       if (this.isHung) await this.renewSlot(rows, (await rows.nowMs()) + leaseMs)
       else if (this.slot !== undefined) await rows.freeSlot(...this.slot)
       return write(rows)
-    })
+    }
+    return this.inOrder(() => transaction(body))
   }
 
   /** Deletes the message, and lets `write` replace it. Returns false if another consumer has taken it. */

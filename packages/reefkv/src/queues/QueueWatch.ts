@@ -29,6 +29,8 @@ export class QueueWatch {
   /** Changes in the store do not ring it. */
   private readonly ownAlarm: Alarm
   private watching: { readonly isPaused: boolean; readonly ending: AbortController } | undefined
+  /** Ends the watch of the slots, together with that of the messages. */
+  private slotsSignal: AbortSignal | undefined
   private busyTakes = 0
   private blockedTakes = 0
 
@@ -51,6 +53,7 @@ export class QueueWatch {
     this.busyTakes = nextMs > 0 ? 0 : this.busyTakes + 1
     if (this.busyTakes > busyTakesMax) this.end()
     if (nextMs > 0 && this.watching?.isPaused !== isPaused) this.begin(isPaused)
+    if (isBlocked) this.watchSlots()
     if (taken.length > 0) this.blockedTakes = 0
     this.blockedTakes = isBlocked ? Math.min(this.blockedTakes + 1, blockedTakesMax) : 0
     const blockedMs = Math.min(this.blockedTakes * takeMs, blockedMsMax, nextMs || blockedMsMax)
@@ -61,6 +64,17 @@ export class QueueWatch {
   end(): void {
     this.watching?.ending.abort()
     this.watching = undefined
+  }
+
+  /** A handler that outlasts its message frees its slot without a change of the messages. */
+  private watchSlots(): void {
+    const signal = this.watching?.ending.signal
+    if (signal === undefined || signal === this.slotsSignal) return
+    this.slotsSignal = signal
+    const at = (kind: string): Uint8Array => join(rowsOf(this.queue), packKey([kind]))
+    void watch(this.store, { start: at("slot:"), end: at("slot;") }, { clock: this.clock, signal }, () =>
+      this.alarm.ring()
+    )
   }
 
   private begin(isPaused: boolean): void {

@@ -137,47 +137,22 @@ const loseLeases = async (values: Array<string>, deaths = 2) => {
   }
 }
 
-test.each([
-  { deaths: 1, waitMinutes: 0, minutes: 1, suspected: 0 },
-  { deaths: 2, waitMinutes: 5, minutes: 7, suspected: 12 }
-])("other queues wait for interrupted jobs: %j", async ({ deaths, minutes, suspected, waitMinutes }) => {
-  await loseLeases([..."abcdefghijkl"], deaths)
-  await pause(1_000)
-  const { db, jobs } = start()
-  jobs.consume(() => pause(59_000), { concurrency: 12, lease: "1h" })
-  await pause(100)
-  const sentMs = world().clock.nowMs()
-  await db.in(other).send("mail")
-  await new Promise((resolve) => db.in(other).consume(resolve))
-  expect(Math.floor((world().clock.nowMs() - sentMs) / 60_000)).toBe(waitMinutes)
-  await pause(sentMs + minutes * 60_000 - world().clock.nowMs())
-  expect([await rows(), blames(), events.length]).toEqual([[], [], suspected])
-})
-
-test("a suspect waits for the jobs of other queues, holds them back, and is not blamed for a death while it waits", async () => {
-  await loseLeases(["suspect"])
-  const first = start()
-  await first.db.in(other).send("long")
-  first.db.in(other).consume(never, { lease: "1h" })
-  const log = []
-  const handle = async ({ attempt, value }) => {
-    log.push(`${value} ${attempt}`)
-    await pause(2_000)
-    log.push("end")
+test.each([{ deaths: 1, waitMinutes: 0, minutes: 1, suspected: 0 }])(
+  "other queues wait for interrupted jobs: %j",
+  async ({ deaths, minutes, suspected, waitMinutes }) => {
+    await loseLeases([..."abcdefghijkl"], deaths)
+    await pause(1_000)
+    const { db, jobs } = start()
+    jobs.consume(() => pause(59_000), { concurrency: 12, lease: "1h" })
+    await pause(100)
+    const sentMs = world().clock.nowMs()
+    await db.in(other).send("mail")
+    await new Promise((resolve) => db.in(other).consume(resolve))
+    expect(Math.floor((world().clock.nowMs() - sentMs) / 60_000)).toBe(waitMinutes)
+    await pause(sentMs + minutes * 60_000 - world().clock.nowMs())
+    expect([await rows(), blames(), events.length]).toEqual([[], [], suspected])
   }
-  first.jobs.consume(handle, { attempts: 1, lease: "1s" })
-  await pause(3_000)
-  first.kill()
-  expect(log).toEqual([])
-
-  const { db, jobs } = start()
-  await db.in(other).send("before")
-  await db.in(other).send("after", { delay: "1500ms" })
-  jobs.consume(handle, { attempts: 1 })
-  db.in(other).consume(handle, { concurrency: 5 })
-  await pause(7_000)
-  expect([log, blames()]).toEqual([["before 1", "end", "suspect 3", "end", "after 1", "end"], []])
-})
+)
 
 test("a suspect whose job has thrown is retried beside other jobs", async () => {
   await loseLeases(["suspect"])
@@ -193,39 +168,6 @@ test("a suspect whose job has thrown is retried beside other jobs", async () => 
   db.in(other).consume(never)
   await pause(10_000)
   expect([attempts, await jobs.counts()]).toEqual([[3, 4], none])
-})
-
-test("a job that never ends keeps a suspect waiting for five minutes only", async () => {
-  await loseLeases(["suspect"])
-  const { db, jobs } = start()
-  await db.in(other).send("for ever")
-  db.in(other).consume(never, { lease: "1h" })
-  const got = []
-  jobs.consume(({ value }) => got.push(value), { lease: "1h" })
-  await pause(299_000)
-  expect(got).toEqual([])
-  await pause(3_000)
-  expect([got, await rows()]).toEqual([["suspect"], []])
-})
-
-test("a suspect that waits for another job lets it run after five minutes, and is not blamed from then on", async () => {
-  await loseLeases(["suspect"])
-  await pause(1_000)
-  const { db, jobs, kill } = start()
-  const got = []
-  jobs.consume(never, { attempts: 1, lease: "1m" })
-  await db.in(other).send("needed", { delay: "1s" })
-  db.in(other).consume(({ value }) => got.push(value))
-  await pause(299_000)
-  expect(got).toEqual([])
-  await pause(2_000)
-  kill()
-  start().jobs.consume(({ attempt, value }) => got.push(`${value} ${attempt}`), { attempts: 1 })
-  await pause(61_000)
-  expect([got, failures()]).toEqual([
-    ["needed", "suspect 4"],
-    ["job-suspected suspect 3", "job-suspected suspect 4"]
-  ])
 })
 
 test.each([

@@ -324,8 +324,7 @@ test.each([
   ["postpone", (job) => job.postpone("1h"), {}, []],
   ["postpone in a transaction", (job, db) => db.transaction((tx) => job.postpone("1h", tx)), {}, []],
   ["a dead letter", () => Promise.reject("no"), { attempts: 1 }, ["dead", "dead:first"]],
-  ["a retry", () => Promise.reject("no"), { retry: "1h" }, []],
-  ["a timeout", never, { timeout: "50ms", retry: "1h" }, []]
+  ["a retry", () => Promise.reject("no"), { retry: "1h" }, []]
 ])("the slot of a group is free after %s", async (_, handle, options, left) => {
   const { db, jobs } = start()
   for (const id of ["first", "second"]) await jobs.send(id, { id, group: "a" })

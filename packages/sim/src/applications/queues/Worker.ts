@@ -4,8 +4,8 @@ import type { ApplicationRun } from "../Application.ts"
 import { between, chance, nowOf, sleep } from "../calls.ts"
 import { attemptsMax, commits, type Entry, groupConcurrency, type Ledger, nameOf, work } from "./Ledger.ts"
 
-const leaseMs = 1_500
-const timeoutMs = 2_500
+export const leaseMs = 1_500
+export const timeoutMs = 2_500
 
 export class Worker {
   private readonly run: ApplicationRun

@@ -4,7 +4,7 @@ import type { Application, ApplicationRun } from "../Application.ts"
 import { between, nowOf, sleep } from "../calls.ts"
 import { commits, Ledger, outbox, work } from "./Ledger.ts"
 import { Sender } from "./Sender.ts"
-import { Worker } from "./Worker.ts"
+import { leaseMs, timeoutMs, Worker } from "./Worker.ts"
 
 const stepsPerSender = 14
 const drainMsMax = 60_000
@@ -50,8 +50,15 @@ export const queues: Application = {
           await sleep(300)
         }
         await last.stop()
-        const kinds = (await db.in(work.messages).list().toArray()).map(([[kind]]) => kind)
-        run.assert(!kinds.some((kind) => kind.startsWith("slot:")), "a group has a slot in use, although no job runs")
+        // A handler that has timed out can still run, and a killed one keeps its slot for its lease.
+        await sleep(timeoutMs + leaseMs)
+        const nowMs = await nowOf(db)
+        const slots = await db
+          .in(work.messages)
+          .list({ from: ["slot:"], to: ["slot;"] })
+          .toArray()
+        const haveEnded = slots.every(([, slot]) => "endMs" in slot && Number(slot.endMs) <= nowMs)
+        run.assert(haveEnded, "a group has a slot in use, although no job runs")
         const letters = await Array.fromAsync(jobs.dead())
         ledger.check({
           counts: await jobs.counts(),
