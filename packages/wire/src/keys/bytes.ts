@@ -6,13 +6,19 @@
 import { EMPTY } from "../codec/Reader.ts"
 import { WireError } from "../codec/WireError.ts"
 
+/** V8 keeps arrays up to this size in its heap, and gives each its own buffer when native code reads it. That is slow. */
+const inHeapBytesMax = 64
+
 /** Negative, zero or positive as `a` sorts before, with or after `b`. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  return Buffer.compare(a, b)
+  const length = Math.min(a.length, b.length)
+  if (length > inHeapBytesMax) return Buffer.compare(a, b)
+  for (let i = 0; i < length; i++) if (a[i] !== b[i]) return (a[i] as number) < (b[i] as number) ? -1 : 1
+  return Math.sign(a.length - b.length)
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && Buffer.compare(a, b) === 0
+  return a.length === b.length && compareBytes(a, b) === 0
 }
 
 export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
@@ -99,8 +105,7 @@ export function mapKey(key: Uint8Array): string {
   shortKey.set(key)
   return latin1Slice.call(shortKey, 0, key.length)
 }
-/** V8 keeps arrays up to this size in its heap, and gives each its own buffer when native code reads it. A copy is faster. */
-const shortKey = new Uint8Array(64)
+const shortKey = new Uint8Array(inHeapBytesMax)
 
 // One word of 64 bits and the same memory as two of 32. A DataView over the array itself would need `bytes.buffer`.
 const word = new BigUint64Array(1)

@@ -9,6 +9,7 @@ import {
   storedEntriesOf,
   Unindexable
 } from "@reefkv/format/internal"
+import { compareBytes } from "@reefkv/wire"
 import { CollectionError, type CollectionErrorDetails } from "../../common/errors.ts"
 
 export { fieldsOfIndex as fieldsOf, type Index, type IndexFields, indexNameOf as nameOf } from "@reefkv/format/internal"
@@ -61,7 +62,7 @@ export const entriesNotIn = (
   let at = 0
   return entries.filter((entry) => {
     for (let other = others[at]; other !== undefined; other = others[++at]) {
-      const order = Buffer.compare(other, entry)
+      const order = compareBytes(other, entry)
       if (order >= 0) return order > 0
     }
     return true
