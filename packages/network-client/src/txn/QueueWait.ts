@@ -24,7 +24,8 @@ export class QueueWait implements RunningBody {
     if (!this.place.isWaiting || this.place.hasLeft) return void send()
     this.dueMs = deadlineMs - Math.min(ownRequestMs, (deadlineMs - this.parts.routing.runner.nowMs()) / 2)
     this.send = send
-    this.place.onTurn = () => this.onDue()
+    // V8 puts a function literal that is assigned to a property into the old generation, where it would keep the request alive.
+    this.place.onTurn = this.onDue.bind(this)
     this.parts.bodies.add(this)
   }
 

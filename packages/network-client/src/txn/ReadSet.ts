@@ -3,6 +3,7 @@
  * RecordedReads.ts fills it. A serializable transaction reads it again before it commits (checkReads.ts).
  */
 import { keyInRange, mapKey } from "@reefkv/wire"
+import { slabCopy } from "@reefkv/wire/internal"
 import { own } from "../contract/Bytes.ts"
 import { invalidArgument, type KvError, nothingWritten } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
@@ -26,6 +27,8 @@ export const readSetBounds: ReadSetBounds = {
 }
 /** A copy counts as this many bytes more than its length, for the objects that hold it. */
 const copyOverheadBytes = 64
+/** Each copy can keep a whole slab in memory, so only the first ones use one. */
+const slabCopiesMax = 512
 
 export interface KeyRead {
   readonly key: Uint8Array
@@ -78,6 +81,7 @@ export class ReadSet {
   private readonly bounds: ReadSetBounds
   private scanned: { readonly all: RangeSet; readonly withValues: RangeSet } | undefined
   private counted: RangeSet | undefined
+  private copies = 0
   private keyBytes = 0
   private copiedBytes = 0
 
@@ -104,7 +108,12 @@ export class ReadSet {
     if (this.keys.has(id) || !this.admit(key.length)) return
     const bytes = value?.length ?? 0
     const isCopied = value === undefined || this.mayCopy(bytes + copyOverheadBytes)
-    this.keys.set(id, { key: own(key), bytes, isCopied, value: isCopied ? value && own(value) : undefined })
+    this.keys.set(id, {
+      key: this.copyOf(key),
+      bytes,
+      isCopied,
+      value: isCopied ? value && this.copyOf(value) : undefined
+    })
   }
 
   /** `entries` can go beyond the range, and the caller can change them afterwards. */
@@ -119,7 +128,9 @@ export class ReadSet {
     if (!read.keysOnly) withValues.add(start, end)
     const inside = read.entries.filter(([key]) => keyInRange(key, range.start, range.end))
     const bytes = inside.reduce((sum, [key, value]) => sum + key.length + value.length + copyOverheadBytes, 0)
-    const entries = this.mayCopy(bytes) ? inside.map(([key, value]): Entry => [own(key), own(value)]) : undefined
+    const entries = this.mayCopy(bytes)
+      ? inside.map(([key, value]): Entry => [this.copyOf(key), this.copyOf(value)])
+      : undefined
     this.ranges.push({ ...read, range: { start: own(range.start), end: own(range.end) }, entries })
   }
 
@@ -148,6 +159,10 @@ export class ReadSet {
     const reads = this.keys.size + this.ranges.length + this.counts.size + this.absences.size
     this.isOverflowed ||= this.keyBytes > this.bounds.keyBytesMax || reads >= this.bounds.readsMax
     return !this.isOverflowed
+  }
+
+  private copyOf(bytes: Uint8Array): Uint8Array {
+    return this.copies++ < slabCopiesMax ? slabCopy(bytes) : own(bytes)
   }
 
   private mayCopy(bytes: number): boolean {
