@@ -20,7 +20,7 @@ import type { Body, RowWriter } from "../writes/RowWriter.ts"
 import { changing, patching, type Rewrite, rewriteRow } from "../writes/rewriteRow.ts"
 import { checkBounds } from "./checkBounds.ts"
 import { ListWrite, type RowClaim } from "./ListWrite.ts"
-import { type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
+import { type Selection, selectRows, skipping, unlimited } from "./selectRows.ts"
 
 /** The most rows of one transaction, outside of the program's own. The pages of a list bound their bytes. */
 const pageRowsMax = 128
@@ -83,7 +83,8 @@ const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): P
   const keys: Array<Uint8Array> = []
   const view = frozenView(txn)
   try {
-    for await (const page of await selectKeys(...(await skipping(await openChecked(change, view), selection)))) {
+    // Keys alone would need a search for expired rows, now and again in the commit.
+    for await (const page of selectRows(...(await skipping(await openChecked(change, view), selection)))) {
       // A key can be a part of a buffer with the values of its page.
       for (const [key] of page) keys.push(new Uint8Array(key.subarray(writer.rows.length)))
       if (keys.length <= manyRowsMax) continue

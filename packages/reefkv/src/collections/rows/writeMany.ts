@@ -1,8 +1,10 @@
 /** Writes many rows in one transaction, with few requests. */
 import type { KvTransaction } from "@reefkv/client/facade"
+import { frozenView } from "@reefkv/client/internal"
 import { decodeValue, rowKeyOf } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../../common/PageSize.ts"
+import { valuesOf } from "../../common/storedEntries.ts"
 import { Turns } from "../../common/Turns.ts"
 import { entriesOf } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
@@ -19,6 +21,16 @@ interface ManyOptions {
   readonly isOwn: boolean
   /** `write` needs the row as it was. */
   readonly readsRows: boolean
+}
+
+/** Only a view can read within the call. */
+const valuesIn = async (txn: KvTransaction, keys: ReadonlyArray<Uint8Array>) => {
+  const view = frozenView(txn)
+  try {
+    return await valuesOf(view, keys)
+  } finally {
+    view.release()
+  }
 }
 
 /**
@@ -72,7 +84,7 @@ export const writeMany = async (
     at += page.length
     await turns.before(page.length * (1 + indexes.length))
     const keys = page.flatMap(keysOf)
-    const values = keys.length === 0 ? [] : await txn.getMany(keys)
+    const values = keys.length === 0 ? [] : await valuesIn(txn, keys)
     const bytesRead = values.reduce((sum, value) => sum + (value?.length ?? 0), 0)
     txn.allowTimeFor(0, bytesRead)
     read = new Map()
