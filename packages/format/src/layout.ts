@@ -63,6 +63,7 @@ export const keyBytesMax = 4_092
 // Each written row needs these several times, and a tuple with a bigint is packed much more slowly than one without.
 const rowsPart = packKey([rows])
 const indexesPart = packKey([indexes])
+const shapePart = packKey([shape])
 const allExpiries = packKey([common, expiries])
 
 /** What the keys of all rows begin with. */
@@ -81,7 +82,7 @@ export const rowKeyOf = (collection: string, packed: Uint8Array): Uint8Array => 
 export const indexOf = (collection: string, name: string): Uint8Array =>
   join(join(packKey([collection]), indexesPart), packKey([name]))
 
-export const shapeKey = (collection: string): Uint8Array => packKey([collection, shape])
+export const shapeKey = (collection: string): Uint8Array => join(packKey([collection]), shapePart)
 
 export const uniqueCheckKey = (collection: string): Uint8Array => packKey([collection, shape, 0n])
 

@@ -161,7 +161,9 @@ type Limit = Parameters<Transaction["limitCommit"]>[0]
 /** A collection gives the same limit for each row, and a transaction recognises it by its identity. */
 const limits = new WeakMap<PromisedLimit, Limit>()
 const limitOf = (promised: PromisedLimit): Limit => {
-  const limit = limits.get(promised) ?? {
+  const known = limits.get(promised)
+  if (known !== undefined) return known
+  const limit = {
     // The function can still lower it.
     get timestamp() {
       return promised.timestamp

@@ -174,7 +174,7 @@ export class Shapes {
   async forWrite(definition: AnyCollection): Promise<Shape> {
     for (;;) {
       if (this.prepared.has(definition)) {
-        const shape = await this.current(definition.name)
+        const shape = this.leased(definition.name) ?? (await this.current(definition.name))
         if (shape.stored.migrations > definition.migrations.length) checkFit(shape.stored, definition)
         const writer = this.prepared.get(definition)
         if (writer?.version === shape.version) {
@@ -193,8 +193,12 @@ export class Shapes {
 
   /** The same for a collection that may not exist. */
   async find(collection: string): Promise<Shape | undefined> {
+    return this.leased(collection) ?? this.read(collection)
+  }
+
+  private leased(collection: string): Shape | undefined {
     const known = this.known.get(collection)
-    return known !== undefined && this.clock.nowMs() < known.staleMs ? known : this.read(collection)
+    return known !== undefined && this.clock.nowMs() < known.staleMs ? known : undefined
   }
 
   /** The stored index, if it has all rows that the reader sees, with the values that the definition gives them. */
