@@ -35,6 +35,7 @@ import { guarded, type OnEvent } from "../common/events.ts"
 import { forceCommit, recheckingDuplicates, takeArchive } from "../common/forceCommit.ts"
 import type { GetNow } from "../common/GetNow.ts"
 import { withNamedKeys } from "../common/namedKeys.ts"
+import { sharedGetter } from "../common/sharedGetter.ts"
 import { withSnapshotIsolation } from "../common/snapshotIsolation.ts"
 import { partsOf, storedKey } from "../common/storedKey.ts"
 import { Adder } from "../counters/Adder.ts"
@@ -56,6 +57,8 @@ import { ObservedCalls, withCallers } from "./ObservedCalls.ts"
 import { makeSchemaChanges, type SchemaChanges } from "./SchemaChanges.ts"
 
 type Key = ReadonlyArray<KeyPart>
+
+const withSignal = sharedGetter("signal")
 
 interface Counters {
   /**
@@ -247,17 +250,23 @@ export const makeDatabase = (
 
   const transactionOf = (txn: KvTransaction, access: TransactionAccess): DatabaseTransaction => {
     const { calls, write } = access
-    const tx: DatabaseTransaction = {
+    /** Programs call `tx.in` for each statement, and to make a table takes longer than most statements. */
+    const made = new WeakMap<object, object>()
+    const methods: Omit<DatabaseTransaction, "signal"> = {
       in: <K extends Key, I, O, F extends IndexFields>(
         definition: Collection<K, I, O, F> | Queue<I, O>,
         ...surplus: ReadonlyArray<unknown>
       ) => {
         checkSurplus("tx.in", 1, surplus)
         expiry()
-        const table = isQueue(definition)
-          ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
-          : makeTable(access, definition)
-        return observed.tableIn(access.meter, definition.name, table) as Table<K, I, O, F> & QueueWriter<I>
+        if (!made.has(definition)) {
+          const table = isQueue(definition)
+            ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
+            : makeTable(access, definition)
+          made.set(definition, observed.tableIn(access.meter, definition.name, table))
+        }
+        // A copy, as in `liveTableOf`.
+        return { ...made.get(definition) } as Table<K, I, O, F> & QueueWriter<I>
       },
       add: (key, amount, options, ...surplus: ReadonlyArray<unknown>) => {
         checkSurplus("tx.add", 3, surplus)
@@ -281,11 +290,9 @@ export const makeDatabase = (
           true
         )
       },
-      timestamp: txn.timestamp,
-      get signal() {
-        return txn.signal
-      }
+      timestamp: txn.timestamp
     }
+    const tx: DatabaseTransaction = withSignal(methods, () => txn.signal)
     return tx
   }
   const transactionIn =

@@ -22,10 +22,12 @@ export const checkSlowMs = (where: string, slowMs: unknown): void => {
 
 /** Replaces each method of `calls`, none of which may use `this`. */
 const wrapping = <A extends object>(calls: A, wrap: (name: string, method: Method) => Method): A => {
-  for (const name of Object.keys(calls)) {
+  // `Reflect.set` would take several times as long as an assignment.
+  const methods = calls as Record<string, unknown>
+  for (const name of Object.keys(methods)) {
     // A list's `cursor` is a getter.
-    const method: unknown = name === "cursor" ? undefined : Reflect.get(calls, name)
-    if (typeof method === "function") Reflect.set(calls, name, wrap(name, method as Method))
+    const method = name === "cursor" ? undefined : methods[name]
+    if (typeof method === "function") methods[name] = wrap(name, method as Method)
   }
   return calls
 }

@@ -5,6 +5,7 @@ import { checkOptions, checkSurplus, warnOfArgument } from "@reefkv/client/inter
 import { rowsOf, shown, unpackKey } from "@reefkv/format"
 import { errorIn } from "../../common/errors.ts"
 import { PageItems } from "../../common/PageItems.ts"
+import { sharedGetter } from "../../common/sharedGetter.ts"
 import { held } from "../../common/storedRows.ts"
 import type { List, Page } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
@@ -23,6 +24,8 @@ const withWarning = {
     return this
   }
 }
+
+const withCursor = sharedGetter("cursor")
 
 export const listOf = <Key, Value>(
   access: ReadAccess,
@@ -100,7 +103,7 @@ export const listOf = <Key, Value>(
       return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
     })
 
-  const list: List<Key, Value> = {
+  const list: Omit<List<Key, Value>, "cursor"> = {
     [Symbol.asyncIterator]: () =>
       new PageItems(tracked(selectRows), (listed: Listed) => {
         const value = valueOf(listed)
@@ -143,12 +146,10 @@ export const listOf = <Key, Value>(
     count: async (...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("count", 0, surplus)
       return read((finder) => countSelected(finder, selection))
-    },
-    get cursor() {
-      return last && cursorAt(last)
     }
   }
-  return Object.setPrototypeOf(list, withWarning)
+  Object.setPrototypeOf(list, withWarning)
+  return withCursor(list, () => last && cursorAt(last))
 }
 
 /** Yields the first items, and returns whether there were more. */

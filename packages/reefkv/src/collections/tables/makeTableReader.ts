@@ -69,9 +69,9 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     checkOptions(name, options, prefixOptions)
     return listed(queryByKeys(definition, options), options)
   }
+  const source = (): CopySource => ({ access, definition })
 
   return {
-    [copySource]: () => ({ access, definition }),
     get: async (...args: ReadonlyArray<unknown>) => {
       const packed = rowKey(rows, definition, keyIn(args))
       if (calls?.hasEarlier === true) return getInView(packed)
@@ -153,6 +153,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       checkOptions(name, options, Array.isArray(fields) ? prefixOptions : rangeOptions)
       const search = searchOf(definition, fields, options, options.reverse)
       return listed(queryByIndex(shapes, search, options.cursor), options)
-    }
+    },
+    // It stands last, because V8 adds the properties after a computed name one by one.
+    [copySource]: source
   }
 }
