@@ -44,17 +44,31 @@ export const inSerializable: MutantsByName = {
   },
   "store-misses-proposed-key": {
     what: "the store's check of keys misses a commit that is proposed and not applied yet",
-    workload,
+    workload: "scenario/txn/checked-key-while-proposed",
     in: "areKeysUnchanged",
     from: "keys: stored",
     to: "keys: []"
   },
   "store-misses-proposed-phantom": {
     what: "the store's check of ranges misses a commit that is proposed and not applied yet",
-    workload,
+    workload: "scenario/txn/checked-range-while-proposed",
     in: "areRangesUnchanged",
     from: "ranges: scan.ranges",
     to: "ranges: []"
+  },
+  "store-checks-foreign-key": {
+    what: "after a split the store checks a key in a replica that it does not lead",
+    workload: "scenario/txn/checked-key-after-a-split",
+    in: "areKeysUnchanged",
+    from: "keyOutside(stored, region) !== undefined",
+    to: "false"
+  },
+  "store-checks-foreign-range": {
+    what: "after a split the store checks a range in a replica that it does not lead",
+    workload: "scenario/txn/checked-range-after-a-split",
+    in: "areRangesUnchanged",
+    from: "compareEnds(range.end, region.endKey) > 0",
+    to: "false"
   },
   "store-check-is-no-read": {
     what: "the store's check does not count as a read, so the commit can get a timestamp in the past",

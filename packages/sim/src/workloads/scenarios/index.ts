@@ -46,6 +46,7 @@ import { splits } from "./splits/faults.ts"
 import { idsAndEpochs } from "./splits/idsAndEpochs.ts"
 import { blocks } from "./transactions/blocks.ts"
 import { cachedVersions } from "./transactions/cachedVersions.ts"
+import { checkedReads } from "./transactions/checkedReads.ts"
 import { churn } from "./transactions/churn.ts"
 import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
@@ -99,6 +100,7 @@ const files = [
   blocks,
   commits,
   lostAnswers,
+  checkedReads,
   rangeDeletions,
   waitingReaders,
   hotRows,
