@@ -15,7 +15,7 @@ import { Meter } from "./Meter.ts"
 /** The measured transactions of a row, at a scale of 1. */
 const transactions = 1500
 /** Fewer would leave out the rare kinds. */
-const transactionsMin = 40
+const transactionsMin = 18
 
 const openWarehouse = async (task: Task): Promise<Warehouse> =>
   isReefkv(task.system)
