@@ -227,7 +227,6 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           ? new SnapshotReads(parts, clearLocks, ts, deadlineMs, how)
           : new RecordedReads(readSet, parts, clearLocks, ts, deadlineMs, how)
       return {
-        [directReads]: new DirectReads(runner, () => reads),
         timestamp: timestamp === undefined ? ts.take : Effect.succeed(timestamp),
         leadMs,
         get: (key) => runner.started(() => reads.get(toKey(key))),
@@ -246,7 +245,9 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           // The hold begins after the check. If that fails, the first read repeats it and gets the error.
           if (timestamp !== undefined && ts.held === undefined) routing.fork(Effect.ignore(ts.take))
           return reads.hold(key === undefined || key.length === 0 ? undefined : toKey(key))
-        }
+        },
+        // V8 adds each property after a computed one by a slow call.
+        [directReads]: new DirectReads(runner, () => reads)
       }
     },
     newestNow: (key) => {

@@ -59,8 +59,8 @@ export const lookedUpIn = (
 ): LookedUp | undefined => {
   const { absent, pairs, version: ts } = reply
   if (ts === 0n) return undefined
-  const values: Array<Uint8Array | undefined> = reply.values.slice()
-  for (const at of absent) values[at] = undefined
+  const values =
+    absent.length === 0 ? reply.values : reply.values.map((value, at) => (absent.includes(at) ? undefined : value))
   if (page === undefined) return { ts, values, entries: noEntries, rest: undefined }
   const entries = pairs.map(({ key, value }): Entry => [codec.decodeKey(key), value])
   return { ts, values, entries, rest: restOf(page.range, region, entries[page.limit - 1]?.[0], page.reverse) }

@@ -54,7 +54,8 @@ export class LeaseReads {
       const leased = router.readNow(stored[0]!)
       if (leased === undefined) break
       const { endKey, id, startKey } = leased.region
-      for (let at = count + 1; at < keys.length && keyInRange(keys[at]!.stored, startKey, endKey); at++)
+      const hasAll = startKey.length + endKey.length === 0
+      for (let at = count + 1; at < keys.length && (hasAll || keyInRange(keys[at]!.stored, startKey, endKey)); at++)
         stored.push(keys[at]!.stored)
       if (commits.blocking(id, { ts, keys: stored, ranges: [] }) !== undefined) break
       router.onKeysRead(id, stored.length, ts === TIMESTAMP_MAX ? undefined : stored)

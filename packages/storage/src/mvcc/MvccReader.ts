@@ -1,6 +1,7 @@
 /** Locks, versions and values of keys in one view of a region. */
 import { EngineError, type ReadView } from "@reefkv/engine"
-import { appendTimestamp, decodeMemcomparable, nextKey, printable, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
+import { appendTimestamp, decodeMemcomparable, printable, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
+import { slabVersioned } from "@reefkv/wire/internal"
 import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import { decodeStoredLock, type StoredLock } from "./SharedLocks.ts"
@@ -24,7 +25,7 @@ export const valueAt = (
   stored: Uint8Array,
   { shortValue, startTs }: WriteRecord | LockRecord
 ): Uint8Array => {
-  const value = shortValue ?? view.get("default", appendTimestamp(stored, startTs))
+  const value = shortValue ?? view.get("default", slabVersioned(stored, startTs))
   if (value !== undefined) return value
   throw missingValue(stored, startTs)
 }
@@ -117,8 +118,13 @@ export class MvccReader {
 
   /** Versions with `from >= commitTs >= to`, the newest first, until `visit` returns false. */
   private scan(key: MvccKey, from: bigint, to: bigint, limit: number, visit: (version: Version) => boolean): void {
-    const range = { start: appendTimestamp(key.stored, from), end: nextKey(appendTimestamp(key.stored, to)) }
-    this.view.scan("write", { ...range, limit, versions: true }, (versioned, bytes) =>
+    const options = {
+      start: slabVersioned(key.stored, from),
+      end: slabVersioned(key.stored, to, 1),
+      limit,
+      versions: true
+    }
+    this.view.scan("write", options, (versioned, bytes) =>
       visit({ commitTs: timestampOf(versioned), write: decodeWrite(bytes) })
     )
   }

@@ -115,8 +115,10 @@ const addValues = (
   const keys = users.map(mvccKey)
   const { count, view } = store.readable(keys, read.ts)
   if (view === undefined) return keys.length === 0
+  // The engine keeps the versions of a key that is read alone, and those of others only at their second read.
+  const isAlone = count === 1 && reply.values.length === 0
   const values = orKeyError(
-    () => (count === 1 ? oneValue(view, keys[0]!, read, budget) : manyValues(view, keys.slice(0, count), read, budget)),
+    () => (isAlone ? oneValue(view, keys[0]!, read, budget) : manyValues(view, keys.slice(0, count), read, budget)),
     () => []
   )
   for (const value of values) {

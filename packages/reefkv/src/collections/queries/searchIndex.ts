@@ -128,7 +128,7 @@ const firstPage = async (
   if (index?.field !== name || index.defaults.length + holes.length + pathsOfIndex(name).length > 0) return undefined
   const isPoint = index.isUnique && isOneValue
   if (all.start.length >= keyBytesMax || (isPoint && range !== all)) return undefined
-  const rowPrefix = rowsOf(definition.name)
+  const { placeStart, rowPrefix } = index
   const size = pageSizeOf(definition)
   const keys = isPoint ? [all.start, index.shapeKey] : [index.shapeKey]
   const page = isPoint ? undefined : { range: storable(range), limit: Math.min(wanted, size.rowsOfFirstPage), reverse }
@@ -150,12 +150,11 @@ const firstPage = async (
   const stored = values.slice(keys.length)
   if (!isPoint && stored.length > 0) size.cut(stored, (bytes) => bytes?.length ?? 0)
   onRowsRead(reader, hits.length)
-  const placeStart = indexOf(definition.name, name).length
   const found: Array<Listed> = []
   for (let i = 0; i < hits.length; i++) {
     const { place } = hits[i]!
     const bytes = stored[i]
-    if (bytes === undefined || (index.isUnique && !isIn(range, place))) continue
+    if (bytes === undefined || (index.isUnique && !isPoint && !isIn(range, place))) continue
     const row = decodeRow(bytes)
     if (Number.isFinite(row.expiresMs) && (await hasExpired(rowKeys[i]!, row, reader))) continue
     found.push([rowKeys[i]!, row, partOfBytes(place, placeStart)])
@@ -165,6 +164,15 @@ const firstPage = async (
     rest: answer.rest,
     plan: { search, ready: { index, gaps: noGaps }, hasPaths: false, isLiteral: false }
   }
+}
+
+/** The row with one value of a unique index. */
+export const searchOne = async (shapes: Shapes, reader: KvSnapshot, search: Search): Promise<Listed | undefined> => {
+  const first = await firstPage(shapes, reader, search, 1)
+  if (first !== undefined && first.rest === undefined) return first.found[0]
+  const plan = first?.plan ?? (await planOf(shapes, reader, search))
+  for await (const [found] of searchIndex(shapes, reader, search, 1, plan)) if (found !== undefined) return found
+  return undefined
 }
 
 export const searchIndex = async function* (
@@ -262,11 +270,12 @@ export const hitsOf = (
   entries: ReadonlyArray<Entry>,
   isUnique: boolean
 ): ReadonlyArray<Hit> => {
-  const start = isUnique ? indexOf(definition.name, name).length : 0
+  if (!isUnique) return entries.map((pair) => ({ entry: pair[0], place: pair[0], packed: pair[1] }))
   const { length } = fieldsOf(name)
   const isAlwaysComplete = length === 1 && !optionsOfIndex(name).nulls
+  const start = isAlwaysComplete ? 0 : indexOf(definition.name, name).length
   return entries.map(([entry, packed]) => {
-    const lacksKey = isUnique && (isAlwaysComplete || tupleLength(entry.subarray(start)) === length)
+    const lacksKey = isAlwaysComplete || tupleLength(entry.subarray(start)) === length
     return { entry, place: lacksKey ? join(entry, packed) : entry, packed }
   })
 }

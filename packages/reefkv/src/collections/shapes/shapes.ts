@@ -15,7 +15,7 @@
 
 import type { ByteStore, CommitLimit, Isolation, KvSnapshot } from "@reefkv/client/facade"
 import { outsideTransaction } from "@reefkv/client/internal"
-import { later, plainNameOf, shapeKey, shownPath } from "@reefkv/format/internal"
+import { indexOf, later, plainNameOf, rowsOf, shapeKey, shownPath } from "@reefkv/format/internal"
 import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../../common/Clock.ts"
 import { CollectionError } from "../../common/errors.ts"
@@ -75,6 +75,9 @@ export interface ReadyIndex extends Index {
   /** The stored shape in which the index was found ready. */
   readonly shapeBytes: Uint8Array
   readonly shapeKey: Uint8Array
+  /** What the keys of the rows begin with, and the length of what the entries begin with. */
+  readonly rowPrefix: Uint8Array
+  readonly placeStart: number
   /** The fields whose gaps a search must read too. */
   readonly defaults: ReadonlyArray<{
     readonly own: FieldDefault
@@ -228,6 +231,8 @@ export class Shapes {
       isUnique: shape.unique.includes(name),
       defaults,
       shapeKey: shapeKey(definition.name),
+      rowPrefix: rowsOf(definition.name),
+      placeStart: indexOf(definition.name, name).length,
       shapeBytes
     }
     this.lastReady.set(definition, (this.lastReady.get(definition) ?? new Map<string, ReadyIndex>()).set(field, index))

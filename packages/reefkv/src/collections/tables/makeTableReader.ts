@@ -18,7 +18,7 @@ import type { Query } from "../queries/Query.ts"
 import { queryByAny } from "../queries/queryByAny.ts"
 import { queryByIndex } from "../queries/queryByIndex.ts"
 import { queryByKeys } from "../queries/queryByKeys.ts"
-import { searchIndex } from "../queries/searchIndex.ts"
+import { searchOne } from "../queries/searchIndex.ts"
 import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
 import { handedOut } from "../rows/handedOut.ts"
 import { type CopySource, copySource, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
@@ -127,14 +127,12 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       checkSurplus("getBy", 2, surplus)
       const search = uniqueSearchOf(definition, fields, value)
       return read(async (view) => {
-        for await (const [first] of searchIndex(shapes, view, search, 1)) {
-          if (first === undefined) continue
-          const [key, row] = first
-          const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
-          const value = handedOut(access, definition, row, key)
-          return [parts as K, (value instanceof Promise ? await value : value) as O] as const
-        }
-        return undefined
+        const first = await searchOne(shapes, view, search)
+        if (first === undefined) return undefined
+        const [key, row] = first
+        const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
+        const value = handedOut(access, definition, row, key)
+        return [parts as K, (value instanceof Promise ? await value : value) as O] as const
       })
     },
     by: (fields, value, options = {}, ...surplus: ReadonlyArray<unknown>) => {
