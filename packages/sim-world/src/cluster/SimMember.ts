@@ -140,6 +140,7 @@ export class SimMember implements SchedulerProcess {
       )
       const tenure: Tenure = {
         service,
+        tso: service,
         run: yield* FiberSet.makeRuntime<never, unknown, never>(),
         bindings: new Map(bindings.map((binding) => [binding.path, binding])),
         http: () => Effect.die(new Error("the simulated network carries no HTTP"))

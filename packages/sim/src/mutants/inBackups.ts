@@ -67,7 +67,7 @@ export const inBackups: MutantsByName = {
     what: "a read of a durable database shows a commit that the archive lacks",
     workload: "durable",
     in: "CommitBarrier.read",
-    from: "this.unarchived.shownBy(needs, readTs)",
+    from: "this.unarchived.shownBy(command.shown?.(request, reply) ?? needs, readTs)",
     to: "[]"
   },
   "durable-watch-does-not-wait": {
