@@ -3,12 +3,15 @@
  *
  *    ("waiting", due, sent, number)     → Message     waits, is delayed, or runs; see `stateOf`
  *    ("waiting", lane, sent, number)    → Message     is due, and has a priority or a group; see lanes.ts
- *    ("place", due, sent, number)       → true        a promotion: consumers must look at this message when it is due
+ *    ("place", due, sent, number)       → Promotion   consumers must look at this message when it is due
  *    ("slot:" + group, n, 0, 0)         → Slot        one of the running jobs of a group
  *    ("dead", 0, sent, number)          → Message     a dead letter
  *    ("place", 0, sent, number)         → Place       the `due` of a message with `hasPlace`
  *    ("id:" + id, 0, 0, 0)              → IdClaim     the message that has an id of the program
  *    ("id:", 0, 0, 0)                   → Pause       consumers take no message while this row exists
+ *    ("id:", lane, 0, 0)                              the tail of a group's lane, which each sender deletes
+ *    ("id:", lane, 0, 1)                → [key]       the front of a group's lane to which a message has come back
+ *    ("id:", hash, 0, 2)                → keys        the messages that hold their group back
  *    ("id:", due, sent, number)         → GivenDate   the date of a message, if the database was ahead of its clock
  *    ("dead:" + id, 0, sent, number)    → true        a dead letter that has an id of the program
  *    ("schedule:" + name, 0, 0, 0)      → Schedule
@@ -25,7 +28,7 @@
 
 export type QueueKey = [kind: string, timeMs: number, sent: bigint, number: number]
 
-/** The last parts of a message's key, which stay the same when it moves. */
+/** The last parts of a message's key, which stay the same when it moves, unless it joins the end of a lane. */
 export type Serial = readonly [sent: bigint, number: number]
 
 export interface Message {
@@ -46,10 +49,12 @@ export interface Message {
   readonly interrupted?: number
   /** Several attempts have lost their lease, so the next one runs alone in its process. */
   readonly isSuspect?: true
-  /** It has a lane, and its job has postponed it. Such messages take turns with the rest of their lane. */
+  /** It has a lane, and its job has postponed it. It joins the end of the lane when it is due. */
   readonly isPostponed?: true
+  /** A consumer with `keepOrder` has taken it. While it waits for another attempt, its group waits too. */
+  readonly holdsGroup?: true
   readonly lease?: MessageLease
-  /** The id that the program gave it. */
+  /** The id that the program gave it, or its generated id if its serial has changed. */
   readonly id?: string
   /** How long that id is refused after the message is done. */
   readonly keepMs?: number
@@ -88,6 +93,9 @@ export interface Slot extends Partial<Pick<MessageLease, "process" | "taken">> {
   /** The attempt has ended by a timeout or a stop, but the handler has not returned. */
   readonly isHung?: true
 }
+
+/** True if the message has the time of this row. Otherwise the earlier time or the lane that consumers must read again. */
+export type Promotion = true | number
 
 export interface Place {
   readonly dueMs: number
@@ -142,6 +150,9 @@ export const queueKeys = {
    * the kind of the first row, and would show a paused queue as a collection.
    */
   paused: (): QueueKey => [idPrefix, 0, 0n, 0],
+  tail: (lane: number): QueueKey => [idPrefix, lane, 0n, 0],
+  front: (lane: number): QueueKey => [idPrefix, lane, 0n, 1],
+  hold: (hash: number): QueueKey => [idPrefix, hash, 0n, 2],
   givenDate: (dueMs: number, serial: Serial): QueueKey => [idPrefix, dueMs, ...serial],
   deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
   schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],

@@ -23,20 +23,23 @@ export const changesUnder = (store: ByteStore, keys: Keys, { clock, signal }: Li
   return { next: (ms) => alarm.wait(Math.min(ms, lookAgainMs)) }
 }
 
+/** "begun": earlier changes are not reported. "unordered": on TiKV, a change has committed and is reported later. */
+export type Notice = { readonly type: "put" | "delete"; readonly key: Uint8Array } | "begun" | "unordered"
+
 /** Calls `notify` after each change, until the signal. */
 export const watch = async (
   store: ByteStore,
   keys: Keys,
   { clock, signal }: Lifetime,
-  notify: () => void
+  notify: (notice: Notice) => void
 ): Promise<void> => {
   while (!signal.aborted) {
     try {
       const since = await store.snapshot().timestamp()
-      const changes = store.watch({ ...keys, ...{ [onUnordered]: notify }, since, signal })
+      const changes = store.watch({ ...keys, ...{ [onUnordered]: () => notify("unordered") }, since, signal })
       // The caller has to look once more: older changes are not reported.
-      notify()
-      for await (const _ of changes) notify()
+      notify("begun")
+      for await (const change of changes) notify(change)
     } catch {
       // The caller looks at intervals too, so it misses nothing for long.
     }

@@ -9,12 +9,17 @@ import {
   decodeValue,
   join,
   type Message,
+  type Place,
+  type Promotion,
   packKey,
   type QueueKey,
+  queueKeys,
   rowsOf,
+  serialOf,
   unpackKey
 } from "@reefkv/format/internal"
 import { entryPages, valuesOf } from "../common/storedEntries.ts"
+import { keyAfter } from "./keyOrder.ts"
 import type { Stored } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
 
@@ -30,16 +35,7 @@ export interface Page {
   readonly rows: ReadonlyArray<Found>
 }
 
-/** The first key with this time or lane. */
-export const keyAt = (timeMs: number): QueueKey => ["waiting", timeMs, 0n, 0]
-
-export const keyAfter = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind, timeMs, sent, number + 1]
-
-/** For keys of one kind. */
-export const isBefore = (a: QueueKey, b: QueueKey): boolean => {
-  if (a[1] !== b[1]) return a[1] < b[1]
-  return a[2] === b[2] ? a[3] < b[3] : a[2] < b[2]
-}
+export const promotionAt = (timeMs: number): QueueKey => queueKeys.promote(timeMs, [0n, 0])
 
 export class DueRows {
   private readonly txn: KvTransaction
@@ -66,6 +62,17 @@ export class DueRows {
 
   keys(from: QueueKey, to: QueueKey, limit: number): Promise<Array<QueueKey>> {
     return this.scan(from, to, limit, (key) => key)
+  }
+
+  /** The keys of the messages with a place that were sent from this timestamp on. */
+  sentSince(sent: bigint, limit: number): Promise<Array<QueueKey>> {
+    return this.scan(queueKeys.place([sent, 0]), promotionAt(1), limit, (key, bytes) =>
+      queueKeys.waiting((valueIn(bytes) as Place).dueMs, serialOf(key))
+    )
+  }
+
+  promotions(from: QueueKey, toMs: number, limit: number): Promise<Array<readonly [QueueKey, Promotion]>> {
+    return this.scan(from, promotionAt(toMs), limit, (key, bytes) => [key, valueIn(bytes) as Promotion] as const)
   }
 
   /** A queue has no indexes and no expiry, so nothing else belongs to a row. */
@@ -100,7 +107,9 @@ export class DueRows {
   }
 }
 
+const valueIn = (bytes: Uint8Array): unknown => decodeValue(decodeRow(bytes).encoded)
+
 const foundIn = (key: QueueKey, bytes: Uint8Array): Found => ({
-  stored: [key, decodeValue(decodeRow(bytes).encoded) as Message],
+  stored: [key, valueIn(bytes) as Message],
   bytes: bytes.length
 })

@@ -5,8 +5,8 @@
  */
 import { encodeValue, hasLane, lanesEnd, msOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"
-import { isBefore, keyAfter, keyAt } from "./DueRows.ts"
 import type { Holder } from "./JobLease.ts"
+import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
 import { QueueRows, type Stored } from "./QueueRows.ts"
 
 const intervalMs = 1_000

@@ -222,7 +222,7 @@ export class JobLease {
     return this.move(async (rows) => {
       await rows.put([[queueKeys.waiting(dueMs, this.serial), { ...without(message, "lease"), hasPlace: true }]])
       // The other consumers have passed that key.
-      if (!hasLane(message)) await rows.promotions.put(queueKeys.promote(dueMs, this.serial), true)
+      if (!hasLane(message)) await rows.rewind(queueKeys.waiting(dueMs, this.serial))
     })
   }
 

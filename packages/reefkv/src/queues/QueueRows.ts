@@ -12,9 +12,12 @@ import {
   type IdClaim,
   isInLane,
   laneOf,
+  later,
   type Message,
+  messageId,
   msOf,
   type Place,
+  type Promotion,
   type QueueKey,
   queueKeys,
   type Schedule,
@@ -23,6 +26,7 @@ import {
   serialOf
 } from "@reefkv/format/internal"
 import type { Table } from "../collections/contract/Table.ts"
+import { GroupRows, type KeyLists } from "./GroupRows.ts"
 import type { Messages, QueueTransaction } from "./queue.ts"
 
 export type Stored = readonly [key: QueueKey, message: Message]
@@ -80,6 +84,17 @@ const placed = ([key, message]: Stored, nowMs: number): Stored => {
   ]
 }
 
+const isHolding = ([, { holdsGroup, lease }]: Stored): boolean => holdsGroup === true && lease === undefined
+
+/** Whether a due message was delayed or postponed. Any other keeps its position in its lane. */
+const joinsLate = ([key, message]: Stored): boolean =>
+  key[1] > msOf(key[2]) &&
+  (message.lease ?? message.holdsGroup) === undefined &&
+  (message.isPostponed ?? attemptsOf(message) === 0)
+
+const inGroups = (all: ReadonlyArray<Stored>): Array<QueueKey> =>
+  all.filter(([, { group }]) => group !== undefined).map(([key]) => key)
+
 export class QueueRows {
   readonly messages: Rows<Message>
   readonly places: Rows<Place>
@@ -88,12 +103,17 @@ export class QueueRows {
   /** The rows of the kinds "timer" and "kept". */
   readonly names: Rows<string>
   readonly deadIds: Rows<true>
-  readonly promotions: Rows<true>
+  readonly promotions: Rows<Promotion>
+  readonly groups: GroupRows
   readonly dates: Rows<GivenDate>
   readonly slots: Rows<Slot>
   readonly timestamp: () => Promise<bigint>
+  /** Only in a take, whose consumer needs no row to learn of a message. */
+  private readonly onRewind: ((key: QueueKey) => void) | undefined
+  private joined = 0
 
-  constructor(tx: QueueTransaction, messages: Messages) {
+  constructor(tx: QueueTransaction, messages: Messages, onRewind?: (key: QueueKey) => void) {
+    this.onRewind = onRewind
     this.messages = tx.in(messages)
     // All are one table. The first part of a key decides the type of its value, which the type of a table cannot say.
     const table: unknown = this.messages
@@ -102,7 +122,8 @@ export class QueueRows {
     this.schedules = table as Rows<Schedule>
     this.names = table as Rows<string>
     this.deadIds = table as Rows<true>
-    this.promotions = table as Rows<true>
+    this.promotions = table as Rows<Promotion>
+    this.groups = new GroupRows(table as KeyLists)
     this.dates = table as Rows<GivenDate>
     this.slots = table as Rows<Slot>
     this.timestamp = () => tx.timestamp()
@@ -119,8 +140,17 @@ export class QueueRows {
   async put(given: ReadonlyArray<Stored>): Promise<void> {
     let all = given
     if (given.some(([, message]) => hasLane(message))) {
-      const nowMs = await this.nowMs()
-      all = given.map((stored) => (hasLane(stored[1]) ? placed(stored, nowMs) : stored))
+      const timestamp = await this.timestamp()
+      const nowMs = msOf(timestamp)
+      const isLate = (one: Stored): boolean => hasLane(one[1]) && one[0][1] <= nowMs && joinsLate(one)
+      const place = (one: Stored): Stored => (hasLane(one[1]) ? placed(one, nowMs) : one)
+      const late = (await this.renumber(given.filter(isLate))).map(place)
+      all = [...given.filter((one) => !isLate(one)).map(place), ...late]
+      const inLanes = all.filter(([key]) => isInLane(key))
+      const ahead = inLanes.filter(([key]) => key[2] !== timestamp || this.onRewind !== undefined)
+      await this.groups.writeTails(inGroups([...late, ...inLanes.filter(([key]) => key[2] === timestamp)]))
+      await this.groups.lowerFronts(inGroups(ahead))
+      for (const [key] of ahead) await this.rewind(key)
       await this.link(all.filter(isLinked))
     }
     const places = all
@@ -133,9 +163,45 @@ export class QueueRows {
     if (places.length > 0) await this.places.putMany(places)
   }
 
+  /** Tells the consumers to read from a key that they may have passed. */
+  async rewind(key: QueueKey): Promise<void> {
+    if (this.onRewind !== undefined) this.onRewind(key)
+    else await this.promotions.put(queueKeys.promote(await this.nowMs(), serialOf(key)), key[1])
+  }
+
+  /** Gives due messages the serials of messages that were sent when these became due. They keep their ids. */
+  private async renumber(all: ReadonlyArray<Stored>): Promise<Array<Stored>> {
+    if (all.length === 0) return []
+    const stored = await this.claims.getMany(all.map((one) => queueKeys.id(messageId(...one))))
+    const claims = new Map<string, IdClaim>()
+    const moved: Array<Stored> = []
+    for (const [i, [key, message]] of all.entries()) {
+      const [id, before, serial] = [messageId(key, message), serialOf(key), await this.serialAt(key[1])]
+      const follow = (one: Serial): Serial => (isSame(one, before) ? serial : one)
+      const { earlier, ...claim }: IdClaim = claims.get(id) ?? stored[i] ?? { serial }
+      claims.set(id, { ...claim, serial: follow(claim.serial), ...(earlier && { earlier: earlier.map(follow) }) })
+      const row = message.occurrence && queueKeys.schedule(message.occurrence.name)
+      const schedule = row && (await this.schedules.get(...row))
+      if (row && schedule?.last) await this.schedules.put(row, { ...schedule, last: follow(schedule.last) })
+      moved.push([queueKeys.waiting(msOf(serial[0]), serial), { ...without(message, "isPostponed"), id }])
+    }
+    await this.places.deleteMany(all.map(([key]) => queueKeys.place(serialOf(key))))
+    await this.claims.putMany([...claims].map(([id, claim]) => [queueKeys.id(id), claim]))
+    return moved
+  }
+
+  /** No sender counts up to these numbers. A take goes back to `dueMs`, and its own timestamp keeps the serial unique and in order. */
+  private async serialAt(dueMs: number): Promise<Serial> {
+    const [timestamp, due] = [await this.timestamp(), later(0n, dueMs)]
+    if (this.onRewind === undefined) return [timestamp, 2 ** 51 + this.joined++]
+    const order = ((timestamp - due) << 12n) + BigInt(this.joined++)
+    return [due + (order >> 52n), 2 ** 52 + Number(BigInt.asUintN(52, order))]
+  }
+
   private async link(all: ReadonlyArray<Stored>): Promise<void> {
     if (all.length === 0) return
     await this.promotions.putMany(all.map(([key]) => [queueKeys.promote(key[1], serialOf(key)), true]))
+    for (const [key, message] of all.filter(isHolding)) await this.groups.setHold(laneOf(message), key, true)
     const slots = all.flatMap(slotOf)
     if (slots.length > 0) await this.slots.putMany(slots)
   }
@@ -144,6 +210,10 @@ export class QueueRows {
   async unlink(all: ReadonlyArray<Stored>): Promise<void> {
     const linked = all.filter(isLinked)
     if (linked.length === 0) return
+    for (const [key, message] of linked.filter(isHolding)) {
+      await this.groups.setHold(laneOf(message), key, false)
+      await this.rewind(queueKeys.waiting(laneOf(message), serialOf(key)))
+    }
     const slots = linked.flatMap(slotOf)
     const found = slots.length === 0 ? [] : await this.slots.getMany(slots.map(([key]) => key))
     // After the end of a lease, another job can have the slot, or its handler can have renewed it without the message.
@@ -160,15 +230,18 @@ export class QueueRows {
 
   /** Writes a new message with its place and its id, which must not be in use. `earlier`: see `passOn`. */
   async add(key: QueueKey, message: Message, earlier: ReadonlyArray<Serial> = []): Promise<void> {
-    await this.put([[key, { ...message, hasPlace: true }]])
     const { id, keepMs } = message
-    if (id === undefined) return
-    // Two transactions that send the same id both write this row, so one of them runs again and sees the other's message.
-    await this.claims.put(queueKeys.id(id), {
-      serial: serialOf(key),
-      ...(keepMs === undefined ? {} : { keepMs }),
-      ...(earlier.length === 0 ? {} : { earlier })
-    })
+    if (id !== undefined) {
+      // Two transactions that send the same id both write this row, so one of them runs again and sees the other's message.
+      await this.claims.put(queueKeys.id(id), {
+        serial: serialOf(key),
+        ...(keepMs === undefined ? {} : { keepMs }),
+        ...(earlier.length === 0 ? {} : { earlier })
+      })
+    }
+    const added: Array<Stored> = [[key, { ...without(message, "holdsGroup"), hasPlace: true }]]
+    const isResent = hasLane(message) && key[2] !== (await this.timestamp())
+    await this.put(isResent ? await this.renumber(added) : added)
   }
 
   /**

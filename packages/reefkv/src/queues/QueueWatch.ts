@@ -3,11 +3,11 @@
  * receive every write of all the others.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { join, type KeyPart, packKey, queueKeys, rowsOf } from "@reefkv/format/internal"
+import { join, type KeyPart, packKey, type QueueKey, queueKeys, rowsOf, unpackKey } from "@reefkv/format/internal"
 import { Alarm } from "../common/Alarm.ts"
 import type { Clock } from "../common/Clock.ts"
-import { lookAgainMs, watch } from "../common/changes.ts"
-import type { Batch } from "./Taker.ts"
+import { lookAgainMs, type Notice, watch } from "../common/changes.ts"
+import type { Batch, News } from "./Taker.ts"
 
 /** After so many takes without a wait for messages, the watch ends. */
 const busyTakesMax = 64
@@ -18,6 +18,7 @@ const busyTakesMax = 64
  */
 const blockedTakesMax = 8
 const blockedMsMax = 500
+const keysMax = 4_096
 
 export type TakeResult = Pick<Batch, "isBlocked" | "isPaused" | "nextMs" | "taken">
 
@@ -33,6 +34,9 @@ export class QueueWatch {
   private slotsSignal: AbortSignal | undefined
   private busyTakes = 0
   private blockedTakes = 0
+  private keys: Array<Uint8Array> = []
+  private hasGap = false
+  private isBehind = false
 
   constructor(store: ByteStore, queue: string, clock: Clock) {
     this.store = store
@@ -61,6 +65,24 @@ export class QueueWatch {
     if (nextMs > blockedMs) await this.alarm.wait(Math.min(nextMs, lookAgainMs) - blockedMs)
   }
 
+  /** What the watch has reported since the last call. */
+  news(): News {
+    const { hasGap, isBehind, keys, queue, watching } = this
+    const unpack = (key: Uint8Array) =>
+      unpackKey(key, ["string", "number", "bigint", "number"], rowsOf(queue).length) as QueueKey
+    this.keys = []
+    this.hasGap = false
+    this.isBehind = false
+    return { keys: keys.map(unpack), hasGap, isBehind, isWatched: watching?.isPaused === false && !hasGap }
+  }
+
+  private note(notice: Notice): void {
+    if (notice === "unordered") this.isBehind = true
+    else if (notice === "begun" || this.keys.length >= keysMax) this.hasGap = true
+    else if (notice.type === "put") this.keys.push(notice.key)
+    this.alarm.ring()
+  }
+
   end(): void {
     this.watching?.ending.abort()
     this.watching = undefined
@@ -83,6 +105,6 @@ export class QueueWatch {
     this.watching = { isPaused, ending }
     const key: ReadonlyArray<KeyPart> = isPaused ? queueKeys.paused() : ["waiting"]
     const prefix = join(rowsOf(this.queue), packKey(key))
-    void watch(this.store, { prefix }, { clock: this.clock, signal: ending.signal }, () => this.alarm.ring())
+    void watch(this.store, { prefix }, { clock: this.clock, signal: ending.signal }, (notice) => this.note(notice))
   }
 }

@@ -62,13 +62,17 @@ export class Queues {
   access<Input, Output>(queue: Queue<Input, Output>): QueueAccess<Input, Output> {
     const { host } = this
     const { nextNumber, shapes, snapshot, store, write } = host
-    const inOrder: InOrder = (id, call) =>
-      id === undefined
-        ? this.writes.track("writes", call)
-        : this.writes.run(messageIds, JSON.stringify([queue.name, id]), (turn) => {
-            turn.begin()
-            return call()
-          })
+    const inOrder: InOrder = (id, call, group) => {
+      if ((id ?? group) === undefined) return this.writes.track("writes", call)
+      const claim = () =>
+        [id, group].flatMap((name, i) =>
+          name === undefined ? [] : [Buffer.from(JSON.stringify([queue.name, i, name]))]
+        )
+      return this.writes.run(messageIds, claim, (turn) => {
+        turn.begin()
+        return call()
+      })
+    }
     return {
       ...makeWriter(queue, { nextNumber, shapes, store, write, inOrder }),
       ...makeDeadLetters(host, queue, inOrder),

@@ -10,6 +10,7 @@ import {
   generatedId,
   hasLane,
   isTaken,
+  laneOf,
   lanesEnd,
   type Message,
   messageId,
@@ -21,15 +22,17 @@ import {
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { makeTable } from "../collections/tables/makeTable.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
+import { lookAgainMs } from "../common/changes.ts"
 import { errorIn } from "../common/errors.ts"
 import type { DatabaseEvent } from "../common/events.ts"
 import { leadOf } from "../common/leadOf.ts"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"
-import { Bookmarks } from "./Bookmarks.ts"
-import { Choice, type Chosen } from "./Choice.ts"
-import { DueRows, keyAfter, keyAt } from "./DueRows.ts"
+import { DueRows, promotionAt } from "./DueRows.ts"
+import { type Chosen, Dequeue } from "./dequeue.ts"
 import { EndedLeases } from "./EndedLeases.ts"
+import { Heads, plainLane } from "./Heads.ts"
 import type { Holder, Taken } from "./JobLease.ts"
+import { keyAfter, keyAt } from "./keyOrder.ts"
 import { crashesOfSuspect } from "./PoisonMessages.ts"
 import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
 
@@ -41,14 +44,16 @@ const jumpMax = 320
 const crowdedMs = 5_000
 /** How soon a consumer looks again at a message that a job of this database still has after its lease. */
 const overdueMs = 1_000
-/** In a backlog, promotions are looked for only this often. It is the shortest lease, so the end of a lease is never seen late. */
+/** In a plain backlog, promotions are looked for only this often. It is the shortest lease, so the end of a lease is never seen late. */
 const promotionsMs = 100
 /** The most messages that one take moves into their lanes. */
 const promotionsMax = 512
 /** A time can have a fraction. This is less than any that matters, and more than the precision of a time. */
 const momentMs = 2 ** -8
-
-const promotionAt = (timeMs: number): QueueKey => queueKeys.promote(timeMs, [0n, 0])
+/** Finished jobs leave tombstones in the future, so a consumer looks only so many times as far ahead as it has been idle. */
+const horizonFactor = 8
+/** How far a take looks back for a commit whose key the watch does not know yet. */
+const behindMs = 64
 
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
 
@@ -57,10 +62,20 @@ export interface TakerOptions extends Holder {
   readonly process: string
   readonly attemptsMax: number
   readonly groupConcurrency: number | undefined
+  readonly keepOrder: boolean
   /** The number of migrations that this program has. */
   readonly version: number
   /** The messages (`generatedId`) and slots (`holderOf`) that jobs of this database have. None is taken again, even after its lease. */
   readonly processed: ReadonlySet<string>
+}
+
+/** What the watch of a consumer has seen. */
+export interface News {
+  readonly keys: ReadonlyArray<QueueKey>
+  readonly isWatched: boolean
+  /** Some keys are missing for good, or for now. */
+  readonly hasGap: boolean
+  readonly isBehind: boolean
 }
 
 interface Leased {
@@ -85,7 +100,8 @@ export interface Batch extends Leased {
 interface Run {
   readonly rows: QueueRows
   readonly due: DueRows
-  readonly marks: Bookmarks
+  /** What the consumer remembers if this run commits. */
+  readonly afterCommit: Array<() => void>
   readonly timestamp: bigint
   readonly nowMs: number
   /** When a new lease ends, by the clock of this process. */
@@ -96,7 +112,9 @@ export class Taker {
   private readonly options: TakerOptions
   private readonly size = new PageSize(jumpMax)
   private readonly endedLeases: EndedLeases
-  private marks = new Bookmarks()
+  private readonly heads = new Heads()
+  private last = { isFull: false, isCut: false }
+  private takenMs = 0
   private promotionsAtMs = 0
   private conflicts = 0
   private conflictMs = 0
@@ -107,19 +125,23 @@ export class Taker {
   }
 
   /** Deletes the `finished` messages, and takes up to `free` that are due. */
-  async take(free: number, finished: ReadonlyArray<Stored>): Promise<Batch> {
+  async take(free: number, finished: ReadonlyArray<Stored>, news: News): Promise<Batch> {
+    const { heads, last } = this
+    for (const key of news.keys) if (key[0] === "waiting") heads.add(key)
+    heads.isInDoubt ||= news.hasGap
     const { messages, shapes, store } = this.options
     await shapes.check(messages)
-    const cursor = free > 0 ? this.marks.cursors.get(lanesEnd) : undefined
+    const cursor = free > 0 && heads.isBacklog ? (heads.cursors.get(plainLane) ?? heads.headOf(plainLane)) : undefined
     const frontMs = cursor && (await this.endedLeases.moveToFront(cursor))
-    if (frontMs !== undefined) this.marks.rewind(frontMs)
+    if (frontMs !== undefined) heads.rewind(keyAt(frontMs))
     let runs = 0
-    const { batch, marks, promotionsAtMs } = await store.transaction(async (txn) => {
+    const { afterCommit, batch } = await store.transaction(async (txn) => {
       const run = await this.begin(txn)
-      return { ...(await this.finishAndTake(run, free, finished, runs++ > 0)), marks: run.marks }
+      if (!last.isCut) heads.lookBack(run.timestamp, news.isWatched, !last.isFull)
+      if (news.isBehind) heads.lookFrom(run.nowMs - behindMs)
+      return { batch: await this.finishAndTake(run, free, finished, runs++ > 0), afterCommit: run.afterCommit }
     })
-    this.marks = marks
-    this.promotionsAtMs = promotionsAtMs
+    for (const remember of afterCommit) remember()
     return batch
   }
 
@@ -129,28 +151,41 @@ export class Taker {
     const table = makeTable(transactionAccess(shapes, txn, false), messages)
     const timestamp = await txn.timestamp()
     const nowMs = msOf(timestamp)
-    const rows = new QueueRows({ in: () => table, timestamp: async () => timestamp }, messages)
-    return { rows, due: new DueRows(txn, messages), marks: this.marks.copyAt(nowMs), timestamp, nowMs, endMs }
+    const rows = new QueueRows({ in: () => table, timestamp: async () => timestamp }, messages, (key) =>
+      this.heads.rewind(key)
+    )
+    return { rows, due: new DueRows(txn, messages), afterCommit: [], timestamp, nowMs, endMs }
   }
 
-  private async finishAndTake(run: Run, free: number, finished: ReadonlyArray<Stored>, isRerun: boolean) {
-    const { groupConcurrency, processed, version } = this.options
-    const { due, marks, nowMs, rows } = run
+  private async finishAndTake(
+    run: Run,
+    free: number,
+    finished: ReadonlyArray<Stored>,
+    isRerun: boolean
+  ): Promise<Batch> {
+    const { heads } = this
+    const { groupConcurrency, keepOrder, processed, version } = this.options
+    const { afterCommit, due, nowMs, rows } = run
     const dueEnd = keyAt(nowMs + momentMs)
-    const choice = new Choice(due, marks, this.size, {
+    const choice = new Dequeue(run, heads, this.size, {
       count: free,
-      jump: isRerun ? this.jumpAfterConflict(free, nowMs) : 0,
+      skip: isRerun ? this.jumpAfterConflict(free, nowMs) : 0,
       dueEnd,
       version,
+      keepOrder,
+      groupConcurrency,
       processed,
       freeSlotsOf: groupConcurrency === undefined ? undefined : (group) => this.freeSlots(run, group, groupConcurrency)
     })
-    const looksForPromotions = free > 0 && nowMs >= this.promotionsAtMs
+    const aheadMs = heads.hasLanes || !this.last.isFull ? momentMs : promotionsMs
+    const firstPromotions = () => due.keys(promotionAt(heads.promotionsFromMs), promotionAt(nowMs + aheadMs), 1)
+    const looksForPromotions = free > 0 && (aheadMs === momentMs || nowMs >= this.promotionsAtMs)
     const checked = [queueKeys.paused(), ...finished.map(([key]) => key)]
     const reading = due.getMany([...checked, ...choice.expected])
-    const [found, [promotion]] = await Promise.all([
+    const [found, early] = await Promise.all([
       reading,
-      looksForPromotions ? due.keys(promotionAt(lanesEnd), promotionAt(nowMs + promotionsMs), 1) : [],
+      looksForPromotions ? firstPromotions() : undefined,
+      free > 0 && heads.findLanes(rows, due),
       free > 0 && choice.readAhead(async () => (await reading).slice(checked.length))
     ])
     const [isPaused = false, ...deleted] = checked.map((_, i) => found[i] !== undefined)
@@ -158,25 +193,39 @@ export class Taker {
     for (const [key] of done) due.delete(key)
     await rows.forget(done, "done")
     const idle = { deleted, isPaused, taken: [], events: [], newerVersion: undefined }
-    if (isPaused || free === 0) return { batch: { ...idle, nextMs: Number.POSITIVE_INFINITY }, promotionsAtMs: 0 }
+    if (isPaused || free === 0) return { ...idle, nextMs: Number.POSITIVE_INFINITY }
 
-    const hasPromoted = promotion !== undefined && promotion[1] <= nowMs && (await this.promote(run, promotion))
-    if (hasPromoted) await choice.readAhead()
-    await choice.choose()
-    await this.moveToLanes(run, choice.strays)
-    const leased = await this.lease(run, choice.chosen)
-    const batch = { ...idle, ...leased, newerVersion: choice.newerVersion }
-    if (choice.isFull) {
-      const promotionsAtMs = looksForPromotions ? (promotion?.[1] ?? nowMs + promotionsMs) : this.promotionsAtMs
-      return { batch: { ...batch, nextMs: 0 }, promotionsAtMs }
+    // No message is taken from a lane before all that are due have joined it.
+    const promotions = early ?? (heads.hasLanes ? await firstPromotions() : undefined)
+    if (promotions !== undefined) {
+      this.promotionsAtMs = promotions[0]?.[1] ?? nowMs + Math.floor(aheadMs)
+      const first = promotions.find(([, dueMs]) => dueMs < nowMs + momentMs)
+      if (!(await this.promote(run, first))) return { ...idle, nextMs: 0 }
+      if (first !== undefined) await choice.readAhead()
     }
+    await choice.choose()
+    const { chosen, hasBlocked, hasOverdue, isCut, isFull, newerVersion, strays } = choice
+    await this.moveToLanes(run, strays)
+    afterCommit.push(() => {
+      choice.advanceHeads()
+      for (const [, message] of strays) heads.rewind(keyAt(laneOf(message)))
+      this.last = { isCut, isFull }
+      if (chosen.length > 0) this.takenMs = nowMs
+    })
+    const batch = { ...idle, ...(await this.lease(run, chosen)), newerVersion }
+    if (isFull || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
     // Nothing is left unread before a wait.
-    const looksAgain = hasPromoted || !looksForPromotions || choice.chosen.length + choice.strays.length > 0
-    const [next] = looksAgain ? [] : await due.keys(dueEnd, keyAt(Number.POSITIVE_INFINITY), 1)
-    const dueInMs = looksAgain ? 0 : (next?.[1] ?? Number.POSITIVE_INFINITY) - nowMs
+    const looksAgain = promotions === undefined || chosen.length + strays.length > 0
     // The late renewal of an overdue message ends the wait.
-    const nextMs = choice.hasOverdue ? Math.min(dueInMs, overdueMs) : dueInMs
-    return { batch: { ...batch, nextMs, isBlocked: choice.hasBlocked && !hasPromoted }, promotionsAtMs: 0 }
+    const nextMs = looksAgain ? 0 : await this.waitMs(run, hasOverdue ? overdueMs : lookAgainMs)
+    return { ...batch, nextMs, isBlocked: hasBlocked }
+  }
+
+  private async waitMs({ due, nowMs }: Run, mostMs: number): Promise<number> {
+    const horizonMs = this.heads.isInDoubt ? 0 : horizonFactor * (nowMs - this.takenMs)
+    const endMs = nowMs + Math.min(mostMs, Math.max(promotionsMs, horizonMs))
+    const [next] = await due.keys(keyAt(nowMs + momentMs), keyAt(endMs), 1)
+    return (next?.[1] ?? endMs) - nowMs
   }
 
   /**
@@ -191,11 +240,16 @@ export class Taker {
   }
 
   /** Two consumers that want the last slot of a group choose the same row, so one of them runs again. */
-  private async freeSlots({ nowMs, rows }: Run, group: string, limit: number): Promise<Array<number>> {
+  private async freeSlots({ afterCommit, nowMs, rows }: Run, group: string, limit: number): Promise<Array<number>> {
     const [kind] = queueKeys.slot(group, 0)
     const used = new Set<number>()
     for await (const [[, number], slot] of rows.slots.list({ prefix: [kind] })) {
       if (slot.endMs > nowMs || this.options.processed.has(holderOf(slot))) used.add(number)
+      else if (await rows.promotions.get(...queueKeys.promote(slot.endMs, slot.serial))) {
+        // This lease was committed after its end, so its message has yet to return to the front of the group.
+        used.add(number)
+        afterCommit.push(() => this.heads.add(keyAt(slot.endMs)))
+      }
     }
     const count = Math.min(messagesAtOnce, limit - used.size)
     const free: Array<number> = []
@@ -203,17 +257,21 @@ export class Taker {
     return free
   }
 
-  /** Handles the promotions that are due, from `first` on. Returns whether there was one to handle. */
-  private async promote(run: Run, first: QueueKey): Promise<boolean> {
-    const { due, marks, nowMs } = run
+  /** Handles the promotions that are due, from `first` on. Returns false if some are left for the next take. */
+  private async promote(run: Run, first: QueueKey | undefined): Promise<boolean> {
+    const { afterCommit, due, nowMs } = run
     const size = new PageSize(promotionsMax / 4)
-    let [count, bytes] = [0, 0]
-    for (let from = first; count < promotionsMax && bytes < pageBytesMax; ) {
-      const keys = await due.keys(from, promotionAt(nowMs + momentMs), size.rows)
-      const last = keys.at(-1)
-      if (last === undefined) break
-      from = keyAfter(last)
-      const ended = keys.filter((key) => !this.options.processed.has(generatedId(serialOf(key))))
+    let [count, bytes, leftMs, from] = [0, 0, nowMs, first]
+    while (from !== undefined && count < promotionsMax && bytes < pageBytesMax) {
+      const page = await due.promotions(from, nowMs + momentMs, size.rows)
+      const last = page[size.rows - 1]
+      from = last && keyAfter(last[0])
+      const ended: Array<QueueKey> = []
+      for (const [key, to] of page) {
+        if (to !== true) this.heads.rewind(queueKeys.waiting(to, serialOf(key)))
+        if (to === true && this.options.processed.has(generatedId(serialOf(key)))) leftMs = Math.min(leftMs, key[1])
+        else ended.push(key)
+      }
       // An older package leaves the promotion behind when it moves a message.
       const all = await due.getMany(ended.map((key) => queueKeys.waiting(key[1], serialOf(key))))
       const found = all.filter((one) => one !== undefined)
@@ -222,13 +280,16 @@ export class Taker {
       for (const one of found) bytes += one.bytes
       for (const key of ended) due.delete(key)
       const messages = found.map(({ stored }) => stored)
-      for (const [key, message] of messages) if (!hasLane(message)) marks.rewind(key[1])
+      for (const [key, message] of messages) if (!hasLane(message)) this.heads.rewind(key)
       await this.moveToLanes(
         run,
         messages.filter(([, message]) => hasLane(message))
       )
     }
-    return count > 0
+    afterCommit.push(() => {
+      this.heads.promotionsFromMs = Math.min(leftMs, from?.[1] ?? leftMs)
+    })
+    return from === undefined
   }
 
   private async moveToLanes({ due, rows }: Run, messages: ReadonlyArray<Stored>): Promise<void> {
@@ -239,7 +300,7 @@ export class Taker {
   }
 
   private async lease({ due, endMs, nowMs, rows, timestamp }: Run, chosen: ReadonlyArray<Chosen>): Promise<Leased> {
-    const { attemptsMax, leaseMs, messages, process } = this.options
+    const { attemptsMax, keepOrder, leaseMs, messages, process } = this.options
     const { events, taken }: Leased = { taken: [], events: [] }
     for (const { slot, stored } of chosen) {
       const [key, before] = stored
@@ -257,7 +318,8 @@ export class Taker {
       }
       if (after.isSuspect) events.push({ type: "job-suspected", ...job, attempt: attemptsOf(after) + 1 })
       const lease = { endMs: nowMs + leaseMs, taken: timestamp, process, ...(slot !== undefined && { slot }) }
-      const message = { ...(hasLane(after) ? without(after, "dueMs", "isPostponed") : after), lease }
+      const rest = hasLane(after) ? without(after, "dueMs", "holdsGroup", "isPostponed") : after
+      const message = { ...rest, ...(keepOrder && after.group !== undefined && { holdsGroup: keepOrder }), lease }
       taken.push({ key: queueKeys.waiting(lease.endMs, serialOf(key)), message, endMs, dueMs: dueMsOf(key, before) })
     }
     await rows.put(taken.map(({ key, message }) => [key, message]))

@@ -27,6 +27,11 @@ export interface ConsumeOptions extends RetryOptions {
    */
   readonly groupConcurrency?: number
   /**
+   * A message that waits for its retry or is postponed holds its `group` back, until it is done, cancelled or a dead
+   * letter. With this option, `groupConcurrency` is 1 by default. Give it to each consumer of the queue.
+   */
+  readonly keepOrder?: boolean
+  /**
    * After this many failed attempts, a message becomes a dead letter. A lost lease counts only if the job ran alone in
    * its queue and process. Default 5.
    */
@@ -151,7 +156,8 @@ export const consume = <Input, Output>(
         return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
       batch = await taker.take(
         free,
-        finished.map(({ stored }) => stored)
+        finished.map(({ stored }) => stored),
+        changes.news()
       )
       const { events, newerVersion = 0, taken } = batch
       for (const event of events) onEvent(event)
@@ -233,6 +239,7 @@ const checked = (name: string, options: ConsumeOptions) => {
     "concurrency",
     "groupConcurrency",
     "jitter",
+    "keepOrder",
     "lease",
     "retry",
     "signal",
@@ -241,12 +248,14 @@ const checked = (name: string, options: ConsumeOptions) => {
   ]
   checkOptions(`${name}: consume`, options, known)
   checkSignal(`${name}: consume`, options.signal)
+  const { keepOrder = false, groupConcurrency = keepOrder ? 1 : undefined } = options
+  if (typeof keepOrder !== "boolean")
+    throw errorIn(name, `keepOrder must be true or false, this is ${shown(keepOrder)}`)
   return {
+    keepOrder,
     concurrency: countOf(name, "concurrency", options.concurrency ?? 1, concurrencyMax),
     groupConcurrency:
-      options.groupConcurrency === undefined
-        ? undefined
-        : countOf(name, "groupConcurrency", options.groupConcurrency, concurrencyMax),
+      groupConcurrency === undefined ? undefined : countOf(name, "groupConcurrency", groupConcurrency, concurrencyMax),
     attemptsMax: countOf(name, "attempts", options.attempts ?? 5, Number.MAX_SAFE_INTEGER),
     retryDelay: retryDelayOf(name, options),
     leaseMs: millisOf(`${name}: lease`, options.lease ?? defaultLease, 100),

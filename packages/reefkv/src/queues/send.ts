@@ -57,8 +57,8 @@ export interface QueueWriter<Input> extends QueueSender<Input> {
   cancel(id: string): Promise<boolean>
 }
 
-/** Runs the calls that name the same message or schedule in the order in which they are made. */
-export type InOrder = <A>(id: string | undefined, call: () => Promise<A>) => Promise<A>
+/** Runs the calls that name the same message, schedule or group in the order in which they are made. */
+export type InOrder = <A>(id: string | undefined, call: () => Promise<A>, group?: string) => Promise<A>
 
 export interface SenderHost {
   readonly store: ByteStore
@@ -105,7 +105,7 @@ export const makeWriter = <Input, Output>(
         if (date !== undefined) await noteDate(rows, key, date)
         return id ?? generatedId(serial)
       })
-    return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }))
+    return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }), fields.group)
   },
   cancel: async (id) => {
     checkName(queue.name, "the id", id)

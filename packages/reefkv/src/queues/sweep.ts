@@ -1,8 +1,9 @@
 /** Deletes the rows of a queue that lead to no message. No call depends on it; it only gives back space. */
 
-import { generatedId, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import { generatedId, laneStep, lanesEnd, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
 import type { ConsumerHost } from "./consume.ts"
 import { followDates } from "./givenDates.ts"
+import { keyAt } from "./keyOrder.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { holderOf, movedMsMax, QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
@@ -15,6 +16,8 @@ const searchedMax = 1_000
 
 /** A semicolon is the character after a colon. */
 const [slotsStart, slotsEnd] = ["slot:", "slot;"]
+
+const groupsStart = queueKeys.tail(laneStep)
 
 type From = QueueKey | [kind: string]
 
@@ -29,6 +32,7 @@ export const sweep = async (host: ConsumerHost, messages: Messages, signal: Abor
   const step = <A>(body: (rows: QueueRows) => Promise<A>) => host.transaction((tx) => body(new QueueRows(tx, messages)))
   let places: From = ["place"]
   let slots: From = [slotsStart]
+  let groups = groupsStart
   for (;;) {
     await host.background.clock.pause(intervalMs, signal)
     if (signal.aborted) return
@@ -38,6 +42,7 @@ export const sweep = async (host: ConsumerHost, messages: Messages, signal: Abor
         const from: From = kept
         kept = await step((rows) => deleteKeptIds(rows, from))
       }
+      groups = await step((rows) => deleteUnusedGroupRows(rows, groups))
       await followDates(host, messages, "due", signal)
       const firstSlot: From = slots
       slots = await step<From>((rows) => deleteEndedSlots(rows, firstSlot, host.processed))
@@ -74,6 +79,17 @@ const deleteEndedSlots = async (rows: QueueRows, from: From, held: ReadonlySet<s
     .filter(([, slot]) => slot.endMs < nowMs - intervalMs && !held.has(holderOf(slot)))
   if (ended.length > 0) await rows.slots.deleteMany(ended.map(([key]) => key))
   return found[pageRows]?.[0] ?? [slotsStart]
+}
+
+/** Deletes a page of the fronts and holds whose messages are gone. Returns the key from which to go on. */
+const deleteUnusedGroupRows = async ({ groups, messages }: QueueRows, from: QueueKey): Promise<QueueKey> => {
+  const found = await groups.table.list({ from, to: queueKeys.tail(lanesEnd), limit: pageRows + 1 }).toArray()
+  for (const [row, keys] of found.slice(0, pageRows)) {
+    const front = keys.find(([, lane]) => lane === row[1])
+    const rest = front && (await messages.list({ from: front, to: keyAt(front[1] + laneStep), limit: 1 }).keys())
+    if (!rest?.length && !(await groups.holds(keys))) await groups.table.delete(...row)
+  }
+  return found[pageRows]?.[0] ?? groupsStart
 }
 
 /** Deletes the places and ids of messages that a consumer of an older package has ended. */

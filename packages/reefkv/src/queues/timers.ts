@@ -5,13 +5,14 @@ import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Alarm } from "../common/Alarm.ts"
 import { deferredMs } from "../common/Background.ts"
 import { leadOf } from "../common/leadOf.ts"
-import { overlapMs } from "./Bookmarks.ts"
 import { followDates } from "./givenDates.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
 import { type ScheduleHost, sendDue } from "./schedules.ts"
 
+/** A look for timers begins so long before the last one. Those of slower transactions are found by a look at all, at this interval. */
+const overlapMs = 60_000
 /** The most rows that one step reads. */
 const pageRows = 64
 /** How soon a schedule that another process has stored is seen. A watch would keep a program alive that has only called `repeat`. */

@@ -1,0 +1,295 @@
+/**
+ * Chooses the messages of one take. The highest priority comes first. Within a priority the groups take turns, and the messages without
+ * a group count as one more group. lanes.ts of @reefkv/format has the layout.
+ */
+import {
+  firstLaneAt,
+  generatedId,
+  hasLane,
+  laneStep,
+  lanesEnd,
+  priorityStep,
+  type QueueKey,
+  serialOf
+} from "@reefkv/format/internal"
+import { type PageSize, pageBytesMax } from "../common/PageSize.ts"
+import type { DueRows, Found, Page } from "./DueRows.ts"
+import { type Heads, plainLane } from "./Heads.ts"
+import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
+import type { QueueRows, Stored } from "./QueueRows.ts"
+
+/** One take moves the heads over at most about so many messages of a newer program. */
+const newerRowsMax = 4_096
+/** A scan of the plain lane reads so many further rows for the next takes. */
+const aheadRows = 16
+const straysMax = 128
+
+export interface Wish {
+  readonly count: number
+  /** How many messages without a group to leave to other consumers, if there are enough. Above 0 the turn of groups is random too. */
+  readonly skip: number
+  /** The first key that is not due. */
+  readonly dueEnd: QueueKey
+  /** See `TakerOptions`. */
+  readonly version: number
+  readonly keepOrder: boolean
+  readonly groupConcurrency: number | undefined
+  readonly processed: ReadonlySet<string>
+  /** Returns the numbers of the slots that a group has free. Undefined without a limit. */
+  readonly freeSlotsOf: ((group: string) => Promise<Array<number>>) | undefined
+}
+
+export interface Chosen {
+  readonly stored: Stored
+  readonly slot: number | undefined
+}
+
+/** The progress of this take in one lane. */
+interface Visit {
+  readonly lane: number
+  /** The range that is still to be read. */
+  at: QueueKey
+  end: QueueKey
+  /** Where it has begun, while it is ahead of other consumers. */
+  cursor?: QueueKey | undefined
+  /** The first message that was passed and that this consumer must see again, and the first that any consumer must. */
+  overdue?: QueueKey
+  passed?: QueueKey
+  front?: QueueKey | undefined
+  page?: Page
+  taken: number
+  state: "open" | "blocked" | "held" | "empty"
+}
+
+const isOfGroup = (lane: number): boolean => lane !== firstLaneAt(lane)
+
+export class Dequeue {
+  readonly chosen: Array<Chosen> = []
+  /** Due messages that belong into a lane, and are not there. */
+  readonly strays: Array<Stored> = []
+  /** The version of a message that was left to a newer program. */
+  newerVersion: number | undefined
+  /** A message is due that a job of this database still has. */
+  hasOverdue = false
+  /** A message is due whose group is at its limit. */
+  hasBlocked = false
+  private readonly due: DueRows
+  private readonly rows: QueueRows
+  private readonly heads: Heads
+  private readonly size: PageSize
+  private readonly wish: Wish
+  private readonly visits: Array<Visit> = []
+  private readonly turns = new Map<number, number>()
+  private readonly freeSlots = new Map<string, Array<number>>()
+  private plainPage: Page | undefined
+  private bytes = 0
+  private passedRows = 0
+  private newerRows = 0
+
+  constructor({ due, rows }: { due: DueRows; rows: QueueRows }, heads: Heads, size: PageSize, wish: Wish) {
+    this.due = due
+    this.rows = rows
+    this.heads = heads
+    this.size = size
+    this.wish = wish
+  }
+
+  /** It has ended among the messages of a newer program. The next take must go on there, or it might never pass them. */
+  get isCut(): boolean {
+    return this.newerRows >= newerRowsMax
+  }
+
+  get isFull(): boolean {
+    const { bytes, chosen, isCut, strays, wish } = this
+    return chosen.length >= wish.count || strays.length >= straysMax || bytes >= pageBytesMax || isCut
+  }
+
+  /** The keys of the plain messages that will probably be chosen. None if that is unknown. */
+  get expected(): ReadonlyArray<QueueKey> {
+    const { heads, wish } = this
+    return wish.skip === 0 && heads.ahead.length >= wish.count ? heads.ahead.slice(0, wish.count) : []
+  }
+
+  /** Reads the plain lane beside the other reads of a take. `reading` gives the rows of `expected`. */
+  async readAhead(reading?: () => Promise<ReadonlyArray<Found | undefined>>): Promise<void> {
+    const { count, dueEnd, skip } = this.wish
+    if (skip > 0) return
+    const from = this.visitOf(plainLane).at
+    const last = reading && this.expected.at(-1)
+    const rows = last && (await reading?.())?.filter((found) => found !== undefined)
+    this.plainPage =
+      last !== undefined && rows?.length === count
+        ? { from, end: keyAfter(last), rows }
+        : await this.read(from, dueEnd, count < aheadRows ? count + aheadRows : count)
+  }
+
+  async choose(): Promise<void> {
+    const { heads } = this
+    for (let lane = heads.next(0); lane < lanesEnd && !this.isFull; ) {
+      const first = firstLaneAt(lane)
+      if (first > heads.unscanned) break
+      await this.inTurns(first)
+      lane = heads.next(first + priorityStep)
+    }
+    for (const { at, front, lane, passed, state, taken } of this.visits) {
+      if (front === undefined || (taken === 0 && (state !== "empty" || passed !== undefined))) continue
+      await this.rows.groups.moveFront(lane, passed ?? (state === "empty" ? undefined : at))
+    }
+  }
+
+  /** Call it when the take has committed. */
+  advanceHeads(): void {
+    const { heads, wish } = this
+    const now = keyAt(Math.floor(wish.dueEnd[1]))
+    // The plain lane was read even if it had no turn, and the leases of all lanes leave their tombstones there.
+    if (this.plainPage?.from === heads.headOf(plainLane))
+      heads.advance(plainLane, this.plainPage.rows[0]?.stored[0] ?? now, 0, false)
+    for (const [first, turn] of this.turns) heads.turns.set(first, turn)
+    for (const { at, cursor, lane, overdue, page, passed, state, taken } of this.visits) {
+      const isIdle = overdue === undefined && (state === "empty" || state === "held")
+      const next = lane === plainLane && isIdle && (passed === undefined || isBefore(at, now)) ? now : (overdue ?? at)
+      heads.advance(lane, cursor === undefined ? next : heads.headOf(lane), taken, isIdle)
+      if (cursor === undefined) heads.cursors.delete(lane)
+      else heads.cursors.set(lane, at)
+      if (lane !== plainLane) continue
+      heads.isBacklog = state === "open"
+      const seen = page?.rows.map(({ stored }) => stored[0]) ?? []
+      const keys = seen[0] === heads.ahead[0] ? heads.ahead : seen
+      heads.ahead = state === "open" && overdue === undefined ? keys.filter((key) => !isBefore(key, at)) : []
+    }
+  }
+
+  /** The lanes of a priority, from the one whose turn it is. */
+  private *lanesAt(first: number): Generator<number, undefined> {
+    const { heads, wish } = this
+    const turn = wish.skip > 0 ? first + Math.random() * priorityStep : (heads.turns.get(first) ?? first)
+    for (let lane = heads.next(turn); lane < first + priorityStep; lane = heads.next(lane + laneStep)) yield lane
+    for (let lane = heads.next(first); lane < turn; lane = heads.next(lane + laneStep)) yield lane
+  }
+
+  /** Reads as many lanes at once as messages are missing, and gives each an equal share. */
+  private async inTurns(first: number): Promise<void> {
+    const lanes = this.lanesAt(first)
+    const open: Array<Visit> = []
+    for (let inVain = 0; !this.isFull; ) {
+      const missing = this.wish.count - this.chosen.length
+      const width = Math.min(this.size.rows, Math.max(missing, inVain))
+      const added: Array<Visit> = []
+      while (added.length < width) {
+        const lane = lanes.next().value
+        if (lane === undefined) break
+        added.push(this.visitOf(lane))
+      }
+      const round = added.length > 0 ? added : open.splice(0, width)
+      if (round.length === 0) return
+      const share = Math.ceil(Math.min(missing, this.size.rows) / (round.length + open.length))
+      await this.begin(added)
+      await Promise.all(round.map((visit) => this.fill(visit, share)))
+      await this.readSlots(round)
+      for (const visit of round) {
+        if (this.isFull) return
+        this.turns.set(first, visit.lane + laneStep)
+        this.takeFrom(visit, share)
+        if (visit.state === "open") open.push(visit)
+        else if (visit.taken === 0) inVain += 1
+      }
+    }
+  }
+
+  private visitOf(lane: number): Visit {
+    const { heads, plainPage, wish } = this
+    const cursor = heads.cursors.get(lane)
+    const at = cursor ?? heads.headOf(lane)
+    const end = lane === plainLane ? wish.dueEnd : keyAt(lane + laneStep)
+    const page = lane === plainLane && plainPage !== undefined && !isBefore(at, plainPage.from) && { page: plainPage }
+    return { lane, at, end, cursor, taken: 0, state: "open", ...page }
+  }
+
+  private async begin(visits: ReadonlyArray<Visit>): Promise<void> {
+    const { count, skip } = this.wish
+    this.visits.push(...visits)
+    const groups = visits.filter(({ lane }) => isOfGroup(lane))
+    const states = await this.rows.groups.statesOf(groups.map(({ lane }) => lane))
+    for (const [i, visit] of groups.entries()) {
+      visit.front = states[i]?.front
+      if (visit.front !== undefined && isBefore(visit.front, visit.at)) visit.at = visit.front
+      if (states[i]?.isHeld) visit.state = "held"
+    }
+    const shared = skip > 0 ? visits.find(({ lane }) => !isOfGroup(lane)) : undefined
+    if (shared === undefined) return
+    const keys = await this.rows.messages.list({ from: shared.at, to: shared.end, limit: skip + count }).keys()
+    if (keys.length > count) shared.cursor = keys.at(-count)
+    shared.at = shared.cursor ?? shared.at
+  }
+
+  private async fill(visit: Visit, share: number): Promise<void> {
+    const { at, end, lane, page, state } = visit
+    if (state !== "open" || (page !== undefined && !isBefore(at, page.from) && isBefore(at, page.end))) return
+    const wanted = isOfGroup(lane) ? Math.min(share, this.wish.groupConcurrency ?? share) : share
+    // The more rows were passed, the more will probably follow.
+    visit.page = await this.read(at, end, wanted + (page === undefined ? 0 : this.passedRows))
+  }
+
+  private async read(from: QueueKey, to: QueueKey, wanted: number): Promise<Page> {
+    if (!isBefore(from, to)) return { from, end: to, rows: [] }
+    // One more shows whether the lane goes on.
+    return this.due.page(from, to, Math.min(this.size.rows, wanted) + 1)
+  }
+
+  private async readSlots(round: ReadonlyArray<Visit>): Promise<void> {
+    const { freeSlotsOf } = this.wish
+    const rows = round.flatMap(({ page }) => page?.rows ?? [])
+    if (rows.length > 0) this.size.cut(rows, ({ bytes }) => bytes)
+    if (freeSlotsOf === undefined) return
+    const groups = new Set(rows.flatMap(({ stored: [key, { group }] }) => (key[1] < lanesEnd ? (group ?? []) : [])))
+    const unknown = [...groups].filter((group) => !this.freeSlots.has(group))
+    await Promise.all(unknown.map(async (group) => this.freeSlots.set(group, await freeSlotsOf(group))))
+  }
+
+  private takeFrom(visit: Visit, share: number): void {
+    const { cursor, lane, page, taken } = visit
+    if (page === undefined) return
+    for (const found of page.rows) {
+      const [key] = found.stored
+      if (isBefore(key, visit.at)) continue
+      if (this.isFull || visit.taken - taken >= share) return
+      if (!this.consider(visit, found)) {
+        visit.state = "blocked"
+        this.hasBlocked = true
+        return
+      }
+      visit.at = keyAfter(key)
+    }
+    if (isBefore(page.end, visit.end)) return
+    if (cursor === undefined) visit.state = "empty"
+    else Object.assign(visit, { at: this.heads.headOf(lane), end: cursor, cursor: undefined, page: undefined })
+  }
+
+  /** Returns false if neither this message nor a later one of its lane may be taken. */
+  private consider(visit: Visit, { bytes, stored }: Found): boolean {
+    const { keepOrder, processed, version } = this.wish
+    const [key, message] = stored
+    const isStray = visit.lane === plainLane && hasLane(message)
+    const isNewer = !isStray && (message.version ?? 0) > version
+    if (isNewer || processed.has(generatedId(serialOf(key)))) {
+      if (isNewer) this.newerVersion = Math.max(this.newerVersion ?? 0, message.version ?? 0)
+      else if (visit.overdue === undefined || isBefore(key, visit.overdue)) visit.overdue = key
+      if ((visit.overdue ?? visit.front) === undefined) this.newerRows += 1
+      this.hasOverdue ||= !isNewer
+      this.passedRows += 1
+      visit.passed ??= key
+      return !(keepOrder && isOfGroup(visit.lane))
+    }
+    if (isStray) {
+      this.strays.push(stored)
+      this.passedRows += 1
+    } else {
+      const free = message.group === undefined ? undefined : this.freeSlots.get(message.group)
+      if (free?.length === 0) return false
+      this.chosen.push({ stored, slot: free?.shift() })
+      visit.taken += 1
+    }
+    this.bytes += bytes
+    return true
+  }
+}
