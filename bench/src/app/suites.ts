@@ -76,6 +76,8 @@ const suites = {
       "drain-1x32",
       "drain-4x1",
       "drain-4x32",
+      "groups-first",
+      "groups-last",
       "latency-own",
       "latency-other",
       "counts"

@@ -4,7 +4,7 @@ import { median } from "../../cluster/closedLoop.ts"
 import { connectQueues } from "../queues/connectQueues.ts"
 import { type JobQueue, mailOf } from "../queues/JobQueue.ts"
 import { range } from "../shops/orders.ts"
-import type { RowName } from "../suites.ts"
+import { isReefkv, type RowName } from "../suites.ts"
 import type { Cost, Task } from "../Task.ts"
 import { consumersOf } from "./consumers.ts"
 import { Meter } from "./Meter.ts"
@@ -16,6 +16,7 @@ const spareJobs = 200
 const latencyWarmUps = 3
 const latencySamples = 25
 const idleMs = 20
+const groups = 1000
 
 const fill = async (jobs: JobQueue, count: number): Promise<void> => {
   for (let from = 0; from < count; from += jobsPerCommit) {
@@ -53,6 +54,24 @@ export const measureJobs = async (task: Task): Promise<void> => {
       return { kind: "timing", ...cost }
     })
 
+  /** Measures the first and the last tenth of a backlog of many groups. */
+  const drainGroups = async () => {
+    const tenth = Math.ceil(5000 * task.scale)
+    const jobs = await openQueue("groups", groups)
+    await fill(jobs, 10 * tenth)
+    const drained = Promise.withResolvers<void>()
+    let started = 0
+    let stopClock = meter.start()
+    const stop = await jobs.consume(32, () => {
+      if (++started === tenth) meter.report("groups-first", { kind: "timing", ...stopClock(tenth) })
+      if (started === 9 * tenth) stopClock = meter.start()
+      if (started === 10 * tenth) drained.resolve()
+    })
+    await drained.promise
+    meter.report("groups-last", { kind: "timing", ...stopClock(tenth) })
+    await stop()
+  }
+
   /** Its wall time is the median from the call of `send` to the start of the handler, in an idle queue. */
   const latency = (row: RowName, processes: number) =>
     meter.row(row, async () => {
@@ -89,6 +108,7 @@ export const measureJobs = async (task: Task): Promise<void> => {
   await latency("latency-other", 1)
   // A worker that outlived this process would take the directory over while it is being deleted.
   await consumers.killWorkers()
+  if (isReefkv(task.system) && (meter.wants("groups-first") || meter.wants("groups-last"))) await drainGroups()
   if (!meter.wants("send-bulk") && !meter.wants("counts")) return
   const backlog = await openQueue("backlog")
   meter.report("send-bulk", await meter.time("send-bulk", task.size, () => fill(backlog, task.size)))

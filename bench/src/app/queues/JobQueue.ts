@@ -23,4 +23,5 @@ export interface JobQueue {
   consume(concurrency: number, handle: (mail: Mail) => void): Promise<StopConsuming>
 }
 
-export type OpenQueue = (name: string) => Promise<JobQueue>
+/** With `groups`, ReefKV spreads the mails of `sendMany` over so many groups, and runs one job of each at a time. */
+export type OpenQueue = (name: string, groups?: number) => Promise<JobQueue>
