@@ -244,12 +244,10 @@ export class Taker {
     const [kind] = queueKeys.slot(group, 0)
     const used = new Set<number>()
     for await (const [[, number], slot] of rows.slots.list({ prefix: [kind] })) {
-      if (slot.endMs > nowMs || this.options.processed.has(holderOf(slot))) used.add(number)
-      else if (await rows.promotions.get(...queueKeys.promote(slot.endMs, slot.serial))) {
-        // This lease was committed after its end, so its message has yet to return to the front of the group.
-        used.add(number)
-        afterCommit.push(() => this.heads.add(keyAt(slot.endMs)))
-      }
+      // A lease can commit after its end. Then its message has yet to return to the front of the group.
+      const isLate = slot.endMs <= nowMs && (await rows.promotions.get(...queueKeys.promote(slot.endMs, slot.serial)))
+      if (isLate) afterCommit.push(() => this.heads.add(keyAt(slot.endMs)))
+      if (slot.endMs > nowMs || isLate || this.options.processed.has(holderOf(slot))) used.add(number)
     }
     const count = Math.min(messagesAtOnce, limit - used.size)
     const free: Array<number> = []
