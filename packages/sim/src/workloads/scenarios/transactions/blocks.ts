@@ -1,4 +1,5 @@
 /** Lists and counts while their blocks are put at risk. Each store compares its answers from blocks with plain scans (SimStore.ts). */
+import type { RegionReply, UnaryMethod } from "@reefkv/client/parts"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Scenarios } from "../calm.ts"
@@ -6,7 +7,12 @@ import { compactLog, Merging } from "../merge/merging.ts"
 import { bytesOf, type Steps } from "../steps.ts"
 import { Transacting } from "./transacting.ts"
 
-const { KvCommit, KvDeleteRange, KvPrewrite, KvScan } = services.Tikv.methods
+/** The client is made for replies whose `error` is a text. This scenario reads no reply. */
+const unread = <Request, Response>(method: UnaryMethod<Request, Response>) =>
+  method as UnaryMethod<Request, Response> & UnaryMethod<Request, RegionReply>
+const { KvDeleteRange, KvPrewrite } = services.Tikv.methods
+const KvCommit: UnaryMethod<kvrpcpb.CommitRequest, RegionReply> = unread(services.Tikv.methods.KvCommit)
+const KvScan: UnaryMethod<kvrpcpb.ScanRequest, RegionReply> = unread(services.Tikv.methods.KvScan)
 const keys = Array.from({ length: 48 }, (_, i) => `k${10 + i}`)
 /** Keys from here on are mostly deleted, so their blocks have lists. */
 const sparseFrom = "k40"
@@ -35,11 +41,17 @@ const play = (s: Steps): void => {
     )
   }
   const write = (written: ReadonlyArray<string>) => t.end("a write", beginWrite(written))
-  const scan = (version: bigint, { countLimit = 100, limit = 100, reverse = false } = {}) => {
+  const scan = (version: bigint, { countLimit = 100, limit = 100, reverse = false, passesLocks = false } = {}) => {
     const [startKey, endKey] = (reverse ? ["l", "k"] : ["k", "l"]).map(bytesOf)
+    const isolationLevel = passesLocks ? kvrpcpb.IsolationLevel.RC : kvrpcpb.IsolationLevel.SI
     const fields = { startKey: startKey!, endKey: endKey!, version, reverse, limit, countLimit }
     s.run.wait("a scan", (done) =>
-      client.request(KvScan, reverse ? "l" : "k", (context) => kvrpcpb.ScanRequest.create({ context, ...fields }), done)
+      client.request(
+        KvScan,
+        reverse ? "l" : "k",
+        (context) => kvrpcpb.ScanRequest.create({ context: { ...context, isolationLevel }, ...fields }),
+        done
+      )
     )
   }
   const read = (version = now()) => {
@@ -73,12 +85,13 @@ const play = (s: Steps): void => {
       const startVersion = now()
       const { Del, Put } = kvrpcpb.Op
       const mutations = late.map((key) => kvrpcpb.Mutation.create({ op: rng.pick([Put, Del]), key: bytesOf(key) }))
-      const locks = { mutations, startVersion, primaryLock: bytesOf(late[0]!), lockTtl: 60_000n }
+      const locks = { mutations, startVersion, primaryLock: bytesOf(late[0]!), lockTtl: 60_000 }
       s.run.wait("a prewrite", (done) =>
         client.request(KvPrewrite, "k", (context) => kvrpcpb.PrewriteRequest.create({ context, ...locks }), done)
       )
       const commit = { startVersion, commitVersion: now(), keys: late.map(bytesOf) }
       write(some(10).filter((key) => !late.includes(key)))
+      scan(now(), { passesLocks: true })
       read()
       s.run.wait("a commit", (done) =>
         client.request(KvCommit, "k", (context) => kvrpcpb.CommitRequest.create({ context, ...commit }), done)
@@ -108,7 +121,9 @@ const play = (s: Steps): void => {
       s.isolate(store)
       write(some(8))
       compactLog(s, region.id)
+      const applied = s.countOf("SnapshotApplied")
       s.heal()
+      s.until("a snapshot is applied", () => s.countOf("SnapshotApplied") > applied)
       s.untilReplicated(region.id)
       s.transferLeader("k", store)
     }
