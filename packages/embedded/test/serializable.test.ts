@@ -10,9 +10,9 @@ import { until } from "./sharingProcesses.ts"
 
 /**
  * `kv` is a second client of `store`, whose requests are listed in `sent`. A request waits for the promise that `hooks.before`
- * returns for it. Unless `isInProcess` is set, the client does not know that the store is in its process.
+ * returns for it. With `ignoresReads` the store does not know `PrewriteRequest.reads`, like one of 0.5.
  */
-const observed = async ({ isInProcess = false } = {}) => {
+const observed = async ({ ignoresReads = false, isTikv = false } = {}) => {
   const store = await open()
   const part = store.embedded.parts[0]
   const sent = []
@@ -21,6 +21,7 @@ const observed = async ({ isInProcess = false } = {}) => {
     const inner = connection.lane()
     const lane = Object.create(inner)
     lane.send = (ticket) => {
+      if (ignoresReads && ticket.request.case === "prewrite") ticket.request.value.reads = undefined
       sent.push(ticket.request)
       const waiting = hooks.before(ticket.request)
       if (waiting === undefined) inner.send(ticket)
@@ -30,17 +31,25 @@ const observed = async ({ isInProcess = false } = {}) => {
   }
   const stores = {
     ...part.stores,
-    ...(isInProcess ? {} : { readNow: undefined }),
     connected: (id) => observe(part.stores.connected(id))
   }
-  const { clients, close } = await openClients(clientsOfPart({ ...part, stores }, { isolation: "serializable" }))
+  const tikv = { name: "TiKV", isV1Ttl: false }
+  const pd = isTikv ? { ...part.pd, servers: { known: () => tikv, learn: () => Effect.succeed(tikv) } } : part.pd
+  const { clients, close } = await openClients(clientsOfPart({ ...part, pd, stores }, { isolation: "serializable" }))
   const kv = makeKv(clients, close)
   // The first commit of a region can need two phases.
   await store.transaction((tx) => tx.put("a", "1"))
   await kv.snapshot().get("a")
   sent.length = 0
   const names = () => sent.map((request) => request.case)
-  return { store, kv, sent, names, hooks, [Symbol.asyncDispose]: () => kv.close().then(store.close) }
+  const beforePrewrite = (work) => {
+    hooks.before = (request) => {
+      if (request.case !== "prewrite") return undefined
+      hooks.before = () => undefined
+      return work()
+    }
+  }
+  return { beforePrewrite, store, kv, sent, names, hooks, [Symbol.asyncDispose]: () => kv.close().then(store.close) }
 }
 
 /** A raw client that has the codec of transactional keys splits their regions. */
@@ -71,7 +80,7 @@ const beforeCheck = (tx, work) =>
   })
 
 test("with a store in the process, keys and ranges are checked without a second phase", async () => {
-  await using setup = await observed({ isInProcess: true })
+  await using setup = await observed()
   await setup.kv.transaction(async (tx) => {
     await tx.scan({ prefix: "a" }).toArray()
     await copy("c", "b")(tx)
@@ -81,7 +90,7 @@ test("with a store in the process, keys and ranges are checked without a second 
 })
 
 test("with a store in the process, a snapshot that was taken before the commit does not see it", async () => {
-  await using setup = await observed({ isInProcess: true })
+  await using setup = await observed()
   const earlier = setup.store.snapshot()
   await setup.kv.transaction(async (tx) => {
     await copy("a", "b")(tx)
@@ -92,7 +101,7 @@ test("with a store in the process, a snapshot that was taken before the commit d
 })
 
 test("with a store in the process, a commit between the check and the prewrite is noticed", async () => {
-  await using setup = await observed({ isInProcess: true })
+  await using setup = await observed()
   setup.hooks.before = (request) => {
     if (request.case !== "prewrite") return undefined
     setup.hooks.before = () => undefined
@@ -166,4 +175,92 @@ test.each([false, true])("a new key in one of many sparse regions is noticed (re
     tx.put("count", String(found.length))
   })
   expect(await store.snapshot().getString("count")).toBe("2")
+})
+
+const isWrite = (name) => name === "prewrite" || name === "commit"
+const readers = {
+  key: (tx) => tx.getString("r1"),
+  range: async (tx) => String((await tx.scan({ prefix: "r" }).toArray()).length),
+  "range without an end": async (tx) => String((await tx.scan({ start: "r", reverse: true }).toArray()).length)
+}
+
+for (const [name, read] of Object.entries(readers)) {
+  test.each(["small", "locking", "large"])(
+    `a %s transaction that has read a ${name} commits in one phase`,
+    async (kind) => {
+      await using setup = await observed()
+      await setup.kv.transaction(async (tx) => {
+        await read(tx)
+        if (kind === "locking") await tx.lock(["b0"])
+        for (let i = 0; i < (kind === "large" ? 300 : 2); i++) tx.put(`b${i}`, "v")
+      })
+      expect(setup.names().filter(isWrite)).toEqual(["prewrite"])
+      expect(await setup.store.snapshot().getString("b1")).toBe("v")
+    }
+  )
+
+  for (const ignoresReads of [false, true]) {
+    test.each(["put", "delete"])(`a late %s of a ${name} is noticed (store of 0.5: ${ignoresReads})`, async (op) => {
+      await using setup = await observed({ ignoresReads })
+      if (op === "delete") await setup.store.transaction((tx) => tx.put("r1", "1"))
+      setup.beforePrewrite(() => setup.store.transaction((tx) => (op === "put" ? tx.put("r1", "1") : tx.delete("r1"))))
+      await setup.kv.transaction(async (tx) => tx.put("b", (await read(tx)) ?? "0"))
+      expect(await setup.store.snapshot().getString("b")).toBe(op === "put" ? "1" : "0")
+    })
+  }
+
+  test(`after a split has taken away the ${name}, the store leaves the check to the client`, async () => {
+    await using setup = await observed()
+    setup.beforePrewrite(() => splitAt(setup.store, ["r0"]))
+    await setup.kv.transaction(async (tx) => tx.put("b", (await read(tx)) ?? "0"))
+    expect(setup.names().at(-1)).toBe("commit")
+  })
+}
+
+test("a key that was written again with the same value is no conflict", async () => {
+  await using setup = await observed()
+  setup.beforePrewrite(() => setup.store.transaction((tx) => tx.put("a", "1")))
+  await setup.kv.transaction(copy("a", "b"), { attempts: 1 })
+  expect(setup.names().filter(isWrite)).toEqual(["prewrite", "commit"])
+})
+
+test("a store of 0.5 only locks, and the client checks at the commit timestamp", async () => {
+  await using setup = await observed({ ignoresReads: true })
+  await setup.kv.transaction(copy("a", "b"))
+  expect(setup.names().slice(-3)).toEqual(["prewrite", "batchGet", "commit"])
+  const [prewrite, check, commit] = setup.sent.slice(-3).map(({ value }) => value)
+  expect(prewrite).toMatchObject({ tryOnePc: false, useAsyncCommit: false, minCommitTs: 0n })
+  expect(commit.commitVersion).toBe(check.version)
+})
+
+test("TiKV gets no reads in a prewrite", async () => {
+  await using setup = await observed({ isTikv: true })
+  await setup.kv.transaction(copy("a", "b"))
+  expect(setup.names().slice(-3)).toEqual(["prewrite", "batchGet", "commit"])
+  expect(setup.sent.at(-3).value.reads).toBeUndefined()
+})
+
+test("during a long check the transaction keeps its locks and its versions", async () => {
+  await using setup = await observed({ ignoresReads: true })
+  let startTs: bigint
+  setup.hooks.before = (request) => {
+    if (request.case !== "batchGet") return undefined
+    setup.sent.length = 0
+    const isHold = ({ case: name, value }) => name === "get" && value.version === startTs
+    return until(() => setup.names().includes("txnHeartBeat") && setup.sent.some(isHold))
+  }
+  await setup.kv.transaction(async (tx) => {
+    startTs = await tx.timestamp()
+    await copy("a", "b")(tx)
+  })
+  expect(await setup.store.snapshot().getString("b")).toBe("1")
+}, 120_000)
+
+test("a check that gets no answer in time writes nothing, and leaves no lock", async () => {
+  await using setup = await observed({ ignoresReads: true })
+  setup.hooks.before = (request) => (request.case === "batchGet" ? new Promise(() => {}) : undefined)
+  const late = setup.kv.transaction(copy("a", "b"), { timeoutMs: 300 })
+  await expect(late).rejects.toMatchObject({ message: expect.stringContaining("nothing was written") })
+  await until(() => !setup.names().includes("prewrite") || setup.names().includes("batchRollback"))
+  expect(await setup.store.snapshot().get("b")).toBeUndefined()
 })

@@ -1,7 +1,4 @@
-/**
- * The transactions of the workload `serializable` on an embedded store. Such a store can check reads within one call and then commit
- * in one phase, which no simulated cluster does.
- */
+/** The transactions of the workload `serializable` on an embedded store, which answers reads within the call. */
 import { expect, test } from "bun:test"
 import { Rng } from "@reefkv/sim-world/internal"
 import { Effect, Result } from "effect"

@@ -43,11 +43,12 @@ test("the recorded bytes contain most messages", () => {
     .split("\n")
   const seen = new Set(lines.map((line) => (JSON.parse(line) as Recording).message))
   // kvproto has no messages of Deno KV, which packages/reefkv tests with Deno's clients, nor of our group of schedulers,
-  // nor of our stores' reports for garbage collection and on health, nor of our continuous backup.
+  // nor of our stores' reports for garbage collection and on health, nor of our continuous backup, reads and checks.
   const ofKvproto = codecs.filter(
     ({ name }) =>
       !/^(denokv|grouppb)\.|^pdpb\.(GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(name) &&
       !/^pdpb\.(Backup(Record|Hold)|(UpdateBackupState|RaiseTimestamps)Re\w+)$|^cdcpb\.RangeDeleted$/.test(name) &&
+      !/^kvrpcpb\.(CheckedReads|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
       !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.(Probe|DeletedRange)$/.test(name)
   )
   expect(seen.size).toBeGreaterThan(0.9 * ofKvproto.length)

@@ -72,7 +72,7 @@ export const inSerializable: MutantsByName = {
   },
   "store-check-is-no-read": {
     what: "the store's check does not count as a read, so the commit can get a timestamp in the past",
-    workload,
+    workload: "scenario/txn/checked-after-a-snapshot",
     in: "areReadsUnchanged",
     from: "env.txnMemory.onRead(reads.checkTs)"
   },

@@ -1,4 +1,4 @@
-/** Two serializable transactions have each read what the other one writes, and their prewrites are held. Only one may have found nothing. */
+/** Serializable transactions whose reads the store checks in their prewrite. */
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { Effect, Stream } from "effect"
@@ -13,6 +13,7 @@ const byRange: Finds = (txn, prefix) => Effect.map(Stream.runCollect(txn.scan({ 
 /** `commitZ` lets the writer of "z" finish alone. */
 type Disturb = (s: Steps, t: Transacting, commitZ: () => void) => void
 
+/** Two transactions have each read what the other one writes, and their prewrites are held. Only one may find nothing. */
 const skew = (s: Steps, finds: Finds, disturb: Disturb): void => {
   const t = new Transacting(s)
   const { network } = s.cluster
@@ -69,4 +70,22 @@ const scenariosOf = (name: string, finds: Finds): Scenarios => ({
   }
 })
 
-export const checkedReads: Scenarios = { ...scenariosOf("key", byKey), ...scenariosOf("range", byRange) }
+export const checkedReads: Scenarios = {
+  ...scenariosOf("key", byKey),
+  ...scenariosOf("range", byRange),
+  "txn/checked-after-a-snapshot": {
+    what: "a checked commit is after each snapshot that was taken before it, also one that has read nothing yet",
+    plot: (s) => {
+      const found = new Transacting(s).do("a snapshot during a transaction", (client) => {
+        const earlier = client.snapshot()
+        const body = Effect.fnUntraced(function* (txn: Transaction) {
+          yield* txn.get("a")
+          txn.put("z", "new")
+          yield* earlier.timestamp
+        })
+        return Effect.flatMap(client.transaction(body, { isolation: "serializable" }), () => earlier.get("z"))
+      })
+      s.assert(found === undefined, "the snapshot sees a later write")
+    }
+  }
+}
