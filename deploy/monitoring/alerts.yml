@@ -160,3 +160,27 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "a file with certificates, rights or token keys is invalid or missing"
+      - alert: QueueStuck
+        expr: max by (queue) (reefkv_queue_oldest_waiting_seconds) > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a message of the queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}"
+      - alert: QueueHasDeadLetters
+        expr: max by (queue) (reefkv_queue_dead_letters) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the queue {{ $labels.queue }} has {{ $value }} dead letters"
+      - alert: QueueHandlerHung
+        expr: max by (queue) (reefkv_queue_hung_handlers) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a hung handler blocks a group of the queue {{ $labels.queue }}: `reefkv ctl status` names it"
+      - alert: QueuesUnreadable
+        expr: reefkv_queues_readable == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "the scheduler cannot read the queues, so their metrics are old"

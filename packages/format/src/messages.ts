@@ -171,6 +171,10 @@ export const allSchedules: { readonly from: [string]; readonly to: [string] } = 
 
 export const scheduleNameOf = ([kind]: QueueKey): string => kind.slice(schedulePrefix.length)
 
+export const allSlots: typeof allSchedules = { from: ["slot:"], to: ["slot;"] }
+
+export const groupOfSlot = ([kind]: QueueKey): string => kind.slice(allSlots.from[0].length)
+
 export const serialOf = ([, , sent, number]: QueueKey): Serial => [sent, number]
 
 /** The id of a message to which the program gave none. */

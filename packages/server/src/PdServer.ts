@@ -17,6 +17,7 @@ import { eventsRoute } from "./events/eventsRoute.ts"
 import { makeProcessEvents, type ProcessEvents } from "./events/ProcessEvent.ts"
 import { backupRoutes, type FlushBackup } from "./pd/http/backupRoutes.ts"
 import { pdRoutes } from "./pd/http/pdRoutes.ts"
+import { makeQueueMetrics } from "./pd/http/queueMetrics.ts"
 import { PdCounts } from "./pd/PdCounts.ts"
 import { makePdService } from "./pd/PdService.ts"
 import { guardHttp } from "./port/guardHttp.ts"
@@ -104,7 +105,6 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const { counts, events, port, startSeconds } = process
   const { tls } = yield* Security
   const { bindings } = yield* makePdService(scheduler, counts)
-  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls })
   const endpoint = () => {
     const local = reachable(options.host, port()?.port ?? options.port)
     // A certificate may have only the name for clients.
@@ -116,7 +116,6 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const flush =
     (yield* options.startBackup?.(scheduler, whenOpen) ?? Effect.undefined) ??
     Effect.succeed("this scheduler runs no backup")
-  const pd = routesHandler([...routes, ...backupRoutes(scheduler, flush), eventsRoute(events)])
   const dashboard = yield* makeDashboard({
     scheduler,
     events,
@@ -124,8 +123,11 @@ export const makePdHandlers = Effect.fnUntraced(function* (
     endpoint,
     dashboard: options.dashboard ?? {}
   })
+  const queueMetrics = yield* makeQueueMetrics(dashboard.queues)
+  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls, queueMetrics })
+  const pd = routesHandler([...routes, ...backupRoutes(scheduler, flush), eventsRoute(events)])
   const http: HttpHandler = (request) => {
-    if (isDashboardPath(request.path)) return dashboard(request)
+    if (isDashboardPath(request.path)) return dashboard.http(request)
     const refusal = foreignPageRefusal(request)
     return refusal === undefined ? pd(request) : Effect.succeed(refusal)
   }

@@ -1,8 +1,8 @@
-/** `queues`, and `queue dead | pause | resume | resend | discard`: operates the queues of programs. */
-import { holdInScope } from "@reefkv/backup/internal/data"
+/** `queues`, and the subcommands of `queue`: operates the queues of programs. */
+import { holdInScope, plural } from "@reefkv/backup/internal/data"
 import { shown } from "@reefkv/format"
 import {
-  type Count,
+  backlogOf,
   deadLettersWith,
   jsonOf,
   messagesIn,
@@ -19,24 +19,18 @@ import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { txnClient } from "../client.ts"
 import { clientsForWrite } from "../clientsForWrite.ts"
+import { confirm } from "../confirm.ts"
 import { countFlag, switchFlag } from "../flags.ts"
+import { ageText, countText, holderLines } from "../queueLines.ts"
 import { print, printData, printJson, root } from "../root.ts"
 import { table } from "../table.ts"
 
-const lettersLimit = 20
+const listLimit = 20
 const valueCharsMax = 2_000
 const states = ["waiting", "delayed", "running", "dead"] as const
 
 const name = Argument.String("queue").pipe(Argument.withDescription("The name of the queue"))
 const id = Argument.String("id").pipe(Argument.withDescription("The id of a dead letter"), Argument.optional)
-
-const countText = ({ count, isPartial }: Count): string => `${count.toLocaleString("en")}${isPartial ? "+" : ""}`
-
-const ageText = (ms: number): string => {
-  const seconds = Math.round(ms / 1_000)
-  if (seconds < 120) return `${seconds} s`
-  return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`
-}
 
 export const queues = Command.make(
   "queues",
@@ -60,26 +54,32 @@ export const queues = Command.make(
     ])
     const numbers = [...states, "oldest waiting"]
     yield* print(found, () =>
-      found.length === 0 ? "there are no queues" : table(["name", "state", ...numbers], lines, new Set(numbers))
+      found.length === 0
+        ? "there are no queues"
+        : [table(["name", "state", ...numbers], lines, new Set(numbers)), ...found.flatMap(holderLines)].join("\n")
     )
   }, Effect.scoped)
 ).pipe(Command.withDescription("List the queues, with their counts and the age of the oldest waiting message"))
 
-const letterJson = (letter: StoredMessage) => {
-  const { attempts, causes, error, failedMs, group, id, priority, sentMs, stack, value } = letter
+const messageJson = (message: StoredMessage) => {
+  const { attempts, causes, error, failedMs, group, id, priority, sentMs, stack, value } = message
   const times = { sentAt: timeText(sentMs), failedAt: timeText(failedMs) }
-  return { id, ...times, priority, group, attempts, error, stack, causes, value: jsonOf(value) }
+  const course = { dueAt: timeText(message.dueMs), startedAt: timeText(message.startedMs), process: message.process }
+  return { id, ...times, ...course, priority, group, attempts, error, stack, causes, value: jsonOf(value) }
 }
 
-/** Each further line is indented, so that the text of an error cannot pass for a field or for another dead letter. */
+/** Each further line is indented, so that the text of an error cannot pass for a field or for another message. */
 const field = (label: string, text: string | undefined): ReadonlyArray<string> =>
   text?.split(/\r?\n/).map((line, at) => `${(at === 0 ? label : "").padEnd(10)}${terminalLine(line)}`) ?? []
 
-const letterText = (letter: StoredMessage): string => {
-  const { attempts, causes, error, failedMs, group, id, isDamaged, priority, sentMs, stack, value } = letter
+const messageText = (message: StoredMessage): string => {
+  const { attempts, causes, error, failedMs, group, id, isDamaged, priority, sentMs, stack, value } = message
   return [
     ...field("id", terminalLine(id)),
     ...field("sent", timeText(sentMs)),
+    ...field("due", message.state === "running" ? undefined : timeText(message.dueMs)),
+    ...field("started", timeText(message.startedMs)),
+    ...field("process", message.process),
     ...field("failed", timeText(failedMs)),
     ...field("priority", priority === 0 ? undefined : String(priority)),
     ...field("group", group),
@@ -90,6 +90,42 @@ const letterText = (letter: StoredMessage): string => {
   ].join("\n")
 }
 
+/** Returns whether there are any. */
+const printMessages = Effect.fnUntraced(function* <E>(
+  messages: Stream.Stream<StoredMessage, E>,
+  limit: number,
+  noun: string
+) {
+  const { json } = yield* root
+  let seen = 0
+  yield* Stream.runForEach(Stream.take(messages, limit + 1), (message) => {
+    if (++seen > limit) return Console.error(`note: there are more ${noun}; raise --limit`)
+    return json
+      ? printJson(JSON.stringify(messageJson(message)))
+      : printData(`${seen > 1 ? "\n" : ""}${messageText(message)}`)
+  })
+  return seen > 0
+})
+
+const listOf = <State extends "waiting" | "delayed" | "running">(state: State, description: string) =>
+  Command.make(
+    state,
+    {
+      name,
+      limit: countFlag("limit", 0).pipe(
+        Flag.withDescription("Print at most this many messages"),
+        Flag.withDefault(listLimit)
+      )
+    },
+    Effect.fnUntraced(function* ({ limit, name }) {
+      const reads = (yield* txnClient).snapshot()
+      yield* holdInScope(reads)
+      const messages = Stream.filter(messagesIn(reads, name, state), (message) => message.state === state)
+      const hasAny = yield* printMessages(messages, limit, `${state} messages`)
+      if (!hasAny && !(yield* root).json) yield* printData(`there are no ${state} messages`)
+    }, Effect.scoped)
+  ).pipe(Command.withDescription(description))
+
 const dead = Command.make(
   "dead",
   {
@@ -97,7 +133,7 @@ const dead = Command.make(
     id,
     limit: countFlag("limit", 0).pipe(
       Flag.withDescription("Print at most this many dead letters"),
-      Flag.withDefault(lettersLimit)
+      Flag.withDefault(listLimit)
     ),
     reverse: switchFlag("reverse", "Begin with the one that was sent last")
   },
@@ -108,14 +144,7 @@ const dead = Command.make(
     const letters = Option.isSome(id)
       ? deadLettersWith(reads, name, id.value, { reverse })
       : messagesIn(reads, name, "dead", { reverse })
-    let seen = 0
-    yield* Stream.runForEach(Stream.take(letters, limit + 1), (letter) => {
-      if (++seen > limit) return Console.error("note: there are more dead letters; raise --limit")
-      return json
-        ? printJson(JSON.stringify(letterJson(letter)))
-        : printData(`${seen > 1 ? "\n" : ""}${letterText(letter)}`)
-    })
-    if (seen > 0) return
+    if (yield* printMessages(letters, limit, "dead letters")) return
     if (Option.isNone(id)) return yield* json ? Effect.void : printData("there are no dead letters")
     return yield* new CtlError({ message: `there is no dead letter ${shown(id.value)} in ${name}` })
   }, Effect.scoped)
@@ -140,6 +169,47 @@ const resume = Command.make("resume", { name }, ({ name }) => change({ action: "
   Command.withDescription("Let consumers take messages again")
 )
 
+const countBacklog = Effect.fnUntraced(function* (queue: string, state: "waiting" | "delayed") {
+  const reads = (yield* txnClient).snapshot()
+  yield* holdInScope(reads)
+  return yield* backlogOf(reads, queue, state)
+}, Effect.scoped)
+
+const purge = Command.make(
+  "purge",
+  {
+    name,
+    delayed: switchFlag("delayed", "Delete the delayed messages instead, also those that wait for a retry"),
+    count: countFlag("count", 0).pipe(
+      Flag.withDescription("Do not ask, but delete nothing if there are more messages than this"),
+      Flag.optional
+    )
+  },
+  Effect.fnUntraced(function* ({ count, delayed, name }) {
+    const backlog = yield* countBacklog(name, delayed ? "delayed" : "waiting")
+    const found = terminalLine(`${shown(name)} has ${plural(backlog.count, `${backlog.state} message`)}`)
+    if (backlog.count > Option.getOrElse(count, () => 0)) {
+      const answer = Option.isSome(count) ? undefined : yield* confirm(`${found}. Purge? This cannot be undone.`)
+      if (answer === false) return yield* new CtlError({ message: "nothing was deleted" })
+      if (answer === undefined) {
+        return yield* new CtlError({
+          message: `${found}, and nothing was deleted. Confirm with --count ${backlog.count}`,
+          exitCode: 2
+        })
+      }
+    }
+    yield* change({ action: "purge", ...backlog })
+  })
+).pipe(
+  Command.withDescription("Count the waiting messages, ask, and delete them. Running jobs and later messages stay")
+)
+
+const runNow = Command.make(
+  "run-now",
+  { name, id: Argument.String("id").pipe(Argument.withDescription("The id of a delayed message")) },
+  ({ id, name }) => change({ action: "runNow", queue: name, id })
+).pipe(Command.withDescription("Make a delayed message due now, also one that waits for its retry"))
+
 const ofLetters = <Action extends "resend" | "discard">(action: Action, description: string) =>
   Command.make(
     action,
@@ -153,15 +223,20 @@ const ofLetters = <Action extends "resend" | "discard">(action: Action, descript
   ).pipe(Command.withDescription(`${description}. Of several with the same id, it takes the one that was sent first`))
 
 export const queue = Command.make("queue").pipe(
-  Command.withDescription("Pause or resume a queue, and print, resend or discard its dead letters"),
+  Command.withDescription("Pause, resume or purge a queue, and print or change its messages and dead letters"),
   Command.withExamples([
     { command: "ctl --data app.db queue dead mails", description: "Print why the jobs of mails have failed" },
     { command: "ctl queue resend mails --all", description: "Send all its dead letters again" }
   ]),
   Command.withSubcommands([
+    listOf("waiting", "Print the messages that are due"),
+    listOf("delayed", "Print the messages that are due later"),
+    listOf("running", "Print the running jobs, with their processes and start times"),
     dead,
     pause,
     resume,
+    purge,
+    runNow,
     ofLetters("resend", "Send a dead letter again, with new attempts"),
     ofLetters("discard", "Delete a dead letter")
   ])

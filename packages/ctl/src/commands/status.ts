@@ -1,18 +1,24 @@
 /** `status`: first what is wrong and what to do next, then the stores, the regions and a group of schedulers in a line each. */
 
 import { bytesText, plural } from "@reefkv/backup/internal/data"
+import { overviewOfQueues, type QueueOverview } from "@reefkv/format/internal/browse"
 import { terminalLine } from "@reefkv/wire"
 import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
-import { Effect, Option } from "effect"
+import { Console, Effect, Option } from "effect"
 import { Command } from "effect/cli"
+import { findApiVersion } from "../apiVersion.ts"
 import { backupLine } from "../backupLine.ts"
 import { CtlError } from "../CtlError.ts"
+import { clientsOf } from "../client.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
+import { needsLook, queueLines } from "../queueLines.ts"
 import { clusterHealth, print, root } from "../root.ts"
 import { directoryHealth } from "./directoryStatus.ts"
 
 /** Ids in one line; the rest is counted. `--json` has up to 100. */
 const idsMax = 10
+/** The rest of the status must not wait long for stores that do not answer. */
+const queuesMsMax = 5_000
 
 const idsText = (ids: ReadonlyArray<number>): string => {
   const rest = ids.length - idsMax
@@ -38,6 +44,9 @@ const backupLines = (reports: ReadonlyArray<unknown>): ReadonlyArray<string> =>
     .flatMap((one) => parseBackupReport(one) ?? [])
     .map((report) => `backup    ${terminalLine(backupLine(report))}`)
 
+const wellText = (queues: ReadonlyArray<QueueOverview>): string =>
+  queues.some(needsLook) ? "The cluster works, but look at its queues." : "All is well."
+
 const showDirectory = ({ backups, problems }: Effect.Success<ReturnType<typeof directoryHealth>>): string => {
   if (backups.length === 0)
     return [...problems.flatMap(problemLines), "The directory has no continuous backup."].join("\n")
@@ -48,12 +57,17 @@ const showDirectory = ({ backups, problems }: Effect.Success<ReturnType<typeof d
   ].join("\n")
 }
 
-const headline = ({ is_fragile, is_well }: ClusterHealth): ReadonlyArray<string> => {
+const headline = (
+  { is_fragile, is_well }: ClusterHealth,
+  queues: ReadonlyArray<QueueOverview>
+): ReadonlyArray<string> => {
   if (!is_well) return []
-  return [is_fragile === true ? "Nothing has failed, but the cluster does not outlive every machine." : "All is well."]
+  return [
+    is_fragile === true ? "Nothing has failed, but the cluster does not outlive every machine." : wellText(queues)
+  ]
 }
 
-const show = (health: ClusterHealth): string => {
+const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): string => {
   const { is_on_one_machine, problems, regions, schedulers = [], stores } = health
   const silent = stores.count - stores.alive
   const storeParts = [
@@ -70,16 +84,35 @@ const show = (health: ClusterHealth): string => {
     ...(regions.operators === 0 ? [] : [`${regions.operators} being changed`])
   ]
   return [
-    ...headline(health),
+    ...headline(health, queues),
     ...problems.flatMap(problemLines),
     "",
     `stores    ${stores.count === 0 ? "none" : storeParts.join(", ")}`,
     `regions   ${regionParts.join(", ")}${silent > 0 ? " (as last reported)" : ""}`,
     ...memberLines(schedulers),
     ...backupLines(health.backups ?? []),
+    ...queueLines(queues),
     ...(is_on_one_machine === true ? ["machines  1, so the cluster stops with it"] : [])
   ].join("\n")
 }
+
+const readQueues = Effect.gen(function* () {
+  const version = yield* findApiVersion
+  // Such a cluster refuses transactions, so it has no queues.
+  return version === "V1TTL" ? [] : yield* overviewOfQueues((yield* clientsOf(version)).txn.snapshot())
+}).pipe(
+  Effect.scoped,
+  Effect.timeoutOrElse({
+    duration: queuesMsMax,
+    orElse: () => Effect.fail(new CtlError({ message: "this takes too long; try `reefkv ctl queues`" }))
+  }),
+  Effect.catch(({ message }) =>
+    Effect.as(Console.error(`note: the queues were not read: ${terminalLine(message)}`), [])
+  )
+)
+
+const serves = ({ problems, stores }: ClusterHealth): boolean =>
+  stores.alive > 0 && problems.every(({ severity }) => severity !== "critical")
 
 export const status = Command.make(
   "status",
@@ -87,11 +120,14 @@ export const status = Command.make(
   Effect.fnUntraced(function* () {
     const { data } = yield* root
     const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* clusterHealth
-    yield* print(health, () => ("stores" in health ? show(health) : showDirectory(health)))
+    const queues = "stores" in health && serves(health) ? yield* readQueues : []
+    yield* print({ ...health, ...(queues.length > 0 && { queues }) }, () =>
+      "stores" in health ? show(health, queues) : showDirectory(health)
+    )
     if (!health.is_well) return yield* new CtlError({ message: "" })
   })
 ).pipe(
   Command.withDescription(
-    "Show the cluster's problems and what to do about them. With --data, show the damage and the continuous backup of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
+    "Show the cluster's problems and what to do about them, and the queues that are stuck. With --data, show the damage and the continuous backup of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
   )
 )

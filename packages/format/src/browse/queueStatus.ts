@@ -9,12 +9,15 @@ import { findShapes, isQueue, readsAtOnce } from "./collections.ts"
 import { type Count, countKeys, countMax, rangeOfState } from "./counts.ts"
 import { makeKeyBudget, type OldestWaiting, oldestWaiting } from "./oldestWaiting.ts"
 import { type Reads, valueAt } from "./ranges.ts"
+import { type SlotHolder, slowHolders } from "./slotHolders.ts"
 
 /** The queues of an overview share `countMax` for their dead letters, but each one is counted at least up to this. */
 const deadCountedMin = 100
 
 export interface QueueProgress extends OldestWaiting {
   readonly paused: boolean
+  /** Absent if there are none. */
+  readonly holders?: ReadonlyArray<SlotHolder>
 }
 
 export interface QueueOverview extends QueueProgress {
@@ -29,7 +32,12 @@ export const progressOf = Effect.fnUntraced(function* (
   budget = makeKeyBudget()
 ): Effect.fn.Return<QueueProgress, KvError> {
   const pause = yield* valueAt(reads, join(rowsOf(queue), packKey(queueKeys.paused())))
-  return { paused: pause !== undefined, ...(yield* oldestWaiting(reads, queue, nowMs, budget)) }
+  const holders = yield* slowHolders(reads, queue, nowMs)
+  return {
+    paused: pause !== undefined,
+    ...(yield* oldestWaiting(reads, queue, nowMs, budget)),
+    ...(holders.length > 0 && { holders })
+  }
 })
 
 /** In ascending order. */

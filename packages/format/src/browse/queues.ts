@@ -2,7 +2,7 @@
 
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Option, Stream } from "effect"
-import { type KeyPart, packKey, problemOf } from "../key.ts"
+import { type KeyPart, packKey } from "../key.ts"
 import { join, keyBytesMax, rowsOf, tuplesWith } from "../layout.ts"
 import { allSchedules, generatedId, type MessageState, queueKeys, type Serial, scheduleNameOf } from "../messages.ts"
 import { shown, textOf } from "../shown.ts"
@@ -11,7 +11,7 @@ import { collectionNamed, isQueue } from "./collections.ts"
 import { countMessages, rangeOfState } from "./counts.ts"
 import { progressOf } from "./queueStatus.ts"
 import { firstKeyIn, isIn, isPositionIn, leadOf, type Paging, type Reads, scanRanges, valueAt } from "./ranges.ts"
-import { fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
+import { asSerial, fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
 import { packedIn } from "./storedRow.ts"
 
 const schedulesMax = 200
@@ -84,6 +84,15 @@ export const messagesIn = (
     })
   )
 
+/** What a purge would delete now. The count is exact, so it reads the whole backlog. */
+export const backlogOf = Effect.fnUntraced(function* (reads: Reads, queue: string, state: "waiting" | "delayed") {
+  const nowMs = yield* checkQueue(reads, queue)
+  const count = yield* state === "waiting"
+    ? Stream.runCount(reads.scan({ ...rangeOfState(queue, state, nowMs), keysOnly: true }))
+    : Stream.runCount(Stream.filter(messagesIn(reads, queue, state), (message) => message.state === state))
+  return { queue, state, count, sentBeforeMs: nowMs + 1 - (yield* leadOf(reads)) }
+})
+
 /** Reads all dead letters, because an older package stores no row that leads from an id to its letter. */
 export const deadLettersWith = (reads: Reads, queue: string, id: string, paging: Paging = {}) =>
   Stream.filter(messagesIn(reads, queue, "dead", paging), (letter) => letter.id === id)
@@ -102,13 +111,6 @@ export const deadLetterAt = Effect.fnUntraced(function* (
 
 export const hasDeadLetters = (reads: Reads, queue: string): Effect.Effect<boolean, KvError> =>
   Effect.map(firstKeyIn(reads, rangeOfState(queue, "dead", 0)), (key) => key !== undefined)
-
-const asSerial = (value: unknown): Serial | undefined => {
-  const [sent, number] = Array.isArray(value) ? value : []
-  return problemOf(sent, "bigint") === undefined && problemOf(number, "number") === undefined
-    ? [sent, number]
-    : undefined
-}
 
 /** Which messages the id can stand for: it is one that the program gave, or the queue made it. */
 const serialsOf = Effect.fnUntraced(function* (reads: Reads, queue: string, id: string) {

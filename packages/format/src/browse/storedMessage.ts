@@ -1,6 +1,6 @@
 /** Decodes the messages of queues. A damaged one keeps its place in the list, with what its key says. */
 import { compareBytes, hex } from "@reefkv/wire"
-import { packKey, unpackKey } from "../key.ts"
+import { packKey, problemOf, unpackKey } from "../key.ts"
 import { dueMsOf } from "../lanes.ts"
 import { decodeRow, join, rowsOf } from "../layout.ts"
 import {
@@ -28,6 +28,9 @@ export interface StoredMessage {
   readonly sentMs: number
   /** When it is or was due, or when its lease ends. NaN for a dead letter, and if the key is damaged. */
   readonly dueMs: number
+  /** Of a running job, if its consumer has stored them. Otherwise `startedMs` is NaN. */
+  readonly process: string | undefined
+  readonly startedMs: number
   readonly priority: number
   readonly group: string | undefined
   readonly attempts: number
@@ -55,6 +58,22 @@ export const queueKeyIn = (queue: string, storedKey: Uint8Array): QueueKey | und
 export const serialIn = (queue: string, storedKey: Uint8Array): Serial | undefined => {
   const key = queueKeyIn(queue, storedKey)
   return key && serialOf(key)
+}
+
+export const asSerial = (value: unknown): Serial | undefined => {
+  const [sent, number] = Array.isArray(value) ? value : []
+  return problemOf(sent, "bigint") === undefined && problemOf(number, "number") === undefined
+    ? [sent, number]
+    : undefined
+}
+
+/** The process and the start that a stored lease or slot names. */
+export const startIn = (lease: unknown, leadMs = 0): Pick<StoredMessage, "process" | "startedMs"> => {
+  const { process, taken }: Record<string, unknown> = Object(lease)
+  return {
+    process: typeof process === "string" ? process : undefined,
+    startedMs: typeof taken === "bigint" ? msOf(taken) - leadMs : Number.NaN
+  }
 }
 
 /** The fields of any row of a queue; none if it is damaged. */
@@ -93,8 +112,9 @@ export const storedMessage = (
 ): StoredMessage => {
   const key = queueKeyIn(queue, position)
   const decoded = key && messageIn(bytes)
-  const message = decoded ?? { value: bytes, attempts: 0 }
+  const message: Message = decoded ?? { value: bytes, attempts: 0 }
   const { error, group, priority = 0, value, version = 0 } = message
+  const isLeased = key !== undefined && key[1] > nowMs && message.lease?.endMs === key[1]
   const common = {
     position,
     serial: key && serialOf(key),
@@ -103,6 +123,7 @@ export const storedMessage = (
     attempts: attemptsOf(message),
     error,
     ...failureIn(message),
+    ...startIn(isLeased ? message.lease : undefined, leadMs),
     value,
     version,
     isDamaged: decoded === undefined

@@ -3,8 +3,9 @@ export { collectionNamed, findNames, indexNamed } from "../browse/collections.ts
 export type { Count } from "../browse/counts.ts"
 export { timeText } from "../browse/forPeople.ts"
 export * from "../browse/index.ts"
-export { overviewOfQueues, queueNames } from "../browse/queueStatus.ts"
+export { overviewOfQueues, type QueueOverview, queueNames } from "../browse/queueStatus.ts"
 export {
+  backlogOf,
   checkQueue,
   deadLetterAt,
   deadLettersWith,

@@ -2,6 +2,7 @@
 import type { KvError, Snapshot, TxnClientService } from "@reefkv/client"
 import { msOf, shown } from "@reefkv/format"
 import {
+  backlogOf,
   cellsOf,
   countMax,
   listCollections,
@@ -104,7 +105,9 @@ const messageRow = ({
   id,
   isDamaged,
   position,
+  process,
   sentMs,
+  startedMs,
   state,
   value
 }: StoredMessage): MessageRow => ({
@@ -112,6 +115,8 @@ const messageRow = ({
   state,
   ...timeField("sent", sentMs),
   ...timeField("due", dueMs),
+  ...timeField("started", startedMs),
+  ...(process === undefined ? {} : { process }),
   attempts,
   ...(error === undefined ? {} : { error }),
   ...timeField("failed", failedMs),
@@ -161,6 +166,7 @@ export const collectionsOver = (
       found.map((one) => ({ ...one, hasMore: one.rows === countMax }))
     ),
     queues: read(overviewOfQueues),
+    backlog: (queue, state) => read((reads) => backlogOf(reads, queue, state)),
     rows: (request) => read((reads) => rowsPage(reads, request)),
     row: (collection, id) => read((reads) => rowDetail(reads, collection, id)),
     messages: (request) => read((reads) => messagesPage(reads, request)),

@@ -13,6 +13,12 @@ export interface QueueControl {
   discard(id: string): Promise<boolean>
   resendAll(): Promise<number>
   discardAll(): Promise<number>
+  purge(options: {
+    readonly state: "waiting" | "delayed"
+    readonly limit: number
+    readonly sentBefore?: Date
+  }): Promise<number>
+  runNow(id: string): Promise<boolean>
   /** Also closes the store. A running call ends after its current transaction. */
   close(): Promise<void>
 }

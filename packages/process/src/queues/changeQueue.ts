@@ -30,7 +30,8 @@ const call = <A>(run: () => Promise<A>): Effect.Effect<A, KvError | QueueRefusal
     }
   })
 
-const lettersText = (count: number): string => `${count.toLocaleString("en")} dead letter${count === 1 ? "" : "s"}`
+const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`
 
 export const changeQueue = Effect.fnUntraced(function* (
   { clients, isEmbedded, open }: QueueTarget,
@@ -58,16 +59,29 @@ export const changeQueue = Effect.fnUntraced(function* (
       const isNew = yield* call(() => control.resume())
       return changed(isNew, isNew ? `Resumed ${shown(queue)}.` : `${shown(queue)} is not paused.`)
     }
+    case "purge": {
+      const { count: limit, sentBeforeMs, state } = change
+      const options = { state, limit, ...(sentBeforeMs !== undefined && { sentBefore: new Date(sentBeforeMs) }) }
+      const count = yield* call(() => control.purge(options))
+      return changed(count, `Purged ${counted(count, `${state} message`)} of ${shown(queue)}.`)
+    }
+    case "runNow": {
+      const { id } = change
+      if (yield* call(() => control.runNow(id)))
+        return changed(1, `The message ${shown(id)} of ${shown(queue)} is due now.`)
+      const message = `there is no delayed message ${shown(id)} in ${queue}; it may be due, running or done`
+      return yield* new QueueRefusal({ reason: "not-found", message })
+    }
     case "discardAll": {
       const count = yield* call(() => control.discardAll())
-      return changed(count, `Discarded ${lettersText(count)} of ${shown(queue)}.`)
+      return changed(count, `Discarded ${counted(count, "dead letter")} of ${shown(queue)}.`)
     }
     case "resendAll": {
       const count = yield* call(() => control.resendAll())
       const rest = (yield* hasDeadLetters(txn.snapshot(), queue))
         ? " Some dead letters are left: their ids are in use, or they have failed since."
         : ""
-      return changed(count, `Resent ${lettersText(count)} of ${shown(queue)}.${rest}`)
+      return changed(count, `Resent ${counted(count, "dead letter")} of ${shown(queue)}.${rest}`)
     }
     case "resend":
     case "discard": {

@@ -25,17 +25,22 @@ export const argumentCounts = {
     consume: 2,
     counts: 0,
     dead: 0,
+    delayed: 0,
     discard: 1,
     discardAll: 0,
     pause: 0,
+    purge: 1,
     repeat: 3,
     repeating: 0,
     resend: 1,
     resendAll: 0,
     resume: 0,
+    runNow: 1,
+    running: 0,
     send: 2,
     status: 0,
-    stopRepeating: 1
+    stopRepeating: 1,
+    waiting: 0
   },
   queueWriter: { cancel: 1, send: 2 },
   snapshot: { expiresIn: 1, in: 1, total: 1 }

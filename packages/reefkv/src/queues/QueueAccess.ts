@@ -1,5 +1,6 @@
 /** The type of `db.in(queue)`. */
 import type { Job } from "./Attempt.ts"
+import type { Backlog } from "./backlog.ts"
 import type { ConsumeOptions, Consumer } from "./consume.ts"
 import type { QueueCounts } from "./counts.ts"
 import type { DeadLetters } from "./deadLetters.ts"
@@ -10,6 +11,7 @@ import type { QueueWriter } from "./send.ts"
 /** Sends and consumes the messages of a queue. */
 export interface QueueAccess<Input, Output>
   extends QueueWriter<Input>,
+    Backlog<Output>,
     DeadLetters<Output>,
     Pausing,
     Schedules<Input, Output> {

@@ -6,6 +6,7 @@ import { Alarm } from "../common/Alarm.ts"
 import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"
 import { windDownMs } from "./Attempt.ts"
+import { makeBacklog } from "./backlog.ts"
 import { type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
 import { countMessages } from "./counts.ts"
 import { makeDeadLetters } from "./deadLetters.ts"
@@ -75,6 +76,7 @@ export class Queues {
     }
     return {
       ...makeWriter(queue, { nextNumber, shapes, store, write, inOrder }),
+      ...makeBacklog(host, queue, inOrder),
       ...makeDeadLetters(host, queue, inOrder),
       ...makePausing(host, queue.messages, inOrder),
       ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),

@@ -129,7 +129,7 @@ export const makeDeadLetters = <Input, Output>(
 }
 
 /** The first key after this one. */
-const after = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind, timeMs, sent, number + 1]
+export const after = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind, timeMs, sent, number + 1]
 
 const resend: Change = async (rows, serial) => {
   const letter = await rows.messages.get(...queueKeys.dead(serial))

@@ -1,15 +1,36 @@
 /** Pauses and resumes a queue, and reports its state. The pause is one row, which consumers read when they take messages. */
-import { msOf, type Pause, type QueueKey, queueKeys } from "@reefkv/format/internal"
-import type { Table } from "../collections/contract/Table.ts"
+import {
+  allSlots,
+  generatedId,
+  groupOfSlot,
+  msOf,
+  type Pause,
+  type QueueKey,
+  queueKeys,
+  type Slot
+} from "@reefkv/format/internal"
+import type { Table, TableReader } from "../collections/contract/Table.ts"
 import { countMessages, oldestDueMs, type QueueCounts } from "./counts.ts"
 import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"
 import type { InOrder } from "./send.ts"
 
+/** A handler that has not returned after its timeout or the stop of its consumer, and so keeps a slot of its group. */
+export interface HungHandler {
+  /** The id of its message. */
+  readonly id: string
+  readonly group: string
+  /** Its process, as `host:pid`. */
+  readonly process: string
+  readonly runningMs: number
+}
+
 export interface QueueStatus extends QueueCounts {
   readonly paused: boolean
   /** How long the oldest waiting message has been due, in milliseconds. It is 0 if no message waits. */
   readonly oldestWaitingMs: number
+  /** The hung handlers that block their groups. Absent if there are none. */
+  readonly hung?: ReadonlyArray<HungHandler>
 }
 
 /** Pauses a queue for all processes. The pause is stored, so it outlasts restarts. */
@@ -52,10 +73,26 @@ export const makePausing = ({ snapshot, write }: QueueHost, messages: Messages, 
 const statusOf = async (snapshot: QueueSnapshot, messages: Messages): Promise<QueueStatus> => {
   const table = snapshot.in(messages)
   const nowMs = msOf(await snapshot.timestamp())
-  const [counts, pause, oldestMs] = await Promise.all([
+  const [counts, pause, oldestMs, hung] = await Promise.all([
     countMessages(snapshot, messages),
     table.get(...queueKeys.paused()),
-    oldestDueMs(table, nowMs)
+    oldestDueMs(table, nowMs),
+    hungHandlers(snapshot, messages, nowMs)
   ])
-  return { ...counts, paused: pause !== undefined, oldestWaitingMs: nowMs - oldestMs }
+  return { ...counts, paused: pause !== undefined, oldestWaitingMs: nowMs - oldestMs, ...(hung.length > 0 && { hung }) }
+}
+
+const hungHandlers = async (
+  snapshot: QueueSnapshot,
+  messages: Messages,
+  nowMs: number
+): Promise<Array<HungHandler>> => {
+  const table: unknown = snapshot.in(messages)
+  const hung: Array<HungHandler> = []
+  for await (const [key, slot] of (table as TableReader<QueueKey, Slot, never>).list(allSlots)) {
+    const { endMs, isHung, process = "", serial, taken } = slot
+    if (!isHung || taken === undefined || endMs <= nowMs) continue
+    hung.push({ id: slot.id ?? generatedId(serial), group: groupOfSlot(key), process, runningMs: nowMs - msOf(taken) })
+  }
+  return hung
 }

@@ -125,7 +125,7 @@ export const makeWriter = <Input, Output>(
 })
 
 /** Several messages have an id if a job has sent it again, and has not ended yet. */
-const findById = async (rows: QueueRows, id: string): Promise<Array<Stored>> => {
+export const findById = async (rows: QueueRows, id: string): Promise<Array<Stored>> => {
   const claim = await rows.claims.get(...queueKeys.id(id))
   const named = claim === undefined ? [] : [claim.serial, ...(claim.earlier ?? [])]
   const generated = serialIn(id)
@@ -160,7 +160,7 @@ const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | 
 }
 
 /** `instanceof` would refuse the dates of a test runner's sandbox. */
-const isDate = (value: unknown): value is Date => Object.prototype.toString.call(value) === "[object Date]"
+export const isDate = (value: unknown): value is Date => Object.prototype.toString.call(value) === "[object Date]"
 
 /** Checks a delay or a date. */
 export const dueTimeOf = (option: string, until: Duration | Date): Due => {

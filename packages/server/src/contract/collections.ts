@@ -125,6 +125,9 @@ export interface MessageRow {
   readonly sent?: string
   /** When the message is or was due. For a running one, the end of its lease. A dead letter has none. */
   readonly due?: string
+  /** Of a running job: when a consumer took it, and its process as `host:pid`. */
+  readonly started?: string
+  readonly process?: string
   readonly attempts: number
   /** Why the last attempt has failed. */
   readonly error?: string
@@ -177,6 +180,14 @@ export interface QueueProgress {
   readonly oldestWaitingMs: number
   /** Not all priorities and groups were searched, so there can be an older message. */
   readonly isOldestPartial: boolean
+  /** Up to ten handlers that hold a slot of a group, and are hung or have run for a minute. */
+  readonly holders?: ReadonlyArray<{
+    readonly id: string
+    readonly group: string
+    readonly process: string
+    readonly runningMs: number
+    readonly isHung: boolean
+  }>
 }
 
 /** `GET /dashboard/api/queues` has an array of them. */
@@ -185,8 +196,19 @@ export interface QueueRow extends QueueProgress {
   readonly dead: Count
 }
 
+/** `GET /dashboard/api/backlog`. A purge repeats it, and so deletes no more than a person has agreed to. */
+export interface Backlog {
+  readonly queue: string
+  readonly state: "waiting" | "delayed"
+  readonly count: number
+  /** Messages that are sent from this time on stay. */
+  readonly sentBeforeMs?: number
+}
+
 /** `POST /dashboard/api/queues`. */
 export type QueueChange =
+  | ({ readonly action: "purge" } & Backlog)
+  | { readonly action: "runNow"; readonly queue: string; readonly id: string }
   | { readonly action: "pause" | "resume" | "resendAll" | "discardAll"; readonly queue: string }
   | {
       readonly action: "resend" | "discard"
@@ -199,6 +221,6 @@ export type QueueChange =
 export interface QueueChanged {
   /** What has happened, for people. */
   readonly text: string
-  /** How many dead letters were changed, or 1 if the pause was. Absent while the change goes on. */
+  /** How many messages were changed, or 1 if the pause was. Absent while the change goes on. */
   readonly count?: number
 }

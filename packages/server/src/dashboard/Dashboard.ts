@@ -9,7 +9,7 @@ import type { ProcessEvents } from "../events/ProcessEvent.ts"
 import type { HttpHandler } from "../port/HttpServer.ts"
 import { HttpRefusal, idParam, jsonBody, type Route, refuse, routesHandler } from "../port/Routes.ts"
 import { ActionBody, carryOut } from "./actions.ts"
-import { collectionRoutes } from "./collectionRoutes.ts"
+import { type BrowseFailure, type Collections, collectionRoutes } from "./collectionRoutes.ts"
 import { compact, refusal } from "./compact.ts"
 import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
@@ -53,6 +53,12 @@ const KeyBody = Schema.Union([
   })
 ])
 
+interface Dashboard {
+  readonly http: HttpHandler
+  /** For the metrics, which share the dashboard's client. */
+  readonly queues: NonNullable<Collections["queues"]>
+}
+
 export const isDashboardPath = (path: string): boolean => path === "/dashboard" || path.startsWith("/dashboard/")
 
 export const makeDashboard = Effect.fnUntraced(function* (options: {
@@ -63,7 +69,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
   /** The scheduler's address, as `host:port`, for a client in this process. */
   readonly endpoint: () => string
   readonly dashboard: DashboardOptions
-}): Effect.fn.Return<HttpHandler, never, Scope.Scope> {
+}): Effect.fn.Return<Dashboard, never, Scope.Scope> {
   const { dashboard, events, hostNames, scheduler } = options
   const clock = yield* Clock.Clock
   const feed = yield* makeLiveFeed(scheduler, events)
@@ -132,15 +138,16 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
         })
     }
   ]
-  const collections = keys?.collections ?? noClient
+  const collections: Effect.Effect<Collections, BrowseFailure> = keys?.collections ?? noClient
   const api = routesHandler(
     [...routes, ...collectionRoutes(collections), ...(yield* makeQueueChanges(collections))],
     refusal
   )
   const files = makeFileHandler(dashboard.files)
-  return (request) => {
+  const http: HttpHandler = (request) => {
     const foreign = foreignRequest(request, hostNames())
     if (foreign !== undefined) return Effect.succeed(refusal(foreign, 403))
     return request.path.startsWith("/dashboard/api") ? api(request) : files(request)
   }
+  return { http, queues: Effect.flatMap(collections, ({ queues }) => queues ?? Effect.succeed([])) }
 })

@@ -1,6 +1,7 @@
 /** The dashboard's routes for collections. The process reads them: this package knows neither clients nor their formats. */
 import { Effect } from "effect"
 import type {
+  Backlog,
   CollectionRow,
   MessageDetail,
   MessageState,
@@ -30,6 +31,7 @@ export interface Collections {
   readonly messages?: (request: MessagesRequest) => Effect.Effect<MessagesPage, BrowseFailure>
   readonly message?: (queue: string, id: string, position?: string) => Effect.Effect<MessageDetail, BrowseFailure>
   readonly queues?: Effect.Effect<ReadonlyArray<QueueRow>, BrowseFailure>
+  readonly backlog?: (queue: string, state: Backlog["state"]) => Effect.Effect<Backlog, BrowseFailure>
   readonly changeQueue?: (change: QueueChange) => Effect.Effect<QueueChanged, BrowseFailure>
 }
 
@@ -115,6 +117,18 @@ export const collectionRoutes = (collections: Effect.Effect<Collections, BrowseF
         }
         const page = yield* pageRequest(query)
         return yield* answer(({ messages }) => messages?.({ queue, state, ...page }))
+      })
+    },
+    /** Counts what a purge of `queue` would delete in one `state`: `waiting` or `delayed`. */
+    {
+      method: "GET",
+      path: "/dashboard/api/backlog",
+      handler: Effect.fnUntraced(function* ({ query }) {
+        const [queue, state] = [yield* required(query, "queue"), yield* required(query, "state")]
+        if (state !== "waiting" && state !== "delayed") {
+          return yield* refuse(400, `state must be waiting or delayed, found ${JSON.stringify(state)}`)
+        }
+        return yield* answer(({ backlog }) => backlog?.(queue, state))
       })
     },
     /** The whole message or dead letter with this `id` in `queue`. Its last known `position` avoids a search. */

@@ -16,6 +16,14 @@ const ChangeBody = Schema.Union([
     queue: Schema.String,
     id: Schema.NonEmptyString,
     position: Schema.optionalKey(Schema.String.check(Schema.isPattern(/^(?:[0-9a-f]{2})+$/i)))
+  }),
+  Schema.Struct({ action: Schema.Literal("runNow"), queue: Schema.String, id: Schema.NonEmptyString }),
+  Schema.Struct({
+    action: Schema.Literal("purge"),
+    queue: Schema.String,
+    state: Schema.Literals(["waiting", "delayed"]),
+    count: Schema.Int.check(Schema.isGreaterThanOrEqualTo(0)),
+    sentBeforeMs: Schema.optionalKey(Schema.Finite)
   })
 ])
 
@@ -34,6 +42,12 @@ export const makeQueueChanges = Effect.fnUntraced(function* (
       return yield* refuse(503, `${changesAtOnceMax} changes are running; try again`)
     if (isOfAll(change) && [...running].some((other) => other.queue === change.queue && isOfAll(other))) {
       return yield* refuse(409, `the dead letters of ${change.queue} are still being resent or discarded`)
+    }
+    if (
+      change.action === "purge" &&
+      [...running].some(({ action, queue }) => queue === change.queue && action === "purge")
+    ) {
+      return yield* refuse(409, `${change.queue} is still being purged`)
     }
     running.add(change)
     const fiber = yield* Effect.forkIn(run(change), scope)
@@ -61,7 +75,8 @@ export const makeQueueChanges = Effect.fnUntraced(function* (
   return [
     /**
      * Changes `queue`. The `action` is `pause`, `resume`, `resendAll` or `discardAll`, or `resend` or `discard` with the `id`
-     * of a dead letter. Status 202 means that the change goes on.
+     * of a dead letter, `runNow` with that of a delayed message, or `purge` with a `state` and the highest `count`.
+     * Status 202 means that the change goes on.
      */
     { method: "POST", path: "/dashboard/api/queues", handler }
   ]

@@ -60,6 +60,20 @@ export const MessageView = ({ name, query }: { readonly name: string; readonly q
                 </dd>
               </>
             )}
+            {message.started !== undefined && (
+              <>
+                <dt>Started</dt>
+                <dd>
+                  <Time iso={message.started} />
+                </dd>
+              </>
+            )}
+            {message.process !== undefined && (
+              <>
+                <dt>Process</dt>
+                <dd>{message.process}</dd>
+              </>
+            )}
             {message.priority !== undefined && (
               <>
                 <dt>Priority</dt>
@@ -78,6 +92,11 @@ export const MessageView = ({ name, query }: { readonly name: string; readonly q
             <dd>{versionText(message.version)}</dd>
           </dl>
           {message.state === "dead" && <Remedies queue={name} letter={message} />}
+          {message.state === "delayed" && (
+            <p className="changes">
+              <ChangeButton change={{ action: "runNow", queue: name, id: message.id }}>Run now</ChangeButton>
+            </p>
+          )}
           <Failure {...message} />
           <Value {...message} />
         </>

@@ -15,7 +15,9 @@ const queuesFirst = 3
 const longWaitMs = 60_000
 
 const longWaitOf = ({ oldestWaitingMs }: QueueRow): number => (oldestWaitingMs < longWaitMs ? 0 : oldestWaitingMs)
-const signsOf = (queue: QueueRow): number => [queue.dead.count, longWaitOf(queue), queue.paused].filter(Boolean).length
+const hasHung = ({ holders = [] }: Pick<QueueRow, "holders">): boolean => holders.some(({ isHung }) => isHung)
+const signsOf = (queue: QueueRow): number =>
+  [queue.dead.count, longWaitOf(queue), queue.paused, hasHung(queue)].filter(Boolean).length
 
 const byUrgency = (a: QueueRow, b: QueueRow): number =>
   signsOf(b) - signsOf(a) ||
@@ -25,7 +27,7 @@ const byUrgency = (a: QueueRow, b: QueueRow): number =>
 
 const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
   <ul>
-    {queues.map(({ dead, isOldestPartial, name, oldestWaitingMs, paused }) => (
+    {queues.map(({ dead, holders = [], isOldestPartial, name, oldestWaitingMs, paused }) => (
       <li key={name}>
         <a href={listLink(name)}>
           <bdi>{name}</bdi>
@@ -38,6 +40,7 @@ const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
           </a>
         )}
         <span>
+          {hasHung({ holders }) && <b className="bad">a handler hangs, </b>}
           {paused && <b className="late">paused, </b>}
           <span className={oldestWaitingMs < longWaitMs ? undefined : "late"}>
             {oldestWaitingMs === 0 ? "no message waits" : waitText({ isOldestPartial, oldestWaitingMs })}

@@ -1,14 +1,14 @@
 /** A queue: how many messages are in each state, a page of those in one state, and its schedules. */
 import type { MessageRow, MessageState, MessagesPage } from "@reefkv/server/internal/dashboard"
 import type { SubmitEvent } from "react"
-import { sentence } from "../parts/format.ts"
+import { age, sentence } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
 import { open } from "../state/route.ts"
 import { messageStates } from "./messageStates.ts"
 import { countText, Pages, Pending, Time, waitText } from "./parts.tsx"
 import { listLink, messageLink, queryWith } from "./place.ts"
-import { ChangeButton } from "./queueChanges.tsx"
+import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
 import { useAnswer } from "./useAnswer.ts"
 
 const Messages = (props: {
@@ -18,38 +18,46 @@ const Messages = (props: {
 }) => {
   const { messages, name, state } = props
   const hasErrors = messages.some(({ error }) => error !== undefined)
+  const timeColumns = state === "running" ? ["Process", "Started"] : [messageStates[state].time]
   return (
-    <Table columns={["Id", ...(hasErrors ? ["Last error"] : []), "Attempts", messageStates[state].time, "Value"]}>
-      {messages.map(({ attempts, due, error, failed, id, isDamaged, position, preview, rootCause, sent }) => (
-        <tr key={position}>
-          <th scope="row">
-            <code>
-              <a href={messageLink(name, id, position)}>{id}</a>
-            </code>
-            {isDamaged && <small className="bad">cannot be decoded</small>}
-          </th>
-          {hasErrors && (
+    <Table columns={["Id", ...(hasErrors ? ["Last error"] : []), "Attempts", ...timeColumns, "Value"]}>
+      {messages.map(
+        ({ attempts, due, error, failed, id, isDamaged, position, preview, process, rootCause, sent, started }) => (
+          <tr key={position}>
+            <th scope="row">
+              <code>
+                <a href={messageLink(name, id, position)}>{id}</a>
+              </code>
+              {isDamaged && <small className="bad">cannot be decoded</small>}
+            </th>
+            {hasErrors && (
+              <td>
+                <span className="error" title={error}>
+                  {error}
+                </span>
+                {rootCause !== undefined && (
+                  <small className="error" title={rootCause}>
+                    {rootCause}
+                  </small>
+                )}
+              </td>
+            )}
+            <td>{attempts}</td>
+            {state === "running" && (
+              <td>
+                <code>{process}</code>
+              </td>
+            )}
             <td>
-              <span className="error" title={error}>
-                {error}
-              </span>
-              {rootCause !== undefined && (
-                <small className="error" title={rootCause}>
-                  {rootCause}
-                </small>
-              )}
+              {(due ?? failed) === undefined && sent !== undefined && "sent "}
+              <Time iso={state === "running" ? started : (due ?? failed ?? sent)} />
             </td>
-          )}
-          <td>{attempts}</td>
-          <td>
-            {(due ?? failed) === undefined && sent !== undefined && "sent "}
-            <Time iso={due ?? failed ?? sent} />
-          </td>
-          <td>
-            <code title={preview}>{preview}</code>
-          </td>
-        </tr>
-      ))}
+            <td>
+              <code title={preview}>{preview}</code>
+            </td>
+          </tr>
+        )
+      )}
     </Table>
   )
 }
@@ -91,6 +99,33 @@ const Progress = ({ name, page }: { readonly name: string; readonly page: Messag
   )
 }
 
+const Holders = ({ holders = [] }: MessagesPage) =>
+  holders.length > 0 && (
+    <>
+      <h3>Handlers that hold up a group</h3>
+      <p className="hint">A handler keeps its slot until it returns or its process ends.</p>
+      <Table columns={["Id", "Group", "Process", "Running for"]}>
+        {holders.map(({ group, id, isHung, process, runningMs }) => (
+          <tr key={`${id} ${runningMs}`}>
+            <th scope="row">
+              <code>{id}</code>
+            </th>
+            <td>
+              <code>{group}</code>
+            </td>
+            <td>
+              <code>{process}</code>
+            </td>
+            <td>
+              {age(runningMs)}
+              {isHung && <b className="bad">, hung</b>}
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </>
+  )
+
 export const QueueView = ({ name, query }: { readonly name: string; readonly query: URLSearchParams }) => {
   const answer = useAnswer(api.messages, queryWith({ queue: name }, query))
   const page = answer.value
@@ -117,6 +152,7 @@ export const QueueView = ({ name, query }: { readonly name: string; readonly que
         ))}
       </ul>
       {page?.paused !== undefined && <Progress name={name} page={page} />}
+      {page && <Holders {...page} />}
       {page && <Schedules {...page} />}
       {state && <h3>{messageStates[state].title}</h3>}
       {state && <p className="hint">{messageStates[state].meaning}</p>}
@@ -125,6 +161,9 @@ export const QueueView = ({ name, query }: { readonly name: string; readonly que
           <ChangeButton change={{ action: "resendAll", queue: name }}>Resend all</ChangeButton>
           <ChangeButton change={{ action: "discardAll", queue: name }}>Discard all</ChangeButton>
         </p>
+      )}
+      {(state === "waiting" || state === "delayed") && page !== undefined && page.counts[state].count > 0 && (
+        <PurgeButton queue={name} state={state} />
       )}
       <form onSubmit={find}>
         <input name="id" aria-label="Id of a message" placeholder="id of a message" required autoComplete="off" />

@@ -1,9 +1,10 @@
 /** The buttons that change a queue, and what a person is asked first. */
-import type { QueueChange } from "@reefkv/server/internal/dashboard"
+import type { Backlog, QueueChange } from "@reefkv/server/internal/dashboard"
 import { createContext, type ReactNode, use, useCallback, useState } from "react"
 import { Confirm, type Wording } from "../parts/Confirm.tsx"
+import { counted } from "../parts/format.ts"
 import { Note } from "../parts/Note.tsx"
-import { api } from "../state/api.ts"
+import { api, messageOf } from "../state/api.ts"
 import { open } from "../state/route.ts"
 import { listLink } from "./place.ts"
 
@@ -19,6 +20,19 @@ const wordingOf = (change: QueueChange): Wording => {
       }
     case "resume":
       return { title: `Resume ${queue}?`, consequence: "Consumers take its messages again.", confirm: "Resume" }
+    case "purge":
+      return {
+        title: `Purge ${counted(change.count, `${change.state} message`)} of ${queue}?`,
+        consequence:
+          "They are deleted, and never run. Running jobs and messages that are sent from now on stay. This cannot be undone.",
+        confirm: "Purge"
+      }
+    case "runNow":
+      return {
+        title: `Run ${change.id} now?`,
+        consequence: "Its delay ends, and it joins the waiting messages.",
+        confirm: "Run now"
+      }
     case "resend":
       return {
         title: `Resend ${change.id}?`,
@@ -57,6 +71,35 @@ export const ChangeButton = ({ change, children }: { readonly change: QueueChang
   )
 }
 
+/** It counts first, because the page's own count has a bound and can be old. */
+export const PurgeButton = ({ queue, state }: Pick<Backlog, "queue" | "state">) => {
+  const ask = use(AskChange)
+  const [isCounting, setCounting] = useState(false)
+  const [error, setError] = useState("")
+  const count = async (): Promise<void> => {
+    setCounting(true)
+    setError("")
+    try {
+      ask({ action: "purge", ...(await api.backlog(String(new URLSearchParams({ queue, state })))) })
+    } catch (failure) {
+      setError(messageOf(failure))
+    }
+    setCounting(false)
+  }
+  return (
+    <p className="changes">
+      <button type="button" disabled={isCounting} onClick={count}>
+        {isCounting ? "Counting…" : `Purge the ${state} messages`}
+      </button>
+      {error !== "" && (
+        <span className="bad" role="alert">
+          {error}
+        </span>
+      )}
+    </p>
+  )
+}
+
 /** Surrounds the views with such buttons. The dialog and the note are outside of them, because a change can end its view. */
 export const QueueChanges = (props: { readonly onChanged: () => void; readonly children: ReactNode }) => {
   const [asked, ask] = useState<QueueChange>()
@@ -64,7 +107,8 @@ export const QueueChanges = (props: { readonly onChanged: () => void; readonly c
   const forget = useCallback(() => setDone(""), [])
   const onDone = (text: string): void => {
     setDone(text)
-    if (asked !== undefined && "id" in asked) open(listLink(asked.queue, { state: "dead" }))
+    if (asked !== undefined && "id" in asked)
+      open(listLink(asked.queue, { state: asked.action === "runNow" ? "delayed" : "dead" }))
     props.onChanged()
   }
   return (

@@ -1,6 +1,7 @@
 /** Requests to the server that sent the page. A refusal becomes an Error with the server's sentence. */
 import type {
   Action,
+  Backlog,
   CollectionRow,
   Heat,
   KeyReply,
@@ -51,6 +52,7 @@ export const api = {
   messages: (query: string) => request<MessagesPage>(`messages?${query}`),
   message: (query: string) => request<MessageDetail>(`message?${query}`),
   queues: () => request<ReadonlyArray<QueueRow>>("queues"),
+  backlog: (query: string) => request<Backlog>(`backlog?${query}`),
   changeQueue: (body: QueueChange) => request<QueueChanged>("queues", body),
   act: (body: Action) => request<{ readonly text: string }>("actions", body)
 }

@@ -6,7 +6,7 @@ import { idOfKeyspace, keyspaceStateName, type RegionStatus, type SchedulerServi
 import { keyInRange, type keyspacepb, metapb } from "@reefkv/wire"
 import { Effect, Result, Schema } from "effect"
 import { CLUSTER_VERSION } from "../../contract/clusterVersion.ts"
-import { PROMETHEUS_TYPE, prometheusText } from "../../monitoring/prometheus.ts"
+import { type Family, PROMETHEUS_TYPE, prometheusText } from "../../monitoring/prometheus.ts"
 import { readiness } from "../../monitoring/readiness.ts"
 import { json, text } from "../../port/HttpServer.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
@@ -27,6 +27,7 @@ export interface PdRoutesOptions {
   readonly portCounters: () => PortCounters | undefined
   readonly counts: PdCounts
   readonly startSeconds: number
+  readonly queueMetrics: Effect.Effect<ReadonlyArray<Family>>
   readonly tls?: Tls | undefined
 }
 
@@ -428,7 +429,8 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       Effect.gen(function* () {
         const now = { ...(yield* clusterFacts(scheduler)), operators: yield* scheduler.operators }
         const { counts, startSeconds, tls } = options
-        const body = prometheusText(pdMetrics({ ...now, counts, startSeconds, tls, port: options.portCounters() }))
+        const own = pdMetrics({ ...now, counts, startSeconds, tls, port: options.portCounters() })
+        const body = prometheusText([...own, ...(yield* options.queueMetrics)])
         return { status: 200, contentType: PROMETHEUS_TYPE, body }
       })
     )

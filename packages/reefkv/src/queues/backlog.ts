@@ -1,0 +1,190 @@
+/** Lists the messages that have not ended, deletes a backlog, and ends the delay of a message. */
+import { checkOptions } from "@reefkv/client/internal"
+import {
+  attemptsOf,
+  dueMsOf,
+  encodeValue,
+  type MessageState,
+  messageId,
+  msOf,
+  type QueueKey,
+  queueKeys,
+  serialOf,
+  shown,
+  stateOf
+} from "@reefkv/format/internal"
+import { afterPart, errorIn } from "../common/errors.ts"
+import { leadOf } from "../common/leadOf.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { after } from "./deadLetters.ts"
+import type { QueueHost } from "./QueueHost.ts"
+import { QueueRows, type Stored, without } from "./QueueRows.ts"
+import { checkName, listedValue, type Messages, type Queue } from "./queue.ts"
+import { findById, type InOrder, isDate } from "./send.ts"
+
+/** A message that waits, is delayed or runs. */
+export interface QueuedMessage<Value> {
+  readonly id: string
+  /** The value of the message. If a migration fails, this is the value as it was sent. */
+  readonly value: Value
+  readonly priority: number
+  readonly group?: string
+  /** The number of attempts that have ended. */
+  readonly attempts: number
+  /** Why the last attempt has failed. */
+  readonly error?: string
+  /** When the message is or was due. For a running job, the end of its lease. */
+  readonly dueAt: Date
+  /** When a consumer took the running job. */
+  readonly startedAt?: Date
+  /** The process of the running job, as `host:pid`. Absent for a consumer of release 0.5 or older. */
+  readonly process?: string
+}
+
+export interface PurgeOptions {
+  /** Which messages are deleted. The default is `"waiting"`. A message that waits for its retry is `"delayed"`. */
+  readonly state?: "waiting" | "delayed"
+  /** Deletes at most this many messages. */
+  readonly limit?: number
+  /** Deletes only the messages that were sent before this time. */
+  readonly sentBefore?: Date
+}
+
+/** Shows and changes the messages that have not ended. Each list is that of one moment. */
+export interface Backlog<Value> {
+  /** Lists the messages that are due: those with a priority or a group first, then the others from the oldest on. */
+  waiting(): AsyncIterable<QueuedMessage<Value>>
+  /** Lists the messages that are due later, from the next one on. */
+  delayed(): AsyncIterable<QueuedMessage<Value>>
+  /** Lists the running jobs, with their processes and start times. It reads the delayed messages too. */
+  running(): AsyncIterable<QueuedMessage<Value>>
+  /**
+   * Deletes the waiting messages, frees their ids, and returns their number. Running jobs, dead letters, schedules and
+   * messages that are sent meanwhile stay. It works in several transactions, so after an error a part may be done.
+   */
+  purge(options?: PurgeOptions): Promise<number>
+  /** Makes a delayed message due now, also one that waits for its retry. Returns false if no delayed message has this id. */
+  runNow(id: string): Promise<boolean>
+}
+
+/** The most messages that one transaction deletes. */
+const messagesAtOnce = 256
+
+/** Running and delayed messages share their range. */
+const rangeOf = (state: MessageState, nowMs: number): { from: QueueKey; to: QueueKey } => {
+  const keyAt = (ms: number): QueueKey => queueKeys.waiting(ms, [0n, 0])
+  return state === "waiting"
+    ? { from: keyAt(0), to: keyAt(nowMs + 1) }
+    : { from: keyAt(nowMs), to: keyAt(Number.POSITIVE_INFINITY) }
+}
+
+export const makeBacklog = <Input, Output>(
+  host: QueueHost,
+  queue: Queue<Input, Output>,
+  inOrder: InOrder
+): Backlog<Output> => ({
+  waiting: () => list(host, queue, "waiting"),
+  delayed: () => list(host, queue, "delayed"),
+  running: () => list(host, queue, "running"),
+  purge: async (options = {}) => {
+    checkPurge(queue.name, options)
+    return inOrder(undefined, () => purge(host, queue.messages, options))
+  },
+  runNow: async (id) => {
+    checkName(queue.name, "the id", id)
+    return inOrder(id, () => host.write((tx) => runNow(new QueueRows(tx, queue.messages), id)))
+  }
+})
+
+async function* list<Input, Output>(
+  host: QueueHost,
+  queue: Queue<Input, Output>,
+  state: MessageState
+): AsyncGenerator<QueuedMessage<Output>> {
+  const snapshot = host.snapshot()
+  const nowMs = msOf(await snapshot.timestamp())
+  const leadMs = await leadOf(host.store)
+  for await (const [key, message] of snapshot.in(queue.messages).list(rangeOf(state, nowMs))) {
+    if (stateOf(key, message, nowMs) !== state) continue
+    const { error, group, priority = 0 } = message
+    const lease = state === "running" && message.lease?.endMs === key[1] ? message.lease : undefined
+    yield {
+      id: messageId(key, message),
+      value: await listedValue(queue, message),
+      priority,
+      ...(group !== undefined && { group }),
+      attempts: attemptsOf(message),
+      ...(error !== undefined && { error }),
+      dueAt: new Date(dueMsOf(key, message) - leadMs),
+      ...(lease !== undefined && { startedAt: new Date(msOf(lease.taken) - leadMs) }),
+      ...(lease?.process !== undefined && { process: lease.process })
+    }
+  }
+}
+
+const checkPurge = (name: string, options: PurgeOptions): void => {
+  checkOptions(name, options, ["limit", "sentBefore", "state"])
+  const { limit = 0, sentBefore, state = "waiting" } = options
+  if (state !== "waiting" && state !== "delayed") {
+    throw errorIn(name, `state must be "waiting" or "delayed", this is ${shown(state)}`)
+  }
+  if (!Number.isSafeInteger(limit) || limit < 0) {
+    throw errorIn(name, `limit must be a whole number from 0 on, this is ${shown(limit)}`)
+  }
+  if (sentBefore !== undefined && (!isDate(sentBefore) || Number.isNaN(Number(sentBefore)))) {
+    throw errorIn(name, `sentBefore must be a valid Date, this is ${shown(sentBefore)}`)
+  }
+}
+
+/** It searches outside of its transactions, so that senders and the renewals of leases do not conflict with them. */
+const purge = async (
+  { snapshot, store, write }: QueueHost,
+  messages: Messages,
+  { limit = Number.POSITIVE_INFINITY, sentBefore, state = "waiting" }: PurgeOptions
+): Promise<number> => {
+  const began = await write((tx) => tx.timestamp())
+  const beforeMs = Number(sentBefore ?? Number.POSITIVE_INFINITY) + (await leadOf(store))
+  const isMeant = ([key, message]: Stored): boolean =>
+    key[2] <= began && msOf(key[2]) < beforeMs && stateOf(key, message, msOf(began)) === state
+  // A consumer deletes the key of the message that it takes, so only its transaction or this one commits.
+  const remove = (keys: ReadonlyArray<QueueKey>): Promise<number> =>
+    write(async (tx) => {
+      const rows = new QueueRows(tx, messages)
+      const values = await rows.messages.getMany(keys)
+      const left = keys.flatMap((key, at): Array<Stored> => (values[at] ? [[key, values[at]]] : [])).filter(isMeant)
+      await rows.messages.deleteMany(left.map(([key]) => key))
+      await rows.forget(left, "dropped")
+      return left.length
+    })
+  const range = rangeOf(state, msOf(began))
+  const size = new PageSize(messagesAtOnce)
+  let count = 0
+  try {
+    while (count < limit) {
+      const found = await snapshot()
+        .in(messages)
+        .list({ ...range, limit: size.rows })
+        .toArray()
+      const page = size.cut(found, ([, message]) => encodeValue(message).length)
+      const meant = page.filter(isMeant).slice(0, limit - count)
+      const last = meant.at(-1) ?? page.at(-1)
+      if (last === undefined) break
+      if (meant.length > 0) count += await remove(meant.map(([key]) => key))
+      range.from = after(last[0])
+    }
+    return count
+  } catch (error) {
+    throw count === 0 ? error : afterPart(error, `${count} messages were purged before that`)
+  }
+}
+
+const runNow = async (rows: QueueRows, id: string): Promise<boolean> => {
+  const nowMs = await rows.nowMs()
+  const found = (await findById(rows, id)).find((stored) => stateOf(...stored, nowMs) === "delayed")
+  if (found === undefined) return false
+  const [key, message] = found
+  await rows.messages.delete(...key)
+  await rows.unlink([found])
+  await rows.put([[queueKeys.waiting(nowMs, serialOf(key)), { ...without(message, "lease"), hasPlace: true }]])
+  return true
+}

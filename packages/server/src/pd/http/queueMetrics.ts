@@ -1,0 +1,87 @@
+/** The metrics of queues. Only a scrape reads them, and it writes nothing, so a cluster has no background work for them. */
+import { Clock, Effect, Exit, Fiber, type Scope } from "effect"
+import type { QueueRow } from "../../contract/collections.ts"
+import { byLabel, type Family, gauge } from "../../monitoring/prometheus.ts"
+
+/** The other queues share the empty name, so the alerts cover them too. */
+const namedQueuesMax = 100
+/** Scrapes share a read for this long after its end. */
+const keptMs = 10_000
+/** The other metrics matter most when the stores do not answer, so a scrape waits no longer for the queues. */
+const waitMsMax = 1_000
+const readMsMax = 60_000
+
+const hungIn = ({ holders = [] }: QueueRow): number => holders.filter(({ isHung }) => isHung).length
+
+/** Whole minutes, so that ordinary waits do not change which queues have a series. */
+const minutesOf = ({ oldestWaitingMs }: QueueRow): number => Math.floor(oldestWaitingMs / 60_000)
+
+const familiesOf = (queues: ReadonlyArray<QueueRow>, isRead: boolean): ReadonlyArray<Family> => {
+  const ranked = queues.toSorted(
+    (a, b) => hungIn(b) - hungIn(a) || minutesOf(b) - minutesOf(a) || b.dead.count - a.dead.count
+  )
+  const values = (of: (queue: QueueRow) => number): ReadonlyArray<readonly [string, number]> => [
+    ...ranked.slice(0, namedQueuesMax).map((queue) => [queue.name, of(queue)] as const),
+    ["", Math.max(0, ...ranked.slice(namedQueuesMax).map(of))]
+  ]
+  return [
+    gauge(
+      "reefkv_queue_oldest_waiting_seconds",
+      "How long the oldest waiting message has been due. The 100 most urgent queues are named, and the empty name has the highest value of the others.",
+      byLabel(
+        "queue",
+        values(({ oldestWaitingMs }) => oldestWaitingMs / 1_000)
+      )
+    ),
+    gauge(
+      "reefkv_queue_dead_letters",
+      "Dead letters. The count ends at 10,000 divided by the number of queues, but not below 100.",
+      byLabel(
+        "queue",
+        values(({ dead }) => dead.count)
+      )
+    ),
+    gauge(
+      "reefkv_queue_hung_handlers",
+      "Handlers that hold a slot of their group after a timeout or a stop, counted up to 10.",
+      byLabel("queue", values(hungIn))
+    ),
+    gauge(
+      "reefkv_queue_paused",
+      "1 while the queue is paused.",
+      byLabel(
+        "queue",
+        values(({ paused }) => Number(paused))
+      )
+    ),
+    gauge(
+      "reefkv_queues_readable",
+      "1 if the last read of the queues has succeeded. Otherwise their metrics keep the values of an earlier read.",
+      Number(isRead)
+    )
+  ]
+}
+
+export const makeQueueMetrics = Effect.fnUntraced(function* (
+  read: Effect.Effect<ReadonlyArray<QueueRow>, unknown>
+): Effect.fn.Return<Effect.Effect<ReadonlyArray<Family>>, never, Scope.Scope> {
+  const scope = yield* Effect.scope
+  const clock = yield* Clock.Clock
+  const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  let queues: ReadonlyArray<QueueRow> = []
+  let isRead = false
+  let nextMs = Number.NEGATIVE_INFINITY
+  const refresh = Effect.map(Effect.exit(Effect.timeout(read, readMsMax)), (exit) => {
+    isRead = Exit.isSuccess(exit)
+    if (Exit.isSuccess(exit)) queues = exit.value
+    nextMs = nowMs() + keptMs
+  })
+  return Effect.gen(function* () {
+    if (nowMs() >= nextMs) {
+      nextMs = Number.POSITIVE_INFINITY
+      const reading = yield* Effect.forkIn(Effect.interruptible(refresh), scope)
+      yield* Effect.interruptible(Effect.timeoutOption(Fiber.await(reading), waitMsMax))
+    }
+    return familiesOf(queues, isRead)
+  }).pipe(Effect.uninterruptible)
+})
