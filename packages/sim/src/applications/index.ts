@@ -5,6 +5,7 @@ import { migrations } from "./collections/migrations.ts"
 import { rows } from "./collections/rows.ts"
 import { counters } from "./counters.ts"
 import { hotRows } from "./hotRows.ts"
+import { jobGroups } from "./jobGroups.ts"
 import { live } from "./live.ts"
 import { locks } from "./locks.ts"
 import { queues } from "./queues/index.ts"
@@ -18,6 +19,7 @@ export const applications: ReadonlyArray<Application> = [
   live,
   queues,
   tenants,
+  jobGroups,
   schedules,
   locks,
   counters,

@@ -50,6 +50,33 @@ export const inJobs: MutantsByName = {
     from: "this.isDone = true",
     also: [{ in: "Attempt.call", from: "this.hasCalledPostpone = true" }]
   },
+  "slot-freed-with-message": {
+    what: "job.done frees the slot of a handler that goes on",
+    workload: "job-groups",
+    in: "JobLease.finishOwn",
+    from: "withoutSlot(this.message)",
+    to: "this.message"
+  },
+  "slot-freed-at-timeout": {
+    what: "a timeout or a stop frees the slot of a handler that goes on",
+    workload: "job-groups",
+    in: "JobLease.keepSlotUntil",
+    from: "if (returned.aborted) return",
+    to: "return"
+  },
+  "lowered-limit-ignored": {
+    what: "a consumer does not count the slots that were taken under a higher limit",
+    workload: "job-groups",
+    in: "Taker.freeSlots",
+    from: "used.add(number)",
+    to: "if (number < limit) used.add(number)"
+  },
+  "rolled-back-postpone-deletes": {
+    what: "the return of a handler deletes the message whose postpone was rolled back",
+    workload: "job-groups",
+    in: "Attempt.call",
+    from: "this.hasCalledPostpone = true"
+  },
   "own-id-dropped": {
     what: "the message that a job sends with its own id is dropped as a duplicate",
     workload: "tenants",

@@ -143,8 +143,8 @@ class History {
   }
 }
 
-export const groups: Application = {
-  name: "groups",
+export const jobGroups: Application = {
+  name: "job-groups",
   what: "groups with concurrent senders, slow handlers and a limit that is lowered: the order of commits and the limit hold",
   plan: (run: ApplicationRun) => {
     const hasFaults = run.seed % 3 !== 1
