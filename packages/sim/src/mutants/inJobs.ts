@@ -50,6 +50,12 @@ export const inJobs: MutantsByName = {
     from: "this.isDone = true",
     also: [{ in: "Attempt.call", from: "this.hasCalledPostpone = true" }]
   },
+  "group-in-order-of-starts": {
+    what: "transactions that send to one group may overlap, so a later commit can come first",
+    workload: "job-groups",
+    in: "GroupRows.writeTails",
+    from: "await Promise.all([this.table.put(tail, []), this.table.delete(...tail)])"
+  },
   "slot-freed-with-message": {
     what: "job.done frees the slot of a handler that goes on",
     workload: "job-groups",
