@@ -47,6 +47,8 @@ export class Heads {
   promotionsFromMs = lanesEnd
   /** A message may be unknown until the next full scan. */
   isInDoubt = false
+  /** When the last full scan began. */
+  fullScanMs = 0
   /** In ascending order. */
   private readonly lanes = [plainLane]
   /** Also of lanes that are empty now. */
@@ -54,7 +56,6 @@ export class Heads {
   private last = 0n
   private placesFrom = 0n
   private jobs = 0
-  private fullScanMs = 0
   private scanFrom = lanesEnd
   /** Where the full scan before this one had to stop. */
   private resumeAt = lanesEnd

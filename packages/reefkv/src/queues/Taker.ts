@@ -52,7 +52,7 @@ const promotionsMax = 512
 const momentMs = 2 ** -8
 /** Finished jobs leave tombstones in the future, so a consumer looks only so many times as far ahead as it has been idle. */
 const horizonFactor = 8
-/** How far a take looks back for a commit whose key the watch does not know yet. */
+/** How far a take looks back for a commit whose key the watch does not know yet, but not into what a full scan has just read. */
 const behindMs = 64
 
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
@@ -138,7 +138,7 @@ export class Taker {
     const { afterCommit, batch } = await store.transaction(async (txn) => {
       const run = await this.begin(txn)
       if (!last.isCut) heads.lookBack(run.timestamp, news.isWatched, !last.isFull)
-      if (news.isBehind) heads.lookFrom(run.nowMs - behindMs)
+      if (news.isBehind) heads.lookFrom(Math.max(run.nowMs - behindMs, heads.fullScanMs + 1))
       return { batch: await this.finishAndTake(run, free, finished, runs++ > 0), afterCommit: run.afterCommit }
     })
     for (const remember of afterCommit) remember()
