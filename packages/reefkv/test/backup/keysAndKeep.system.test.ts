@@ -14,7 +14,8 @@ import { order } from "./shop.ts"
 
 const timeoutMs = 180_000
 const [oldKey, key] = ["ab".repeat(32), "cd".repeat(32)]
-const basesDaysAgo = [20, 10, 5, 2]
+/** The last one is so recent that a new base does not count as a further day. */
+const basesDaysAgo = [20, 17, 15, 13, 11, 9, 7, 5, 3, 0.25]
 
 /** Fills an archive with a base for each of `basesDaysAgo`, encrypted with the old key. */
 const writeHistory = async (to) => {
@@ -39,7 +40,7 @@ const writeHistory = async (to) => {
   for (const [name, bytes] of memory.objects) await Effect.runPromise(archive.create(name, bytes))
 }
 
-/** With a `keep` of a week, the base of ten days ago is the oldest one that is needed. */
+/** The writer has hardly run. So with a `keep` of a week, a base is old only if the bases of eight days follow it. */
 const expectWeekKept = async (to) => {
   const archive = await Effect.runPromise(openLocation(to, { key, oldKeys: [oldKey] }))
   const days = await awaitCondition("the oldest base is deleted", async () => {
@@ -47,7 +48,7 @@ const expectWeekKept = async (to) => {
     const found = bases.map(({ timestamp }) => Math.round((Date.now() - Number(timestamp >> 18n)) / dayMs))
     return found[0] === basesDaysAgo[0] ? undefined : found.filter((ago) => ago > 0)
   })
-  expect(days).toEqual([10, 5, 2])
+  expect(days).toEqual([17, 15, 13, 11, 9, 7, 5, 3])
 }
 
 test(
