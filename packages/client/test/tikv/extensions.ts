@@ -4,6 +4,7 @@
 export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
   "cdcpb.ChangeDataRequest": ["wants_range_deletions"],
   "cdcpb.Error": ["range_deleted", "commits_dropped"],
+  "kvrpcpb.PrewriteRequest": ["reads"],
   "kvrpcpb.ScanRequest": ["count_limit", "shows_readable"],
   "kvrpcpb.ScanResponse": ["counted", "shows_readable"],
   "metapb.Store": ["run", "node_address", "tenure", "can_hand_over", "api_version"],
