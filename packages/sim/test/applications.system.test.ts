@@ -10,7 +10,7 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["live", [1, 2, 3], ["results", "changes", "currentLoops"]],
   ["migrations", [1, 2, 3], ["upgrade", "downgrade", "lockedOut", "rowsChecked"]],
   ["queues", [2, 3, 4], ["furtherRuns", "cancelled", "keptIds", "postponed", "jobTransactions", "messagesChecked"]],
-  ["tenants", [1, 2], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
+  ["tenants", [3, 4], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
   ["job-groups", [1], ["ordersChecked", "atHighLimit", "atLowLimit", "rollsBack"]],
   ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
   ["locks", [3, 4], ["leases", "leasesLost", "leasesRenewed"]],

@@ -18,6 +18,7 @@ const pollSteps = 6
 const groupConcurrency = 2
 const leaseMs = 6_000
 const drainMsMax = 90_000
+const sweepMs = 61_000
 
 interface Sent {
   readonly number: number
@@ -194,6 +195,10 @@ export const tenants: Application = {
             await db.in(jobs).resendAll()
             await sleep(300)
           }
+        }
+        // The front of a group can outlast its messages, and then the consumer's sweep must delete it.
+        for (const jobs of [shared, ranked]) {
+          if ((await db.in(jobs.messages).count({ prefix: ["id:"] })) > 0) await sleep(sweepMs)
         }
         for (const consumer of consumers) await consumer.stop()
         messages.check()
