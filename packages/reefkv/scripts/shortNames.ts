@@ -42,6 +42,12 @@ const namesToShorten = (statement: AnyNode, isOurs: (node: AnyNode) => boolean):
   })
 }
 
+const capitals = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+/** No reserved word begins with a capital. */
+const nameAt = (rank: number): string =>
+  capitals.charAt(rank % capitals.length) + Math.floor(rank / capitals.length).toString(36)
+
 /** Each variable with a name changes, also an inner one that hides the outer one. So no use can get another meaning. */
 export const shortNames = (code: string, sourceMap: string): ReadonlyArray<Edit> => {
   const { mappings, sources }: { mappings: string; sources: ReadonlyArray<string> } = JSON.parse(sourceMap)
@@ -57,7 +63,7 @@ export const shortNames = (code: string, sourceMap: string): ReadonlyArray<Edit>
   const chosen = new Set(program.body.flatMap((statement) => namesToShorten(statement, isOurs)))
   let count = 0
   const unusedName = (): string => {
-    const name = `$${(count++).toString(36)}`
+    const name = nameAt(count++)
     return byName.has(name) ? unusedName() : name
   }
   return [...byName]
