@@ -10,6 +10,9 @@ const only = (name, from, allowed) => ({
   }
 })
 
+/** The room `open` includes `open.ts` beside its folder. */
+const pathOf = (house, room) => `^${house}/${room}${room === "open" ? "[/.]" : "/"}`
+
 /** Rules for the folders of `house`, lowest row first: each imports only itself and rooms of the rows before. */
 const rooms = (name, house, rows) =>
   rows.flatMap((row, level) =>
@@ -17,8 +20,8 @@ const rooms = (name, house, rows) =>
       name: `${name}-${room}-imports`,
       comment: `${room} may import only the rooms before it: docs/architecture.md`,
       severity: "error",
-      from: { path: `^${house}/${room}/` },
-      to: { path: `^${house}/`, pathNot: [room, ...rows.slice(0, level).flat()].map((one) => `^${house}/${one}/`) }
+      from: { path: pathOf(house, room) },
+      to: { path: `^${house}/`, pathNot: [room, ...rows.slice(0, level).flat()].map((one) => pathOf(house, one)) }
     }))
   )
 

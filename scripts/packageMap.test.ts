@@ -22,7 +22,7 @@ test.each([
   const entries = readdirSync(join(root, house), { withFileTypes: true })
   const rooms = entries.filter((entry) => entry.isDirectory() || house !== source).map(({ name }) => name)
   expect(rows.flat().sort()).toEqual(rooms.sort())
-  const pathOf = (room: string): string => `^${house}/${room}/`
+  const pathOf = (room: string): string => `^${house}/${room}${room === "open" ? "[/.]" : "/"}`
   for (const [level, row] of rows.entries()) {
     for (const room of row) {
       const rule = rules.find(({ from }) => from.path === pathOf(room))

@@ -6,7 +6,7 @@ import { type Duration, millisOf } from "./common/duration.ts"
 import { KvError } from "./common/errors.ts"
 import type { Database } from "./database/Database.ts"
 import { embeddedOf } from "./database/embeddedOf.ts"
-import { inMemory, type OpenOptions, open } from "./open/open.ts"
+import { inMemory, type OpenOptions, open } from "./open.ts"
 
 export type {
   FaultOptions,

@@ -13,7 +13,7 @@ import { compoundWriteOf } from "./database/compoundWrite.ts"
 import type { Database, DatabaseTransaction } from "./database/Database.ts"
 import { deletePrefix } from "./keyValueAdapters/stringKeys.ts"
 import { mountAdvice, UnnamedMount } from "./keyValueAdapters/unnamedMounts.ts"
-import { type ConnectOptions, connect, open } from "./open/open.ts"
+import { type ConnectOptions, connect, open } from "./open.ts"
 
 export interface DriverOptions {
   /**

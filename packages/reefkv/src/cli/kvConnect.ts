@@ -4,7 +4,7 @@ import { expandHome, StartError } from "@reefkv/process"
 import { Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { serveKvConnect } from "../kvConnect/serve.ts"
-import { connect, open } from "../open/open.ts"
+import { connect, open } from "../open.ts"
 
 const flags = {
   pd: Flag.String("pd").pipe(

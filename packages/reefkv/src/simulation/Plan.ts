@@ -5,7 +5,7 @@ import type { Cluster } from "@reefkv/sim-world/internal"
 import { millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import type { CommonOptions } from "../open/CommonOptions.ts"
-import { clusterLeaseMs } from "../open/open.ts"
+import { clusterLeaseMs } from "../open.ts"
 import type { FaultOptions, ProcessFunction, SimulateOptions } from "./SimulateOptions.ts"
 
 export type FaultKind = keyof FaultOptions

@@ -15,19 +15,19 @@ import {
   warnOfArgument
 } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
-import type { BackupOptions } from "../backup/BackupOptions.ts"
-import { clusterReader, withoutBackup } from "../backup/statusReaders.ts"
-import type { ClusterOptions } from "../cluster/ClusterOptions.ts"
-import { makeRealClock } from "../common/Clock.ts"
-import { errorIn } from "../common/errors.ts"
-import { makeWarn } from "../common/events.ts"
-import { refuseOldNode } from "../common/oldNode.ts"
-import { type Database, makeDatabase } from "../database/Database.ts"
-import { embeddedOf } from "../database/embeddedOf.ts"
-import { checkSlowMs } from "../database/ObservedCalls.ts"
-import type { CommonOptions } from "./CommonOptions.ts"
-import { checkHalfRestored } from "./checkHalfRestored.ts"
-import { simulatedOpenOf } from "./simulatedOpen.ts"
+import type { BackupOptions } from "./backup/BackupOptions.ts"
+import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
+import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
+import { makeRealClock } from "./common/Clock.ts"
+import { errorIn } from "./common/errors.ts"
+import { makeWarn } from "./common/events.ts"
+import { refuseOldNode } from "./common/oldNode.ts"
+import { type Database, makeDatabase } from "./database/Database.ts"
+import { embeddedOf } from "./database/embeddedOf.ts"
+import { checkSlowMs } from "./database/ObservedCalls.ts"
+import type { CommonOptions } from "./open/CommonOptions.ts"
+import { checkHalfRestored } from "./open/checkHalfRestored.ts"
+import { simulatedOpenOf } from "./open/simulatedOpen.ts"
 
 export interface OpenOptions extends CommonOptions {
   /**
@@ -119,7 +119,7 @@ export const embeddedLeaseMs = 200
 export const inMemory = ":memory:"
 
 const backupsOfCluster = (client: NetworkClientOptions, pd?: PdClient) => ({
-  backups: async (closing: AbortSignal) => (await import("../backup/backups.ts")).clusterBackups(client, closing),
+  backups: async (closing: AbortSignal) => (await import("./backup/backups.ts")).clusterBackups(client, closing),
   backupStatus: clusterReader(client, pd),
   flushBackup: async () => runCall((await import("@reefkv/process/internal/backup")).flushClusterBackup(client))
 })
@@ -175,7 +175,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
     refuseOldNode("open")
-    const { openNode } = await import("../cluster/openNode.ts")
+    const { openNode } = await import("./cluster/openNode.ts")
     const plan = await runCall(planOfOption(options.memory, true))
     const { client, store } = await openNode({ ...options, plan, backup, cluster, engine, onEvent })
     return makeDatabase(store, {
@@ -214,7 +214,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const { store, ...ofBackup } =
     backup === undefined
       ? await withoutBackup(await openAlone(), path, onEvent)
-      : await (await import("../backup/openWithBackup.ts")).openWithBackup(
+      : await (await import("./backup/openWithBackup.ts")).openWithBackup(
           backup,
           path,
           openAlone,
@@ -223,7 +223,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
           engine
         )
   const { newestNow } = store.txnClient
-  const backups = async (closing: AbortSignal) => (await import("../backup/backups.ts")).embeddedBackups(store, closing)
+  const backups = async (closing: AbortSignal) => (await import("./backup/backups.ts")).embeddedBackups(store, closing)
   if (hasFiles) await checkHalfRestored(store, onEvent)
   const clock = makeRealClock()
   embeddedOf.set(store, {
@@ -287,7 +287,7 @@ export const connect = async (
     { ...storeOptions, onCertificateWarning, onWatchWarning },
     (work, error) => onEvent({ type: "failed", work, error })
   )
-  await (await import("./refuseWhileFollowing.ts")).refuseWhileFollowing(store, onEvent, options.connectTimeoutMs)
+  await (await import("./open/refuseWhileFollowing.ts")).refuseWhileFollowing(store, onEvent, options.connectTimeoutMs)
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,
     timeoutMs: options.timeoutMs,
