@@ -11,6 +11,7 @@ import manifest from "../package.json" with { type: "json" }
 import { bundle } from "./bundle.ts"
 import { writeCommonJs } from "./commonJs.ts"
 import { writeManual } from "./manual.ts"
+import { shortenLinks } from "./shortLinks.ts"
 
 const home = resolve(import.meta.dir, "..")
 const workspace = resolve(home, "../..")
@@ -71,7 +72,7 @@ const buildDeclarations = (): void => {
       return `${before}${relativePath.startsWith(".") ? relativePath : `./${relativePath}`}"`
     })
     mkdirSync(dirname(to), { recursive: true })
-    writeFileSync(to, linked.replace(/\n\/\/# sourceMappingURL=.*/, ""))
+    writeFileSync(to, linked.replace(/\n\/\/# sourceMappingURL=.*/, "").replace(/(?<=^(?: {4})*) {4}/gm, "\t"))
   }
   for (const [, source] of entries) copy(posix.join("reefkv", source))
   rmSync(emitted, { recursive: true })
@@ -142,6 +143,7 @@ await writeCommonJs(
   target,
   entries.map(([, source]) => moduleOf(source))
 )
+shortenLinks(target)
 buildDeclarations()
 buildDashboard()
 writeManifest()
