@@ -1,6 +1,5 @@
 /** Runs a seed of `bun run sim` and shows it. The observer does not change the run, so the hash is that of the command line. */
-import { type RunResult, runSeed } from "@reefkv/sim"
-import { clusterWorkloads } from "@reefkv/sim/internal"
+import { clusterWorkloads, type RunResult, runSeed } from "@reefkv/sim/internal"
 import { Trace } from "@reefkv/sim/parts"
 import { Observer } from "./Observer.ts"
 import type { Frame, RanResult, RunName } from "./protocol.ts"

@@ -1,1 +1,2 @@
+export { type RunResult, runSeed } from "../runSeed.ts"
 export { clusterWorkloads } from "../workloads/clusterWorkloads.ts"
