@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { transform } from "esbuild"
-import { withShortLinks } from "./shortLinks.ts"
+import { namedExport, renamed, withShortLinks } from "./shortLinks.ts"
 
 /** What every runtime has, and jest with jsdom takes away. */
 const globals = `
@@ -14,6 +14,21 @@ exports.TextEncoder = globalThis.TextEncoder ?? util.TextEncoder
 exports.TextDecoder = globalThis.TextDecoder ?? util.TextDecoder
 `
 const banner = 'var {TextEncoder,TextDecoder}=require("./globals.cjs");'
+
+const defineExports = `
+module.exports = (target, getters) => {
+  Object.defineProperty(target, "__esModule", { value: true })
+  for (const name in getters) Object.defineProperty(target, name, { get: getters[name], enumerable: true })
+}
+`
+
+/** esbuild would put 400 bytes of helpers for exports into each chunk. */
+const withSharedHelper = (source: string): string =>
+  source.replace(
+    namedExport,
+    (_, list: string) =>
+      `require("./exports.cjs")(exports, {${renamed(list, (local, exported) => `${exported}: () => ${local}`)}});`
+  )
 
 const importOfChunk = /(from\s*|import\s*\(?\s*)"\.\/([\w-]+)\.js"/g
 
@@ -42,7 +57,7 @@ const indirectCall = /(?<=[=,(;{:?*&|!>[+])\(0,([\w$]+\.\$\w+)\)(?=\()/g
 export const writeCommonJs = async (directory: string, entries: ReadonlyArray<string>): Promise<void> => {
   for (const [name, source] of withShortLinks(readModules(directory, entries), entries)) {
     const linked = source.replace(importOfChunk, (_, before: string, chunk: string) => `${before}"./${chunk}.cjs"`)
-    const { code } = await transform(linked, {
+    const { code } = await transform(entries.includes(name) ? linked : withSharedHelper(linked), {
       format: "cjs",
       target: "node22",
       supported: { "dynamic-import": false },
@@ -56,4 +71,5 @@ export const writeCommonJs = async (directory: string, entries: ReadonlyArray<st
     writeFileSync(join(directory, `${name}.cjs`), code.replace(indirectCall, "$1"))
   }
   writeFileSync(join(directory, "globals.cjs"), globals)
+  writeFileSync(join(directory, "exports.cjs"), defineExports)
 }

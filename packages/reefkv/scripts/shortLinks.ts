@@ -5,10 +5,10 @@ import { basename, join } from "node:path"
 const dynamicImport = /import\s*\(\s*"\.\/([\w-]+)\.js"/g
 /** As bundle.ts writes them. */
 const namedImport = /^import \{([^}]*)\} from "\.\/([\w-]+)\.js";$/gm
-const namedExport = /^export \{([^}]*)\};$/gm
+export const namedExport = /^export \{([^}]*)\};$/gm
 
 /** Calls `rename` for each `left` or `left as right` of a list of imports or exports. */
-const renamed = (list: string, rename: (left: string, right: string) => string): string =>
+export const renamed = (list: string, rename: (left: string, right: string) => string): string =>
   list.trim().replace(/([\w$]+)(?:\s+as\s+([\w$]+))?/g, (_, left: string, right = left) => rename(left, right))
 
 /**
