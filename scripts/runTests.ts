@@ -11,9 +11,11 @@ const slowestShown = 40
 /** On Linux such a process gets a third of the time of a normal one. */
 const lowPriority = 5
 
+export const lowerPriority = (pid: number, to = lowPriority): void => setPriority(pid, Math.max(getPriority(), to))
+
 /**
  * All cores run tests, so the runtime's own threads only take time from them. Without its last tier of compilation and its
- * parallel collector, the simulator's tests need about a fifth less CPU. The tier `system` runs with the defaults.
+ * parallel collector, the simulator's tests need about a fifth less CPU. Clusters of processes run with the defaults.
  */
 export const withoutThreads = { BUN_JSC_useFTLJIT: "0", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" }
 
@@ -59,7 +61,7 @@ export const runTests = async (
       stderr: "inherit"
     }
   )
-  if (isLowPriority === true) setPriority(child.pid, Math.max(getPriority(), lowPriority))
+  if (isLowPriority === true) lowerPriority(child.pid)
   const code = await child.exited
   const xml = (await file.exists()) ? await file.text() : ""
   const slowest = slowestFiles(await readFile(timings, "utf8"), slowestShown)

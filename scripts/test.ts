@@ -9,18 +9,35 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
-import { canHaveOwnNetwork, exactly, finish, runTests, withoutThreads } from "./runTests.ts"
+import {
+  canHaveOwnNetwork,
+  exactly,
+  finish,
+  lowerPriority,
+  type RunOptions,
+  runTests,
+  withoutThreads
+} from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isBesideClients, isOffline, isPatient, isWaiting, root } from "./tiers.ts"
+import { filesOf, isOffline, isPatient, isWaiting, root } from "./tiers.ts"
 
 type Env = Readonly<Record<string, string>>
+
+/** The clients run for seconds, and Go builds them faster without optimizations and debug data. */
+const clientsEnv = {
+  ...process.env,
+  GOFLAGS: `${process.env["GOFLAGS"] ?? ""} '-gcflags=all=-N -l -dwarf=false' -ldflags=-w`,
+  GOGC: "400"
+}
+/** Below that of all tests, because a build has no timeout. */
+const buildPriority = 10
 
 /** Where their languages are absent, the real clients say so and count nothing. */
 const runConformance = async (env: Env = {}): Promise<Report> => {
   const startedMs = performance.now()
   const child = Bun.spawn([process.execPath, "conformance/run.ts"], {
     cwd: root,
-    env: { ...process.env, ...env },
+    env: { ...clientsEnv, ...env },
     stdout: "pipe",
     stderr: "inherit"
   })
@@ -42,18 +59,33 @@ const runQuick = (): Promise<ReadonlyArray<Report>> => {
   return Promise.all([runChecks(), run(inParallel, busy), run([], files.filter(isWaiting))])
 }
 
-const runPatient = (files: ReadonlyArray<string>, env: Env): Promise<Report> =>
-  runTests(["--only-failures", ...exactly(files)], { env, isLowPriority: true })
+/** Fills the compilers' caches. The run of the clients builds again, and reports a build that fails. */
+const buildClients = (): Promise<number> => {
+  const child = Bun.spawn([process.execPath, "conformance/run.ts", "build"], {
+    cwd: root,
+    env: clientsEnv,
+    stdout: "inherit"
+  })
+  lowerPriority(child.pid, buildPriority)
+  return child.exited
+}
 
-/** At most two files with clusters run at a time, because the timers of clusters need cores that are free. */
-const runLanes = (files: ReadonlyArray<string>, env: Env): Promise<ReadonlyArray<Report>> => {
+/**
+ * At most two files with clusters run at a time, because the timers of clusters need cores that are free. A third lane uses the time
+ * that they spend waiting.
+ */
+const runLanes = async (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
+  const run = (some: ReadonlyArray<string>, options: RunOptions = {}): Promise<Report> =>
+    runTests(["--only-failures", ...exactly(some)], { env, ...options })
+  const files = filesOf("system")
   const apart = canHaveOwnNetwork() ? files.filter(isOffline) : []
+  const built = hasClients ? buildClients() : Promise.resolve()
+  const online = run(files.filter((file) => !isPatient(file) && !apart.includes(file)))
   return Promise.all([
-    ...(apart.length > 0 ? [runTests(["--only-failures", ...exactly(apart)], { env, hasOwnNetwork: true })] : []),
-    runTests(["--only-failures", ...exactly(files.filter((file) => !isPatient(file) && !apart.includes(file)))], {
-      env
-    }),
-    runPatient(files.filter(isPatient), env)
+    online,
+    ...(apart.length > 0 ? [run(apart, { hasOwnNetwork: true })] : []),
+    run(files.filter(isPatient), { env: { ...env, ...withoutThreads }, isLowPriority: true }),
+    ...(hasClients ? [Promise.all([built, online]).then(() => runConformance(env))] : [])
   ])
 }
 
@@ -63,13 +95,7 @@ const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean):
   const env = { ...(await buildTestExecutable()), TEST_TARBALL: join(scratch, "reefkv.tgz") }
   if (selection.length > 0)
     return [await runTests(selection, { env }), ...(hasClients ? [await runConformance(env)] : [])]
-  const files = filesOf("system")
-  if (!hasClients) return runLanes(files, env)
-  const reports = await runLanes(
-    files.filter((file) => !isBesideClients(file)),
-    env
-  )
-  return [...reports, ...(await Promise.all([runConformance(env), runPatient(files.filter(isBesideClients), env)]))]
+  return runLanes(env, hasClients)
 }
 
 const args = process.argv.slice(2)

@@ -9,21 +9,18 @@ const waiting: ReadonlyArray<string> = [
   "packages/reefkv/test/{backup/option,releases/continuous,releases/handover}.test.ts"
 ]
 
-/** Patient tests that share no build with others. If the real clients run too, these use the time that the clients spend waiting. */
-const besideClients: ReadonlyArray<string> = [
-  "packages/reefkv/test/fromGit.system.test.ts",
-  "packages/sim/test/{applications.system,disk,mutants,scenarios,seeds,transactions}.test.ts",
-  "scripts/{released,typeErrors}.system.test.ts"
-]
-
 /**
  * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the time
  * that the others spend waiting. There a process can get less than a tenth of a core.
  */
 const patient: ReadonlyArray<string> = [
-  ...besideClients,
-  "packages/reefkv/test/betterAuth/suites.system.test.ts",
-  "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts"
+  "packages/client/test/{apiVersion,embedded,tikvRequests,tikvStores}.test.ts",
+  "packages/engine-{rocksdb,sqlite}/test/{crash,logJournal}.test.ts",
+  "packages/reefkv/test/{fromGit,tikv/collections,tikv/jobs}.system.test.ts",
+  "packages/reefkv/test/{judge/short,simulate*}.test.ts",
+  "packages/sim/test/{applications.system,disk,halfBrokenNode,health,mirror,mutants,scenarios,seeds,transactions}.test.ts",
+  "packages/storage/test/recorded.test.ts",
+  "scripts/{released,typeErrors}.system.test.ts"
 ]
 
 /**
@@ -35,7 +32,8 @@ const offline: ReadonlyArray<string> = [
   "{bench,chaos}/test/**",
   "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{kubernetes,life}/**",
-  "packages/reefkv/test/{appNode,releases/cluster,sharedNode}.system.test.ts"
+  "packages/reefkv/test/{appNode,nodeStart,releases/cluster,releases/nodes,scaleDown,sharedNode}.system.test.ts",
+  "packages/reefkv/test/backup/{handover,holder,keysAndKeep,tikv,writers}.system.test.ts"
 ]
 
 const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
@@ -53,10 +51,11 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/{executable,guides,package,readme,secureGuide,start}.test.ts"
   ],
   hunt: [
-    "bench/test/ycsb.test.ts",
+    "bench/test/{tiny.system,ycsb}.test.ts",
     "chaos/test/moreFailedStops.test.ts",
     "packages/client/test/tikv/variants.test.ts",
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
+    "packages/reefkv/test/betterAuth/suites.system.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",
     "packages/reefkv/test/{judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/kubernetes/apiServer.test.ts",
@@ -76,9 +75,7 @@ export const isWaiting = (file: string): boolean => isIn(waiting, file)
 
 export const isPatient = (file: string): boolean => isIn(patient, file)
 
-export const isBesideClients = (file: string): boolean => isIn(besideClients, file)
-
-export const isOffline = (file: string): boolean => isIn(offline, file)
+export const isOffline = (file: string): boolean => isIn(offline, file) && !isPatient(file)
 
 export const tierOf = (file: string): Tier =>
   isIn(patterns.hunt, file) ? "hunt" : isIn(patterns.system, file) ? "system" : "quick"
