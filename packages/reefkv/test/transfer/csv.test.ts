@@ -62,6 +62,8 @@ test("flags settle what is in doubt", async () => {
   const options = { ...csv, decimal: "comma", timeZone: "Europe/Oslo", ignoreUnknown: true } as const
   expect(await files.imported("people", "id;name;balance;joined;x\n1;a;1.234,5;2024-07-01 12:00;y", options)).toBe(1)
   expect(await files.db.in(people).get(1)).toMatchObject({ balance: 1234.5, joined: new Date("2024-07-01T10:00Z") })
+  // toMatchObject takes any two dates as equal.
+  expect((await files.db.in(people).get(1)).joined).toEqual(new Date("2024-07-01T10:00Z"))
   expect(await files.imported("people", "id;name;joined\n2;b;2024-10-27 02:30", options)).toMatch(/twice or never/)
 
   const plain = { format: "csv", keyFields: ["id"] } as const
