@@ -9,5 +9,10 @@ export const cannotOpen = (directory: string | undefined, why: string, cause?: u
 export const changeFiles = <A>(problem: string, change: () => A): Effect.Effect<A, KvError> =>
   Effect.try({
     try: change,
-    catch: (cause) => new KvError({ reason: "refused", message: `${problem}: ${cause}`, cause })
+    catch: (cause) =>
+      new KvError({
+        reason: "refused",
+        message: `${problem}: ${cause instanceof Error ? cause.message : cause}`,
+        cause
+      })
   })

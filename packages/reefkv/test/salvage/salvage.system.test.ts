@@ -173,7 +173,7 @@ test("a running or absent source, and a target that is not empty or inside the s
   mkdirSync(target)
   writeFileSync(join(target, "mine"), "")
   const before = directoryBytes(files.root)
-  await expect(salvage(source, target)).rejects.toThrow("it is not empty")
+  await expect(salvage(source, target)).rejects.toThrow(`${target}: it is not empty`)
   await expect(salvage(source, join(source, "new"))).rejects.toThrow("it is inside the source")
   expect(directoryBytes(files.root)).toEqual(before)
 })

@@ -159,7 +159,7 @@ export const callerOf = (headers: IncomingHttpHeaders, certificateName: string |
 })
 
 export const unknownHostText = (host: string | undefined): string =>
-  `the host ${JSON.stringify(host)} is not known: use the server's IP address, or set server.advertise-addr to this name (for a node: node.dashboard-names)`
+  `the host ${JSON.stringify(host)} is not known: use the server's IP address, or set server.advertise-addr to this name (for a node's dashboard: node.dashboard-names)`
 
 /** What is left of HTTP_HELD_BYTES_MAX. */
 interface Room {
