@@ -9,6 +9,7 @@
  *    (name, 2, 0)                      → nothing                deleted to cause a conflict; uniqueAcrossVersions.ts
  *    (name, 2, 1, field, ...key)       → (...key)               the row lacks a field that has a default; gaps.ts
  *    (name, 2, 2)                      → a number               the highest id that `create` has stored; serialIds.ts
+ *    (name, 2, 3)                      → milliseconds           the longest lease of a queue, if it is above 30 seconds
  *    ("", 0, ...key)                   → a bigint               a counter
  *    ("", 1, ...key)                   → { token, until }       a lock
  *    ("", 2, time, name, ...key)       → (...key)               the row may expire at this time
@@ -87,6 +88,8 @@ export const shapeKey = (collection: string): Uint8Array => join(packKey([collec
 export const uniqueCheckKey = (collection: string): Uint8Array => packKey([collection, shape, 0n])
 
 export const serialKey = (collection: string): Uint8Array => packKey([collection, shape, 2n])
+
+export const longestLeaseKey = (queue: string): Uint8Array => packKey([queue, shape, 3n])
 
 /** What the entries of all indexes begin with. */
 export const allIndexesOf = (collection: string): Uint8Array => join(packKey([collection]), indexesPart)

@@ -12,6 +12,7 @@
  *    ("id:", lane, 0, 0)                              the tail of a group's lane, which each sender deletes
  *    ("id:", lane, 0, 1)                → [key]       the front of a group's lane to which a message has come back
  *    ("id:", hash, 0, 2)                → keys        the messages that hold their group back
+ *    ("id:", lane, 0, 3)                → [key]       the first delayed message of a group's lane
  *    ("id:", due, sent, number)         → GivenDate   the date of a message, if the database was ahead of its clock
  *    ("dead:" + id, 0, sent, number)    → true        a dead letter that has an id of the program
  *    ("schedule:" + name, 0, 0, 0)      → Schedule
@@ -153,6 +154,7 @@ export const queueKeys = {
   tail: (lane: number): QueueKey => [idPrefix, lane, 0n, 0],
   front: (lane: number): QueueKey => [idPrefix, lane, 0n, 1],
   hold: (hash: number): QueueKey => [idPrefix, hash, 0n, 2],
+  delayed: (lane: number): QueueKey => [idPrefix, lane, 0n, 3],
   givenDate: (dueMs: number, serial: Serial): QueueKey => [idPrefix, dueMs, ...serial],
   deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
   schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],

@@ -23,6 +23,9 @@ export interface ChangeRow {
   readonly commitTs: bigint
 }
 
+/** See `onUnordered` in makeWatch.ts. It gets no row for the commits that have arrived before its watch began. */
+export type OnUnordered = (row?: ChangeRow) => void
+
 export const lacksValue = ({ type, value }: ChangeRow): boolean => type === "put" && value === undefined
 
 export interface OrderedRow extends ChangeRow {

@@ -7,7 +7,7 @@ import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { FeedRequests } from "../store/StoreCall.ts"
 import type { StoreConnection } from "../store/Stores.ts"
-import type { Span } from "./ChangeOrder.ts"
+import type { OnUnordered, Span } from "./ChangeOrder.ts"
 import type { FeedMonitor } from "./FeedMonitor.ts"
 import type { Blocked } from "./unblock.ts"
 
@@ -19,7 +19,7 @@ export interface WatcherParts {
   readonly clearLocks: (range: Range, ts: bigint) => Effect.Effect<kvrpcpb.LockInfo | undefined, KvError>
   readonly onLongWait?: Blocked["onLongWait"]
   /** On TiKV: commits have arrived, which `take` returns only after the next resolved timestamp. */
-  readonly onUnordered?: () => void
+  readonly onUnordered?: OnUnordered
 }
 
 export interface StoreStream {

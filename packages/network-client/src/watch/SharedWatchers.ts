@@ -10,7 +10,7 @@ import { mapKey, physicalMsOf } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Holds } from "../txn/Holds.ts"
-import type { OrderedRow } from "./ChangeOrder.ts"
+import type { OnUnordered, OrderedRow } from "./ChangeOrder.ts"
 import type { Watcher } from "./Watcher.ts"
 import { WatchReader } from "./WatchReader.ts"
 
@@ -20,7 +20,7 @@ const behindMsMax = 1_000
 export interface SharingParts {
   readonly backlogBytesMax: number
   readonly holds: Pick<Holds, "add" | "delete">
-  readonly start: (range: Range, sinceTs: bigint, onUnordered: () => void) => Watcher
+  readonly start: (range: Range, sinceTs: bigint, onUnordered: OnUnordered) => Watcher
   readonly stop: (watcher: Watcher) => void
 }
 
@@ -43,7 +43,7 @@ export class SharedWatchers {
     this.parts = parts
   }
 
-  add(range: Range, sinceTs: bigint, onUnordered?: () => void): WatchReader {
+  add(range: Range, sinceTs: bigint, onUnordered?: OnUnordered): WatchReader {
     const reader = new WatchReader(range, sinceTs, onUnordered)
     this.parts.holds.add(reader)
     this.attach(reader)
@@ -85,8 +85,8 @@ export class SharedWatchers {
     const { range, sinceTs } = reader
     const rangeId = idOf(range)
     const known = this.joinable.get(rangeId)
-    const onUnordered = (): void => {
-      for (const one of group.readers) notify(one, group)
+    const onUnordered: OnUnordered = (row) => {
+      for (const one of group.readers) if (row === undefined || row.commitTs > one.sinceTs) one.onUnordered?.(row)
     }
     const group: Group =
       known !== undefined && mayJoin(known.watcher, sinceTs)

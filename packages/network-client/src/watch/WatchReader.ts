@@ -3,13 +3,13 @@ import { own } from "../contract/Bytes.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Held, Holder } from "../txn/Holds.ts"
-import { bytesOf, lacksValue, type OrderedRow } from "./ChangeOrder.ts"
+import { bytesOf, lacksValue, type OnUnordered, type OrderedRow } from "./ChangeOrder.ts"
 import { keyIn } from "./Watcher.ts"
 
 export class WatchReader implements Holder {
   readonly range: Range
   /** See `onUnordered` in makeWatch.ts. */
-  readonly onUnordered: (() => void) | undefined
+  readonly onUnordered: OnUnordered | undefined
   /** The reader wants no further changes up to this timestamp. Its Watcher can be behind or ahead of it. */
   sinceTs: bigint
   /** The reader has left its Watcher because its backlog is full, and continues at `sinceTs` when it has read that. */
@@ -21,7 +21,7 @@ export class WatchReader implements Holder {
   /** Pages of whole commits. Other readers can have the same rows. */
   private backlog: Array<{ readonly rows: ReadonlyArray<OrderedRow>; readonly isShared: boolean }> = []
 
-  constructor(range: Range, sinceTs: bigint, onUnordered?: () => void) {
+  constructor(range: Range, sinceTs: bigint, onUnordered?: OnUnordered) {
     this.onUnordered = onUnordered
     this.range = range
     this.sinceTs = sinceTs

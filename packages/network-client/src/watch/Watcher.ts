@@ -23,7 +23,7 @@ import type { FeedListener } from "../store/StoreCall.ts"
 import type { StoreConnection } from "../store/Stores.ts"
 import { backoffs } from "../time/backoff.ts"
 import { type Held, someKey } from "../txn/Holds.ts"
-import { ChangeOrder, type OrderedRow, type Span } from "./ChangeOrder.ts"
+import { ChangeOrder, type ChangeRow, type OrderedRow, type Span } from "./ChangeOrder.ts"
 import type { QuietFeed } from "./FeedMonitor.ts"
 import { collectedError, finalError } from "./feedErrors.ts"
 import type { Registration, StoreStream, WatcherParts } from "./Registration.ts"
@@ -304,7 +304,6 @@ export class Watcher {
   // ---- what stores send
 
   private onMessage(stream: StoreStream, { events }: cdcpb.ChangeDataEvent): void {
-    const sizeBefore = this.order.size
     for (const { event, requestId } of events) {
       const registration = stream.registrations.get(requestId)
       if (registration === undefined || event === undefined) continue
@@ -313,7 +312,6 @@ export class Watcher {
       else if (event.case === "error") this.onError(registration, event.value)
     }
     if (this.isClosed) return
-    if (this.order.size > sizeBefore && this.unorderedTs !== undefined) this.parts.onUnordered?.()
     this.advance()
   }
 
@@ -339,13 +337,15 @@ export class Watcher {
     // TiKV's COMMIT can lack a long value, which is then read.
     const hasValue = isPut && (type === Event_LogType.COMMITTED || value.length > 0)
     if (this.onDemand === undefined && commitTs > registration.sentTs) registration.sentTs = commitTs
-    this.order.add(registration.span, {
+    const change: ChangeRow = {
       type: isPut ? "put" : "delete",
       key: this.keep(this.parts.routing.codec.decodeKey(key)),
       value: hasValue ? this.keep(value) : undefined,
       startTs,
       commitTs
-    })
+    }
+    this.order.add(registration.span, change)
+    if (this.unorderedTs !== undefined) this.parts.onUnordered?.(change)
   }
 
   /** A program may change the bytes that it gets, or keep one row and with it the memory of a whole message. */

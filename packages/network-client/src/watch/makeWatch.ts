@@ -12,7 +12,7 @@ import { ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { SnapshotReads } from "../txn/SnapshotReads.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
 import type { TxnParts } from "../txn/TxnParts.ts"
-import { lacksValue, type OrderedRow } from "./ChangeOrder.ts"
+import { lacksValue, type OnUnordered, type OrderedRow } from "./ChangeOrder.ts"
 import { commitFeedsOf, type OpenCommitFeed, valuesAtOnce } from "./CommitFeed.ts"
 import { FeedMonitor } from "./FeedMonitor.ts"
 import type { WatcherParts } from "./Registration.ts"
@@ -49,7 +49,7 @@ export const withOwnSince = new WeakSet<WatchOptions>()
  */
 export const onUnordered = Symbol("onUnordered")
 interface Unordered {
-  readonly [onUnordered]?: () => void
+  readonly [onUnordered]?: OnUnordered
 }
 
 const changeOf = ({ key, revision, type, value }: OrderedRow): Change => ({ type, key, value, revision })

@@ -23,22 +23,28 @@ export const changesUnder = (store: ByteStore, keys: Keys, { clock, signal }: Li
   return { next: (ms) => alarm.wait(Math.min(ms, lookAgainMs)) }
 }
 
-/** "begun": earlier changes are not reported. "unordered": on TiKV, a change has committed and is reported later. */
-export type Notice = { readonly type: "put" | "delete"; readonly key: Uint8Array } | "begun" | "unordered"
+/** "gap": earlier changes may not have been reported. On TiKV, a change can be reported twice. */
+export type Notice = { readonly type: "put" | "delete"; readonly key: Uint8Array; readonly revision?: bigint } | "gap"
 
 /** Calls `notify` after each change, until the signal. */
 export const watch = async (
   store: ByteStore,
   keys: Keys,
   { clock, signal }: Lifetime,
-  notify: (notice: Notice) => void
+  notify: (notice: Notice) => void,
+  firstSince?: bigint
 ): Promise<void> => {
-  while (!signal.aborted) {
+  for (let given = firstSince; !signal.aborted; given = undefined) {
     try {
-      const since = await store.snapshot().timestamp()
-      const changes = store.watch({ ...keys, ...{ [onUnordered]: () => notify("unordered") }, since, signal })
+      const since = given ?? (await store.snapshot().timestamp())
+      const changes = store.watch({
+        ...keys,
+        ...{ [onUnordered]: (change?: Notice) => notify(change ?? "gap") },
+        since,
+        signal
+      })
       // The caller has to look once more: older changes are not reported.
-      notify("begun")
+      if (given === undefined) notify("gap")
       for await (const change of changes) notify(change)
     } catch {
       // The caller looks at intervals too, so it misses nothing for long.

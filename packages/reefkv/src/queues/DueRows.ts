@@ -7,7 +7,9 @@ import { frozenView } from "@reefkv/client/internal"
 import {
   decodeRow,
   decodeValue,
+  encodeValue,
   join,
+  longestLeaseKey,
   type Message,
   type Place,
   type Promotion,
@@ -18,7 +20,8 @@ import {
   serialOf,
   unpackKey
 } from "@reefkv/format/internal"
-import { entryPages, valuesOf } from "../common/storedEntries.ts"
+import { directOf, entryPages, valuesOf } from "../common/storedEntries.ts"
+import { longestLeaseMs } from "./counts.ts"
 import { keyAfter } from "./keyOrder.ts"
 import type { Stored } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
@@ -33,6 +36,15 @@ export interface Page {
   readonly from: QueueKey
   readonly end: QueueKey
   readonly rows: ReadonlyArray<Found>
+}
+
+/** The watch tells of further messages. */
+const sentMax = 128
+
+export interface FirstRead {
+  readonly found: ReadonlyArray<Found | undefined>
+  /** The keys of new messages that have a place. */
+  readonly sent: ReadonlyArray<QueueKey>
 }
 
 export const promotionAt = (timeMs: number): QueueKey => queueKeys.promote(timeMs, [0n, 0])
@@ -50,8 +62,7 @@ export class DueRows {
 
   async getMany(keys: ReadonlyArray<QueueKey>): Promise<Array<Found | undefined>> {
     const storedKeys = keys.map((key) => this.storedKey(key))
-    const values = await this.read(async (view) => valuesOf(view, storedKeys))
-    return keys.map((key, i) => values[i] && foundIn(key, values[i]))
+    return allFoundIn(keys, await this.read(async (view) => valuesOf(view, storedKeys)))
   }
 
   async page(from: QueueKey, to: QueueKey, limit: number): Promise<Page> {
@@ -64,11 +75,28 @@ export class DueRows {
     return this.scan(from, to, limit, (key) => key)
   }
 
-  /** The keys of the messages with a place that were sent from this timestamp on. */
-  sentSince(sent: bigint, limit: number): Promise<Array<QueueKey>> {
-    return this.scan(queueKeys.place([sent, 0]), promotionAt(1), limit, (key, bytes) =>
-      queueKeys.waiting((valueIn(bytes) as Place).dueMs, serialOf(key))
-    )
+  /**
+   * Reads keys, and the places from a timestamp on. With ReefKV's stores that is one request, which also takes the timestamp.
+   * It stores `leaseMs` if that is the longest lease of the queue.
+   */
+  async first(keys: ReadonlyArray<QueueKey>, since: bigint | undefined, leaseMs: number): Promise<FirstRead> {
+    const leaseKeys = leaseMs > longestLeaseMs() ? [longestLeaseKey(this.messages.name)] : []
+    const storedKeys = [...keys.map((key) => this.storedKey(key)), ...leaseKeys]
+    const [from, to] = [queueKeys.place([since ?? (await this.txn.timestamp()), 0]), promotionAt(1)]
+    const page = { range: { start: this.storedKey(from), end: this.storedKey(to) }, limit: sentMax, reverse: false }
+    const [values, sent] = await this.read(async (view) => {
+      const [direct, lookup] = [directOf(view), { keys: storedKeys, page }]
+      const all = direct?.lookUpNow(lookup) ?? (await direct?.lookUpLater(lookup))
+      if (all === undefined) await this.txn.timestamp()
+      return Promise.all([
+        all?.values.length === storedKeys.length ? all.values : valuesOf(view, storedKeys),
+        all !== undefined && all.rest === undefined
+          ? all.entries.map(([key, bytes]) => keyInPlace(this.keyOf(key), bytes))
+          : this.scan(from, to, sentMax, keyInPlace)
+      ])
+    })
+    for (const key of leaseKeys) if (leaseMs > longestLeaseMs(values.at(-1))) this.txn.put(key, encodeValue(leaseMs))
+    return { found: allFoundIn(keys, values), sent }
   }
 
   promotions(from: QueueKey, toMs: number, limit: number): Promise<Array<readonly [QueueKey, Promotion]>> {
@@ -85,9 +113,7 @@ export class DueRows {
     return this.read(async (view) => {
       const rows: Array<Row> = []
       for await (const entries of entryPages(view, range, limit, false)) {
-        for (const [key, bytes] of entries) {
-          rows.push(rowOf(unpackKey(key, this.messages.keyTypes, this.head.length) as QueueKey, bytes))
-        }
+        for (const [key, bytes] of entries) rows.push(rowOf(this.keyOf(key), bytes))
       }
       return rows
     })
@@ -102,12 +128,22 @@ export class DueRows {
     }
   }
 
+  private keyOf(stored: Uint8Array): QueueKey {
+    return unpackKey(stored, this.messages.keyTypes, this.head.length) as QueueKey
+  }
+
   private storedKey(key: QueueKey): Uint8Array {
     return join(this.head, packKey(key))
   }
 }
 
 const valueIn = (bytes: Uint8Array): unknown => decodeValue(decodeRow(bytes).encoded)
+
+const keyInPlace = (key: QueueKey, bytes: Uint8Array): QueueKey =>
+  queueKeys.waiting((valueIn(bytes) as Place).dueMs, serialOf(key))
+
+const allFoundIn = (keys: ReadonlyArray<QueueKey>, values: ReadonlyArray<Uint8Array | undefined>) =>
+  keys.map((key, i) => values[i] && foundIn(key, values[i]))
 
 const foundIn = (key: QueueKey, bytes: Uint8Array): Found => ({
   stored: [key, valueIn(bytes) as Message],

@@ -4,11 +4,13 @@
  * - Each of them writes the lane's *tail*. So no two overlap, the order is that of their commits, and no new message appears before one
  *   that a consumer has seen. Taking a message does not write the tail.
  * - A message that is put further ahead, such as a retry, sets the lane's *front*. Consumers read from there until the lane is empty.
+ * - A delayed message can commit after its time, when consumers have passed its promotion. So the lane has a row with its first
+ *   *delayed* message. While that is due, a consumer takes nothing from the lane before it has read the promotions from there.
  * - With `keepOrder`, a message that waits for its next attempt is in the group's *hold*, and consumers take no other.
  */
 import { priorityStep, type QueueKey, queueKeys } from "@reefkv/format/internal"
 import type { Table } from "../collections/contract/Table.ts"
-import { isBefore } from "./keyOrder.ts"
+import { isBefore, keyAt } from "./keyOrder.ts"
 
 /** Each of these rows is a list of the keys of messages. */
 export type KeyLists = Table<QueueKey, ReadonlyArray<QueueKey>, ReadonlyArray<QueueKey>, never>
@@ -16,6 +18,7 @@ export type KeyLists = Table<QueueKey, ReadonlyArray<QueueKey>, ReadonlyArray<Qu
 export interface GroupState {
   readonly front: QueueKey | undefined
   readonly isHeld: boolean
+  readonly delayedMs: number | undefined
 }
 
 const holdOf = (lane: number): QueueKey => queueKeys.hold(lane % priorityStep)
@@ -51,6 +54,23 @@ export class GroupRows {
     return this.write(queueKeys.front(lane), key === undefined ? [] : [key])
   }
 
+  async addDelayed(lane: number, key: QueueKey): Promise<void> {
+    await this.writeTails([keyAt(lane)])
+    await this.table.upsert(queueKeys.delayed(lane), ([first = key] = []) => [isBefore(first, key) ? first : key])
+  }
+
+  /**
+   * Forgets the first delayed messages that are due in this time. The later ones of their lanes have committed by now, so they need no
+   * row, unless they are due and are left for another take from `restMs` on.
+   */
+  async passDelayed(lanes: ReadonlyArray<number>, fromMs: number, toMs: number, restMs?: number): Promise<void> {
+    if (lanes.length === 0) return
+    const rows = lanes.map(queueKeys.delayed)
+    const stored = await this.table.getMany(rows)
+    const passed = rows.filter((_, i) => stored[i]?.some(([, dueMs]) => fromMs <= dueMs && dueMs <= toMs))
+    await Promise.all(passed.map((row) => this.write(row, restMs === undefined ? [] : [keyAt(restMs)])))
+  }
+
   async setHold(lane: number, key: QueueKey, isHolding: boolean): Promise<void> {
     const before = (await this.table.get(...holdOf(lane))) ?? []
     const others = before.filter(([, , sent, number]) => sent !== key[2] || number !== key[3])
@@ -59,9 +79,15 @@ export class GroupRows {
 
   async statesOf(lanes: ReadonlyArray<number>): Promise<Array<GroupState>> {
     if (lanes.length === 0) return []
-    const found = await this.table.getMany(lanes.flatMap((lane) => [queueKeys.front(lane), holdOf(lane)]))
+    const found = await this.table.getMany(
+      lanes.flatMap((lane) => [queueKeys.front(lane), holdOf(lane), queueKeys.delayed(lane)])
+    )
     return Promise.all(
-      lanes.map(async (_, i) => ({ front: found[2 * i]?.[0], isHeld: await this.holds(found[2 * i + 1]) }))
+      lanes.map(async (_, i) => ({
+        front: found[3 * i]?.[0],
+        isHeld: await this.holds(found[3 * i + 1]),
+        delayedMs: found[3 * i + 2]?.[0]?.[1]
+      }))
     )
   }
 

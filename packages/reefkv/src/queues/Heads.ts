@@ -2,38 +2,28 @@
  * What one consumer knows of its queue: which lanes have messages, and where each begins. A scan from there passes no tombstones of
  * finished jobs. The messages without a priority and a group count as one more lane.
  *
- * New messages show in the rows of the time since the last take. A row can be older, because its transaction takes time to commit. A
- * waiting consumer learns of it from its watch, and a busy one looks back. What remains, such as the moves of older packages, is found
- * by a *full scan* at intervals. All this decides only how soon a message is found. The order of a group rests on `GroupRows`.
+ * A row has the time at which its transaction began, so it can commit behind a head. In a lane, the watch tells of every such commit.
+ * The rows that are sorted by time are not watched in a backlog. For them there is the *look-back*: when the clock passes a multiple
+ * of 2^k ms, the last 2^(k+1) ms are read again. So a row is late by less than twice the time of its transaction, and is read again
+ * once for each k. All this decides only how soon a message is found. The order of a group rests on `GroupRows`.
  */
-import {
-  firstLaneAt,
-  laneOf,
-  laneStep,
-  lanesEnd,
-  later,
-  msOf,
-  priorityStep,
-  type QueueKey
-} from "@reefkv/format/internal"
-import type { DueRows } from "./DueRows.ts"
+import { firstLaneAt, laneOf, laneStep, lanesEnd, priorityStep, type QueueKey } from "@reefkv/format/internal"
 import { isBefore, keyAt } from "./keyOrder.ts"
 import type { QueueRows } from "./QueueRows.ts"
 
 export const plainLane = laneOf({})
 const plainStart = keyAt(lanesEnd)
 
-/** Once in each of these periods, a take reads the period before it again. So a row is read a fixed number of times. */
-const lookBackMs = [4_096, 512, 64, 8] as const
-/** A full scan passes all tombstones, so each job makes the interval a millisecond longer, within these bounds. */
-const [fullScanMsMin, fullScanMsMax] = [5_000, 60_000]
-/** A consumer that has free places and may have missed a message waits only for this share of that time. */
-const shareInDoubt = 1 / 16
+/** Every take reads the plain lane so far back, so that a message with a usual commit is not overtaken by its sender's next one. */
+export const recentMs = 64
+/** The look-back of this period covers `fullScanMs`. It also ends what rests on other consumers, because they may be dead. */
+const longPeriodMs = 4_096
+/** The look-back of this period reads the whole queue, for what older packages have moved. */
+const fullScanMs = 65_536
 const [scanPagesMax, scanKeysMax] = [32, 256]
 /** The most lanes of one priority that a full scan collects. Further groups have their turn when these have had theirs. */
 const lanesMax = 16_384
 const headsMax = 4 * lanesMax
-const placesMax = 16_384
 
 export class Heads {
   /** By the first lane of a priority: the lane that has the next turn. */
@@ -45,20 +35,20 @@ export class Heads {
   /** The plain lane had more messages than the consumer took. */
   isBacklog = false
   promotionsFromMs = lanesEnd
-  /** A message may be unknown until the next full scan. */
-  isInDoubt = false
-  /** When the last full scan began. */
-  fullScanMs = 0
+  /** Of the last take. */
+  timestamp: bigint | undefined
+  /** The lanes that are not read until their group has a free slot. */
+  readonly blocked = new Set<number>()
   /** In ascending order. */
   private readonly lanes = [plainLane]
   /** Also of lanes that are empty now. */
   private readonly heads = new Map<number, QueueKey>()
-  private last = 0n
-  private placesFrom = 0n
-  private jobs = 0
+  private lastMs = 0
   private scanFrom = lanesEnd
   /** Where the full scan before this one had to stop. */
   private resumeAt = lanesEnd
+  /** The first lane of the highest priority that has had more lanes than there is room for. */
+  private overflow = lanesEnd
 
   headOf(lane: number): QueueKey {
     return this.heads.get(lane) ?? (lane === plainLane ? plainStart : keyAt(lane))
@@ -97,45 +87,51 @@ export class Heads {
     if (key[1] < lanesEnd) for (const first of this.turns.keys()) this.activate(first + (key[1] % priorityStep))
   }
 
+  /** A slot of the group of this lane may be free. Without a lane, of any group. */
+  unblock(lane?: number): void {
+    const lanes =
+      lane === undefined ? this.blocked : [...this.turns.keys()].map((first) => first + (lane % priorityStep))
+    for (const one of lanes) if (this.blocked.has(one)) this.activate(one)
+  }
+
   /** Call it after the commit of a take. An idle lane is not read until something happens to it. */
-  advance(lane: number, head: QueueKey, taken: number, isIdle: boolean): void {
-    this.jobs += taken
+  advance(lane: number, head: QueueKey, isIdle: boolean): void {
     this.setHead(lane, head)
-    const makesRoom = taken > 0 && firstLaneAt(lane) === firstLaneAt(this.scanFrom) && this.countAt(lane) >= lanesMax
+    const makesRoom = firstLaneAt(lane) === firstLaneAt(this.scanFrom) && this.countAt(lane) >= lanesMax
     if (lane === plainLane || !(isIdle || makesRoom) || this.next(lane) !== lane) return
     this.lanes.splice(this.indexOf(lane), 1)
-    this.isInDoubt ||= !isIdle
+    if (!isIdle) this.overflow = Math.min(this.overflow, firstLaneAt(lane))
   }
 
-  /** Goes back to where rows can have arrived since the last take. */
-  lookBack(timestamp: bigint, isWatched: boolean, hasFreePlaces: boolean): void {
-    const [lastMs, nowMs] = [msOf(this.last), msOf(timestamp)]
-    const period = lookBackMs.find((ms) => Math.floor(nowMs / ms) > Math.floor(lastMs / ms))
-    const fromMs = Math.max(lanesEnd, period === undefined ? lastMs : lastMs - (lastMs % period) - period)
-    this.last = timestamp
-    this.promotionsFromMs = Math.min(this.promotionsFromMs, fromMs)
-    if (period !== undefined && (!isWatched || this.isInDoubt)) this.lookFrom(fromMs)
-    // The consumer that has stayed at the head may be gone.
-    if (period === lookBackMs[0]) for (const lane of this.cursors.keys()) this.rewind(this.headOf(lane))
-    const intervalMs =
-      hasFreePlaces && this.isInDoubt
-        ? Math.floor(Math.min(fullScanMsMax, this.jobs) * shareInDoubt)
-        : Math.min(fullScanMsMax, fullScanMsMin + this.jobs)
-    if (nowMs >= this.fullScanMs + intervalMs || nowMs < lastMs) this.beginFullScan()
+  lookBack(nowMs: number): void {
+    const { lastMs } = this
+    this.lastMs = nowMs
+    this.promotionsFromMs = Math.min(this.promotionsFromMs, Math.max(lanesEnd, lastMs - recentMs))
+    let period = fullScanMs
+    while (period >= recentMs && Math.floor(nowMs / period) === Math.floor(lastMs / period)) period /= 2
+    if (period < recentMs) return
+    if (period === fullScanMs) this.beginFullScan()
+    else
+      this.add(keyAt(Math.max(lanesEnd, nowMs - (nowMs % period) - (period < longPeriodMs ? 2 * period : fullScanMs))))
+    if (period < longPeriodMs) return
+    for (const lane of this.cursors.keys()) this.rewind(this.headOf(lane))
+    this.unblock()
   }
 
-  lookFrom(fromMs: number): void {
-    this.add(keyAt(fromMs))
-    if (fromMs <= msOf(this.placesFrom)) this.placesFrom = later(0n, fromMs)
+  beginFullScan(): void {
+    this.overflow = firstLaneAt(this.scanFrom)
+    this.resumeAt = this.scanFrom
+    this.scanFrom = 0
+    this.add(plainStart)
   }
 
-  /** Finds the lanes of new messages by their places, which are in the order of sending, and continues a full scan. */
-  async findLanes(rows: QueueRows, due: DueRows): Promise<void> {
-    const sent = await due.sentSince(this.placesFrom, placesMax)
-    for (const key of sent) if (key[1] < lanesEnd) this.add(key)
-    this.placesFrom = this.last
-    if (sent.length === placesMax) this.beginFullScan()
-    for (let pages = 0, limit = 2; pages < scanPagesMax && this.unscanned < lanesEnd; pages++) {
+  async continueFullScan(rows: QueueRows): Promise<void> {
+    for (let pages = 0, limit = 2; ; pages++) {
+      if (this.scanFrom >= this.overflow + priorityStep) {
+        this.scanFrom = this.overflow
+        this.overflow = this.resumeAt = lanesEnd
+      }
+      if (pages === scanPagesMax || this.unscanned === lanesEnd) return
       const keys = await rows.messages.list({ from: keyAt(this.scanFrom), to: keyAt(lanesEnd), limit }).keys()
       const firsts = keys.filter((key, i) => key[1] !== keys[i - 1]?.[1])
       for (const key of firsts) {
@@ -149,15 +145,6 @@ export class Heads {
     }
   }
 
-  private beginFullScan(): void {
-    this.isInDoubt = this.scanFrom < lanesEnd
-    this.resumeAt = this.scanFrom
-    this.scanFrom = 0
-    this.fullScanMs = msOf(this.last)
-    this.placesFrom = this.last
-    this.add(plainStart)
-  }
-
   private setHead(lane: number, head: QueueKey): void {
     // To forget a head is safe: its lane is then read from the start.
     if (this.heads.size >= headsMax) this.heads.clear()
@@ -165,9 +152,10 @@ export class Heads {
   }
 
   private activate(lane: number): void {
+    this.blocked.delete(lane)
     if (this.next(lane) === lane) return
     if (this.countAt(lane) < 2 * lanesMax) this.lanes.splice(this.indexOf(lane), 0, lane)
-    else this.isInDoubt = true
+    else this.overflow = Math.min(this.overflow, firstLaneAt(lane))
   }
 
   /** How many lanes of the same priority may have messages. */

@@ -214,6 +214,9 @@ export class QueueRows {
       await this.groups.setHold(laneOf(message), key, false)
       await this.rewind(queueKeys.waiting(laneOf(message), serialOf(key)))
     }
+    for (const [[, dueMs], message] of linked.filter((one) => one[1].group !== undefined && joinsLate(one))) {
+      if (dueMs > (await this.nowMs())) await this.groups.passDelayed([laneOf(message)], dueMs, dueMs)
+    }
     const slots = linked.flatMap(slotOf)
     const found = slots.length === 0 ? [] : await this.slots.getMany(slots.map(([key]) => key))
     // After the end of a lease, another job can have the slot, or its handler can have renewed it without the message.

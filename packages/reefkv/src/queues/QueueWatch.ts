@@ -1,46 +1,72 @@
 /**
- * The wait of a consumer for changes of its queue. It watches the store only while that is of use: in a backlog, each consumer would
- * receive every write of all the others.
+ * Tells a consumer's `Heads` of the commits of others, and waits for them. The lanes are always watched. The rest is watched only while
+ * that is of use: in a backlog, each consumer would receive every write of all the others.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { join, type KeyPart, packKey, type QueueKey, queueKeys, rowsOf, unpackKey } from "@reefkv/format/internal"
+import {
+  allSlots,
+  groupOfSlot,
+  join,
+  type KeyPart,
+  laneOf,
+  lanesEnd,
+  msOf,
+  packKey,
+  type QueueKey,
+  queueKeys,
+  rowsOf,
+  unpackKey
+} from "@reefkv/format/internal"
 import { Alarm } from "../common/Alarm.ts"
 import type { Clock } from "../common/Clock.ts"
 import { lookAgainMs, type Notice, watch } from "../common/changes.ts"
-import type { Batch, News } from "./Taker.ts"
+import type { Heads } from "./Heads.ts"
+import { isBefore, keyAfter } from "./keyOrder.ts"
+import type { Batch } from "./Taker.ts"
 
-/** After so many takes without a wait for messages, the watch ends. */
+/** After so many takes that have not needed it, a watch ends. */
 const busyTakesMax = 64
 /**
  * A blocked consumer ignores the changes of its queue for a while. A job's slot mostly goes to the next job of the same consumer, so the
- * others would read all blocked groups after each job, and get nothing. The cost of that depends on the groups and on the load. So the
- * pause is the time of the last take, times the number of blocked takes since the last message. Both the number and the pause are bounded.
+ * others would get nothing. The pause is the time of the last take, times the number of blocked takes since the last message.
  */
 const blockedTakesMax = 8
 const blockedMsMax = 500
-const keysMax = 4_096
+/** With news of more lanes between two takes, the consumer reads all. */
+const lanesMax = 16_384
+
+const ranges = {
+  lanes: { from: ["waiting"], to: ["waiting", lanesEnd] },
+  times: { from: ["waiting", lanesEnd], to: ["waiting", Number.POSITIVE_INFINITY] },
+  pause: { from: queueKeys.paused(), to: keyAfter(queueKeys.paused()) },
+  slots: allSlots
+}
+type Part = keyof typeof ranges
 
 export type TakeResult = Pick<Batch, "isBlocked" | "isPaused" | "nextMs" | "taken">
 
 export class QueueWatch {
   private readonly store: ByteStore
-  private readonly queue: string
+  private readonly prefix: Uint8Array
+  private readonly heads: Heads
   private readonly clock: Clock
   private readonly alarm: Alarm
   /** Changes in the store do not ring it. */
   private readonly ownAlarm: Alarm
-  private watching: { readonly isPaused: boolean; readonly ending: AbortController } | undefined
-  /** Ends the watch of the slots, together with that of the messages. */
-  private slotsSignal: AbortSignal | undefined
-  private busyTakes = 0
+  private readonly watches = new Map<Part, { readonly ending: AbortController; neededAt: number }>()
+  private isPaused = false
+  private isEnded = false
+  private takes = 0
   private blockedTakes = 0
-  private keys: Array<Uint8Array> = []
+  /** What `heads` have yet to learn: the first new key of each lane, and the arguments of `unblock`. */
+  private readonly added = new Map<number, QueueKey>()
+  private readonly freed = new Set<number | undefined>()
   private hasGap = false
-  private isBehind = false
 
-  constructor(store: ByteStore, queue: string, clock: Clock) {
+  constructor(store: ByteStore, queue: string, clock: Clock, heads: Heads) {
     this.store = store
-    this.queue = queue
+    this.prefix = rowsOf(queue)
+    this.heads = heads
     this.clock = clock
     this.alarm = new Alarm(clock)
     this.ownAlarm = new Alarm(clock)
@@ -54,10 +80,15 @@ export class QueueWatch {
 
   /** Call it after each take. It ends after `nextMs`, after a change of the messages or the end of the pause, or without a reason. */
   async next({ isBlocked, isPaused, nextMs, taken }: TakeResult, takeMs: number): Promise<void> {
-    this.busyTakes = nextMs > 0 ? 0 : this.busyTakes + 1
-    if (this.busyTakes > busyTakesMax) this.end()
-    if (nextMs > 0 && this.watching?.isPaused !== isPaused) this.begin(isPaused)
-    if (isBlocked) this.watchSlots()
+    this.takes += 1
+    if (nextMs > 0) this.need(isPaused ? "pause" : "times")
+    if (this.heads.blocked.size > 0) this.need("slots")
+    for (const [part, { ending, neededAt }] of this.watches) {
+      if (part === "lanes" || (this.takes - neededAt <= busyTakesMax && !(isPaused && part === "times"))) continue
+      ending.abort()
+      this.watches.delete(part)
+    }
+    this.isPaused = isPaused
     if (taken.length > 0) this.blockedTakes = 0
     this.blockedTakes = isBlocked ? Math.min(this.blockedTakes + 1, blockedTakesMax) : 0
     const blockedMs = Math.min(this.blockedTakes * takeMs, blockedMsMax, nextMs || blockedMsMax)
@@ -65,46 +96,57 @@ export class QueueWatch {
     if (nextMs > blockedMs) await this.alarm.wait(Math.min(nextMs, lookAgainMs) - blockedMs)
   }
 
-  /** What the watch has reported since the last call. */
-  news(): News {
-    const { hasGap, isBehind, keys, queue, watching } = this
-    const unpack = (key: Uint8Array) =>
-      unpackKey(key, ["string", "number", "bigint", "number"], rowsOf(queue).length) as QueueKey
-    this.keys = []
+  /** Call it before each take. A take that has begun might not see a commit, and would move the head past it. */
+  async updateHeads(): Promise<void> {
+    const { added, freed, heads } = this
+    if (!this.watches.has("lanes") && !this.isEnded) {
+      const since = await this.store.snapshot().timestamp()
+      for (const part of ["lanes", "times"] as const) this.need(part, since)
+    }
+    for (const key of added.values()) heads.add(key)
+    for (const lane of freed) heads.unblock(lane)
+    if (this.hasGap) heads.beginFullScan()
+    added.clear()
+    freed.clear()
     this.hasGap = false
-    this.isBehind = false
-    return { keys: keys.map(unpack), hasGap, isBehind, isWatched: watching?.isPaused === false && !hasGap }
   }
 
-  private note(notice: Notice): void {
-    if (notice === "unordered") this.isBehind = true
-    else if (notice === "begun" || this.keys.length >= keysMax) this.hasGap = true
-    else if (notice.type === "put") this.keys.push(notice.key)
-    this.alarm.ring()
+  /** Without a group, a slot of any group may be free. */
+  noteFreeSlot(group?: string): void {
+    this.freed.add(group === undefined || this.freed.size >= lanesMax ? undefined : laneOf({ group }))
   }
 
   end(): void {
-    this.watching?.ending.abort()
-    this.watching = undefined
+    this.isEnded = true
+    for (const { ending } of this.watches.values()) ending.abort()
   }
 
-  /** A handler that outlasts its message frees its slot without a change of the messages. */
-  private watchSlots(): void {
-    const signal = this.watching?.ending.signal
-    if (signal === undefined || signal === this.slotsSignal) return
-    this.slotsSignal = signal
-    const at = (kind: string): Uint8Array => join(rowsOf(this.queue), packKey([kind]))
-    void watch(this.store, { start: at("slot:"), end: at("slot;") }, { clock: this.clock, signal }, () =>
-      this.alarm.ring()
-    )
+  private need(part: Part, since?: bigint): void {
+    const known = this.watches.get(part)
+    const ending = known?.ending ?? new AbortController()
+    this.watches.set(part, { ending, neededAt: this.takes })
+    if (known !== undefined || this.isEnded) return
+    const at = (key: ReadonlyArray<KeyPart>): Uint8Array => join(this.prefix, packKey(key))
+    const range = { start: at(ranges[part].from), end: at(ranges[part].to) }
+    void watch(this.store, range, { clock: this.clock, signal: ending.signal }, (one) => this.note(part, one), since)
   }
 
-  private begin(isPaused: boolean): void {
-    this.end()
-    const ending = new AbortController()
-    this.watching = { isPaused, ending }
-    const key: ReadonlyArray<KeyPart> = isPaused ? queueKeys.paused() : ["waiting"]
-    const prefix = join(rowsOf(this.queue), packKey(key))
-    void watch(this.store, { prefix }, { clock: this.clock, signal: ending.signal }, (notice) => this.note(notice))
+  private note(part: Part, notice: Notice): void {
+    if (notice === "gap") {
+      if (part === "slots") this.noteFreeSlot()
+      this.hasGap ||= part === "lanes"
+    } else if (part !== "pause") {
+      if (part !== "times" && notice.type !== (part === "slots" ? "delete" : "put")) return
+      const key = unpackKey(notice.key, ["string", "number", "bigint", "number"], this.prefix.length) as QueueKey
+      const lane = Math.min(key[1], lanesEnd)
+      const { timestamp = 0n } = this.heads
+      const isDue = notice.type === "put" && key[1] <= msOf(timestamp) + 1
+      // The last take has seen this commit, unless it is behind a head.
+      if (part === "times" && !isDue && (notice.revision ?? timestamp) < timestamp) return
+      if (part === "slots") this.noteFreeSlot(groupOfSlot(key))
+      else if (this.added.size >= lanesMax) this.hasGap = true
+      else if (notice.type === "put" && !isBefore(this.added.get(lane) ?? key, key)) this.added.set(lane, key)
+    }
+    if (!this.isPaused || part === "pause") this.alarm.ring()
   }
 }

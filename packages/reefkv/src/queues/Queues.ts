@@ -80,7 +80,7 @@ export class Queues {
       ...makeDeadLetters(host, queue, inOrder),
       ...makePausing(host, queue.messages, inOrder),
       ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),
-      counts: async () => countMessages(snapshot(), queue.messages),
+      counts: async () => countMessages(store, snapshot(), queue.messages),
       consume: (handle, options) => {
         const { consumer, ended, stopped } = consume(host, queue, handle, options)
         this.consumers.add(ended)

@@ -27,7 +27,7 @@ import { errorIn } from "../common/errors.ts"
 import type { DatabaseEvent } from "../common/events.ts"
 import { leadOf } from "../common/leadOf.ts"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"
-import { DueRows, promotionAt } from "./DueRows.ts"
+import { DueRows, type Found, promotionAt } from "./DueRows.ts"
 import { type Chosen, Dequeue } from "./dequeue.ts"
 import { EndedLeases } from "./EndedLeases.ts"
 import { Heads, plainLane } from "./Heads.ts"
@@ -52,8 +52,6 @@ const promotionsMax = 512
 const momentMs = 2 ** -8
 /** Finished jobs leave tombstones in the future, so a consumer looks only so many times as far ahead as it has been idle. */
 const horizonFactor = 8
-/** How far a take looks back for a commit whose key the watch does not know yet, but not into what a full scan has just read. */
-const behindMs = 64
 
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
 
@@ -67,15 +65,6 @@ export interface TakerOptions extends Holder {
   readonly version: number
   /** The messages (`generatedId`) and slots (`holderOf`) that jobs of this database have. None is taken again, even after its lease. */
   readonly processed: ReadonlySet<string>
-}
-
-/** What the watch of a consumer has seen. */
-export interface News {
-  readonly keys: ReadonlyArray<QueueKey>
-  readonly isWatched: boolean
-  /** Some keys are missing for good, or for now. */
-  readonly hasGap: boolean
-  readonly isBehind: boolean
 }
 
 interface Leased {
@@ -100,6 +89,8 @@ export interface Batch extends Leased {
 interface Run {
   readonly rows: QueueRows
   readonly due: DueRows
+  /** The rows of the pause, of the finished messages, and of those that are expected next. */
+  readonly found: ReadonlyArray<Found | undefined>
   /** What the consumer remembers if this run commits. */
   readonly afterCommit: Array<() => void>
   readonly timestamp: bigint
@@ -109,10 +100,11 @@ interface Run {
 }
 
 export class Taker {
+  /** Change them only between two takes. */
+  readonly heads = new Heads()
   private readonly options: TakerOptions
   private readonly size = new PageSize(jumpMax)
   private readonly endedLeases: EndedLeases
-  private readonly heads = new Heads()
   private last = { isFull: false, isCut: false }
   private takenMs = 0
   private promotionsAtMs = 0
@@ -125,10 +117,9 @@ export class Taker {
   }
 
   /** Deletes the `finished` messages, and takes up to `free` that are due. */
-  async take(free: number, finished: ReadonlyArray<Stored>, news: News): Promise<Batch> {
-    const { heads, last } = this
-    for (const key of news.keys) if (key[0] === "waiting") heads.add(key)
-    heads.isInDoubt ||= news.hasGap
+  async take(free: number, finished: ReadonlyArray<Stored>): Promise<Batch> {
+    const { heads } = this
+    if (heads.blocked.size > 0) for (const [, message] of finished) heads.unblock(laneOf(message))
     const { messages, shapes, store } = this.options
     await shapes.check(messages)
     const cursor = free > 0 && heads.isBacklog ? (heads.cursors.get(plainLane) ?? heads.headOf(plainLane)) : undefined
@@ -136,25 +127,32 @@ export class Taker {
     if (frontMs !== undefined) heads.rewind(keyAt(frontMs))
     let runs = 0
     const { afterCommit, batch } = await store.transaction(async (txn) => {
-      const run = await this.begin(txn)
-      if (!last.isCut) heads.lookBack(run.timestamp, news.isWatched, !last.isFull)
-      if (news.isBehind) heads.lookFrom(Math.max(run.nowMs - behindMs, heads.fullScanMs + 1))
+      const run = await this.begin(txn, free, finished)
       return { batch: await this.finishAndTake(run, free, finished, runs++ > 0), afterCommit: run.afterCommit }
     })
     for (const remember of afterCommit) remember()
-    return batch
+    return { ...batch, isBlocked: heads.blocked.size > 0 && !this.last.isFull }
   }
 
-  private async begin(txn: KvTransaction): Promise<Run> {
+  private async begin(txn: KvTransaction, free: number, finished: ReadonlyArray<Stored>): Promise<Run> {
     const { clock, leaseMs, messages, shapes } = this.options
     const endMs = clock.nowMs() + leaseMs
     const table = makeTable(transactionAccess(shapes, txn, false), messages)
+    const { heads } = this
+    const due = new DueRows(txn, messages)
+    const expected = heads.ahead.length >= free ? heads.ahead.slice(0, free) : []
+    const keys = [queueKeys.paused(), ...finished.map(([key]) => key), ...expected]
+    const { found, sent } = await due.first(keys, heads.timestamp, leaseMs)
     const timestamp = await txn.timestamp()
     const nowMs = msOf(timestamp)
+    // The watch tells of these too, but perhaps only after this take.
+    for (const key of sent) if (key[1] < lanesEnd) heads.add(key)
+    heads.timestamp = timestamp
+    if (!this.last.isCut) heads.lookBack(nowMs)
     const rows = new QueueRows({ in: () => table, timestamp: async () => timestamp }, messages, (key) =>
-      this.heads.rewind(key)
+      heads.rewind(key)
     )
-    return { rows, due: new DueRows(txn, messages), afterCommit: [], timestamp, nowMs, endMs }
+    return { rows, due, found, afterCommit: [], timestamp, nowMs, endMs }
   }
 
   private async finishAndTake(
@@ -165,7 +163,7 @@ export class Taker {
   ): Promise<Batch> {
     const { heads } = this
     const { groupConcurrency, keepOrder, processed, version } = this.options
-    const { afterCommit, due, nowMs, rows } = run
+    const { afterCommit, due, found, nowMs, rows } = run
     const dueEnd = keyAt(nowMs + momentMs)
     const choice = new Dequeue(run, heads, this.size, {
       count: free,
@@ -177,18 +175,15 @@ export class Taker {
       processed,
       freeSlotsOf: groupConcurrency === undefined ? undefined : (group) => this.freeSlots(run, group, groupConcurrency)
     })
+    if (free > 0) await heads.continueFullScan(rows)
     const aheadMs = heads.hasLanes || !this.last.isFull ? momentMs : promotionsMs
-    const firstPromotions = () => due.keys(promotionAt(heads.promotionsFromMs), promotionAt(nowMs + aheadMs), 1)
+    const { promotionsFromMs } = heads
     const looksForPromotions = free > 0 && (aheadMs === momentMs || nowMs >= this.promotionsAtMs)
-    const checked = [queueKeys.paused(), ...finished.map(([key]) => key)]
-    const reading = due.getMany([...checked, ...choice.expected])
-    const [found, early] = await Promise.all([
-      reading,
-      looksForPromotions ? firstPromotions() : undefined,
-      free > 0 && heads.findLanes(rows, due),
-      free > 0 && choice.readAhead(async () => (await reading).slice(checked.length))
+    const [promotions] = await Promise.all([
+      looksForPromotions ? due.keys(promotionAt(promotionsFromMs), promotionAt(nowMs + aheadMs), 1) : undefined,
+      free > 0 && choice.readAhead(found.slice(1 + finished.length))
     ])
-    const [isPaused = false, ...deleted] = checked.map((_, i) => found[i] !== undefined)
+    const [isPaused = false, ...deleted] = found.slice(0, 1 + finished.length).map((row) => row !== undefined)
     const done = finished.filter((_, i) => deleted[i])
     for (const [key] of done) due.delete(key)
     await rows.forget(done, "done")
@@ -196,33 +191,33 @@ export class Taker {
     if (isPaused || free === 0) return { ...idle, nextMs: Number.POSITIVE_INFINITY }
 
     // No message is taken from a lane before all that are due have joined it.
-    const promotions = early ?? (heads.hasLanes ? await firstPromotions() : undefined)
     if (promotions !== undefined) {
       this.promotionsAtMs = promotions[0]?.[1] ?? nowMs + Math.floor(aheadMs)
       const first = promotions.find(([, dueMs]) => dueMs < nowMs + momentMs)
       if (!(await this.promote(run, first))) return { ...idle, nextMs: 0 }
       if (first !== undefined) await choice.readAhead()
     }
-    await choice.choose()
-    const { chosen, hasBlocked, hasOverdue, isCut, isFull, newerVersion, strays } = choice
+    await choice.choose(promotionsFromMs)
+    const { chosen, hasOverdue, isCut, isFull, missedMs, newerVersion, strays } = choice
     await this.moveToLanes(run, strays)
     afterCommit.push(() => {
       choice.advanceHeads()
       for (const [, message] of strays) heads.rewind(keyAt(laneOf(message)))
+      heads.promotionsFromMs = Math.min(heads.promotionsFromMs, missedMs ?? nowMs)
       this.last = { isCut, isFull }
       if (chosen.length > 0) this.takenMs = nowMs
     })
     const batch = { ...idle, ...(await this.lease(run, chosen)), newerVersion }
-    if (isFull || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
+    if (isFull || missedMs !== undefined || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
     // Nothing is left unread before a wait.
     const looksAgain = promotions === undefined || chosen.length + strays.length > 0
     // The late renewal of an overdue message ends the wait.
     const nextMs = looksAgain ? 0 : await this.waitMs(run, hasOverdue ? overdueMs : lookAgainMs)
-    return { ...batch, nextMs, isBlocked: hasBlocked }
+    return { ...batch, nextMs }
   }
 
   private async waitMs({ due, nowMs }: Run, mostMs: number): Promise<number> {
-    const horizonMs = this.heads.isInDoubt ? 0 : horizonFactor * (nowMs - this.takenMs)
+    const horizonMs = horizonFactor * (nowMs - this.takenMs)
     const endMs = nowMs + Math.min(mostMs, Math.max(promotionsMs, horizonMs))
     const [next] = await due.keys(keyAt(nowMs + momentMs), keyAt(endMs), 1)
     return (next?.[1] ?? endMs) - nowMs
@@ -257,7 +252,9 @@ export class Taker {
 
   /** Handles the promotions that are due, from `first` on. Returns false if some are left for the next take. */
   private async promote(run: Run, first: QueueKey | undefined): Promise<boolean> {
-    const { afterCommit, due, nowMs } = run
+    const { afterCommit, due, nowMs, rows } = run
+    const { promotionsFromMs } = this.heads
+    const lanes = new Set<number>()
     const size = new PageSize(promotionsMax / 4)
     let [count, bytes, leftMs, from] = [0, 0, nowMs, first]
     while (from !== undefined && count < promotionsMax && bytes < pageBytesMax) {
@@ -279,11 +276,13 @@ export class Taker {
       for (const key of ended) due.delete(key)
       const messages = found.map(({ stored }) => stored)
       for (const [key, message] of messages) if (!hasLane(message)) this.heads.rewind(key)
+      for (const [, message] of messages) if (message.group !== undefined) lanes.add(laneOf(message))
       await this.moveToLanes(
         run,
         messages.filter(([, message]) => hasLane(message))
       )
     }
+    await rows.groups.passDelayed([...lanes], promotionsFromMs, from?.[1] ?? nowMs, from?.[1])
     afterCommit.push(() => {
       this.heads.promotionsFromMs = Math.min(leftMs, from?.[1] ?? leftMs)
     })

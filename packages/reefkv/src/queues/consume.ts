@@ -106,11 +106,11 @@ export const consume = <Input, Output>(
 
   const stopping = new AbortController()
   const stopped = AbortSignal.any([stopping.signal, closing, ...(options.signal === undefined ? [] : [options.signal])])
-  const changes = new QueueWatch(store, name, clock)
   const failed = (work: string, error: unknown): void => reportFailure(host, `${work} ${name}`, error)
   const holder = { ...limits, messages, clock, store, transaction, failed }
   const processName = host.processName ?? `${process.getBuiltinModule("node:os").hostname()}:${process.pid}`
   const taker = new Taker({ ...holder, process: processName, processed, shapes, version: migrations.length })
+  const changes = new QueueWatch(store, name, clock, taker.heads)
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
   /** The next take deletes these messages. They are at most `concurrency`. */
@@ -141,6 +141,7 @@ export const consume = <Input, Output>(
     void attempt.run().finally(() => {
       processed.delete(id)
       running.delete(attempt)
+      if (working.has(id) && taken.message.lease.slot !== undefined) changes.noteFreeSlot(taken.message.group)
       if (working.delete(id) || stopped.aborted) wake()
     })
     running.add(attempt)
@@ -154,10 +155,10 @@ export const consume = <Input, Output>(
     try {
       if (!(await host.restoreGate.isOpen(name)))
         return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
+      await changes.updateHeads()
       batch = await taker.take(
         free,
-        finished.map(({ stored }) => stored),
-        changes.news()
+        finished.map(({ stored }) => stored)
       )
       const { events, newerVersion = 0, taken } = batch
       for (const event of events) onEvent(event)

@@ -1,14 +1,17 @@
 /**
- * Counts the messages of a queue. It reads those that are due later, because only their values tell whether they run. A stored count
- * would be one key that all senders write.
+ * Counts the messages of a queue by their keys. Only its value tells a running message from a delayed one, so those that are due within
+ * the longest lease are read. A stored count would be one key that all senders write.
  */
+import type { ByteStore } from "@reefkv/client/facade"
 import {
+  decodeValue,
   dueMsOf,
   encodeValue,
   isInLane,
   lanePagesMax,
   laneStep,
   lanesEnd,
+  longestLeaseKey,
   type Message,
   msOf,
   type QueueKey,
@@ -16,6 +19,7 @@ import {
 } from "@reefkv/format/internal"
 import type { TableReader } from "../collections/contract/Table.ts"
 import { PageSize } from "../common/PageSize.ts"
+import { keyAfter } from "./keyOrder.ts"
 import type { QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"
 
@@ -28,15 +32,32 @@ export interface QueueCounts {
   readonly dead: number
 }
 
-export const countMessages = async (snapshot: QueueSnapshot, messages: Messages): Promise<QueueCounts> => {
+/** Older packages do not store their longest lease. So many messages are always read, which finds their jobs in most queues. */
+const firstRows = 256
+
+/** `stored` is the value of `longestLeaseKey`. */
+export const longestLeaseMs = (stored?: Uint8Array): number => (stored ? Number(decodeValue(stored)) : 30_000)
+
+export const countMessages = async (
+  store: ByteStore,
+  snapshot: QueueSnapshot,
+  messages: Messages
+): Promise<QueueCounts> => {
   const table = snapshot.in(messages)
   const nowMs = msOf(await snapshot.timestamp())
-  const [waiting, dead] = await Promise.all([
+  const [waiting, dead, longest] = await Promise.all([
     table.count({ from: ["waiting"], to: ["waiting", nowMs] }),
-    table.count({ prefix: ["dead"] })
+    table.count({ prefix: ["dead"] }),
+    // It only grows, so a later snapshot will do.
+    store.snapshot().get(longestLeaseKey(messages.name))
   ])
   const counts = { waiting, delayed: 0, running: 0, dead }
-  for await (const [key, message] of table.list({ from: ["waiting", nowMs] })) counts[stateOf(key, message, nowMs)] += 1
+  const leasesEndMs = nowMs + longestLeaseMs(longest)
+  for await (const [key, message] of table.list({ from: ["waiting", nowMs] })) {
+    counts[stateOf(key, message, nowMs)] += 1
+    if (key[1] > leasesEndMs && counts.delayed >= firstRows)
+      return { ...counts, delayed: counts.delayed + (await table.count({ from: keyAfter(key) })) }
+  }
   return counts
 }
 

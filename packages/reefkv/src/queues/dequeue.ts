@@ -14,7 +14,7 @@ import {
 } from "@reefkv/format/internal"
 import { type PageSize, pageBytesMax } from "../common/PageSize.ts"
 import type { DueRows, Found, Page } from "./DueRows.ts"
-import { type Heads, plainLane } from "./Heads.ts"
+import { type Heads, plainLane, recentMs } from "./Heads.ts"
 import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
 import type { QueueRows, Stored } from "./QueueRows.ts"
 
@@ -58,7 +58,7 @@ interface Visit {
   front?: QueueKey | undefined
   page?: Page
   taken: number
-  state: "open" | "blocked" | "held" | "empty"
+  state: "open" | "blocked" | "held" | "empty" | "incomplete"
 }
 
 const isOfGroup = (lane: number): boolean => lane !== firstLaneAt(lane)
@@ -71,8 +71,8 @@ export class Dequeue {
   newerVersion: number | undefined
   /** A message is due that a job of this database still has. */
   hasOverdue = false
-  /** A message is due whose group is at its limit. */
-  hasBlocked = false
+  /** When a delayed message of a group was due whose promotion the consumer has missed. The next take must begin with it. */
+  missedMs: number | undefined
   private readonly due: DueRows
   private readonly rows: QueueRows
   private readonly heads: Heads
@@ -82,6 +82,7 @@ export class Dequeue {
   private readonly turns = new Map<number, number>()
   private readonly freeSlots = new Map<string, Array<number>>()
   private plainPage: Page | undefined
+  private promotedFromMs = lanesEnd
   private bytes = 0
   private passedRows = 0
   private newerRows = 0
@@ -104,30 +105,26 @@ export class Dequeue {
     return chosen.length >= wish.count || strays.length >= straysMax || bytes >= pageBytesMax || isCut
   }
 
-  /** The keys of the plain messages that will probably be chosen. None if that is unknown. */
-  get expected(): ReadonlyArray<QueueKey> {
-    const { heads, wish } = this
-    return wish.skip === 0 && heads.ahead.length >= wish.count ? heads.ahead.slice(0, wish.count) : []
-  }
-
-  /** Reads the plain lane beside the other reads of a take. `reading` gives the rows of `expected`. */
-  async readAhead(reading?: () => Promise<ReadonlyArray<Found | undefined>>): Promise<void> {
+  /** Reads the plain lane beside the other reads of a take. `expected` has the rows of the first keys of `Heads.ahead`. */
+  async readAhead(expected: ReadonlyArray<Found | undefined> = []): Promise<void> {
     const { count, dueEnd, skip } = this.wish
     if (skip > 0) return
     const from = this.visitOf(plainLane).at
-    const last = reading && this.expected.at(-1)
-    const rows = last && (await reading?.())?.filter((found) => found !== undefined)
+    const rows = expected.filter((found) => found !== undefined)
+    const last = this.heads.ahead[count - 1]
     this.plainPage =
-      last !== undefined && rows?.length === count
+      last !== undefined && rows.length === count
         ? { from, end: keyAfter(last), rows }
         : await this.read(from, dueEnd, count < aheadRows ? count + aheadRows : count)
   }
 
-  async choose(): Promise<void> {
+  /** This take has handled all promotions from `promotedFromMs` on. */
+  async choose(promotedFromMs: number): Promise<void> {
     const { heads } = this
+    this.promotedFromMs = promotedFromMs
     for (let lane = heads.next(0); lane < lanesEnd && !this.isFull; ) {
       const first = firstLaneAt(lane)
-      if (first > heads.unscanned) break
+      if (first > heads.unscanned || this.missedMs !== undefined) break
       await this.inTurns(first)
       lane = heads.next(first + priorityStep)
     }
@@ -140,22 +137,24 @@ export class Dequeue {
   /** Call it when the take has committed. */
   advanceHeads(): void {
     const { heads, wish } = this
-    const now = keyAt(Math.floor(wish.dueEnd[1]))
+    const [head, edge] = [heads.headOf(plainLane), keyAt(Math.floor(wish.dueEnd[1]) - recentMs)]
+    const recent = isBefore(head, edge) ? edge : head
+    const notRecent = (key = recent): QueueKey => (isBefore(key, recent) ? key : recent)
     // The plain lane was read even if it had no turn, and the leases of all lanes leave their tombstones there.
-    if (this.plainPage?.from === heads.headOf(plainLane))
-      heads.advance(plainLane, this.plainPage.rows[0]?.stored[0] ?? now, 0, false)
+    if (this.plainPage?.from === head) heads.advance(plainLane, notRecent(this.plainPage.rows[0]?.stored[0]), false)
     for (const [first, turn] of this.turns) heads.turns.set(first, turn)
-    for (const { at, cursor, lane, overdue, page, passed, state, taken } of this.visits) {
-      const isIdle = overdue === undefined && (state === "empty" || state === "held")
-      const next = lane === plainLane && isIdle && (passed === undefined || isBefore(at, now)) ? now : (overdue ?? at)
-      heads.advance(lane, cursor === undefined ? next : heads.headOf(lane), taken, isIdle)
+    for (const { at, cursor, lane, overdue, page, passed, state } of this.visits) {
+      const isIdle = overdue === undefined && state !== "open" && state !== "incomplete"
+      const next = overdue ?? (lane === plainLane && passed === undefined ? notRecent(isIdle ? recent : at) : at)
+      if (cursor === undefined && (isIdle || next !== heads.headOf(lane))) heads.advance(lane, next, isIdle)
+      if (isIdle && state === "blocked") heads.blocked.add(lane)
       if (cursor === undefined) heads.cursors.delete(lane)
       else heads.cursors.set(lane, at)
       if (lane !== plainLane) continue
       heads.isBacklog = state === "open"
       const seen = page?.rows.map(({ stored }) => stored[0]) ?? []
       const keys = seen[0] === heads.ahead[0] ? heads.ahead : seen
-      heads.ahead = state === "open" && overdue === undefined ? keys.filter((key) => !isBefore(key, at)) : []
+      heads.ahead = state === "open" && next === at ? keys.filter((key) => !isBefore(key, at)) : []
     }
   }
 
@@ -214,6 +213,13 @@ export class Dequeue {
       visit.front = states[i]?.front
       if (visit.front !== undefined && isBefore(visit.front, visit.at)) visit.at = visit.front
       if (states[i]?.isHeld) visit.state = "held"
+      const dueMs = states[i]?.delayedMs
+      if (dueMs === undefined || dueMs >= this.wish.dueEnd[1]) continue
+      if (dueMs >= this.promotedFromMs) await this.rows.groups.passDelayed([visit.lane], dueMs, dueMs)
+      else {
+        visit.state = "incomplete"
+        this.missedMs = Math.min(this.missedMs ?? dueMs, dueMs)
+      }
     }
     const shared = skip > 0 ? visits.find(({ lane }) => !isOfGroup(lane)) : undefined
     if (shared === undefined) return
@@ -255,7 +261,6 @@ export class Dequeue {
       if (this.isFull || visit.taken - taken >= share) return
       if (!this.consider(visit, found)) {
         visit.state = "blocked"
-        this.hasBlocked = true
         return
       }
       visit.at = keyAfter(key)

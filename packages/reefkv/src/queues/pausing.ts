@@ -49,7 +49,7 @@ export interface Pausing {
 /** No message or schedule has this name, so only `pause` and `resume` wait for each other. */
 const turnOfPause = ""
 
-export const makePausing = ({ snapshot, write }: QueueHost, messages: Messages, inOrder: InOrder): Pausing => {
+export const makePausing = ({ snapshot, store, write }: QueueHost, messages: Messages, inOrder: InOrder): Pausing => {
   const setPaused = (paused: boolean): Promise<boolean> =>
     inOrder(turnOfPause, () =>
       write(async (tx) => {
@@ -66,15 +66,19 @@ export const makePausing = ({ snapshot, write }: QueueHost, messages: Messages, 
   return {
     pause: () => setPaused(true),
     resume: () => setPaused(false),
-    status: async () => statusOf(snapshot(), messages)
+    status: async () => statusOf(store, snapshot(), messages)
   }
 }
 
-const statusOf = async (snapshot: QueueSnapshot, messages: Messages): Promise<QueueStatus> => {
+const statusOf = async (
+  store: QueueHost["store"],
+  snapshot: QueueSnapshot,
+  messages: Messages
+): Promise<QueueStatus> => {
   const table = snapshot.in(messages)
   const nowMs = msOf(await snapshot.timestamp())
   const [counts, pause, oldestMs, hung] = await Promise.all([
-    countMessages(snapshot, messages),
+    countMessages(store, snapshot, messages),
     table.get(...queueKeys.paused()),
     oldestDueMs(table, nowMs),
     hungHandlers(snapshot, messages, nowMs)

@@ -5,6 +5,7 @@ import { checkOptions } from "@reefkv/client/internal"
 import {
   generatedId,
   hasLane,
+  laneOf,
   type Message,
   msOf,
   type QueueKey,
@@ -102,6 +103,7 @@ export const makeWriter = <Input, Output>(
         const passed = id === undefined || caller === undefined ? undefined : await rows.passOn(id, caller)
         if (id !== undefined && passed === undefined && (await rows.isInUse(id))) return id
         await rows.add(key, { ...(passed?.keepMs && { keepMs: passed.keepMs }), ...message }, passed?.earlier)
+        if (message.group !== undefined && key[1] > sentMs) await rows.groups.addDelayed(laneOf(message), key)
         if (date !== undefined) await noteDate(rows, key, date)
         return id ?? generatedId(serial)
       })
