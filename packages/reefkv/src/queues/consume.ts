@@ -153,9 +153,9 @@ export const consume = <Input, Output>(
     suspects.enter()
     let batch: Batch | undefined
     try {
+      await changes.updateHeads()
       if (!(await host.restoreGate.isOpen(name)))
         return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
-      await changes.updateHeads()
       batch = await taker.take(
         free,
         finished.map(({ stored }) => stored)

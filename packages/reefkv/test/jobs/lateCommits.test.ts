@@ -95,3 +95,12 @@ test("a message whose lease commits after its end stays the first of its group",
   await pause(500)
   expect(got).toEqual(["other/1", "0/2", "1/1"])
 })
+
+test("the first message of a new queue wakes its consumer, also in a lane", async () => {
+  const got = []
+  start().jobs.consume(({ value }) => got.push(value))
+  await pause(1_000)
+  await start().jobs.send("first", { group })
+  await pause(10)
+  expect(got).toEqual(["first"])
+})
