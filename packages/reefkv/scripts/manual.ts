@@ -9,16 +9,28 @@ const relativeLink = /!?\[([^[\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)\s]*)?\)/g
 
 const placeOf = (file: string): string => (file === "packages/reefkv/README.md" ? "README.md" : file)
 
+/** Turns reference links into inline links, and leaves out pictures in HTML, whose files the package lacks. */
+const withInlineLinks = (text: string): string => {
+  const definition = /^\[([\w-]+)\]: (\S+)\n/gm
+  let inlined = text.replace(definition, "").replace(/<picture>.*?<\/picture>\n+/gs, "")
+  for (const [, label, path] of text.matchAll(definition)) inlined = inlined.replaceAll(`][${label}]`, `](${path})`)
+  return inlined
+}
+
 /** A link to a file that only the repository has becomes text with its path. */
 const withLinksTo = (files: ReadonlyArray<string>, page: string): string =>
-  readFileSync(join(workspace, page), "utf8").replace(relativeLink, (link, label: string, path: string) => {
-    const linked = posix.join(posix.dirname(page), path).replace(/\/$/, "")
-    if (!files.some((file) => `${file}/`.startsWith(`${linked}/`))) return `${label} (\`${linked}\` in the repository)`
-    return link.replace(
-      `](${path}`,
-      `](${posix.relative(posix.dirname(`/${placeOf(page)}`), `/${placeOf(linked)}`) || "."}`
-    )
-  })
+  withInlineLinks(readFileSync(join(workspace, page), "utf8")).replace(
+    relativeLink,
+    (link, label: string, path: string) => {
+      const linked = posix.join(posix.dirname(page), path).replace(/\/$/, "")
+      if (!files.some((file) => `${file}/`.startsWith(`${linked}/`)))
+        return `${label} (\`${linked}\` in the repository)`
+      return link.replace(
+        `](${path}`,
+        `](${posix.relative(posix.dirname(`/${placeOf(page)}`), `/${placeOf(linked)}`) || "."}`
+      )
+    }
+  )
 
 export const writeManual = (target: string): void => {
   const files = workspaceManifest.files
