@@ -35,6 +35,9 @@ const wrapping = <A extends object>(calls: A, wrap: (name: string, method: Metho
 const isList = (result: unknown): result is AsyncIterable<unknown> =>
   typeof result === "object" && result !== null && "toArray" in result
 
+const isLoop = (result: unknown): result is AsyncIterable<unknown> =>
+  typeof result === "object" && result !== null && Symbol.asyncIterator in result
+
 /** For the methods of `calls`, and of the lists that they return. The calls of a transaction share its error. */
 export const withCallers = <A extends object>(calls: A, isInTransaction = false): A =>
   wrapping(calls, (name, method) => (...args) => {
@@ -86,7 +89,8 @@ export class ObservedCalls {
         const result = startWith(meter, () => method(...args))
         if (result instanceof Promise) return this.timed(prefix + name, meter, startMs, result)
         if (name === "snapshot") return this.timedAll(collection, "snapshot.", result as object)
-        return isList(result) ? this.timedLoop(collection, name, this.timedAll(collection, `${name}.`, result)) : result
+        if (!isLoop(result)) return result
+        return this.timedLoop(collection, prefix + name, this.timedAll(collection, `${prefix}${name}.`, result))
       }
     })
   }
