@@ -50,7 +50,9 @@ export const checkedKey = (
 ): Key => {
   const shape = () => `[${keyTypes.join(", ")}]`
   if (!Array.isArray(key)) {
-    throw new CollectionError("invalid-key", `a ${form} is an array of ${shape()}, this is ${typeof key}`, {
+    // A text is not taken for a whole part, because in other stores a prefix is the beginning of a text.
+    const advice = typeof key === "string" ? ". For the beginning of a text, a list has startsWith" : ""
+    throw new CollectionError("invalid-key", `a ${form} is an array of ${shape()}, this is ${typeof key}${advice}`, {
       collection
     })
   }

@@ -21,6 +21,7 @@ import type { Clock } from "../../common/Clock.ts"
 import { CollectionError } from "../../common/errors.ts"
 import type { OnEvent } from "../../common/events.ts"
 import { directOf } from "../../common/storedEntries.ts"
+import { oldestVersionOf } from "../../schemas/upgraded.ts"
 import { type Index, nameOf } from "../definitions/indexEntries.ts"
 import { checkSearchedIndexes, noteProperties } from "../definitions/indexOptions.ts"
 import {
@@ -325,9 +326,10 @@ export class Shapes {
       !this.prepared.has(definition) && !this.preparing.has(definition) && !indexIn(shape, need.field)
     if (this.reported.has(need) || !(isDropped || waitsForUpgrade || waitsForWrite)) return
     this.reported.add(need)
+    // A migration without `down` needs no upgrade, because the first write stores it.
     const message = isDropped
       ? `the ${need.unique ? "unique " : ""}index of ${field} was dropped, and this program still declares it. db.indexed adds it again`
-      : !waitsForUpgrade
+      : !waitsForUpgrade || need.migrations <= oldestVersionOf(definition.migrations)
         ? `searches by ${field} read all rows until a write or db.indexed adds its index`
         : `searches by ${field} read all rows until db.upgrade. If migration ${need.migrations} does not change its value, name it in keeps or renames`
     this.onEvent({ type: "index-unused", collection, field, message })
