@@ -96,7 +96,7 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
   const seen = new Set<string>()
   const chapters = entries
     .filter(({ specifier }) => /^reefkv($|\/)/.test(specifier))
-    .map((entry) => ({ specifier: entry.specifier, sections: sectionsOf(entry, seen) }))
+    .map((entry) => ({ ...entry, sections: sectionsOf(entry, seen) }))
   const all = chapters.flatMap(({ sections }) => sections.map(([first]) => first))
   // GitHub's anchors ignore case, and `db.raw` has options with the same names as those of collections.
   const headingOf = (declaration: Declaration): string => {
@@ -129,13 +129,14 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
   }
   return page("API of the package `reefkv`", "the docstrings of packages/reefkv and packages/client", [
     "[The package's README](../../packages/reefkv/README.md) has examples. `open` and `connect` return a [Database](#database).",
-    ...chapters.flatMap(({ sections, specifier }) => [
+    "Each chapter begins with the names that you can import. Its other sections explain the types that those names use.",
+    ...chapters.flatMap(({ sections, source, specifier }) => [
       `## Import from ${code(specifier)}`,
-      sections.length > 1
-        ? linksTo(
-            sections.map(([first]) => first).sort((a, b) => (a.name.toLowerCase() < b.name.toLowerCase() ? -1 : 1))
-          )
-        : "",
+      linksTo(
+        exportsOf(source)
+          .toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1))
+          .flatMap((name) => resolve(source, name).slice(0, 1))
+      ),
       ...sections.flatMap((section) => [`### ${headingOf(section[0])}`, ...section.flatMap(blocksOf)])
     ])
   ])

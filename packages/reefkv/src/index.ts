@@ -1,21 +1,35 @@
+/** A program that emits declarations must be able to name the types in the signatures of our methods, so those are exported too. */
 export type {
   ByteStore,
   Bytes,
   Change,
   CommitLimit,
+  Entry,
   Isolation,
   KvSnapshot,
   KvTransaction,
+  RangeChecksum,
   Scan,
   SnapshotOptions,
+  Swapped,
   TransactionOptions,
   Watch
 } from "@reefkv/client/facade"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
-export type { IndexFault, IndexReport } from "@reefkv/format/internal"
-export type { ArchiveAccess, BackupProgress, Backups, S3Credentials } from "./backup/BackupCalls.ts"
+export type { IndexFault, IndexFields, IndexReport } from "@reefkv/format/internal"
+export type {
+  ArchiveAccess,
+  BackupProgress,
+  Backups,
+  CallOptions,
+  Copied,
+  Restored,
+  RestoreOptions,
+  S3Credentials
+} from "./backup/BackupCalls.ts"
 export type { BackupOptions } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
+export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./collections/contract/arguments.ts"
 export type {
   FindOptions,
   IndexListOptions,
@@ -32,6 +46,7 @@ export type {
   PutOptions,
   RowChange,
   RowWatch,
+  SearchValue,
   Table,
   TableReader,
   ValuesOf,
@@ -42,11 +57,12 @@ export {
   type CollectionOptions,
   collection,
   type InputOf,
+  type NewRowOf,
   type RowKeyOf,
   type RowOf,
   unchecked
 } from "./collections/definitions/Collection.ts"
-export type { IndexableField, IndexOn } from "./collections/definitions/IndexOn.ts"
+export type { IndexableField, IndexName, IndexOn, ValueAt } from "./collections/definitions/IndexOn.ts"
 export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
 export type { BackupStatus } from "./common/BackupStatus.ts"
 export type { Duration } from "./common/duration.ts"

@@ -1,6 +1,6 @@
 /** The compiler checks this file; it does not run. */
 import { z } from "zod"
-import { collection, type Database, type InputOf, type RowKeyOf, type RowOf } from "../src/index.ts"
+import { collection, type Database, type InputOf, type NewRowOf, type RowKeyOf, type RowOf } from "../src/index.ts"
 
 const value = z.object({ plan: z.string().default("free"), leftAt: z.date().optional() })
 const users = collection("users", { key: [String], value, index: [["plan", "leftAt"]] })
@@ -23,3 +23,9 @@ export const calls = async (db: Database): Promise<RowOf<typeof users> | undefin
   await db.in(users).deleteMany("ab")
   return db.in(users).patch("a", { plan: "paid" })
 }
+
+const post = z.object({ id: z.int(), title: z.string() })
+const posts = collection("posts", { key: [Number], keyFields: ["id"], generate: "serial", value: post })
+export const draft: NewRowOf<typeof posts> = { title: "Notes" }
+// @ts-expect-error: only the id is generated
+export const untitled: NewRowOf<typeof posts> = { id: 1 }

@@ -520,6 +520,7 @@ test(
       target: "ESNext",
       strict: true,
       noEmit: true,
+      declaration: true,
       skipLibCheck: false,
       types: []
     }

@@ -65,7 +65,7 @@ export interface RestoreOptions extends CallOptions {
   readonly at?: Date | bigint | undefined
   /**
    * A folder in which the restore of a manual backup also saves its progress. Only a cluster that cannot save it needs one,
-   * such as one of release 0.3, and then the default is the backup's folder.
+   * and then the default is the backup's folder.
    */
   readonly progressDir?: string
 }

@@ -52,7 +52,7 @@ export interface SchemaChanges {
   /**
    * Completes the migrations that have a `down`: later writes store the new form, and the indexes of the new form are
    * filled. Afterwards a program with fewer migrations cannot use the collection, and cannot consume new messages of
-   * the queue. The call also declares that programs with other defaults, or with `reefkv` 0.4 or older, are gone.
+   * the queue. The call also declares that programs with other defaults, or with an older `reefkv`, are gone.
    */
   upgrade<K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>): Promise<void>
   /**

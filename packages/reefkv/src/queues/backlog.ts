@@ -37,7 +37,7 @@ export interface QueuedMessage<Value> {
   readonly dueAt: Date
   /** When a consumer took the running job. */
   readonly startedAt?: Date
-  /** The process of the running job, as `host:pid`. Absent for a consumer of release 0.5 or older. */
+  /** The process of the running job, as `host:pid`, if its consumer has recorded that. */
   readonly process?: string
 }
 

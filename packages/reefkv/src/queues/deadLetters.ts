@@ -23,7 +23,7 @@ export interface DeadLetter<Value> {
    * plain object was thrown, the first entry shows its fields.
    */
   readonly causes: ReadonlyArray<string>
-  /** When the message became a dead letter. Absent if a consumer of release 0.4 or older made it one. */
+  /** When the message became a dead letter, if its consumer has recorded that. */
   readonly failedAt?: Date
 }
 

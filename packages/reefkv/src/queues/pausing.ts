@@ -37,7 +37,7 @@ export interface QueueStatus extends QueueCounts {
 export interface Pausing {
   /**
    * Stops all consumers from taking messages. Running jobs finish, and `send` and schedules go on. Returns false if the
-   * queue was already paused. Consumers of release 0.4 and older ignore the pause.
+   * queue was already paused.
    */
   pause(): Promise<boolean>
   /** Ends a pause. Returns false if the queue was not paused. */

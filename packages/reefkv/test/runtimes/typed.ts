@@ -86,3 +86,10 @@ export const onOwnEngine = (plain: PlainEngine): Promise<Database> => {
   testEngine(engine, { test: (_name, body) => body() })
   return open("data", { engine })
 }
+
+/** The compiler can write this declaration only if the package exports the types that it names. */
+export const inferred = (db: Database) => ({
+  database: { ...db },
+  table: { ...db.in(users) },
+  results: [db.raw.compareAndSwap("a", "b", "c"), db.raw.checksum(), db.raw.scan().toArray()] as const
+})

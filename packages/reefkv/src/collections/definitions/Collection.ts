@@ -50,6 +50,8 @@ export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFi
 export type RowOf<Of extends { readonly schema: StandardSchemaV1 }> = StandardSchemaV1.InferOutput<Of["schema"]>
 /** The value that `put` takes: `InputOf<typeof users>`. */
 export type InputOf<Of extends { readonly schema: StandardSchemaV1 }> = StandardSchemaV1.InferInput<Of["schema"]>
+/** The value that `create` takes, in which a generated id is optional: `NewRowOf<typeof users>`. */
+export type NewRowOf<Of extends { "~new"?(value: never): void }> = Parameters<NonNullable<Of["~new"]>>[0]
 /** The key of a row, as a tuple: `RowKeyOf<typeof users>`. */
 export type RowKeyOf<Of extends { readonly "~key"?: unknown }> = NonNullable<Of["~key"]>
 
