@@ -10,13 +10,18 @@ const answerMsMax = 20_000
 const changesAtOnceMax = 16
 
 const ChangeBody = Schema.Union([
-  Schema.Struct({ action: Schema.Literals(["pause", "resume", "resendAll", "discardAll"]), queue: Schema.String }),
-  Schema.Struct({
-    action: Schema.Literals(["resend", "discard"]),
-    queue: Schema.String,
-    id: Schema.NonEmptyString,
-    position: Schema.optionalKey(Schema.String.check(Schema.isPattern(/^(?:[0-9a-f]{2})+$/i)))
-  }),
+  // With one action for each member, an error names only the fields of the action that was asked for.
+  ...(["pause", "resume", "resendAll", "discardAll"] as const).map((action) =>
+    Schema.Struct({ action: Schema.Literal(action), queue: Schema.String })
+  ),
+  ...(["resend", "discard"] as const).map((action) =>
+    Schema.Struct({
+      action: Schema.Literal(action),
+      queue: Schema.String,
+      id: Schema.NonEmptyString,
+      position: Schema.optionalKey(Schema.String.check(Schema.isPattern(/^(?:[0-9a-f]{2})+$/i)))
+    })
+  ),
   Schema.Struct({ action: Schema.Literal("runNow"), queue: Schema.String, id: Schema.NonEmptyString }),
   Schema.Struct({
     action: Schema.Literal("purge"),
