@@ -44,16 +44,17 @@ const backupLines = (reports: ReadonlyArray<unknown>): ReadonlyArray<string> =>
     .flatMap((one) => parseBackupReport(one) ?? [])
     .map((report) => `backup    ${terminalLine(backupLine(report))}`)
 
-const wellText = (queues: ReadonlyArray<QueueOverview>): string =>
-  queues.some(needsLook) ? "The cluster works, but look at its queues." : "All is well."
+type DirectoryHealth = Effect.Success<ReturnType<typeof directoryHealth>>
 
-const showDirectory = ({ backups, problems }: Effect.Success<ReturnType<typeof directoryHealth>>): string => {
-  if (backups.length === 0)
-    return [...problems.flatMap(problemLines), "The directory has no continuous backup."].join("\n")
+const wellText = (what: "cluster" | "database", queues: ReadonlyArray<QueueOverview>): string =>
+  queues.some(needsLook) ? `The ${what} works, but look at its queues.` : "All is well."
+
+const showDirectory = ({ backups, problems }: DirectoryHealth, queues: ReadonlyArray<QueueOverview>): string => {
+  const hasHeadline = problems.length === 0 && (backups.length > 0 || queues.some(needsLook))
   return [
-    ...(problems.length === 0 ? ["All is well."] : problems.flatMap(problemLines)),
-    "",
-    ...backupLines(backups)
+    ...(hasHeadline ? [wellText("database", queues)] : problems.flatMap(problemLines)),
+    ...(backups.length === 0 ? ["The directory has no continuous backup."] : ["", ...backupLines(backups)]),
+    ...queueLines(queues)
   ].join("\n")
 }
 
@@ -63,7 +64,9 @@ const headline = (
 ): ReadonlyArray<string> => {
   if (!is_well) return []
   return [
-    is_fragile === true ? "Nothing has failed, but the cluster does not outlive every machine." : wellText(queues)
+    is_fragile === true
+      ? "Nothing has failed, but the cluster does not outlive every machine."
+      : wellText("cluster", queues)
   ]
 }
 
@@ -111,8 +114,11 @@ const readQueues = Effect.gen(function* () {
   )
 )
 
-const serves = ({ problems, stores }: ClusterHealth): boolean =>
-  stores.alive > 0 && problems.every(({ severity }) => severity !== "critical")
+/** A damaged directory is not opened, so that it stays as it is for a salvage. */
+const serves = (health: ClusterHealth | DirectoryHealth): boolean =>
+  "stores" in health
+    ? health.stores.alive > 0 && health.problems.every(({ severity }) => severity !== "critical")
+    : health.problems.every(({ kind }) => kind !== "damaged-replica")
 
 export const status = Command.make(
   "status",
@@ -120,14 +126,14 @@ export const status = Command.make(
   Effect.fnUntraced(function* () {
     const { data } = yield* root
     const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* clusterHealth
-    const queues = "stores" in health && serves(health) ? yield* readQueues : []
+    const queues = serves(health) ? yield* readQueues : []
     yield* print({ ...health, ...(queues.length > 0 && { queues }) }, () =>
-      "stores" in health ? show(health, queues) : showDirectory(health)
+      "stores" in health ? show(health, queues) : showDirectory(health, queues)
     )
     if (!health.is_well) return yield* new CtlError({ message: "" })
   })
 ).pipe(
   Command.withDescription(
-    "Show the cluster's problems and what to do about them, and the queues that are stuck. With --data, show the damage and the continuous backup of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
+    "Show the cluster's problems and what to do about them, and the queues that are stuck. With --data, show the damage, the continuous backup and the queues of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
   )
 )
