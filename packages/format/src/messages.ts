@@ -46,6 +46,8 @@ export interface Message {
   readonly causes?: ReadonlyArray<string>
   /** When it became a dead letter. Older packages store none of these three fields. */
   readonly failedMs?: number
+  /** Its row could not be read, and `value` has the stored bytes. No handler gets it, even if it is resent. */
+  readonly isDamaged?: true
   /** The attempts that lost their lease while other jobs could have been the cause. */
   readonly interrupted?: number
   /** Several attempts have lost their lease, so the next one runs alone in its process. */

@@ -15,6 +15,7 @@ import type { Background } from "../common/Background.ts"
 import type { Duration } from "../common/duration.ts"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
+import { damagedText } from "./DamagedMessages.ts"
 import { errorText, withDetails } from "./failureDetails.ts"
 import { type Acknowledge, type Holder, JobLease, type Taken } from "./JobLease.ts"
 import { runAsJob } from "./jobContext.ts"
@@ -24,7 +25,7 @@ import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
 import type { RetryDelay } from "./retries.ts"
 import { dueTimeOf } from "./send.ts"
 import { handling } from "./sentValue.ts"
-import { isUnrecoverable } from "./UnrecoverableError.ts"
+import { isUnrecoverable, UnrecoverableError } from "./UnrecoverableError.ts"
 
 export interface Job<Value> {
   readonly id: string
@@ -198,6 +199,7 @@ export class Attempt<Output> {
     let hasReadSignal = false
     let outcome: Outcome = { type: "done" }
     try {
+      if (message.isDamaged) throw new UnrecoverableError(damagedText)
       const { origin, value } = await readMessage(queue, message)
       const job: Job<Output> = {
         id: messageId(key, message),

@@ -52,7 +52,7 @@ export interface PurgeOptions {
 
 /** Shows and changes the messages that have not ended. Each list is that of one moment. */
 export interface Backlog<Value> {
-  /** Lists the messages that are due: those with a priority or a group first, then the others from the oldest on. */
+  /** Lists the messages that are due. Their order can differ from that in which they will run. */
   waiting(): AsyncIterable<QueuedMessage<Value>>
   /** Lists the messages that are due later, from the next one on. */
   delayed(): AsyncIterable<QueuedMessage<Value>>

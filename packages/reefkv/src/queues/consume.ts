@@ -9,6 +9,7 @@ import { deferredMs } from "../common/Background.ts"
 import { type Duration, millisOf, msMax } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { Attempt, type Job, type Worker, windDownMs } from "./Attempt.ts"
+import { DamagedMessages } from "./DamagedMessages.ts"
 import type { Acknowledge, Taken } from "./JobLease.ts"
 import { PoisonMessages } from "./PoisonMessages.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
@@ -124,6 +125,7 @@ export const consume = <Input, Output>(
   const suspects = host.suspects.get(name) ?? new PoisonMessages(clock)
   host.suspects.set(name, suspects)
   const worker: Worker<Output> = { ...host, ...holder, acknowledge, handle, queue, stopped, suspects }
+  const damaged = new DamagedMessages(host, messages)
   const running = new Set<Attempt<Output>>()
 
   /** Ends the wait of the loop. `Promise.race` would keep memory for each call while one function runs. */
@@ -199,7 +201,7 @@ export const consume = <Input, Output>(
         if (free > 0 && !stopped.aborted) await changes.next(next, clock.nowMs() - startMs)
       } catch (error) {
         failed(free > 0 ? "taking messages of" : "ending a message of", error)
-        await clock.pause(pauseMs, stopped)
+        if (!(await damaged.removeAfter(error, stopped))) await clock.pause(pauseMs, stopped)
       }
     }
   }

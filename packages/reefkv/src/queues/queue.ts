@@ -82,7 +82,7 @@ export interface QueueTransaction {
 export type Transact = <A>(body: (tx: QueueTransaction) => Promise<A>, options?: { timeoutMs?: number }) => Promise<A>
 
 /** Leaves room for an id, the lease, and the error of a failed attempt. */
-const messageLimits = { ...valueLimits, bytesMax: valueLimits.bytesMax - 4_096 }
+export const messageLimits = { ...valueLimits, bytesMax: valueLimits.bytesMax - 4_096 }
 const nameBytesMax = 512
 
 /** Checks a value of the program, and returns what a message or a schedule stores of it. */

@@ -1,0 +1,119 @@
+/**
+ * Makes dead letters of the messages that cannot be read. A take reads many rows at once, so one such row fails each take, and the error
+ * does not say which it is. A message that fails its checksum together with its commit record cannot even be deleted, and stays.
+ */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import {
+  decodeRow,
+  decodeValue,
+  join,
+  type Message,
+  messageId,
+  packKey,
+  type QueueKey,
+  queueKeys,
+  rowsOf,
+  serialOf,
+  tuplesWith,
+  unpackKey
+} from "@reefkv/format/internal"
+import { makeTable } from "../collections/tables/makeTable.ts"
+import { transactionAccess } from "../collections/tables/transactionAccess.ts"
+import { errorIn, KvError } from "../common/errors.ts"
+import { leadOf } from "../common/leadOf.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { errorText } from "./failureDetails.ts"
+import { type QueueHost, reportFailure } from "./QueueHost.ts"
+import { QueueRows } from "./QueueRows.ts"
+import { type Messages, messageLimits } from "./queue.ts"
+
+export const damagedText = "the stored message is damaged"
+
+/** A search reads the whole queue, so one that has found nothing is not repeated sooner. */
+const searchAgainMs = 60_000
+const pageRows = 256
+
+const isMessage = (bytes: Uint8Array): boolean => {
+  try {
+    return typeof (decodeValue(decodeRow(bytes).encoded) as Message).attempts === "number"
+  } catch {
+    return false
+  }
+}
+
+/** If a value fails its checksum, all are returned as empty, which is no message. */
+const valuesAt = (reader: Pick<KvSnapshot, "getMany">, keys: ReadonlyArray<Uint8Array>) =>
+  reader.getMany(keys).catch((error: unknown) => {
+    if (error instanceof KvError && error.code === "damaged") return keys.map(() => new Uint8Array())
+    throw error
+  })
+
+export class DamagedMessages {
+  private readonly host: QueueHost
+  private readonly messages: Messages
+  private searchAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(host: QueueHost, messages: Messages) {
+    this.host = host
+    this.messages = messages
+  }
+
+  /** Call it with the error of a take. Returns whether it has found any, and never rejects. */
+  async removeAfter(error: unknown, stopped: AbortSignal): Promise<boolean> {
+    const { clock } = this.host.background
+    const mayBeDamage = error instanceof KvError ? error.reason === "refused" : error instanceof TypeError
+    if (!mayBeDamage || clock.nowMs() < this.searchAtMs) return false
+    let hasFound = false
+    try {
+      for await (const key of this.candidates(stopped)) if (await this.remove(key)) hasFound = true
+    } catch (failure) {
+      reportFailure(this.host, `looking for damaged messages of ${this.messages.name}`, failure)
+    }
+    if (!hasFound) this.searchAtMs = clock.nowMs() + searchAgainMs
+    return hasFound
+  }
+
+  private async *candidates(stopped: AbortSignal): AsyncGenerator<Uint8Array> {
+    const snapshot = this.host.store.snapshot()
+    const size = new PageSize(pageRows)
+    const range = tuplesWith(join(rowsOf(this.messages.name), packKey(["waiting"])))
+    for await (const page of snapshot.scan({ ...range, keysOnly: true }).pages()) {
+      for (const rest = page.map(([key]) => key); rest.length > 0; ) {
+        if (stopped.aborted) return
+        const keys = rest.splice(0, size.rows)
+        const values = await valuesAt(snapshot, keys)
+        size.cut(values, (bytes) => bytes?.length ?? 0)
+        yield* keys.filter((_, i) => values[i] !== undefined && !isMessage(values[i]))
+      }
+    }
+  }
+
+  private async remove(storedKey: Uint8Array): Promise<boolean> {
+    const { host, messages } = this
+    const key = unpackKey(storedKey, messages.keyTypes, rowsOf(messages.name).length) as QueueKey
+    const error = errorIn(messages.name, damagedText, "refused")
+    const id = await host.store.transaction(async (txn) => {
+      const [bytes] = await valuesAt(txn, [storedKey])
+      if (bytes === undefined || isMessage(bytes)) return undefined
+      const table = makeTable(transactionAccess(host.shapes, txn, false), messages)
+      const rows = new QueueRows({ in: () => table, timestamp: () => txn.timestamp() }, messages)
+      const place = await rows.places.get(...queueKeys.place(serialOf(key)))
+      const letter: Message = {
+        value: new Uint8Array(bytes.subarray(0, messageLimits.bytesMax)),
+        attempts: 1,
+        error: errorText(error),
+        isDamaged: true,
+        hasPlace: true,
+        ...(place?.id !== undefined && { id: place.id })
+      }
+      txn.delete(storedKey)
+      await rows.putDead([key, letter], await leadOf(host.store))
+      return messageId(key, letter)
+    })
+    if (id === undefined) return false
+    for (const type of ["job-failed", "job-dead"] as const) {
+      host.onEvent({ type, queue: messages.name, id, attempt: 1, error })
+    }
+    return true
+  }
+}
