@@ -201,7 +201,9 @@ export const consume = <Input, Output>(
         if (free > 0 && !stopped.aborted) await changes.next(next, clock.nowMs() - startMs)
       } catch (error) {
         failed(free > 0 ? "taking messages of" : "ending a message of", error)
-        if (!(await damaged.removeAfter(error, stopped))) await clock.pause(pauseMs, stopped)
+        // A damaged message may have held its group back, and does not tell which.
+        if (await damaged.removeAfter(error, stopped)) taker.heads.beginFullScan()
+        else await clock.pause(pauseMs, stopped)
       }
     }
   }

@@ -47,6 +47,6 @@ test("a damaged retry stops holding its group back", async () => {
   jobs.consume(({ id }) => (id === "a" ? Promise.reject(new Error("503")) : got.push(id)), { keepOrder: true })
   await pause(500)
   await overwrite("a", cut)
-  await pause(15_000)
+  await pause(1_000)
   expect([got, events.splice(0).at(-1)?.type]).toEqual([["b"], "job-dead"])
 })
