@@ -55,9 +55,9 @@ const schedulerFlags: Readonly<Record<string, string>> = {
   "schedule.prepare-timeout": "5s"
 }
 
-const mainOf = (app: string): string => fileURLToPath(new URL(`../../apps/${app}/src/main.ts`, import.meta.url))
+const thisCheckout = fileURLToPath(new URL("../..", import.meta.url))
 
-const nodeMain = fileURLToPath(new URL("../../packages/reefkv/src/cli/reefkv.ts", import.meta.url))
+export const nodeMain = "packages/reefkv/src/cli/reefkv.ts"
 
 /** `apart`: a scheduler and stores. */
 export type Layout = "apart" | "nodes"
@@ -83,6 +83,7 @@ const environment = (): Record<string, string> => {
 export class Cluster {
   readonly directory: string
   private readonly engines: ReadonlyArray<string>
+  private readonly checkouts: ReadonlyArray<string>
   /** Undefined among nodes. */
   private readonly scheduler: Member | undefined
   /** The processes with a store. */
@@ -91,13 +92,15 @@ export class Cluster {
   private readonly proxies = new Map<string, Proxy>()
   private readonly nodeAddresses = new Map<string, string>()
 
-  /** `engines` are those of the stores, the first one also that of the scheduler. `nodePorts` is empty without nodes. */
+  /** `engines` and `checkouts` are those of the stores, the first one also that of the scheduler. `nodePorts` is empty without nodes. */
   private constructor(
     seed: string,
     engines: ReadonlyArray<string>,
     onDeath: (sentence: string) => void,
-    nodePorts: ReadonlyArray<NodePorts>
+    nodePorts: ReadonlyArray<NodePorts>,
+    checkouts: ReadonlyArray<string>
   ) {
+    this.checkouts = checkouts
     this.engines = engines
     this.directory = mkdtempSync(join(tmpdir(), "reefkv-chaos-"))
     if (nodePorts.length > 0) {
@@ -108,14 +111,14 @@ export class Cluster {
     const member = (
       app: string,
       name: string,
-      engine: string,
+      index: number,
       args: (port: number, statusPort: number) => Array<string>
     ): Member => {
       const directory = join(this.directory, name)
       mkdirSync(directory)
       return new Member({
         name,
-        main: mainOf(app),
+        main: this.fileOf(index, `apps/${app}/src/main.ts`),
         logPath: join(this.directory, `${name}.log`),
         env: environment(),
         args: (port, statusPort) => [
@@ -123,16 +126,16 @@ export class Cluster {
           ...flagArgs({
             "server.addr": `127.0.0.1:${port}`,
             "server.advertise-addr": this.addressOf(name),
-            "storage.engine": engine,
+            "storage.engine": this.engineOf(index),
             "storage.data-dir": join(directory, "data")
           })
         ],
         onDeath
       })
     }
-    this.scheduler = member("scheduler", schedulerName, this.engineOf(0), () => flagArgs(schedulerFlags))
+    this.scheduler = member("scheduler", schedulerName, 0, () => flagArgs(schedulerFlags))
     this.stores = Array.from({ length: storeCount }, (_, i) =>
-      member("store", `store-${i + 1}`, this.engineOf(i), (_port, statusPort) =>
+      member("store", `store-${i + 1}`, i, (_port, statusPort) =>
         flagArgs({
           ...storeFlags,
           "server.status-addr": `127.0.0.1:${statusPort}`,
@@ -165,13 +168,17 @@ export class Cluster {
     })
     return new Member({
       name,
-      main: nodeMain,
+      main: this.fileOf(index, nodeMain),
       logPath: join(this.directory, `${name}.log`),
       env: environment(),
       ports: [port, statusPort],
       args: () => ["node", ...flagArgs(flags())],
       onDeath
     })
+  }
+
+  private fileOf(store: number, path: string): string {
+    return join(this.checkouts[store % this.checkouts.length]!, path)
   }
 
   /** The engine of a store, counted from 0. */
@@ -185,9 +192,10 @@ export class Cluster {
     engines: ReadonlyArray<string>,
     onDeath: (sentence: string) => void,
     timeoutMs: number,
-    layout: Layout = "apart"
+    layout: Layout = "apart",
+    checkouts: ReadonlyArray<string> = [thisCheckout]
   ): Promise<Cluster> {
-    const cluster = new Cluster(seed, engines, onDeath, layout === "nodes" ? freeNodePorts() : [])
+    const cluster = new Cluster(seed, engines, onDeath, layout === "nodes" ? freeNodePorts() : [], checkouts)
     for (const member of layout === "nodes" ? [] : cluster.members) {
       const proxy = await Proxy.start({
         targetPort: () => member.port,

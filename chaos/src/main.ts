@@ -1,6 +1,9 @@
 /** `bun run chaos`: runs a cluster of real processes, adds faults, and checks the clients' histories. */
+import { existsSync } from "node:fs"
+import { resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { checkEngine } from "@reefkv/process/internal"
+import { nodeMain } from "./Cluster.ts"
 import { runChaos } from "./run.ts"
 
 const usage = `bun run chaos [options]
@@ -9,6 +12,7 @@ const usage = `bun run chaos [options]
   --seed S        any text; the same seed draws the same faults (default: a new one, printed)
   --clients N     how many clients read and write at the same time (default 8)
   --engines LIST  of sqlite, rocksdb, and paths or packages of durable engines: the stores take them in turn (default sqlite)
+  --sources LIST  of checkouts of ReefKV, to mix releases: the stores run them in turn (default: this one)
   --nodes         three nodes, which are killed, paused and stopped whole; no faults of links
 
 Exit code: 0 no errors, 1 errors found (logs and data of the processes are kept, the output says where), 2 invalid options.`
@@ -19,6 +23,7 @@ const { values } = parseArgs({
     help: { type: "boolean", default: false },
     nodes: { type: "boolean", default: false },
     minutes: { type: "string", default: "2" },
+    sources: { type: "string" },
     seed: { type: "string" },
     clients: { type: "string", default: "8" },
     engines: { type: "string", default: "sqlite" }
@@ -40,6 +45,12 @@ const engineNamed = (name: string): Promise<string> =>
     console.error(`error: --engines: ${message}`)
     process.exit(2)
   })
+
+const checkoutAt = (path: string): string => {
+  if (existsSync(resolve(path, nodeMain))) return resolve(path)
+  console.error(`error: --sources: ${path} is no checkout of ReefKV`)
+  process.exit(2)
+}
 
 if (values.help) {
   console.log(usage)
@@ -64,6 +75,7 @@ try {
     clients: Math.ceil(positive("clients", values.clients)),
     engines: await Promise.all(values.engines.split(",").map(engineNamed)),
     layout: values.nodes ? "nodes" : "apart",
+    checkouts: values.sources?.split(",").map(checkoutAt),
     print: console.log
   })
   for (const line of totals) console.log(line)

@@ -16,6 +16,7 @@ import { firstSplits, Keys } from "./Keys.ts"
 import { type FaultCounts, linkStrand, processStrand } from "./nemesis.ts"
 import { awaitGroup, nodeStrand } from "./nodeFaults.ts"
 import { Once } from "./once.ts"
+import { Serializable } from "./Serializable.ts"
 import { runTimestampClient } from "./timestamps.ts"
 import { awaitNothingPending, awaitWhole, checkTiles, compareFiles, readAll } from "./verdict.ts"
 
@@ -28,6 +29,8 @@ export interface ChaosOptions {
   readonly engines: ReadonlyArray<string>
   /** Default: `apart`. */
   readonly layout?: Layout
+  /** The checkouts whose source the stores or nodes run, in turn. Default: this one. */
+  readonly checkouts?: ReadonlyArray<string> | undefined
   readonly print: (line: string) => void
 }
 
@@ -60,6 +63,7 @@ export const runChaos = async ({
   clients,
   engines,
   layout = "apart",
+  checkouts,
   print
 }: ChaosOptions): Promise<ChaosResult> => {
   const broken: Array<string> = []
@@ -72,13 +76,14 @@ export const runChaos = async ({
   const timestamps = new Timestamps()
   const once = new Once()
   const bank = new Bank(onBroken)
+  const serializable = new Serializable()
   const faults: FaultCounts = new Map()
   const work: FaultCounts = new Map()
   const counts: Counts = { answered: 0, unknown: 0, failed: 0 }
   const startedMs = performance.now()
   const elapsed = (): string => `${((performance.now() - startedMs) / 1_000).toFixed(0).padStart(4)} s`
 
-  const cluster = await Cluster.start(seed, engines, onBroken, startTimeoutMs, layout)
+  const cluster = await Cluster.start(seed, engines, onBroken, startTimeoutMs, layout, checkouts)
   const kvs: Array<Kv> = []
   const keys = new Keys(new Rng(`${seed}/keys`))
   let regions = 0
@@ -94,6 +99,7 @@ export const runChaos = async ({
     await Effect.runPromise(kv.client.splitRegions(firstSplits, { timeoutMs: startTimeoutMs }))
     await bank.open(kv, startTimeoutMs)
     await splitTransactional(cluster, startTimeoutMs)
+    await serializable.open(kv, startTimeoutMs)
     await awaitWhole(cluster, startTimeoutMs)
     print(`${elapsed()}  up: seed ${seed}, logs in ${cluster.directory}`)
 
@@ -108,6 +114,7 @@ export const runChaos = async ({
       ...Array.from({ length: bankClients }, (_, i) =>
         bank.run(kvs[i % connections]!, new Rng(`${seed}/bank/${i}`), isStopping)
       ),
+      ...kvs.map((one, i) => serializable.run(one, `s${i}`, new Rng(`${seed}/serializable/${i}`), isStopping)),
       // Each stays with one scheduler, so a leader that was paused is asked after its term has ended.
       ...Array.from({ length: timestampClients * endpoints.length }, (_, i) =>
         runTimestampClient({
@@ -148,6 +155,7 @@ export const runChaos = async ({
     await attempt(onBroken, () => readAll(kv, keys.names, history, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, () => once.verify(kv, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, () => bank.audit(kv, lastCallTimeoutMs))
+    await attempt(onBroken, () => serializable.verify(kv, lastCallTimeoutMs))
     await attempt(onBroken, () => checkTiles(kv, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, async () => {
       await awaitWhole(cluster, wholeTimeoutMs)
@@ -164,12 +172,13 @@ export const runChaos = async ({
     checkLogs(cluster, onBroken)
     history.check({ fail: onBroken })
     const totals = [
-      `faults: ${sum(faults)} (${[...faults].map(([name, count]) => `${name} ${count}`).join(", ")}); ${corrupted()} pieces of data corrupted`,
-      `administration: ${[...work].map(([name, count]) => `${name} ${count}`).join(", ")}`,
+      `faults: ${sum(faults)} (${listed(faults)}); ${corrupted()} pieces of data corrupted`,
+      `administration: ${listed(work)}`,
       `processes: ${cluster.members.map(({ name, lives }) => `${name} ${lives} lives`).join(", ")}`,
       `operations: ${history.operations} on ${keys.names.length} keys, of them ${counts.unknown} of unknown outcome; ${counts.failed} calls failed without effect`,
       `written once: ${once.acked.length} acknowledged and found, ${once.maybe.length} unknown`,
       `transactions: ${bank.transfers} transfers, ${bank.failed} failed, ${bank.audits} audits found the total`,
+      `checked for strict serializability: ${listed(serializable.counts)}`,
       `timestamps: ${timestamps.count}, unique and rising`,
       `replicas: ${regions} regions on three stores, equal in ${entries} entries`,
       `histories too long to check: ${history.undecided}`
@@ -193,6 +202,8 @@ const checkLogs = (cluster: Cluster, onBroken: (what: string) => void): void => 
     if (bad !== undefined) onBroken(`${name} logged: ${bad}`)
   }
 }
+
+const listed = (counts: FaultCounts): string => [...counts].map(([name, count]) => `${name} ${count}`).join(", ")
 
 const sum = (counts: FaultCounts): number => [...counts.values()].reduce((total, count) => total + count, 0)
 

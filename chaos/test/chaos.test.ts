@@ -19,6 +19,7 @@ test(
     expect({ broken, lines }).toEqual({ broken: [], lines })
     expect(totals.join("\n")).toMatch(/faults: [1-9]/)
     expect(totals.join("\n")).toMatch(/operations: [1-9]/)
+    expect(totals.join("\n")).toMatch(/serializability: .*committed [1-9]/)
     expect(existsSync(directory)).toBe(false)
   },
   testTimeoutMs

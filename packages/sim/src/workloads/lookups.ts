@@ -34,7 +34,7 @@ const lookUp = (reader: Reader, lookup: Lookup): Effect.Effect<LookedUp | undefi
       )
   })
 
-const throughLookups = (run: Run, reader: Reader): Reader => {
+export const throughLookups = (run: Pick<Run, "count">, reader: Reader): Reader => {
   const counted = <A>(name: string, result: A): A => {
     run.count(name)
     return result
@@ -72,16 +72,17 @@ const throughLookups = (run: Run, reader: Reader): Reader => {
   }
 }
 
+export const putIndex = (txn: Transaction): Effect.Effect<void> =>
+  Effect.sync(() => {
+    for (const digit of "0123456789") txn.put(`entry/${digit}`, digit)
+  })
+
 const writeIndex = (run: Run): void => {
   const process = new TxnProcess(run.cluster, "client index", {})
-  const putAll = (txn: Transaction) =>
-    Effect.sync(() => {
-      for (const digit of "0123456789") txn.put(`entry/${digit}`, digit)
-    })
   const write = (done: (isWritten: boolean) => void): void =>
     process.run(
       "the index",
-      (client) => client.transaction(putAll),
+      (client) => client.transaction(putIndex),
       (result) => (Result.isSuccess(result) ? done(true) : write(done))
     )
   run.wait("the index is written", write, indexMaxMs)
