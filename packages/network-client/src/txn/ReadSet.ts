@@ -60,7 +60,7 @@ export interface CountRead {
   readonly count: number
 }
 
-/** The reader has found no key of some kind in a range that depends on the time, and relies on that. */
+/** The reader has found no key of some kind in a range that grows with the time, and relies on that. */
 export interface Absence {
   readonly rangeAt: (ts: bigint) => Range
   readonly isOfKind: (key: Uint8Array) => boolean

@@ -39,14 +39,14 @@ export const needsCheck = ({ recorded, writes }: OpenTransaction): boolean => {
 
 /**
  * Returns the reads if the store of the mutations can check them itself (unchangedReads.ts in the storage package), and allows no
- * further ones. It cannot check an absence, whose range depends on the commit timestamp.
+ * further ones.
  */
 export const readsForStore = (open: OpenTransaction, mutations: ReadonlyArray<KeyItem>): OnlyRead | undefined => {
   const { parts, recorded, startTs, writes } = open
   if (recorded?.isSettled !== true || startTs === undefined || !isReefKv(parts.routing)) return undefined
   recorded.close()
   const { absences, counts, isOverflowed, keys: singles, ranges: pages } = recorded.readSet
-  if (isOverflowed || absences.size > 0 || pages.length + counts.size > CHECKED_RANGES_MAX) return undefined
+  if (isOverflowed || pages.length + counts.size + absences.size > CHECKED_RANGES_MAX) return undefined
   let keysInRanges = 0
   for (const { entries } of pages) keysInRanges += entries?.length ?? Number.POSITIVE_INFINITY
   for (const { count } of counts.values()) keysInRanges += count
@@ -59,10 +59,11 @@ export const readsForStore = (open: OpenTransaction, mutations: ReadonlyArray<Ke
   for (const { end, start } of ranges) bytes += start.length + end.length
   const region = mutations[0] && parts.routing.cache.locate(mutations[0].key)
   if (region === undefined || bytes > sentBytesMax) return undefined
+  const emptyAt = (ts: bigint) => Array.from(absences.values(), ({ rangeAt }) => rangeAt(ts))
   const isInRegion =
     keys.every((key) => holds(region, key)) &&
-    ranges.every((range) => holds(region, range.start) && endsWithin(range, region))
-  return isInRegion ? { ts: startTs, keys, ranges } : undefined
+    [...ranges, ...emptyAt(startTs)].every((range) => holds(region, range.start) && endsWithin(range, region))
+  return isInRegion ? { ts: startTs, keys, ranges, emptyAt } : undefined
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The transactional commands for one region. All of them can be sent again: a store recognizes what it has done before. */
-import { EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
+import { composeTimestamp, EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { CHECK_SOURCE, RERUN_SOURCE, RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { encodeKeys, type KeyItem, type Range, requestBounds } from "../contract/keys.ts"
 import { type BatchCommand, batchCommand, type Command, type RegionReply } from "../routing/Command.ts"
@@ -196,6 +196,8 @@ export interface OnlyRead {
   readonly ts: bigint
   readonly keys: ReadonlyArray<Uint8Array>
   readonly ranges: ReadonlyArray<Range>
+  /** If these ranges have no key, its absences (ReadSet.ts) hold up to that commit timestamp. */
+  readonly emptyAt: (ts: bigint) => ReadonlyArray<Range>
 }
 
 export interface Prewriting extends Writing {
@@ -233,17 +235,33 @@ const noteLostAnswer = (txn: Prewriting): Kind => ({
   }
 })
 
-const checkedReads = (codec: KeyCodec, { minCommitTs, onlyRead }: Prewriting): kvrpcpb.CheckedReads | undefined =>
-  onlyRead && {
-    keys: onlyRead.keys.map((key) => codec.encodeKey(key)),
-    ranges: onlyRead.ranges.map((range) => {
-      // Not clipped to the region: after a split, the store must see that it lacks a part.
-      const { end, start } = codec.encodeRange(range)
-      return { startKey: start, endKey: end }
-    }),
-    readTs: onlyRead.ts,
-    checkTs: minCommitTs - 1n
+/** The client cannot know the commit timestamp, so the store checks absences up to this much later. Past that it only locks. */
+const absenceLead = composeTimestamp(250, 0)
+
+const checkedReads = (
+  codec: KeyCodec,
+  { maxCommitTs, minCommitTs }: Prewriting,
+  { emptyAt, keys, ranges, ts }: OnlyRead
+): Pick<kvrpcpb.PrewriteRequest, "maxCommitTs" | "reads"> => {
+  const encoded = (range: Range): kvrpcpb.KeyRange => {
+    // Not clipped to the region: after a split, the store must see that it lacks a part.
+    const { end, start } = codec.encodeRange(range)
+    return { startKey: start, endKey: end }
   }
+  const leadTs = minCommitTs + absenceLead
+  const latestTs = maxCommitTs !== 0n && maxCommitTs < leadTs ? maxCommitTs : leadTs
+  const emptyRanges = emptyAt(latestTs).map(encoded)
+  return {
+    maxCommitTs: emptyRanges.length === 0 ? maxCommitTs : latestTs,
+    reads: {
+      keys: keys.map((key) => codec.encodeKey(key)),
+      ranges: ranges.map(encoded),
+      readTs: ts,
+      checkTs: minCommitTs - 1n,
+      emptyRanges
+    }
+  }
+}
 
 const ops = { put: Op.Put, insert: Op.Insert, delete: Op.Del, lock: Op.Lock }
 
@@ -258,6 +276,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
     ({ context }, taken, isRetryRequest) => {
       const isWhole = txn.isSmall && taken.length === txn.mutations.length
       const useAsyncCommit = txn.isSmall && !isWhole && txn.allowsAsyncCommit
+      const checked = isWhole && txn.onlyRead !== undefined ? checkedReads(codec, txn, txn.onlyRead) : undefined
       const isPessimistic = txn.forUpdateTs !== 0n
       const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, txn.primary)
       const guards = txn.guards && taken.map(({ key }) => txn.guards?.get(mapKey(key)))
@@ -273,7 +292,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         txnSize: BigInt(txn.mutations.length),
         // Readers cannot push a lock without one. Each push would repeat the check, so with busy readers it might never end.
         minCommitTs: txn.checksReads ? 0n : txn.minCommitTs,
-        maxCommitTs: txn.maxCommitTs,
+        maxCommitTs: (checked ?? txn).maxCommitTs,
         forUpdateTs: txn.forUpdateTs,
         pessimisticActions: isPessimistic
           ? taken.map(({ isLocked }, i) =>
@@ -284,7 +303,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
           expected?.flatMap((ts, index) => (ts === undefined || ts === 0n ? [] : { index, expectedForUpdateTs: ts })) ??
           [],
         tryOnePc: isWhole && !txn.checksReads,
-        reads: isWhole ? checkedReads(codec, txn) : undefined,
+        reads: checked?.reads,
         useAsyncCommit,
         secondaries:
           useAsyncCommit && taken.some(isPrimary)

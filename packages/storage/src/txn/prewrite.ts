@@ -8,21 +8,25 @@ import { areReadsUnchanged } from "./unchangedReads.ts"
 
 const { PrewriteResponse } = kvrpcpb
 
-const unreadable = new WeakSet<kvrpcpb.CheckedReads>()
+/** A request whose reads are not checked must only lock, also in the store to which it is forwarded. */
+const onlyLocking: Partial<kvrpcpb.PrewriteRequest> = { reads: undefined, tryOnePc: false, useAsyncCommit: false }
 
 export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteResponse>({
   method: services.Tikv.methods.KvPrewrite,
   keysOf: ({ mutations }) => mutations.map(({ key }) => key),
   // A lock names the keys at which others find out how its transaction has ended, and that can change them.
-  needs: ({ mutations, primaryLock, reads, secondaries }) => ({
-    right: "write",
-    keys: [primaryLock, ...secondaries, ...mutations.map(({ key }) => key)],
-    checked: reads && {
-      keys: reads.keys,
-      ranges: reads.ranges.map((range) => askedRange(range)),
-      skip: () => unreadable.add(reads)
+  needs: (request) => {
+    const { mutations, primaryLock, reads, secondaries } = request
+    return {
+      right: "write",
+      keys: [primaryLock, ...secondaries, ...mutations.map(({ key }) => key)],
+      checked: reads && {
+        keys: reads.keys,
+        ranges: [...reads.ranges, ...reads.emptyRanges].map((range) => askedRange(range)),
+        skip: () => Object.assign(request, onlyLocking)
+      }
     }
-  }),
+  },
   refusalOf: ({ mutations, primaryLock, secondaries }, config) =>
     refusalOfLocks(config, primaryLock, mutations, secondaries),
   mutationsOf: ({ mutations }) => mutations,
@@ -35,8 +39,7 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
   run: (txn, request, env) => {
     const { context, reads } = request
     const memory = env.txnMemory
-    const mayCommit =
-      reads === undefined || (!unreadable.has(reads) && areReadsUnchanged(env, txn.reader, context, reads))
+    const mayCommit = reads === undefined || areReadsUnchanged(env, txn.reader, context, reads)
     // Also after a failed check, a repeated request must learn that the first one has committed.
     const asked = reads === undefined ? request : { ...request, tryOnePc: true }
     const result = prewrite(txn, asked, {

@@ -39,7 +39,8 @@ export const areReadsUnchanged = (
 ): boolean => {
   const region = env.region(asked?.regionId ?? 0)?.region
   if (asked === undefined || region === undefined) return false
-  if (reads.keys.length > CHECKED_KEYS_MAX || reads.ranges.length > CHECKED_RANGES_MAX) return false
+  if (reads.keys.length > CHECKED_KEYS_MAX || reads.ranges.length + reads.emptyRanges.length > CHECKED_RANGES_MAX)
+    return false
   env.txnMemory.onRead(reads.checkTs)
   const check = { env, reader, region, context: { ...asked, isolationLevel: kvrpcpb.IsolationLevel.RCCheckTS } }
   return areKeysUnchanged(check, reads) && areRangesUnchanged(check, reads)
@@ -65,7 +66,8 @@ const areKeysUnchanged = ({ context, env, reader, region }: Check, reads: kvrpcp
 const areRangesUnchanged = ({ context, env, reader, region }: Check, reads: kvrpcpb.CheckedReads): boolean => {
   let versionsLeft = versionsMax
   let keysLeft = CHECKED_KEYS_MAX
-  for (const bounds of reads.ranges) {
+  for (const [at, bounds] of [...reads.ranges, ...reads.emptyRanges].entries()) {
+    if (at === reads.ranges.length) keysLeft = 0
     const request = { ...bounds, context, version: reads.readTs, keyOnly: true, limit: keysLeft + 1 }
     const scan = kvScan.plan(kvrpcpb.ScanRequest.create(request), env)
     if (scan.type !== "walk") return false

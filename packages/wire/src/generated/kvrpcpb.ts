@@ -1200,6 +1200,8 @@ export interface CheckedReads {
   readTs: bigint
   /** A timestamp that the client took after its last read or lock. The commit gets a higher one. */
   checkTs: bigint
+  /** These must be unchanged too, and have no key. */
+  emptyRanges: KeyRange[]
 }
 
 function makeCheckedReads(partial: Partial<CheckedReads> = {}): CheckedReads {
@@ -1207,11 +1209,18 @@ function makeCheckedReads(partial: Partial<CheckedReads> = {}): CheckedReads {
     keys: partial.keys ?? [],
     ranges: partial.ranges ?? [],
     readTs: partial.readTs ?? 0n,
-    checkTs: partial.checkTs ?? 0n
+    checkTs: partial.checkTs ?? 0n,
+    emptyRanges: partial.emptyRanges ?? []
   }
 }
 
 export function writeCheckedReads(m: CheckedReads, w: Writer): void {
+  for (let i = m.emptyRanges.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeKeyRange(m.emptyRanges[i]!, w)
+    w.lengthSince(start)
+    w.tag(42)
+  }
   if (m.checkTs !== 0n) {
     w.uint64(m.checkTs)
     w.tag(32)
@@ -1237,7 +1246,8 @@ export function readCheckedReads(r: Reader, end: number): CheckedReads {
     keys: [],
     ranges: [],
     readTs: 0n,
-    checkTs: 0n
+    checkTs: 0n,
+    emptyRanges: []
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1257,8 +1267,14 @@ export function readCheckedReads(r: Reader, end: number): CheckedReads {
       case 32:
         m.checkTs = r.uint64()
         break
+      case 42: {
+        const to = r.enter()
+        m.emptyRanges.push(readKeyRange(r, to))
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.CheckedReads", [1, 2, 3, 4])
+        r.unknown(tag, "kvrpcpb.CheckedReads", [1, 2, 3, 4, 5])
     }
   }
   return m

@@ -40,11 +40,8 @@ export const denialOf = <Request extends CommandRequest, Response>(
   }
   if (right === "any" || right === "admin") return denied(client.refusal(right, method.name))
   const unreadable = checked && client.refusalOfKeys(apiVersion, "read", checked.keys, checked.ranges)
-  if (unreadable !== undefined) {
-    if (where === "forwarded") return { why: unreadable }
-    // It may be a range of which the client sees a part. Its own reads check that part, or are refused.
-    checked?.skip()
-  }
+  // It may be a range of which the client sees a part. Its own reads check that part, or are refused.
+  if (unreadable !== undefined) checked?.skip()
   if (!isWholeRegion) {
     const why = client.refusalOfKeys(apiVersion, right, keys, ranges)
     // The other store would not leave out the entries of other clients: it sees only this store's certificate.
