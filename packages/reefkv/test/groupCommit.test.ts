@@ -137,3 +137,15 @@ test("a snapshot sees no later update, and close waits for all of them", async (
   expect(await outcomes([...earlier, ...later])).toEqual([1, 2, 3])
   expect((await seen).n).toBeLessThanOrEqual(1)
 })
+
+test("a call that is left out after a conflict does not keep the result of the first run", async () => {
+  const slow = value.refine(async ({ n }) => n !== 12 || world.clock.pause(2 * followersMsMax).then(() => true))
+  const other = world.process().in(items)
+  beforeCommit.push(() => other.put(1, { n: 10 }))
+  expect(await outcomes(adding(3, db.in(itemsWith({ value: slow }))))).toEqual([11, 12, 13])
+})
+
+test("calls with another definition, which can have other indexes, have a commit of their own", async () => {
+  expect(await outcomes([...adding(2), ...adding(2, db.in(itemsWith()))])).toEqual([1, 2, 3, 4])
+  expect(commits).toBe(2)
+})

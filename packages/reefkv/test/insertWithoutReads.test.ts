@@ -103,3 +103,13 @@ test("an insert that arrives after another process has added a unique index obey
   })
   expect(await outcome(table.insert(2, { name: "a" }))).toBe("taken")
 })
+
+test("in a transaction a duplicate fails at its call, in the first run", async () => {
+  await using store = await virtualStore()
+  await start(store)
+  const seen = []
+  await store.process().transaction(async (tx) => {
+    seen.push(await outcome(tx.in(users).insert(1, {})), await outcome(tx.in(users).insert(2, { email: "a" })))
+  })
+  expect(seen).toEqual(["exists", "taken"])
+})

@@ -210,3 +210,11 @@ test.each(times(12, (i) => i + 1))("each answer from blocks is that of a plain s
   region.summary.forget(1)
   expect(region.summary.bytes).toBe(0)
 })
+
+test("a scan leaves no blocks if more was written since its start than the summary remembers", () => {
+  const region = filled(100)
+  const { view, walk } = region.begin(readOf(undefined, 15n), { count: new KeyCount(1e6) })
+  region.apply([version(50, 20, "delete"), ...times(12_000, (i) => version(100 + i, 20, "put"))]).write()
+  while (!walk.over) walk.step(view, 512)
+  expect(region.cost({ count: new KeyCount(1e6) }).found).toBe(12_099)
+})

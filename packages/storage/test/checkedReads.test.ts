@@ -91,3 +91,10 @@ test("a range that ends before its start is empty", async () => {
   const { commit } = await start({ ranges: [{ startKey: range.endKey, endKey: range.startKey }] })
   expect(await commit()).toBe(31n)
 })
+
+test("a check that gives up among deleted keys only locks, because a change can lie behind them", async () => {
+  const { commit, write } = await start({ ranges: [range] })
+  await write(12, Object.fromEntries(keysOf(4 * CHECKED_KEYS_MAX + 10).map((key) => [key, undefined])))
+  await write(25, { d: "1" })
+  expect(await commit()).toBe(0n)
+})

@@ -1,6 +1,6 @@
 /** KvRead: keys, a range and the rows that its entries name. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { encodeMemcomparable, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { kvRead, readKeysMax } from "../src/txn/read.ts"
 import { makeTxnWorld, type TxnWorld } from "./support/txns.ts"
 import { bytes, text } from "./support/world.ts"
@@ -90,4 +90,10 @@ test("a prefix cannot leave the choice of the keyspace to an entry", async () =>
   world = await makeTxnWorld({ apiVersion: "V2" })
   const context = kvrpcpb.Context.create({ apiVersion: kvrpcpb.APIVersion.V2 })
   expect(await read({ context, keys: [bytes("x\0\0\0a")], rowPrefix: bytes("x") })).toContain("keyspace id")
+})
+
+test("it declines a range that leaves its region, because the lease covers no more", async () => {
+  world.router.split(1, [encodeMemcomparable(bytes("i/2"))])
+  expect(await read(search)).toBe("declined")
+  expect(await read({ ...search, endKey: bytes("i/2") })).toEqual(["s", ""])
 })
