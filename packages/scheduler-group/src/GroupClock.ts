@@ -151,11 +151,11 @@ export class GroupClock {
   private choose(own: Reading): Reading {
     const others = this.otherIds()
     const members = 1 + others.length
+    // A member that starts knows no other member yet, and must not take its own clock for the agreed time.
+    if (members === 1) return own
     const known = [own, ...others.flatMap((id) => this.answerOf(id)?.reading ?? [])]
     known.sort((a, b) => a.offsetMs - b.offsetMs)
     const median = known[Math.floor((known.length - 1) / 2)] ?? own
-    // A member that starts knows no other member yet, and must not take its own clock for the agreed time.
-    if (members === 1) return own
     const hasMajority = known.filter((one) => agree(one, median)).length * 2 > members
     if (hasMajority || (known.length === members && members % 2 === 1)) {
       this.agreed = median

@@ -114,8 +114,7 @@ export class GroupView {
   /** Sorted by name. The region's peers are the members; before the first snapshot, the roster lists them. */
   members(): ReadonlyArray<MemberStatus> {
     const peers = this.router?.region(regionId)?.region.peers ?? []
-    const ids = (peers.length > 0 ? peers : this.roster.members).map(({ id }) => id)
-    const all = ids.flatMap((id) => this.known.get(id) ?? [])
+    const all = this.ids().flatMap((id) => this.known.get(id) ?? [])
     return all
       .map(({ heardMs, member }) => ({
         ...member,
@@ -132,6 +131,15 @@ export class GroupView {
   }
   others(): ReadonlyArray<MemberStatus> {
     return this.members().filter(({ id }) => id !== this.self.id)
+  }
+
+  /** Those of `others`, in any order. Each timestamp needs them. */
+  otherIds(): ReadonlyArray<number> {
+    return this.ids().filter((id) => id !== this.self.id && this.known.has(id))
+  }
+  private ids(): ReadonlyArray<number> {
+    const peers = this.router?.region(regionId)?.region.peers ?? []
+    return (peers.length > 0 ? peers : this.roster.members).map(({ id }) => id)
   }
 
   /** A node can take the address and name of a node that is down. Commands need unique names, so the latter gets its id appended. */

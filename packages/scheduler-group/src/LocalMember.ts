@@ -77,7 +77,7 @@ export const openLocalMember = function* (options: LocalOptions) {
   const id = identity?.self.id ?? 1 + Math.floor((yield* Random.next) * 2 ** idBits)
   const self = movedTo(identity?.self ?? { id, name: seat.name, address: seat.address, moves: 0 }, seat)
   const view = new GroupView(self, nowMs)
-  const groupClock = new GroupClock(clock, () => view.others().map((member) => member.id))
+  const groupClock = new GroupClock(clock, () => view.otherIds())
   const health = new GroupHealth(view, { ...defaultSchedulerConfig, ...options.config }, (yield* Notices).all, nowMs)
   let wait: { readonly reason: string; readonly sinceMs: number; isLogged: boolean } | undefined
 

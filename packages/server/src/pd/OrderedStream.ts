@@ -97,7 +97,13 @@ export const orderedStream = <Request, Response>(
         paused = false
         flow.resume()
       }
-      const fiber = pd.run(handler.answer(batch))
+      const answer = handler.answer(batch)
+      // A fiber would take longer than a timestamp.
+      if (Exit.isExit(answer)) {
+        onBatch(answer as Exit.Exit<ReadonlyArray<Response>, SchedulerError>)
+        continue
+      }
+      const fiber = pd.run(answer)
       const exit = fiber.pollUnsafe()
       if (exit !== undefined) onBatch(exit)
       else {

@@ -63,7 +63,7 @@ export const tsoBinding = (pd: PdContext): Binding =>
         batchSize,
         answer: (batch) => {
           const total = batch.reduce((sum, request) => sum + request.count, 0)
-          return Effect.map(allocate(pd, total, batch.length), ({ physical, logical }) => {
+          return Effect.mapEager(allocate(pd, total, batch.length), ({ physical, logical }) => {
             const leadMs = pd.scheduler.leadMs?.() ?? 0
             let last = logical - total
             return batch.map((request) => {
