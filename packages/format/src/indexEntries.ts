@@ -56,6 +56,8 @@ const fieldsIn = (index: string): ReadonlyArray<Field> => {
   return fields
 }
 
+export const fieldCountOf = (index: string): number => fieldsIn(index).length
+
 /** `indexOf` by collection and index, with the same bound. No entry is such an array itself. */
 const heads = new Map<string, Map<string, Uint8Array>>()
 let headCount = 0
@@ -110,7 +112,7 @@ const partOf = ({ ignoreCase, name: field }: Field, value: unknown): Uint8Array 
 export const entryStart = (collection: string, name: string, values: ReadonlyArray<unknown>): Uint8Array =>
   fieldsIn(name).reduce<Uint8Array>(
     (entry, field, i) => (i < values.length ? join(entry, partOf(field, values[i])) : entry),
-    indexOf(collection, name)
+    values.length === 0 ? indexOf(collection, name) : headOf(collection, name)
   )
 
 const distinctParts = (field: Field, values: ReadonlyArray<unknown>): ReadonlyArray<Uint8Array> => {

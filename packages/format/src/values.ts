@@ -41,10 +41,10 @@ const decodeUpTo: (source: Uint8Array, end: number) => unknown = encoder.decode.
 
 export const decodeValue = (bytes: Uint8Array): unknown => {
   try {
-    const mayHaveMark = bytes.includes(byteOrderMark[0] as number)
-    if (mayHaveMark || bytes.length > shortValue.length) return encoder.decode(sourceOf(bytes, mayHaveMark))
     const plain = decodePlain(bytes)
     if (plain !== notPlain) return plain
+    const mayHaveMark = bytes.includes(byteOrderMark[0] as number)
+    if (mayHaveMark || bytes.length > shortValue.length) return encoder.decode(sourceOf(bytes, mayHaveMark))
     shortValue.set(bytes)
     return decodeUpTo(shortValue, bytes.length)
   } catch (error) {

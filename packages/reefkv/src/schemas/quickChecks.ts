@@ -3,6 +3,7 @@
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { childrenOf, type Leaf, leafOf } from "./leaves.ts"
 import { anything, isForeign, isOpen, type Option, type Outline, variantsOf } from "./Outline.ts"
+import { memoized } from "./Part.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
@@ -47,8 +48,12 @@ export const hasUnknowns = (schema: Schema, value: unknown): boolean =>
   unknownsCheckOf(inputOutlineOf(schema) ?? anything)(value)
 
 /** False if the schema leaves the value as it is when it gets it again, so that no base can matter. */
-export const needsBase = (schema: Schema, value: unknown): boolean =>
-  !isUnchecked(schema) && (hasTransforms(schema) || hasUnknowns(schema, value))
+export const needsBase = (schema: Schema, value: unknown): boolean => baseCheckOf(schema)(value)
+
+const baseCheckOf = memoized((schema: Schema): Check => {
+  if (isUnchecked(schema)) return () => false
+  return hasTransforms(schema) ? () => true : unknownsCheckOf(inputOutlineOf(schema) ?? anything)
+})
 
 /** The fields and values that the schema does not know. */
 export const unknownsIn = (outline: Outline | undefined, value: unknown, name = ""): Array<Leaf> => {
@@ -80,8 +85,10 @@ const checkOf = (outline: Outline): Check => {
   const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
   /** By the names that the only object has. They are prepared at their first use, because an outline can contain itself. */
   const ofFields = new Map<string, Check>()
-  return (value) => {
-    if (types.includes(typeof value) || literals.has(value)) return false
+  const [takesText, takesNumbers] = [types.includes("string"), types.includes("number")]
+  const checkOther: Check = (value) => {
+    if ((typeof value !== "object" || value === null) && (literals.has(value) || types.includes(typeof value)))
+      return false
     if (elements !== undefined && Array.isArray(value)) return value.some(unknownsCheckOf(elements))
     const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(outline, value) : objects
     const object = variants?.length === 1 ? variants[0] : undefined
@@ -98,4 +105,6 @@ const checkOf = (outline: Outline): Check => {
     }
     return false
   }
+  return (value) =>
+    !(typeof value === "string" ? takesText : typeof value === "number" && takesNumbers) && checkOther(value)
 }

@@ -50,7 +50,10 @@ export const listOf = <Key, Value>(
   }
   const read = <A>(use: (finder: Finder, view: KvSnapshot) => Promise<A>): Promise<A> =>
     readInView(access, (view) => held(view, async () => use(await open(view), view)))
-  const gathered = async <A>(pages: Pages<Listed>, make: (listed: Listed, value: Value) => A): Promise<Array<A>> => {
+  const gathered = async <A>(
+    pages: Pages<Listed> | [ReadonlyArray<Listed>],
+    make: (listed: Listed, value: Value) => A
+  ): Promise<Array<A>> => {
     const all: Array<A> = []
     // Without the iterator, whose promises would take as long as the rows.
     for await (const page of pages) {
@@ -64,19 +67,21 @@ export const listOf = <Key, Value>(
 
   /** What the property `cursor` stands for. */
   let last: Keyed | undefined
+  const unsetLast = (): void => {
+    last = undefined
+  }
   /** Ends with `last` unset, unless more rows follow. */
   const tracked = <Item extends Keyed>(select: Select<Item>): AsyncGenerator<ReadonlyArray<Item>> =>
-    pagesInView(access, async function* (view) {
-      last = undefined
-      const hold = view.hold?.()
-      try {
+    pagesInView(
+      access,
+      async (view) => {
+        unsetLast()
         const finder = await open(view)
-        const pages = offset === 0 ? select(finder, withNext) : select(...(await skipping(finder, withNext)))
-        if (!(yield* upTo(limit, await pages))) last = undefined
-      } finally {
-        hold?.release()
-      }
-    })
+        return offset === 0 ? select(finder, withNext) : select(...(await skipping(finder, withNext)))
+      },
+      limit,
+      unsetLast
+    )
   const trackedEntryOf = (listed: Listed, value: Value): readonly [Key, Value] => {
     last = listed
     return entryOf(listed, value)
@@ -85,15 +90,15 @@ export const listOf = <Key, Value>(
   const page = (hasTotal: boolean): Promise<Page<Key, Value> & { readonly total?: number }> =>
     read(async (finder, view) => {
       const [rest, left] = await skipping(finder, withNext)
+      const rows: Array<readonly [Key, Value]> = []
       let end: Listed | undefined
       let hasMore = false
-      const pages = (async function* () {
-        hasMore = yield* upTo(limit, selectRows(rest, left))
-      })()
-      const rows = await gathered(pages, (listed, value) => {
-        end = listed
-        return entryOf(listed, value)
-      })
+      for await (const found of selectRows(rest, left)) {
+        const taken = found.slice(0, limit - rows.length)
+        for (const row of await gathered([taken], entryOf)) rows.push(row)
+        end = taken.at(-1) ?? end
+        hasMore ||= taken.length < found.length
+      }
       const cursor = hasMore && end !== undefined ? cursorAt(end) : undefined
       if (!hasTotal) return { rows, cursor }
       const all = { ...selection, offset: 0, limit: unlimited }
@@ -103,14 +108,15 @@ export const listOf = <Key, Value>(
       return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
     })
 
+  const iterate = () =>
+    new PageItems(tracked(selectRows), (listed: Listed) => {
+      const value = valueOf(listed)
+      return value instanceof Promise
+        ? value.then((ready) => trackedEntryOf(listed, ready))
+        : trackedEntryOf(listed, value)
+    })
+
   const list: Omit<List<Key, Value>, "cursor"> = {
-    [Symbol.asyncIterator]: () =>
-      new PageItems(tracked(selectRows), (listed: Listed) => {
-        const value = valueOf(listed)
-        return value instanceof Promise
-          ? value.then((ready) => trackedEntryOf(listed, ready))
-          : trackedEntryOf(listed, value)
-      }),
     toArray: async (...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("toArray", 0, surplus)
       return gathered(tracked(selectRows), trackedEntryOf)
@@ -146,22 +152,10 @@ export const listOf = <Key, Value>(
     count: async (...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("count", 0, surplus)
       return read((finder) => countSelected(finder, selection))
-    }
+    },
+    // It stands last, because V8 adds the properties after a computed name one by one.
+    [Symbol.asyncIterator]: iterate
   }
   Object.setPrototypeOf(list, withWarning)
   return withCursor(list, () => last && cursorAt(last))
-}
-
-/** Yields the first items, and returns whether there were more. */
-const upTo = async function* <Item>(limit: number, pages: Pages<Item>): AsyncGenerator<ReadonlyArray<Item>, boolean> {
-  let left = limit
-  for await (const page of pages) {
-    if (page.length > left) {
-      yield page.slice(0, left)
-      return true
-    }
-    left -= page.length
-    yield page
-  }
-  return false
 }

@@ -6,6 +6,7 @@
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
 import {
   decodeRow,
+  fieldCountOf,
   indexOf,
   isLiteralInShape,
   join,
@@ -19,12 +20,12 @@ import {
   tuplesWith
 } from "@reefkv/format/internal"
 import { equalBytes, partOfBytes } from "@reefkv/wire"
+import { slabJoin } from "@reefkv/wire/internal"
 import { onRowsRead } from "../../common/CallMeter.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { directOf, firstEntries, storable, valuesOf } from "../../common/storedEntries.ts"
 import { hasExpired, scanRows } from "../../common/storedRows.ts"
 import { andThen } from "../../schemas/Part.ts"
-import { fieldsOf } from "../definitions/indexEntries.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isIn, LowestPlaces, type Placed } from "../keys/LowestPlaces.ts"
 import { valueToStore } from "../rows/readValue.ts"
@@ -138,7 +139,8 @@ const firstPage = async (
   if (answer === undefined || (isPoint && answer.values.length === 0)) return undefined
   const [packed] = answer.values
   const hits = hitsOf(search, isPoint && packed !== undefined ? [[all.start, packed]] : answer.entries, index.isUnique)
-  const rowKeys = hits.map((hit) => join(rowPrefix, hit.packed))
+  const rowKeys: Array<Uint8Array> = []
+  for (let i = 0; i < hits.length; i++) rowKeys.push(join(rowPrefix, hits[i]!.packed))
   let { values } = answer
   if (values.length < keys.length + hits.length)
     values = [...values, ...(await valuesOf(reader, [...keys, ...rowKeys].slice(values.length)))]
@@ -270,14 +272,16 @@ export const hitsOf = (
   entries: ReadonlyArray<Entry>,
   isUnique: boolean
 ): ReadonlyArray<Hit> => {
-  if (!isUnique) return entries.map((pair) => ({ entry: pair[0], place: pair[0], packed: pair[1] }))
-  const { length } = fieldsOf(name)
-  const isAlwaysComplete = length === 1 && !optionsOfIndex(name).nulls
-  const start = isAlwaysComplete ? 0 : indexOf(definition.name, name).length
-  return entries.map(([entry, packed]) => {
-    const lacksKey = isAlwaysComplete || tupleLength(entry.subarray(start)) === length
-    return { entry, place: lacksKey ? join(entry, packed) : entry, packed }
-  })
+  const length = fieldCountOf(name)
+  const mayHaveKey = isUnique && (length > 1 || optionsOfIndex(name).nulls)
+  const start = mayHaveKey ? indexOf(definition.name, name).length : 0
+  const hits: Array<Hit> = []
+  for (let i = 0; i < entries.length; i++) {
+    const { 0: entry, 1: packed } = entries[i]!
+    const lacksKey = isUnique && (!mayHaveKey || tupleLength(entry.subarray(start)) === length)
+    hits.push({ entry, place: lacksKey ? slabJoin(entry, packed) : entry, packed })
+  }
+  return hits
 }
 
 /** The same from all rows, as long as the index is not ready. */

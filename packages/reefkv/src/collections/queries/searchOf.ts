@@ -1,6 +1,7 @@
 /** Checks the arguments of a search by an index. */
 import {
   entryStart,
+  fieldCountOf,
   indexOf,
   optionsOfIndex,
   plainNameOf,
@@ -9,6 +10,7 @@ import {
   tuplesWith
 } from "@reefkv/format/internal"
 import { errorIn } from "../../common/errors.ts"
+import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, indexing, nameOf } from "../definitions/indexEntries.ts"
 import { within } from "../keys/cursors.ts"
@@ -24,10 +26,15 @@ export const searchOf = (
   fields: IndexFields,
   wanted: { readonly value: unknown } | Bounds,
   reverse = false
+): Search => searchIn(definition, nameAmong(definition, fields, "index"), wanted, reverse)
+
+const searchIn = (
+  definition: AnyCollection,
+  name: string,
+  wanted: { readonly value: unknown } | Bounds,
+  reverse: boolean
 ): Search => {
-  const { name: collection } = definition
-  const name = nameAmong(definition, [...definition.unique, ...definition.index], fields, "index")
-  const { all, bounds, holes, prefixed } = rangesOf(collection, name, wanted)
+  const { all, bounds, holes, prefixed } = rangesOf(definition.name, name, wanted)
   const isByValue = "value" in wanted
   const isOneValue = isByValue && hasEachField(name, wanted.value)
   return { definition, name, prefixed, all, range: all, holes, bounds, reverse, isByValue, isOneValue }
@@ -35,34 +42,34 @@ export const searchOf = (
 
 /** Checks the arguments of `getBy`. */
 export const uniqueSearchOf = (definition: AnyCollection, fields: IndexFields, value: unknown): Search => {
-  const name = nameAmong(definition, definition.unique, fields, "unique index")
+  const name = nameAmong(definition, fields, "unique index")
   // Several rows can lack a field, also in a unique index.
   if (!hasEachField(name, value)) {
     const needed = fieldsOf(name).length === 1 ? "a value for" : "an array with a value for each field of"
     throw errorIn(definition.name, `getBy needs ${needed} ${plainNameOf(name)}`)
   }
-  return searchOf(definition, fields, { value })
+  return searchIn(definition, name, { value }, false)
 }
 
 const hasEachField = (name: string, value: unknown): boolean => {
-  const { length } = fieldsOf(name)
+  const length = fieldCountOf(name)
   if (length === 1) return value !== null || !optionsOfIndex(name).nulls
   return Array.isArray(value) && value.length === length && !value.includes(undefined) && !value.includes(null)
 }
 
-const nameAmong = (
-  { name: collection }: AnyCollection,
-  indexes: ReadonlyArray<IndexFields>,
-  fields: IndexFields,
-  kind: "index" | "unique index"
-): string => {
-  const names = indexes.map(nameOf)
+const namesOf = memoized(({ index, unique }: AnyCollection) => ({
+  index: [...unique, ...index].map(nameOf),
+  "unique index": unique.map(nameOf)
+}))
+
+const nameAmong = (definition: AnyCollection, fields: IndexFields, kind: "index" | "unique index"): string => {
+  const names = namesOf(definition)[kind]
   const isNamed =
     typeof fields === "string" || (Array.isArray(fields) && fields.every((one) => typeof one === "string"))
   const name = isNamed ? nameOf(fields) : shown(fields)
   const stored = names.find((one) => plainNameOf(one) === name)
   if (stored !== undefined) return stored
-  throw errorIn(collection, `${name} has no ${kind}; there are ${names.map(plainNameOf).join(", ") || "none"}`)
+  throw errorIn(definition.name, `${name} has no ${kind}; there are ${names.map(plainNameOf).join(", ") || "none"}`)
 }
 
 const rangesOf = (
@@ -70,7 +77,7 @@ const rangesOf = (
   name: string,
   wanted: { readonly value: unknown } | Bounds
 ): Pick<Search, "all" | "bounds" | "holes" | "prefixed"> => {
-  const { length } = fieldsOf(name)
+  const length = fieldCountOf(name)
   const bounds: Record<string, ReadonlyArray<unknown>> = {}
   const startOf = (given: unknown, bound?: string): Uint8Array => {
     const values = length === 1 ? [given] : given

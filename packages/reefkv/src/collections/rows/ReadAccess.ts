@@ -42,17 +42,31 @@ export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot)
   }
 }
 
-/** The view is taken when the first page is requested. */
-export const pagesInView = async function* <Page>(
+/**
+ * Yields the first `limit` items, and calls `onAll` if there are no more. The view is taken when the first page is requested, and
+ * its versions are held until the end.
+ */
+export const pagesInView = async function* <Item>(
   access: ReadAccess,
-  read: (view: KvSnapshot) => AsyncIterable<Page>
-): AsyncGenerator<Page> {
+  read: (view: KvSnapshot) => Promise<AsyncIterable<ReadonlyArray<Item>>>,
+  limit: number,
+  onAll: () => void
+): AsyncGenerator<ReadonlyArray<Item>> {
   const meter = access.meter ?? startingMeter()
   const view: View = access.view === undefined ? access.reader() : await access.view()
   attachMeter(view, meter)
+  let hold: { release(): void } | undefined
   try {
-    yield* read(view)
+    hold = view.hold?.()
+    let left = limit
+    for await (const page of await read(view)) {
+      yield page.length > left ? page.slice(0, left) : page
+      left -= page.length
+      if (left < 0) return
+    }
+    onAll()
   } finally {
+    hold?.release()
     view.release?.()
   }
 }
