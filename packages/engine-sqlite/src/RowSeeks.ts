@@ -28,7 +28,10 @@ export class RowSeeks {
   /** Throws the binding's errors. */
   one(cf: ColumnFamily, key: Uint8Array): PackedRows {
     this.ofOne[cf] ??= this.prepare(cf, false)
-    return new PackedRows(this.ofOne[cf].get(key)!)
+    // The binding would move a small array out of V8's heap, which takes longer than this copy.
+    const bound = Buffer.allocUnsafe(key.length)
+    bound.set(key)
+    return new PackedRows(this.ofOne[cf].get(bound)!)
   }
 
   /** From one to `seeksMax` keys. The results have their order. */

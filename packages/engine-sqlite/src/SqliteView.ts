@@ -104,9 +104,9 @@ export class SqliteView implements FileView {
     try {
       const results: Array<A | undefined> = []
       for (let at = 0; at < keys.length; at += seeksMax) {
-        const some = keys.slice(at, at + seeksMax)
+        const some = keys.length <= seeksMax ? keys : keys.slice(at, at + seeksMax)
         const found = seeks.many(cf, some)
-        for (const key of some) results.push(take(key, found))
+        for (let i = 0; i < some.length; i++) results.push(take(some[i]!, found))
       }
       return results
     } catch (cause) {

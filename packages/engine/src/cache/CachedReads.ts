@@ -95,25 +95,41 @@ export class CachedReads implements ReadView {
     const { rows } = this
     if (cf === "lock") return keys.map((key) => this.get(cf, key))
     if (cf === "raft" || rows === undefined || keys.length > cachedKeysMax) return this.view.getMany(cf, keys)
-    const known = keys.map((key) => rows.get(cf, key))
-    const unknown = keys.filter((_, i) => known[i] === undefined)
+    const values: Array<Uint8Array | undefined> = []
+    const unknown: Array<Uint8Array> = []
+    for (let i = 0; i < keys.length; i++) {
+      values.push(rows.get(cf, keys[i]!))
+      if (values[i] === undefined) unknown.push(keys[i]!)
+    }
     const read = this.view.getMany(cf, unknown)
-    for (let i = 0; i < unknown.length; i++) rows.add(cf, unknown[i]!, read[i] ?? absent)
-    let next = 0
-    return known.map((value) => (value === undefined ? read[next++] : value === absent ? undefined : value))
+    for (let i = 0, next = 0; i < keys.length; i++) {
+      if (values[i] === absent) values[i] = undefined
+      else if (values[i] === undefined) {
+        values[i] = read[next++]
+        rows.add(cf, keys[i]!, values[i] ?? absent)
+      }
+    }
+    return values
   }
 
   firstVersions(keys: ReadonlyArray<Uint8Array>): Array<VersionRow | undefined> {
     this.check()
-    const known = keys.map((key) => {
-      const versions = this.versions.at(key)
-      return versions !== undefined && (versions.isAll || versions.rows.length > 0) ? versions : undefined
-    })
-    const unknown = keys.filter((_, i) => known[i] === undefined)
+    const rows: Array<VersionRow | undefined> = []
+    const unknown: Array<Uint8Array> = []
+    const places: Array<number> = []
+    for (let i = 0; i < keys.length; i++) {
+      const known = this.versions.at(keys[i]!)
+      rows.push(known?.rows[0])
+      if (rows[i] !== undefined || known?.isAll === true) continue
+      unknown.push(keys[i]!)
+      places.push(i)
+    }
+    if (unknown.length === 0) return rows
     const read = this.view.firstVersions?.(unknown) ?? unknown.map((key) => this.scanFirst(key))
-    let next = 0
-    const rows = known.map((versions) => (versions === undefined ? read[next++] : versions.rows[0]))
-    for (let i = 0; i < unknown.length; i++) this.versions.offer(unknown[i]!, read[i])
+    for (let i = 0; i < unknown.length; i++) {
+      rows[places[i]!] = read[i]
+      this.versions.offer(unknown[i]!, read[i])
+    }
     return rows
   }
 

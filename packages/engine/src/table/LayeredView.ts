@@ -3,6 +3,7 @@ import type { ColumnFamily } from "../ColumnFamily.ts"
 import { type ReadView, type ScanOptions, type VersionRow, type Visit, versionBytes } from "../Engine.ts"
 import { newBytes } from "../slab.ts"
 import { compareBytes } from "../tree/index.ts"
+import type { FamilyTable } from "./FamilyTable.ts"
 import type { TableState } from "./MemTable.ts"
 import { Overlay } from "./Overlay.ts"
 import { deleted } from "./Writes.ts"
@@ -109,34 +110,39 @@ export class LayeredView implements ReadView {
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
     const { file } = this
     const memtables = this.memtables()
-    const written = keys.map((key) => writtenIn(memtables, cf, key))
-    const others = keys.filter((_, i) => written[i] === undefined)
+    const values: Array<Uint8Array | undefined> = []
+    const others: Array<Uint8Array> = []
+    for (let i = 0; i < keys.length; i++) {
+      values.push(writtenIn(memtables, cf, keys[i]!))
+      if (values[i] === undefined) others.push(keys[i]!)
+    }
     const inFile = file.getMany?.(cf, others) ?? others.map((key) => file.get(cf, key))
-    let next = 0
-    return written.map((value) => (value === undefined ? inFile[next++] : value === deleted ? undefined : value))
+    for (let i = 0, next = 0; i < keys.length; i++)
+      values[i] = values[i] === deleted ? undefined : (values[i] ?? inFile[next++])
+    return values
   }
 
   firstVersions(keys: ReadonlyArray<Uint8Array>): Array<VersionRow | undefined> {
     const { file } = this
-    const families = this.memtables().map(({ write }) => write)
-    const isOnlyInFile = keys.map(
-      (key) => file.firstRows !== undefined && Overlay.of(families, key, afterVersions(key), false) === undefined
-    )
-    const starts = keys.filter((_, i) => isOnlyInFile[i])
-    const inFile = file.firstRows?.("write", starts)
-    let next = 0
-    return keys.map((key, i) => {
-      if (!isOnlyInFile[i]) return this.scanFirstVersion(key)
-      const row = inFile?.[next++]
-      if (row === undefined || !isVersionOf(key, row.key)) return undefined
-      return { key: row.key, value: typeof row.value === "function" ? row.value() : row.value }
-    })
+    if (file.firstRows === undefined) return keys.map((key) => this.scanFirstVersion(key))
+    const families = familiesIn(this.memtables(), "write")
+    const onlyInFile =
+      families.length === 0
+        ? keys
+        : keys.filter((key) => Overlay.of(families, key, afterVersions(key), false) === undefined)
+    const inFile = file.firstRows("write", onlyInFile)
+    const rows: Array<VersionRow | undefined> = []
+    for (let i = 0, next = 0; i < keys.length; i++) {
+      const key = keys[i]!
+      rows.push(key === onlyInFile[next] ? versionIn(inFile[next++], key) : this.scanFirstVersion(key))
+    }
+    return rows
   }
 
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void {
     const { end, keyOnly = false, limit, reverse = false, start } = options
     if (!(limit >= 0)) throw new Error(`scan: limit ${limit}`)
-    const families = this.memtables().map((memtable) => memtable[cf])
+    const families = familiesIn(this.memtables(), cf)
     if (limit === 0) return
     let left = limit
     const emit = (key: Uint8Array, value: FileValue): boolean =>
@@ -158,6 +164,18 @@ export class LayeredView implements ReadView {
     })
     return first
   }
+}
+
+const versionIn = (row: FileRow | undefined, key: Uint8Array): VersionRow | undefined => {
+  if (row === undefined || !isVersionOf(key, row.key)) return undefined
+  return { key: row.key, value: typeof row.value === "function" ? row.value() : row.value }
+}
+
+/** Those that are not empty. */
+const familiesIn = (memtables: ReadonlyArray<TableState>, cf: ColumnFamily): Array<FamilyTable> => {
+  const families: Array<FamilyTable> = []
+  for (const { [cf]: family } of memtables) if (family.sorted.count + family.ranges.count > 0) families.push(family)
+  return families
 }
 
 /** `deleted` if the key was deleted, undefined if no memtable knows it. */

@@ -38,10 +38,12 @@ const requestOf = (
   region: typeof inV1
 ): kvrpcpb.ReadRequest => {
   const bounds = page && requestBounds(codec, region, page.range, page.reverse)
+  const encoded: Array<Uint8Array> = []
+  for (let i = 0; i < keys.length; i++) encoded.push(codec.encodeKey(keys[i]!))
   return {
     context: reading(region, at),
     version: at.ts,
-    keys: keys.map(codec.encodeKey),
+    keys: encoded,
     startKey: bounds?.startKey ?? EMPTY,
     endKey: bounds?.endKey ?? EMPTY,
     limit: page?.limit ?? 0,
@@ -62,7 +64,8 @@ export const lookedUpIn = (
   const values =
     absent.length === 0 ? reply.values : reply.values.map((value, at) => (absent.includes(at) ? undefined : value))
   if (page === undefined) return { ts, values, entries: noEntries, rest: undefined }
-  const entries = pairs.map(({ key, value }): Entry => [codec.decodeKey(key), value])
+  const entries: Array<Entry> = []
+  for (let i = 0; i < pairs.length; i++) entries.push([codec.decodeKey(pairs[i]!.key), pairs[i]!.value])
   return { ts, values, entries, rest: restOf(page.range, region, entries[page.limit - 1]?.[0], page.reverse) }
 }
 

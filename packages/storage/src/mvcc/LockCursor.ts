@@ -1,6 +1,7 @@
 /** The locks of a range that block a read, in the order of a scan. */
 import type { ReadView } from "@reefkv/engine"
-import { compareBytes, decodeMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
+import { compareBytes, type KeyRange, nextKey } from "@reefkv/wire"
+import { slabDecoded } from "@reefkv/wire/internal"
 import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccReader } from "./MvccReader.ts"
@@ -17,7 +18,7 @@ export interface Locked {
   readonly lock: LockRecord
 }
 
-export const keyOf = (stored: Uint8Array): MvccKey => ({ user: decodeMemcomparable(stored), stored })
+export const keyOf = (stored: Uint8Array): MvccKey => ({ user: slabDecoded(stored), stored })
 
 export class LockCursor {
   private readonly read: MvccRead

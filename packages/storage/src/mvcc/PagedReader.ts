@@ -55,7 +55,9 @@ class PagedReader extends MvccReader {
     this.place = place
     if (place >= this.soughtAt + this.sought.length) {
       const count = Math.min(seeksMax, Math.max(pageRowsMin, this.seeksLeft + 1))
-      this.sought = view.firstVersions(keys.slice(place, place + count).map(({ stored }) => stored))
+      const stored: Array<Uint8Array> = []
+      for (let at = place; at < keys.length && stored.length < count; at++) stored.push(keys[at]!.stored)
+      this.sought = view.firstVersions(stored)
       this.soughtAt = place
     }
     const row = this.sought[place - this.soughtAt]

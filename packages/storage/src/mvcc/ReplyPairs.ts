@@ -58,12 +58,14 @@ export class ReplyPairs {
     if (waiting.length === 0 || this.refusal !== undefined) return this.refusal === undefined
     this.waiting = []
     const inRange = this.direction !== undefined && this.hasShortValues ? this.readRange(view, waiting) : []
-    const others = waiting.slice(inRange.length).map(({ key, startTs }) => slabVersioned(key.stored, startTs))
-    const values = others.length === 0 ? inRange : [...inRange, ...view.getMany("default", others)]
+    const others: Array<Uint8Array> = []
+    for (let i = inRange.length; i < waiting.length; i++)
+      others.push(slabVersioned(waiting[i]!.key.stored, waiting[i]!.startTs))
+    const sought = others.length === 0 ? others : view.getMany("default", others)
     let bytes = 1
     for (let i = 0; i < waiting.length; i++) {
       const { at, commitTs, key, startTs } = waiting[i]!
-      const value = values[i]
+      const value = i < inRange.length ? inRange[i] : sought[i - inRange.length]
       if (value === undefined) throw missingValue(key.stored, startTs)
       if (!this.set(at, { error: undefined, key: key.user, value, commitTs })) return false
       bytes += value.length

@@ -6,18 +6,17 @@
  * The store can take the timestamp for the client. The newest state would be no substitute: a commit whose timestamp is calculated
  * can still arrive, and sort before what the client has already seen on another store.
  */
-import type { ReadView } from "@reefkv/engine"
-import { EMPTY, type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
+import { type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
 import { slabJoin } from "@reefkv/wire/internal"
 import type { Command, Environment } from "../command/Command.ts"
 import type { LeaseReads } from "../command/LeaseReads.ts"
 import { askedRange } from "../command/Needs.ts"
-import { aborted, orKeyError } from "../mvcc/KeyFailure.ts"
+import { aborted, KeyFailure, orKeyError } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { readerOfKeys } from "../mvcc/PagedReader.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
-import { findKey, type MvccRead, readKey, readOf } from "../mvcc/read.ts"
+import { findKey, type MvccRead, readOf } from "../mvcc/read.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { refusalOfRead } from "./checks.ts"
 import { kvScan } from "./scan.ts"
@@ -60,9 +59,11 @@ const rowKeysOf = (
   { limit, rowPrefix }: kvrpcpb.ReadRequest,
   { absent, pairs, values }: kvrpcpb.ReadResponse
 ): ReadonlyArray<Uint8Array> => {
-  if (rowPrefix.length === 0) return []
-  if (limit > 0) return pairs.map(({ value }) => slabJoin(rowPrefix, value))
-  return values[0] === undefined || absent[0] === 0 ? [] : [slabJoin(rowPrefix, values[0])]
+  const keys: Array<Uint8Array> = []
+  if (rowPrefix.length === 0) return keys
+  for (let i = 0; i < pairs.length; i++) keys.push(slabJoin(rowPrefix, pairs[i]!.value))
+  if (limit === 0 && values[0] !== undefined && !absent.includes(0)) keys.push(slabJoin(rowPrefix, values[0]))
+  return keys
 }
 
 /** Throws KeyFailure. */
@@ -112,42 +113,37 @@ const addValues = (
   read: MvccRead,
   budget: ReplyBudget
 ): boolean => {
-  const keys = users.map(mvccKey)
+  const keys: Array<MvccKey> = []
+  for (let i = 0; i < users.length; i++) keys.push(mvccKey(users[i]!))
   const { count, view } = store.readable(keys, read.ts)
   if (view === undefined) return keys.length === 0
-  // The engine keeps the versions of a key that is read alone, and those of others only at their second read.
-  const isAlone = count === 1 && reply.values.length === 0
-  const values = orKeyError(
-    () => (isAlone ? oneValue(view, keys[0]!, read, budget) : manyValues(view, keys.slice(0, count), read, budget)),
-    () => []
-  )
-  for (const value of values) {
-    if (value === undefined) reply.absent.push(reply.values.length)
-    reply.values.push(value ?? EMPTY)
-  }
-  return values.length === keys.length
-}
-
-type Values = ReadonlyArray<Uint8Array | undefined>
-
-const oneValue = (view: ReadView, key: MvccKey, read: MvccRead, budget: ReplyBudget): Values => {
   // Without a timestamp no lock can be passed: its transaction may have committed by another key.
-  if (read.ts === TIMESTAMP_MAX && view.get("lock", key.stored) !== undefined) return []
-  const value = readKey(new MvccReader(view), key, read)?.value
-  return budget.take(EMPTY, value ?? EMPTY) ? [value] : []
+  if (read.ts === TIMESTAMP_MAX && view.get("lock", keys[0]!.stored) !== undefined) return false
+  // The engine keeps the versions of keys at their second read. A transaction's single key is kept at once, for its commit.
+  const isKept = count === 1 && reply.values.length === 0 && read.ts !== TIMESTAMP_MAX
+  const reader = isKept ? new MvccReader(view) : readerOfKeys(view, count < keys.length ? keys.slice(0, count) : keys)
+  const found = new ReplyPairs(budget)
+  try {
+    for (let i = 0; i < count; i++) if (!addValue(found, reader, keys[i]!, read)) return false
+  } catch (error) {
+    if (error instanceof KeyFailure) return false
+    throw error
+  }
+  if (!found.readValues(view)) return false
+  for (let i = 0; i < count; i++) {
+    const pair = found.pairs[i]!
+    if (pair === absentPair) reply.absent.push(reply.values.length)
+    reply.values.push(pair.value)
+  }
+  return count === keys.length
 }
 
 const absentPair = KvPair.create()
 
-const manyValues = (view: ReadView, keys: ReadonlyArray<MvccKey>, read: MvccRead, budget: ReplyBudget): Values => {
-  const reader = readerOfKeys(view, keys)
-  const found = new ReplyPairs(budget)
-  const fits = keys.every((key) => {
-    const one = findKey(reader, key, read)
-    if (one === undefined) return found.add(absentPair)
-    return "value" in one
-      ? found.add({ error: undefined, key: key.user, value: one.value, commitTs: 0n })
-      : found.addPut(view, key, one.write, 0n)
-  })
-  return fits && found.readValues(view) ? found.pairs.map((pair) => (pair === absentPair ? undefined : pair.value)) : []
+const addValue = (found: ReplyPairs, reader: MvccReader, key: MvccKey, read: MvccRead): boolean => {
+  const one = findKey(reader, key, read)
+  if (one === undefined) return found.add(absentPair)
+  return "value" in one
+    ? found.add({ error: undefined, key: key.user, value: one.value, commitTs: 0n })
+    : found.addPut(reader.view, key, one.write, 0n)
 }

@@ -9,7 +9,7 @@ export { codeOfText, DATA_DAMAGED, droppedText, isDeadlineExceeded, tikvVersionI
 export { FORWARDED_HOST_HEADER } from "../forwarding.ts"
 export { firstNotBelow } from "../keys/firstNotBelow.ts"
 export { firstKeyFrom } from "../keys/memcomparable.ts"
-export { newBytes, slabCopy, slabJoin, slabMemcomparable, slabVersioned } from "../keys/slab.ts"
+export { newBytes, slabCopy, slabDecoded, slabJoin, slabMemcomparable, slabVersioned } from "../keys/slab.ts"
 export { RERUN_SOURCE } from "../rerunSource.ts"
 export { RESOLVER_SOURCE } from "../resolverSource.ts"
 export { hasFeature, STORE_FEATURES, StoreFeature } from "../storeFeatures.ts"

@@ -51,15 +51,12 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes)
 }
 
-/** Up to this length, a copy by a loop is quicker than the first view of a small array. */
-const copiedBytesMax = 256
-
 /**
  * The bytes from `start` to `end`, as a view or as a copy, so neither must be changed. The first view of a small array moves its
  * bytes out of the heap, which takes ten times as long as to copy a key.
  */
 export function partOfBytes(bytes: Uint8Array, start: number, end = bytes.length): Uint8Array {
-  if (end - start > copiedBytesMax) return bytes.subarray(start, end)
+  if (end - start > inHeapBytesMax) return bytes.subarray(start, end)
   const part = new Uint8Array(end - start)
   for (let i = 0; i < part.length; i++) part[i] = bytes[start + i] as number
   return part

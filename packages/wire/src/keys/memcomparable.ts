@@ -46,11 +46,17 @@ export function putMemcomparable(out: Uint8Array, key: Uint8Array): Uint8Array {
 
 /** Decodes a memcomparable key. Throws WireError if `encoded` is invalid or longer than the key. */
 export function decodeMemcomparable(encoded: Uint8Array): Uint8Array {
+  return decodeMemcomparableIn(ownBytes, encoded)
+}
+
+const ownBytes = (length: number): Uint8Array => new Uint8Array(length)
+
+export function decodeMemcomparableIn(allocate: typeof ownBytes, encoded: Uint8Array): Uint8Array {
   const length = encodedLength(encoded)
   if (length !== encoded.length) {
     throw new WireError("malformed-key", `${encoded.length - length} bytes follow the last group`, length, SUBJECT)
   }
-  return decodeGroups(encoded, length)
+  return decodeGroups(encoded, length, allocate)
 }
 
 /**
@@ -107,9 +113,9 @@ function encodedLength(encoded: Uint8Array): number {
   }
 }
 
-function decodeGroups(encoded: Uint8Array, end: number): Uint8Array {
+function decodeGroups(encoded: Uint8Array, end: number, allocate = ownBytes): Uint8Array {
   const padBytes = FULL_GROUP - (encoded[end - 1] as number)
-  const out = new Uint8Array((end / ENCODED_GROUP_BYTES) * GROUP_BYTES - padBytes)
+  const out = allocate((end / ENCODED_GROUP_BYTES) * GROUP_BYTES - padBytes)
   for (let at = 0, to = 0; to < out.length; at += ENCODED_GROUP_BYTES, to += GROUP_BYTES) {
     const size = Math.min(GROUP_BYTES, out.length - to)
     for (let i = 0; i < size; i++) out[to + i] = encoded[at + i] as number

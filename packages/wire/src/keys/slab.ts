@@ -2,7 +2,7 @@
  * Bytes that live for one request. V8 allocates an array of more than 64 bytes outside its heap, which takes five times as long
  * as a view into a shared slab. One view keeps its whole slab in memory, so copy it before you keep it or give it to a program.
  */
-import { memcomparableLength, putMemcomparable } from "./memcomparable.ts"
+import { decodeMemcomparableIn, memcomparableLength, putMemcomparable } from "./memcomparable.ts"
 import { putTimestamp, TIMESTAMP_BYTES } from "./timestamp.ts"
 
 const inHeapBytesMax = 64
@@ -41,6 +41,9 @@ export const slabJoin = (head: Uint8Array, tail: Uint8Array): Uint8Array => {
 /** As `encodeMemcomparable`. */
 export const slabMemcomparable = (key: Uint8Array): Uint8Array =>
   putMemcomparable(newBytes(memcomparableLength(key.length)), key)
+
+/** As `decodeMemcomparable`. */
+export const slabDecoded = (encoded: Uint8Array): Uint8Array => decodeMemcomparableIn(newBytes, encoded)
 
 /** As `appendTimestamp`, followed by `suffixBytes` zeros. */
 export const slabVersioned = (key: Uint8Array, ts: bigint, suffixBytes = 0): Uint8Array => {
