@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import type { Report } from "./report.ts"
 import { exactly, finish, runTests } from "./runTests.ts"
-import { filesOf, root } from "./tiers.ts"
+import { filesOf, root, testFiles } from "./tiers.ts"
 
 const refuse = (problem: string): never => {
   console.error(`${problem}\nusage: bun run hunt [--minutes M] [--seed N]`)
@@ -38,13 +38,21 @@ const run = async (script: string, ...args: ReadonlyArray<string>): Promise<Repo
   return { passed: 0, failed: 1, failures: [command] }
 }
 
-const takesSeed = (file: string): boolean => /fast-check|REEFKV_SEED/.test(readFileSync(join(root, file), "utf8"))
-const files = [...filesOf("hunt"), ...[...filesOf("quick"), ...filesOf("system")].filter(takesSeed)]
+/** Tests of `simulate` must not get the variable: it would leave them one seed of the many that they ask for. */
+const takesSeed = (file: string): boolean =>
+  !/\/(package|simulate\w*)\.test\.ts$/.test(file) &&
+  /fast-check|REEFKV_SEED/.test(readFileSync(join(root, file), "utf8"))
+const runFiles = (files: ReadonlyArray<string>, env: Readonly<Record<string, string>>): Promise<Report> =>
+  runTests(["--parallel", "--only-failures", ...exactly(files)], { env })
 const jobs = ["--jobs", String(availableParallelism())]
 
 console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
 finish([
-  await runTests(["--parallel", "--only-failures", ...exactly(files)], { env: { REEFKV_SEED: seed } }),
+  await runFiles(testFiles().filter(takesSeed), { REEFKV_SEED: seed }),
+  await runFiles(
+    filesOf("hunt").filter((file) => !takesSeed(file)),
+    {}
+  ),
   await run("test:released", "--system"),
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
