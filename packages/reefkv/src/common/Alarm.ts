@@ -12,7 +12,7 @@ export class Alarm {
 
   ring(): void {
     this.hasRung = true
-    this.waiting?.abort()
+    this.waiting?.abort(null)
   }
 
   /** Ends after `ms` or with `ring`; at once if the alarm has rung since the last wait. */

@@ -138,7 +138,8 @@ export class Attempt<Output> {
     if (mayBegin && !stopped.aborted) void this.call(ended)
     else this.onReturn({ type: "handed back" })
     const outcome = await this.outcome.promise
-    this.finished.abort()
+    // Without a reason, each job would pay for an error with its stack.
+    this.finished.abort(null)
     await renewing
     await sharing
     const keeping = this.returned && this.lease.keepSlotUntil(this.returned.signal, background.signal).catch(report)
@@ -238,7 +239,7 @@ export class Attempt<Output> {
   }
 
   private onReturn(outcome: Outcome): void {
-    this.returned?.abort()
+    this.returned?.abort(null)
     this.outcome.resolve(outcome)
   }
 

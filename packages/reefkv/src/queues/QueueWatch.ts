@@ -99,10 +99,7 @@ export class QueueWatch {
   /** Call it before each take. A take that has begun might not see a commit, and would move the head past it. */
   async updateHeads(): Promise<void> {
     const { added, freed, heads } = this
-    if (!this.watches.has("lanes") && !this.isEnded) {
-      const since = await this.store.snapshot().timestamp()
-      for (const part of ["lanes", "times"] as const) this.need(part, since)
-    }
+    if (!this.watches.has("lanes")) this.need("lanes", await this.store.snapshot().timestamp())
     for (const key of added.values()) heads.add(key)
     for (const lane of freed) heads.unblock(lane)
     if (this.hasGap) heads.beginFullScan()
@@ -121,7 +118,7 @@ export class QueueWatch {
     for (const { ending } of this.watches.values()) ending.abort()
   }
 
-  private need(part: Part, since?: bigint): void {
+  private need(part: Part, since = this.heads.timestamp): void {
     const known = this.watches.get(part)
     const ending = known?.ending ?? new AbortController()
     this.watches.set(part, { ending, neededAt: this.takes })
