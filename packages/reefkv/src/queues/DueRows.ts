@@ -7,6 +7,7 @@ import { frozenView } from "@reefkv/client/internal"
 import {
   decodeRow,
   decodeValue,
+  encodeExactly,
   encodeValue,
   join,
   longestLeaseKey,
@@ -17,9 +18,11 @@ import {
   type QueueKey,
   queueKeys,
   rowsOf,
+  type Slot,
   serialOf,
   unpackKey
 } from "@reefkv/format/internal"
+import type { PageSize } from "../common/PageSize.ts"
 import { directOf, entryPages, valuesOf } from "../common/storedEntries.ts"
 import { longestLeaseMs } from "./counts.ts"
 import { keyAfter } from "./keyOrder.ts"
@@ -40,6 +43,8 @@ export interface Page {
 
 /** The watch tells of further messages. */
 const sentMax = 128
+/** Above the highest `groupConcurrency`. */
+const slotsMax = 1_024
 
 export interface FirstRead {
   readonly found: ReadonlyArray<Found | undefined>
@@ -71,8 +76,16 @@ export class DueRows {
     return { from, end: last === undefined ? to : keyAfter(last.stored[0]), rows }
   }
 
-  keys(from: QueueKey, to: QueueKey, limit: number): Promise<Array<QueueKey>> {
-    return this.scan(from, to, limit, (key) => key)
+  /** The values are read too, so `size` learns of their bytes. */
+  async keys(from: QueueKey, to: QueueKey, limit: number, size?: PageSize): Promise<Array<QueueKey>> {
+    const rows = await this.scan(from, to, limit, (key, { length }) => ({ key, length }))
+    size?.cut(rows, ({ length }) => length)
+    return rows.map(({ key }) => key)
+  }
+
+  slots(group: string): Promise<Array<readonly [number, Slot]>> {
+    const [from, to] = [queueKeys.slot(group, 0), queueKeys.slot(group, slotsMax)]
+    return this.scan(from, to, slotsMax, (key, bytes) => [key[1], valueIn(bytes) as Slot] as const)
   }
 
   /**
@@ -106,6 +119,11 @@ export class DueRows {
   /** A queue has no indexes and no expiry, so nothing else belongs to a row. */
   delete(key: QueueKey): void {
     this.txn.delete(this.storedKey(key))
+  }
+
+  /** Unlike the put of a table, it does not make the commit depend on the lease of a shape. */
+  put([key, message]: Stored): void {
+    this.txn.put(this.storedKey(key), encodeExactly(message, this.messages.limits))
   }
 
   private scan<Row>(from: QueueKey, to: QueueKey, limit: number, rowOf: (key: QueueKey, bytes: Uint8Array) => Row) {

@@ -8,8 +8,9 @@
  * once for each k. All this decides only how soon a message is found. The order of a group rests on `GroupRows`.
  */
 import { firstLaneAt, laneOf, laneStep, lanesEnd, priorityStep, type QueueKey } from "@reefkv/format/internal"
+import { PageSize } from "../common/PageSize.ts"
+import type { DueRows } from "./DueRows.ts"
 import { isBefore, keyAt } from "./keyOrder.ts"
-import type { QueueRows } from "./QueueRows.ts"
 
 export const plainLane = laneOf({})
 const plainStart = keyAt(lanesEnd)
@@ -35,6 +36,8 @@ export class Heads {
   /** The plain lane had more messages than the consumer took. */
   isBacklog = false
   promotionsFromMs = lanesEnd
+  /** The consumer has met a group that a message held back. The delete of a message can then give it work. */
+  hasMetHold = false
   /** Of the last take. */
   timestamp: bigint | undefined
   /** The lanes that are not read until their group has a free slot. */
@@ -125,14 +128,15 @@ export class Heads {
     this.add(plainStart)
   }
 
-  async continueFullScan(rows: QueueRows): Promise<void> {
+  async continueFullScan(due: DueRows): Promise<void> {
+    const size = new PageSize(scanKeysMax)
     for (let pages = 0, limit = 2; ; pages++) {
       if (this.scanFrom >= this.overflow + priorityStep) {
         this.scanFrom = this.overflow
         this.overflow = this.resumeAt = lanesEnd
       }
       if (pages === scanPagesMax || this.unscanned === lanesEnd) return
-      const keys = await rows.messages.list({ from: keyAt(this.scanFrom), to: keyAt(lanesEnd), limit }).keys()
+      const keys = await due.keys(keyAt(this.scanFrom), keyAt(lanesEnd), limit, size)
       const firsts = keys.filter((key, i) => key[1] !== keys[i - 1]?.[1])
       for (const key of firsts) {
         this.setHead(key[1], key)
@@ -141,7 +145,7 @@ export class Heads {
       this.scanFrom = Math.min(lanesEnd, (keys[limit - 1]?.[1] ?? lanesEnd) + laneStep)
       if (this.scanFrom >= firstLaneAt(this.resumeAt)) this.scanFrom = Math.max(this.scanFrom, this.resumeAt)
       // A long lane is passed by a seek, and many short ones by a longer page.
-      limit = Math.min(scanKeysMax, 2 * firsts.length)
+      limit = Math.min(size.rows, 2 * firsts.length)
     }
   }
 

@@ -24,6 +24,6 @@ export interface QueueAccess<Input, Output>
    * a `priority` or a `group`.
    */
   consume(handle: (job: Job<Output>) => unknown, options?: ConsumeOptions): Consumer
-  /** Counts the messages in each state, as of one moment. Its cost grows with the number of messages. */
+  /** Counts the messages in each state, as of one moment. It reads those that are due within the longest lease. */
   counts(): Promise<QueueCounts>
 }

@@ -125,25 +125,27 @@ export class QueueWatch {
     if (known !== undefined || this.isEnded) return
     const at = (key: ReadonlyArray<KeyPart>): Uint8Array => join(this.prefix, packKey(key))
     const range = { start: at(ranges[part].from), end: at(ranges[part].to) }
-    void watch(this.store, range, { clock: this.clock, signal: ending.signal }, (one) => this.note(part, one), since)
+    const notify = (notice: Notice): void => {
+      if (this.note(part, notice) && (!this.isPaused || part === "pause")) this.alarm.ring()
+    }
+    void watch(this.store, range, { clock: this.clock, signal: ending.signal }, notify, since)
   }
 
-  private note(part: Part, notice: Notice): void {
-    if (notice === "gap") {
+  /** Returns whether the consumer should look. */
+  private note(part: Part, notice: Notice): boolean {
+    if (notice === "gap" || part === "pause") {
       if (part === "slots") this.noteFreeSlot()
       this.hasGap ||= part === "lanes"
-    } else if (part !== "pause") {
-      if (part !== "times" && notice.type !== (part === "slots" ? "delete" : "put")) return
-      const key = unpackKey(notice.key, ["string", "number", "bigint", "number"], this.prefix.length) as QueueKey
-      const lane = Math.min(key[1], lanesEnd)
-      const { timestamp = 0n } = this.heads
-      const isDue = notice.type === "put" && key[1] <= msOf(timestamp) + 1
-      // The last take has seen this commit, unless it is behind a head.
-      if (part === "times" && !isDue && (notice.revision ?? timestamp) < timestamp) return
-      if (part === "slots") this.noteFreeSlot(groupOfSlot(key))
-      else if (this.added.size >= lanesMax) this.hasGap = true
-      else if (notice.type === "put" && !isBefore(this.added.get(lane) ?? key, key)) this.added.set(lane, key)
+      return true
     }
-    if (!this.isPaused || part === "pause") this.alarm.ring()
+    const { hasMetHold, timestamp = 0n } = this.heads
+    if (notice.type !== (part === "slots" ? "delete" : "put")) return part === "times" && hasMetHold
+    const key = unpackKey(notice.key, ["string", "number", "bigint", "number"], this.prefix.length) as QueueKey
+    const lane = Math.min(key[1], lanesEnd)
+    if (part === "slots") this.noteFreeSlot(groupOfSlot(key))
+    else if (this.added.size >= lanesMax) this.hasGap = true
+    else if (!isBefore(this.added.get(lane) ?? key, key)) this.added.set(lane, key)
+    // The last take has seen an earlier commit, unless that is behind a head.
+    return key[1] <= msOf(timestamp) + 1 || (notice.revision ?? timestamp) >= timestamp
   }
 }

@@ -39,7 +39,8 @@ import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
 /** So many messages are taken, and so many deleted, in one transaction. With usual names its keys are few enough to commit in one round. */
 export const messagesAtOnce = 32
 /** The most messages that a consumer jumps over after a conflict. */
-const jumpMax = 320
+const jumpMax = 768
+const pageRowsMax = 320
 /** Conflicts that are further apart count as the first one. */
 const crowdedMs = 5_000
 /** How soon a consumer looks again at a message that a job of this database still has after its lease. */
@@ -103,7 +104,7 @@ export class Taker {
   /** Change them only between two takes. */
   readonly heads = new Heads()
   private readonly options: TakerOptions
-  private readonly size = new PageSize(jumpMax)
+  private readonly size = new PageSize(pageRowsMax)
   private readonly endedLeases: EndedLeases
   private last = { isFull: false, isCut: false }
   private takenMs = 0
@@ -175,7 +176,7 @@ export class Taker {
       processed,
       freeSlotsOf: groupConcurrency === undefined ? undefined : (group) => this.freeSlots(run, group, groupConcurrency)
     })
-    if (free > 0) await heads.continueFullScan(rows)
+    if (free > 0) await heads.continueFullScan(due)
     const aheadMs = heads.hasLanes || !this.last.isFull ? momentMs : promotionsMs
     const { promotionsFromMs } = heads
     const looksForPromotions = free > 0 && (aheadMs === momentMs || nowMs >= this.promotionsAtMs)
@@ -231,14 +232,17 @@ export class Taker {
     this.conflicts = nowMs - this.conflictMs > crowdedMs ? 1 : this.conflicts + 1
     this.conflictMs = nowMs
     if (this.conflicts === 1) return 0
-    return Math.ceil((Math.min(jumpMax, free * 2 ** (this.conflicts + 1)) * (1 + 3 * Math.random())) / 4)
+    return Math.ceil((Math.min(jumpMax, free * 4 ** this.conflicts) * (1 + 3 * Math.random())) / 4)
   }
 
   /** Two consumers that want the last slot of a group choose the same row, so one of them runs again. */
-  private async freeSlots({ afterCommit, nowMs, rows }: Run, group: string, limit: number): Promise<Array<number>> {
-    const [kind] = queueKeys.slot(group, 0)
+  private async freeSlots(
+    { afterCommit, due, nowMs, rows }: Run,
+    group: string,
+    limit: number
+  ): Promise<Array<number>> {
     const used = new Set<number>()
-    for await (const [[, number], slot] of rows.slots.list({ prefix: [kind] })) {
+    for (const [number, slot] of await due.slots(group)) {
       // A lease can commit after its end. Then its message has yet to return to the front of the group.
       const isLate = slot.endMs <= nowMs && (await rows.promotions.get(...queueKeys.promote(slot.endMs, slot.serial)))
       if (isLate) afterCommit.push(() => this.heads.add(keyAt(slot.endMs)))
@@ -319,7 +323,9 @@ export class Taker {
       const message = { ...rest, ...(keepOrder && after.group !== undefined && { holdsGroup: keepOrder }), lease }
       taken.push({ key: queueKeys.waiting(lease.endMs, serialOf(key)), message, endMs, dueMs: dueMsOf(key, before) })
     }
-    await rows.put(taken.map(({ key, message }) => [key, message]))
+    const leased = taken.map(({ key, message }): Stored => [key, message])
+    if (taken.some(({ message }) => message.hasPlace || hasLane(message))) await rows.put(leased)
+    else for (const one of leased) due.put(one)
     return { events, taken }
   }
 }

@@ -213,6 +213,7 @@ export class Dequeue {
       visit.front = states[i]?.front
       if (visit.front !== undefined && isBefore(visit.front, visit.at)) visit.at = visit.front
       if (states[i]?.isHeld) visit.state = "held"
+      this.heads.hasMetHold ||= visit.state === "held"
       const dueMs = states[i]?.delayedMs
       if (dueMs === undefined || dueMs >= this.wish.dueEnd[1]) continue
       if (dueMs >= this.promotedFromMs) await this.rows.groups.passDelayed([visit.lane], dueMs, dueMs)
