@@ -36,7 +36,7 @@ let characters: string | undefined
 
 /** A power of two. */
 const namesMax = 1_024
-/** A cache of property names, by a hash of their bytes. A new name replaces the one with the same hash. */
+/** A cache of property names, by a hash of their bytes. A hash has two places, or two names of a row could replace each other. */
 const names: Array<string> = Array.from({ length: namesMax }, () => "")
 /** For each hash, that of the name which came next the last time. Rows mostly have the same names in the same order. */
 const followers = new Uint16Array(namesMax)
@@ -144,6 +144,8 @@ const name = (): string | typeof notPlain => {
   }
   let hash = 0
   for (let i = start; i < at; i++) hash = (hash * 31 + (bytes[i] as number)) & (namesMax - 1)
+  const other = names[hash ^ 1] as string
+  if (isAt(other, start, length)) hash ^= 1
   followers[lastHash] = hash
   lastHash = hash
   const known = names[hash] as string
@@ -151,7 +153,9 @@ const name = (): string | typeof notPlain => {
   const found = utf8From(start)
   if (found === notPlain || found === "__proto__") return notPlain
   // The comparison above works only for ASCII.
-  if (found.length === length) names[hash] = found
+  if (found.length !== length) return found
+  if (known !== "") names[hash ^ 1] = known
+  names[hash] = found
   return found
 }
 

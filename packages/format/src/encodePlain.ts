@@ -1,8 +1,9 @@
 /**
- * Checks and encodes what most rows are in one pass: short values of plain objects, arrays, text and numbers. `putMany`
+ * Checks and encodes what most rows are in one pass: short values of plain objects, arrays, text, numbers and dates. `putMany`
  * encodes all its rows within the call, so this decides how long it holds the event loop. `Copier` and the library
  * handle all other values from their start, and report errors. The bytes are the library's, and the tests compare both.
  */
+import { kindOf } from "./Copier.ts"
 import { plainBytesMax } from "./decodePlain.ts"
 
 export const plainDepthMax = 8
@@ -10,7 +11,15 @@ export const plainDepthMax = 8
 /** The initial bytes of RFC 8949, section 3, with an argument of 0. */
 const heads = { positive: 0x00, negative: 0x20, text: 0x60, array: 0x80 } as const
 /** The library gives each object a size of 16 bits. */
-const initialBytes = { object: 0xb9, false: 0xf4, true: 0xf5, null: 0xf6, undefined: 0xf7, double: 0xfb } as const
+const initialBytes = {
+  object: 0xb9,
+  time: 0xc1,
+  false: 0xf4,
+  true: 0xf5,
+  null: 0xf6,
+  undefined: 0xf7,
+  double: 0xfb
+} as const
 /** `Copier` refuses the first of these names, and the library looks at the others. */
 const isSpecialName = (name: string): boolean => name === "__proto__" || name === "constructor" || name === "toJSON"
 
@@ -110,9 +119,21 @@ const { __lookupGetter__: getterOf } = Object.prototype as { __lookupGetter__(na
 const property = (owner: object, name: string | number, depth: number): boolean =>
   getterOf.call(owner, name) === undefined && item((owner as Record<string, unknown>)[name], depth)
 
+const date = (value: Date): boolean => {
+  if (Reflect.ownKeys(value).length > 0 || kindOf(value) !== "Date") return false
+  const ms = value.getTime()
+  const seconds = ms / 1_000
+  // The library has a rule of its own for whole seconds, and `Copier` refuses a date that would lose its milliseconds.
+  if (Number.isInteger(seconds) || Math.round(seconds * 1_000) !== ms) return false
+  chunk[at++] = initialBytes.time
+  return number(seconds)
+}
+
 const container = (value: object, depth: number): boolean => {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  if (prototype === Date.prototype) return date(value as Date)
   const isArray = Array.isArray(value)
-  if (Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype)) return false
+  if (prototype !== (isArray ? Array.prototype : Object.prototype)) return false
   if ((isArray && value.length > end - at) || Object.getOwnPropertySymbols(value).length > 0) return false
   const names = Object.keys(value)
   if (isArray) {
