@@ -7,7 +7,7 @@
  * 1. Back-pressure (here). In a burst, calls wait in groups that share one promise, so each keeps little besides its arguments.
  *    Only writes between 2 and the start of their function hold the groups back: any other may be waiting for a later call.
  * 2. Call order (here): behind the earlier writes of its keys, the timestamps of snapshots, and lists with its row (ListWrite.ts).
- *    The write ahead may commit this one too, which then ends without the further steps (groupCommit.ts, Adder.ts).
+ *    The write ahead may commit this one too, which then ends without the further steps (groupCommit.ts).
  * 3. Admission (admission.ts) bounds the open transactions of the process. Then the timeout starts, and the function runs.
  * 4. Its first lock waits for this client's earlier requests for that key (QueueWait.ts), because each waiting request costs the
  *    store work. Without locks it cannot be in a deadlock. All locks then wait in the store, the oldest first (LockWait.ts).

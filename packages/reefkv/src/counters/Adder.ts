@@ -1,7 +1,8 @@
-/** `db.add`. The addition that has its turn at a counter also writes those that wait behind it, and they succeed or fail together. */
+/** `db.add`. Additions that wait at a counter share one place in its queue and one commit, so they succeed or fail together. */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Space, Turn, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
+import { mapKey } from "@reefkv/wire"
 import { KvError } from "../common/errors.ts"
 import { type AddOptions, checkedChange } from "./counters.ts"
 import { type Change, changeCounter } from "./storedCounter.ts"
@@ -18,10 +19,20 @@ interface Caller {
   readonly blocksOthers: boolean
 }
 
+interface Batch {
+  readonly caller: Caller | undefined
+  readonly space: Space
+  /** All additions happen at one timestamp, so only the first one can create the counter and set its TTL. */
+  sum: Change
+  /** What the counter was before. */
+  readonly before: Promise<bigint>
+}
+
 export class Adder {
   private readonly store: ByteStore
   private readonly writes: WriteQueue
-  private readonly additions = new WeakMap<Uint8Array, { change: Change; caller: Caller | undefined }>()
+  /** The last batch of each counter, until it begins. */
+  private readonly waiting = new Map<string, Batch>()
   private readonly spaces = new WeakMap<Caller, Space>()
   private open = 0
 
@@ -37,9 +48,22 @@ export class Adder {
       throw new KvError({ reason: "unavailable", code: "too-many-calls", message })
     }
     this.open += 1
-    this.additions.set(change.packed, { change, caller })
-    const adding = this.writes.run(this.spaceOf(caller), change.packed, (turn) => this.write(turn, change, caller))
-    return adding.finally(() => this.open--)
+    try {
+      return await this.writes.track("writes", () => this.join(change, caller))
+    } finally {
+      this.open -= 1
+    }
+  }
+
+  private join(change: Change, caller: Caller | undefined): Promise<bigint> {
+    const [id, space] = [mapKey(change.packed), this.spaceOf(caller)]
+    let batch = this.waiting.get(id)
+    if (batch?.space === space && batch.caller === caller) {
+      const { sum } = batch
+      batch.sum = { ...sum, amount: sum.amount + change.amount, mayExpire: sum.mayExpire || change.mayExpire }
+    } else batch = this.enqueue(id, { caller, space, sum: change })
+    const { amount } = batch.sum
+    return batch.before.then((before) => before + amount)
   }
 
   /** A caller that holds locks or a turn does not wait for the calls of others, which may be waiting for it. */
@@ -50,20 +74,19 @@ export class Adder {
     return space
   }
 
-  private async write(turn: Turn, first: Change, caller: Caller | undefined): Promise<bigint> {
-    turn.begin()
-    const followers = turn.place?.nextInLine(this.additions, (one) => one.caller === caller, additionsMax) ?? []
-    // All additions happen at one timestamp, so only the first one can create the counter and set its TTL.
-    const sum = { ...first }
-    for (const [place, { change }] of followers) {
-      sum.amount += change.amount
-      sum.mayExpire ||= change.mayExpire
-      const { amount } = sum
-      place.outcome = async () => (await before) + amount
+  private enqueue(id: string, first: Omit<Batch, "before">): Batch {
+    const { promise: before, resolve } = Promise.withResolvers<bigint>()
+    const batch: Batch = { ...first, before }
+    const seal = () => this.waiting.get(id) === batch && this.waiting.delete(id)
+    const write = async (turn: Turn): Promise<bigint> => {
+      seal()
+      turn.begin()
+      if (this.writes.snapshots !== undefined) await this.writes.snapshots
+      // Only if another process writes the counter at the same time, a lock is worth its request. Then the rerun takes one.
+      return this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum))
     }
-    if (this.writes.snapshots !== undefined) await this.writes.snapshots
-    // Only if another process writes the counter at the same time, a lock is worth its request. Then the rerun takes one.
-    const before = this.store.transaction((txn) => changeCounter(txn, txn.get, sum))
-    return (await before) + first.amount
+    this.waiting.set(id, batch)
+    resolve(this.writes.run(batch.space, id, write).finally(seal))
+    return batch
   }
 }

@@ -143,9 +143,9 @@ export const inJobs: MutantsByName = {
   "addition-repeated": {
     what: "an addition is written again after its answer was lost",
     workload: "counters",
-    in: "Adder.write",
-    from: "this.store.transaction((txn) => changeCounter(txn, txn.get, sum))",
-    to: "this.store.transaction((txn) => changeCounter(txn, txn.get, sum)).catch(() => this.store.transaction((txn) => changeCounter(txn, txn.get, sum)))"
+    in: "Adder.enqueue",
+    from: "this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum))",
+    to: "this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum)).catch(() => this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum)))"
   },
   "counter-ttl-extended": {
     what: "each addition extends the TTL of a counter",
