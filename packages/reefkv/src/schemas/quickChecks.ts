@@ -76,35 +76,55 @@ export const unknownsCheckOf = (outline: Outline): Check => {
   return check
 }
 
+const typesOf = (outline: Outline) =>
+  outline().flatMap((one) => (one.type === "primitive" ? [typeof one.samples[0]] : []))
+
+/** Most fields need no call. */
+const partCheckOf = memoized((outline: Outline) => {
+  const types = typesOf(outline)
+  return {
+    takesText: types.includes("string"),
+    takesNumbers: types.includes("number"),
+    check: unknownsCheckOf(outline)
+  }
+})
+
+interface FieldCheck {
+  readonly name: string
+  readonly part: ReturnType<typeof partCheckOf>
+}
+
 const checkOf = (outline: Outline): Check => {
   const options = outline()
-  const types = options.flatMap((one) => (one.type === "primitive" ? [typeof one.samples[0]] : []))
+  const types = typesOf(outline)
   const literals = new Set(options.flatMap((one) => (one.type === "literal" ? [one.value] : [])))
   const objects = options.filter((one) => one.type === "object")
   const [array, otherArray] = options.filter((one) => one.type === "array")
   const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
-  /** By the names that the only object has. They are prepared at their first use, because an outline can contain itself. */
-  const ofFields = new Map<string, Check>()
-  const [takesText, takesNumbers] = [types.includes("string"), types.includes("number")]
-  const checkOther: Check = (value) => {
+  /** Those of the last value, in its order. They are prepared at their first use, because an outline can contain itself. */
+  const lastFields: Array<FieldCheck | undefined> = []
+  return (value) => {
     if ((typeof value !== "object" || value === null) && (literals.has(value) || types.includes(typeof value)))
       return false
     if (elements !== undefined && Array.isArray(value)) return value.some(unknownsCheckOf(elements))
     const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(outline, value) : objects
     const object = variants?.length === 1 ? variants[0] : undefined
     if (object === undefined) return unknownsIn(outline, value).length > 0
+    let at = 0
     for (const name in value as Fields) {
-      let check = ofFields.get(name)
-      if (check === undefined) {
-        const field = object.fields.get(name) ?? object.rest
-        if (field === undefined) return true
-        check = unknownsCheckOf(field)
-        if (objects.length === 1 && object.fields.has(name)) ofFields.set(name, check)
+      let field = lastFields[at]
+      if (field?.name !== name) {
+        const inner = object.fields.get(name) ?? object.rest
+        if (inner === undefined) return true
+        field = { name, part: partCheckOf(inner) }
+        if (objects.length === 1 && at < object.fields.size) lastFields[at] = field
       }
-      if (check((value as Fields)[name])) return true
+      at++
+      const { check, takesNumbers, takesText } = field.part
+      const part = (value as Fields)[name]
+      const isTaken = typeof part === "string" ? takesText : typeof part === "number" && takesNumbers
+      if (!isTaken && check(part)) return true
     }
     return false
   }
-  return (value) =>
-    !(typeof value === "string" ? takesText : typeof value === "number" && takesNumbers) && checkOther(value)
 }

@@ -75,6 +75,12 @@ export function* rewritten(
   // Most writes meet no unknown part.
   const hasUnknowns = unknownsCheckOf(outline)
   const pair = hasUnknowns(stored) || hasUnknowns(given) ? paired(given, row) : undefined
+  const keeps = fresh !== true && mayTransform(source.schema)
+  if (pair === undefined && !keeps) {
+    const { output, refusal } = first ?? (yield* runOf(schema, given, details))
+    if (refusal !== undefined) throw refusal
+    return output
+  }
 
   /** Undefined if the schema refuses an input with samples. */
   function* attemptWith(attempt: number | undefined): Steps<Attempt | undefined> {
@@ -87,7 +93,6 @@ export function* rewritten(
     const input = parts === undefined ? given : parts.input
     const hasSample = parts?.hasSample === true
     const run = parts === undefined && first !== undefined ? first : yield* runOf(schema, copyWithBases(input), details)
-    const keeps = fresh !== true && mayTransform(source.schema)
     if (run.refusal !== undefined) {
       if (hasSample) return undefined
       throw keeps ? explainIndexError(run.refusal, stored, given, fresh, details) : run.refusal
