@@ -105,7 +105,10 @@ const answer = (request: kvrpcpb.ReadRequest, env: Environment, store: LeaseRead
   return reply
 }
 
-/** Returns false if it has not added all. */
+/**
+ * Returns false if it has not added all. Here and in the engines, loops build the arrays of a read: once V8 has optimized a call of
+ * `map`, it returns another kind of array, and all functions that get it are compiled again.
+ */
 const addValues = (
   reply: Reply,
   users: ReadonlyArray<Uint8Array>,
