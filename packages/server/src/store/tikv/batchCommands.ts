@@ -233,8 +233,9 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.readyBytesTotal += bytes
     if (this.flushDue) return
     this.flushDue = true
-    // Wait until the end of the turn, so that all replies of this turn are sent in one message.
-    setImmediate(() => {
+    // Wait until the end of the turn, so that all replies of this turn are sent in one message. A lone one need not wait.
+    const later = this.inFlight === 1 ? queueMicrotask : setImmediate
+    later(() => {
       this.flushDue = false
       this.flush()
     })
