@@ -10,6 +10,8 @@ import { Effect, Result } from "effect"
 import { callTimeoutMs } from "./clients.ts"
 
 const pauseMaxMs = 60
+/** These run after the faults, during which none may have committed on a slow machine. */
+const lastTransactions = 10
 
 export class Serializable {
   readonly counts = new Map<string, number>()
@@ -52,9 +54,11 @@ export class Serializable {
   }
 
   /** Rejects if the lists cannot be read, or the history has an anomaly. */
-  async verify({ txnClient }: Kv, timeoutMs: number): Promise<void> {
+  async verify(kv: Kv, rng: Rng, timeoutMs: number): Promise<void> {
+    let left = lastTransactions
+    await this.run(kv, "last", rng, () => left-- === 0)
     const reading = this.lists.begin("last")
-    await Effect.runPromise(reading.scan(txnClient.snapshot({ timeoutMs }), false))
+    await Effect.runPromise(reading.scan(kv.txnClient.snapshot({ timeoutMs }), false))
     reading.end("committed")
     const anomaly = findAnomaly(this.lists.history(), "serializable")
     if (anomaly !== undefined) throw new Error(`${anomaly.name}: ${anomaly.story}`)

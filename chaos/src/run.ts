@@ -155,7 +155,7 @@ export const runChaos = async ({
     await attempt(onBroken, () => readAll(kv, keys.names, history, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, () => once.verify(kv, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, () => bank.audit(kv, lastCallTimeoutMs))
-    await attempt(onBroken, () => serializable.verify(kv, lastCallTimeoutMs))
+    await attempt(onBroken, () => serializable.verify(kv, new Rng(`${seed}/serializable`), lastCallTimeoutMs))
     await attempt(onBroken, () => checkTiles(kv, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, async () => {
       await awaitWhole(cluster, wholeTimeoutMs)
