@@ -145,7 +145,7 @@ export class Heads {
       this.scanFrom = Math.min(lanesEnd, (keys[limit - 1]?.[1] ?? lanesEnd) + laneStep)
       if (this.scanFrom >= firstLaneAt(this.resumeAt)) this.scanFrom = Math.max(this.scanFrom, this.resumeAt)
       // A long lane is passed by a seek, and many short ones by a longer page.
-      limit = Math.min(size.rows, 2 * firsts.length)
+      limit = Math.min(size.rows, 2 * Math.max(1, firsts.length))
     }
   }
 
