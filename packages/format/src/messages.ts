@@ -97,6 +97,9 @@ export interface Slot extends Partial<Pick<MessageLease, "process" | "taken">> {
   readonly isHung?: true
 }
 
+/** A handler without a timeout is never marked as hung, so tools show every handler that has run this long. */
+export const longRunMs = 60_000
+
 /** True if the message has the time of this row. Otherwise the earlier time or the lane that consumers must read again. */
 export type Promotion = true | number
 

@@ -3,14 +3,12 @@ import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
 import { packKey } from "../key.ts"
 import { join, rowsOf } from "../layout.ts"
-import { allSlots, generatedId, groupOfSlot } from "../messages.ts"
+import { allSlots, generatedId, groupOfSlot, longRunMs } from "../messages.ts"
 import { countMax } from "./counts.ts"
 import type { Reads } from "./ranges.ts"
 import { asSerial, fieldsIn, queueKeyIn, startIn } from "./storedMessage.ts"
 
 const holdersMax = 10
-/** A handler without a timeout is never marked as hung, so tools show every handler that has run this long. */
-const longRunMs = 60_000
 
 export interface SlotHolder {
   readonly id: string

@@ -3,6 +3,7 @@ import {
   allSlots,
   generatedId,
   groupOfSlot,
+  longRunMs,
   msOf,
   type Pause,
   type QueueKey,
@@ -15,7 +16,7 @@ import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"
 import type { InOrder } from "./send.ts"
 
-/** A handler that has not returned after its timeout or the stop of its consumer, and so keeps a slot of its group. */
+/** A handler that has not returned, and so keeps a slot of its group. */
 export interface HungHandler {
   /** The id of its message. */
   readonly id: string
@@ -29,8 +30,10 @@ export interface QueueStatus extends QueueCounts {
   readonly paused: boolean
   /** How long the oldest waiting message has been due, in milliseconds. It is 0 if no message waits. */
   readonly oldestWaitingMs: number
-  /** The hung handlers that block their groups. Absent if there are none. */
+  /** The handlers that block their groups after their timeout or the stop of their consumer. Absent if there are none. */
   readonly hung?: ReadonlyArray<HungHandler>
+  /** The other handlers that have held a slot of their group for a minute. Absent if there are none. */
+  readonly longRunning?: ReadonlyArray<HungHandler>
 }
 
 /** Pauses a queue for all processes. The pause is stored, so it outlasts restarts. */
@@ -77,26 +80,34 @@ const statusOf = async (
 ): Promise<QueueStatus> => {
   const table = snapshot.in(messages)
   const nowMs = msOf(await snapshot.timestamp())
-  const [counts, pause, oldestMs, hung] = await Promise.all([
+  const [counts, pause, oldestMs, holders] = await Promise.all([
     countMessages(store, snapshot, messages),
     table.get(...queueKeys.paused()),
     oldestDueMs(table, nowMs),
-    hungHandlers(snapshot, messages, nowMs)
+    slotHolders(snapshot, messages, nowMs)
   ])
-  return { ...counts, paused: pause !== undefined, oldestWaitingMs: nowMs - oldestMs, ...(hung.length > 0 && { hung }) }
+  return { ...counts, paused: pause !== undefined, oldestWaitingMs: nowMs - oldestMs, ...holders }
 }
 
-const hungHandlers = async (
+const slotHolders = async (
   snapshot: QueueSnapshot,
   messages: Messages,
   nowMs: number
-): Promise<Array<HungHandler>> => {
+): Promise<Pick<QueueStatus, "hung" | "longRunning">> => {
   const table: unknown = snapshot.in(messages)
   const hung: Array<HungHandler> = []
+  const longRunning: Array<HungHandler> = []
   for await (const [key, slot] of (table as TableReader<QueueKey, Slot, never>).list(allSlots)) {
     const { endMs, isHung, process = "", serial, taken } = slot
-    if (!isHung || taken === undefined || endMs <= nowMs) continue
-    hung.push({ id: slot.id ?? generatedId(serial), group: groupOfSlot(key), process, runningMs: nowMs - msOf(taken) })
+    if (taken === undefined || endMs <= nowMs) continue
+    const handler = {
+      id: slot.id ?? generatedId(serial),
+      group: groupOfSlot(key),
+      process,
+      runningMs: nowMs - msOf(taken)
+    }
+    if (isHung) hung.push(handler)
+    else if (handler.runningMs >= longRunMs) longRunning.push(handler)
   }
-  return hung
+  return { ...(hung.length > 0 && { hung }), ...(longRunning.length > 0 && { longRunning }) }
 }

@@ -42,6 +42,17 @@ test("a purge leaves what is sent to a group while it works", async () => {
   expect([await purging, await jobs.counts()]).toEqual([1, { ...none, waiting: 1 }])
 })
 
+test("the status names a handler without a timeout that hangs after done", async () => {
+  const { db, jobs, kill } = start()
+  await jobs.send("hangs", { ...ada, id: "7" })
+  jobs.consume((job) => db.transaction((tx) => job.done(tx)).then(never), { keepOrder: true })
+  await pause(59_000)
+  expect((await jobs.status()).longRunning).toBeUndefined()
+  await pause(2_000)
+  expect(await jobs.status()).toMatchObject({ ...none, longRunning: [{ id: "7", group: "ada" }] })
+  kill()
+})
+
 test("the status forgets a hung handler whose process has died", async () => {
   const { jobs, kill } = start()
   await jobs.send("hangs", ada)
