@@ -3,6 +3,7 @@
  * clients; see programs.ts. Then it runs the examples of docs/guide/test.md. A language that is not installed is
  * skipped, and the run says so. The last line is `N passed, N failed`, and counts groups of checks; see counts.ts.
  *
+ * `--short`, also after a suite: only the clients of `shortBuilds`, as in CI.
  * `bun run conformance build`: only builds the programs.
  * `bun run conformance failover`: only kills a node under the clients; see failover.ts.
  * `bun run conformance deaths`: only reads the commits of dead clients; see deaths.ts.
@@ -43,6 +44,13 @@ const errorCharactersMax = 2_000
 /** Kept between runs and clones, as Go and Maven keep their caches, so that only changes are built. */
 const builtFolder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "reefkv-conformance")
 
+/** The other clients take minutes to build. client-py is a binding of client-rust. */
+const shortBuilds: ReadonlyArray<BuildName> = ["client-go", "client-java", "client-py"]
+const isShort = process.argv.includes("--short")
+
+const isChosen = (name: BuildName, installed: ReadonlyArray<Language>): boolean =>
+  installed.includes(builds[name].language) && (!isShort || shortBuilds.includes(name))
+
 const seconds = (sinceMs: number): string => `${((performance.now() - sinceMs) / 1000).toFixed(1)} s`
 
 const isInstalled = async (language: Language): Promise<boolean> => {
@@ -61,8 +69,8 @@ const buildAll = async (installed: ReadonlyArray<Language>): Promise<ReadonlySet
   await mkdir(builtFolder, { recursive: true })
   const failed = new Set<BuildName>()
   for (const name of Object.keys(builds) as ReadonlyArray<BuildName>) {
-    const { commands, folder: cwd, language } = builds[name]
-    if (!installed.includes(language)) continue
+    const { commands, folder: cwd } = builds[name]
+    if (!isChosen(name, installed)) continue
     const started = performance.now()
     for (const command of commands(join(builtFolder, name))) {
       if ((await Bun.spawn([...command], { cwd, stdout: "inherit", stderr: "inherit" }).exited) === 0) continue
@@ -99,7 +107,7 @@ const finish = (passed: number, failed: number): never => {
   process.exit(failed === 0 ? 0 : 1)
 }
 
-const [suite, path, name] = process.argv.slice(2)
+const [suite, path, name] = process.argv.slice(2).filter((argument) => argument !== "--short")
 if (suite === "suites") {
   if (path === undefined) {
     console.error("give the folder of a checkout of github.com/tikv/client-go after `suites`")
@@ -161,7 +169,7 @@ const add = (counts: Counts): void => {
 }
 const runnable = <One extends Pick<Program, "build" | "run">>(all: ReadonlyArray<One>) =>
   all
-    .filter(({ build }) => installed.includes(builds[build].language) && !failedBuilds.has(build))
+    .filter(({ build }) => isChosen(build, installed) && !failedBuilds.has(build))
     .map((one) => ({ ...one, command: (address: string) => one.run(join(builtFolder, one.build), address, "") }))
 if (suite !== "deaths") for (const counts of await runFailover(runnable(failoverPrograms))) add(counts)
 if (suite === "failover") finish(passed, failed)
@@ -181,7 +189,7 @@ for (const { apiVersion, usesTls } of clusters) {
     (one) =>
       one.apiVersion === apiVersion &&
       (one.usesTls ?? false) === usesTls &&
-      installed.includes(builds[one.build].language) &&
+      isChosen(one.build, installed) &&
       !failedBuilds.has(one.build)
   )
   if (chosen.length === 0) continue
@@ -195,6 +203,8 @@ for (const { apiVersion, usesTls } of clusters) {
   await cluster.stop()
 }
 for (const language of installed) {
+  // These examples need client-go v2.0.7 and client-rust.
+  if (isShort && (language === "go" || language === "rust")) continue
   const isGood = await readGuide(language, join(directory, "guide", language), builtFolder)
   if (isGood) passed++
   else failed++

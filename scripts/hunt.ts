@@ -53,6 +53,7 @@ finish([
     filesOf("hunt").filter((file) => !takesSeed(file)),
     {}
   ),
+  await run("conformance"),
   await run("test:released", "--system"),
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),

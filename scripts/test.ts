@@ -1,7 +1,7 @@
 /**
  * `bun run test`: the checks, and the tests of the tier `quick` on all cores (tiers.ts). `bun run test:system`: the tier
  * `system`. Other arguments are passed on to `bun test` (a folder, a name), which then runs what they select, of any tier.
- * `--conformance` adds the real clients in other languages. The last line counts tests.
+ * `--conformance` adds the real clients that build quickly. The last line counts tests.
  */
 
 import { mkdtempSync, rmSync } from "node:fs"
@@ -35,7 +35,7 @@ const buildPriority = 10
 /** Where their languages are absent, the real clients say so and count nothing. */
 const runConformance = async (env: Env = {}): Promise<Report> => {
   const startedMs = performance.now()
-  const child = Bun.spawn([process.execPath, "conformance/run.ts"], {
+  const child = Bun.spawn([process.execPath, "conformance/run.ts", "--short"], {
     cwd: root,
     env: { ...clientsEnv, ...env },
     stdout: "pipe",
@@ -61,7 +61,7 @@ const runQuick = (): Promise<ReadonlyArray<Report>> => {
 
 /** Fills the compilers' caches. The run of the clients builds again, and reports a build that fails. */
 const buildClients = (): Promise<number> => {
-  const child = Bun.spawn([process.execPath, "conformance/run.ts", "build"], {
+  const child = Bun.spawn([process.execPath, "conformance/run.ts", "build", "--short"], {
     cwd: root,
     env: clientsEnv,
     stdout: "inherit"

@@ -58,7 +58,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/betterAuth/suites.system.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",
     "packages/reefkv/test/{judge,kubernetes,tikv}/long.test.ts",
-    "packages/reefkv/test/kubernetes/apiServer.test.ts",
+    "packages/reefkv/test/kubernetes/{apiServer,deployment.system}.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",
