@@ -18,7 +18,7 @@ const patient: ReadonlyArray<string> = [
   "packages/engine-{rocksdb,sqlite}/test/{crash,logJournal}.test.ts",
   "packages/reefkv/test/{fromGit,tikv/collections,tikv/jobs}.system.test.ts",
   "packages/reefkv/test/{judge/short,simulate*}.test.ts",
-  "packages/sim/test/{applications.system,disk,halfBrokenNode,health,mirror,mutants,scenarios,seeds,transactions}.test.ts",
+  "packages/sim/test/{applications.system,disk,mirror,mutants,scenarios,seeds,transactions}.test.ts",
   "packages/storage/test/recorded.test.ts",
   "scripts/{released,typeErrors}.system.test.ts"
 ]
