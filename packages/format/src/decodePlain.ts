@@ -1,8 +1,9 @@
 /**
  * Decodes what most rows are: short values of objects, arrays, text, bytes, numbers and dates. `cbor-x` builds each string and each
  * property name character by character, which is slow for lists. The library decodes all other values from their start, and reports
- * damage. The tests compare both. The terms are those of RFC 8949, section 3.
+ * damage. The tests compare both.
  */
+import { argumentFollows, headBytesMax, initialBytes, majorTypes } from "./cborHeads.ts"
 
 /** The result for a value that the library has to decode. */
 export const notPlain: unique symbol = Symbol("notPlain")
@@ -10,24 +11,8 @@ export const notPlain: unique symbol = Symbol("notPlain")
 /** This also bounds the depth of the recursion. */
 export const plainBytesMax = 1_024
 
-/** The high three bits of an item's initial byte. */
-const majorTypes = { positive: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5 } as const
-/** The initial bytes that `special` decodes. */
-const initialBytes = {
-  positive64: 0x1b,
-  negative64: 0x3b,
-  time: 0xc1,
-  false: 0xf4,
-  true: 0xf5,
-  null: 0xf6,
-  undefined: 0xf7,
-  double: 0xfb
-} as const
-/** From this value on, the low five bits say that 1, 2 or 4 bytes follow. */
-const argumentFollows = 24
-
 /** Decoding is synchronous, so one buffer is enough. The longest head may be read past the end. */
-const bytes = Buffer.alloc(plainBytesMax + 9)
+const bytes = Buffer.alloc(plainBytesMax + headBytesMax)
 const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 let at = 0
 let end = 0

@@ -4,30 +4,17 @@
  * handle all other values from their start, and report errors. The bytes are the library's, and the tests compare both.
  */
 import { kindOf } from "./Copier.ts"
+import { argumentFollows, headBytesMax, initialBytes, majorTypes } from "./cborHeads.ts"
 import { plainBytesMax } from "./decodePlain.ts"
 
 export const plainDepthMax = 8
 
-/** The initial bytes of RFC 8949, section 3, with an argument of 0. */
-const heads = { positive: 0x00, negative: 0x20, text: 0x60, array: 0x80 } as const
-/** The library gives each object a size of 16 bits. */
-const initialBytes = {
-  object: 0xb9,
-  time: 0xc1,
-  false: 0xf4,
-  true: 0xf5,
-  null: 0xf6,
-  undefined: 0xf7,
-  double: 0xfb
-} as const
 /** `Copier` refuses the first of these names, and the library looks at the others. */
 const isSpecialName = (name: string): boolean => name === "__proto__" || name === "constructor" || name === "toJSON"
 
 const chunkBytes = 8 * 1024
-/** The longest head may be written past `end`. */
-const headBytesMax = 9
 
-/** Results are views of this chunk. */
+/** Results are views of this chunk. The longest head may be written past `end`. */
 let chunk = Buffer.alloc(0)
 let at = 0
 let end = 0
@@ -66,20 +53,21 @@ const item = (value: unknown, depth: number): boolean => {
 }
 
 /** The argument has at most 32 bits. */
-const head = (initial: number, argument: number): void => {
-  if (argument < 24) {
+const head = (majorType: number, argument: number): void => {
+  const initial = majorType << 5
+  if (argument < argumentFollows) {
     chunk[at++] = initial | argument
     return
   }
   const size = argument < 0x100 ? 0 : argument < 0x10000 ? 1 : 2
-  chunk[at++] = initial | (24 + size)
+  chunk[at++] = initial | (argumentFollows + size)
   for (let left = 1 << size; left > 0; left--) chunk[at++] = argument >>> (8 * left - 8)
 }
 
 const number = (value: number): boolean => {
   if (Object.is(value, -0) || Number.isNaN(value)) return false
-  if (value >>> 0 === value) head(heads.positive, value)
-  else if (value >> 0 === value) head(heads.negative, ~value)
+  if (value >>> 0 === value) head(majorTypes.positive, value)
+  else if (value >> 0 === value) head(majorTypes.negative, ~value)
   // The library has a rule of its own for the other integers.
   else if (Number.isInteger(value) && Math.abs(value) <= 2 ** 32) return false
   else {
@@ -93,7 +81,7 @@ const text = (value: string): boolean => {
   const { length } = value
   const start = at
   if (start + length >= end) return false
-  head(heads.text, length)
+  head(majorTypes.text, length)
   const bytes = chunk
   const first = at
   let bits = 0
@@ -107,7 +95,7 @@ const text = (value: string): boolean => {
   const byteLength = Buffer.byteLength(value)
   if (start + byteLength >= end || !value.isWellFormed()) return false
   at = start
-  head(heads.text, byteLength)
+  head(majorTypes.text, byteLength)
   at += chunk.write(value, at)
   return true
 }
@@ -139,11 +127,12 @@ const container = (value: object, depth: number): boolean => {
   if (isArray) {
     const { length } = value
     if (names.length !== length) return false
-    head(heads.array, length)
+    head(majorTypes.array, length)
     for (let i = 0; i < length; i++) if (!(i in value && property(value, i, depth))) return false
     return true
   }
-  chunk[at++] = initialBytes.object
+  // The library gives each object a size of 16 bits.
+  chunk[at++] = initialBytes.map16
   chunk[at++] = names.length >> 8
   chunk[at++] = names.length
   for (const name of names) {
