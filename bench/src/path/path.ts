@@ -1,8 +1,7 @@
 /**
  * `bench path`: what one put costs when no other runs. One caller writes to three stores, and each store's counters are
  * read before and after: passes of its loop, raft messages, synced appends, writes to the engine, waits of its threads,
- * written bytes and CPU time. These numbers depend less on other load than latencies do. docs/performance.md explains
- * them.
+ * written bytes and CPU time. These numbers depend less on other load than latencies do.
  */
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
