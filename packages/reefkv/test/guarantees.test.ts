@@ -1,7 +1,10 @@
-/** Promises of the guides on collections and deploys, with the guides' own examples. */
+/** Promises of the guides on collections, deploys, jobs and monitoring, with the guides' own examples. */
 import { expect, test } from "bun:test"
+import { Effect } from "effect"
 import { z } from "zod"
-import { collection, open, unchecked } from "../src/index.ts"
+import { collectionsOver } from "../../process/src/dashboard/collections.ts"
+import { collection, type Database, open, queue, unchecked } from "../src/index.ts"
+import { virtualStore } from "./virtualStore.ts"
 
 test("a cursor needs no escaping in a URL", async () => {
   await using db = await open()
@@ -68,4 +71,71 @@ test("a price is converted as the table in the guide on deploys says", async () 
   expect(await priceAfter(2, (row) => items.put(2, row))).toBe(450)
   expect(await priceAfter(2, (row) => items.put(2, { ...row }))).toBe(45_000)
   expect(await priceAfter(1, (row) => items.patch(1, { price: 5 }).then(() => items.put(1, { ...row })))).toBe(45_000)
+})
+
+test("a prefix needs an array, also for a key of one part", async () => {
+  await using db = await open()
+  const rows = db.in(collection("rows", { key: [String], value: unchecked<number>() }))
+  for (const name of ["a", "ab"]) await rows.put(name, 1)
+  await expect(rows.clear({ prefix: "a" } as never)).rejects.toThrow("prefix")
+  expect(await rows.list({ prefix: ["a"] }).keys()).toEqual([["a"]])
+})
+
+test("the older version cannot write a value that does not fit the newer one's index", async () => {
+  await using db = await open()
+  const value = unchecked<{ tag: string }>()
+  const older = db.in(collection("posts", { key: [Number], value }))
+  await older.put(1, { tag: "a" })
+  await db.indexed(collection("posts", { key: [Number], value, index: ["tag"] }))
+  for (const tag of [{} as never, "x".repeat(4_096)]) await expect(older.put(1, { tag })).rejects.toThrow("tag")
+  expect(await older.get(1)).toEqual({ tag: "a" })
+})
+
+test("the older version's update keeps a null that only the newer one allows", async () => {
+  await using db = await open()
+  const user = z.object({ name: z.string(), visits: z.int() })
+  const older = db.in(collection("users", { key: [Number], value: user }))
+  const newer = db.in(collection("users", { key: [Number], value: user.extend({ name: z.string().nullable() }) }))
+  await newer.put(1, { name: null, visits: 0 })
+  await older.update(1, (row) => ({ ...row, visits: 1 }))
+  expect(await newer.get(1)).toEqual({ name: null, visits: 1 })
+})
+
+const mails = queue("mails", { value: unchecked<string>() })
+
+test.each([
+  ["first", 20_000],
+  ["last", 0]
+])("writes with done happen once if a handler that has lost its lease commits %s", async (_, otherMs) => {
+  await using world = await virtualStore()
+  const db = world.process()
+  // The timers of this process do not ring, so it neither renews its lease nor notices the end.
+  const pause = (_ms: number, signal?: AbortSignal) => world.clock.pause(3_600_000, signal)
+  const frozen = world.process({ clock: { ...world.clock, pause } })
+  let commitsTried = 0
+  const consume = (own: Database, ms: number) =>
+    own.in(mails).consume(async (job) => {
+      await world.clock.pause(ms)
+      commitsTried++
+      await own.transaction((tx) => Promise.all([tx.add(["sent"], 1n), job.done(tx)]))
+    })
+  await db.in(mails).send("ada")
+  consume(frozen, 40_000)
+  await world.clock.pause(1_000)
+  consume(db, otherMs)
+  await world.clock.pause(120_000)
+  expect([commitsTried, await db.total(["sent"])]).toEqual([2, 1n])
+})
+
+test("the read of a scrape writes nothing, also if a delayed message has become due", async () => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await db.in(mails).send("ada", { delay: "1s", group: "a" })
+  await db.close()
+  await world.clock.pause(2_000)
+  const stored = () => world.store.snapshot().scan().toArray()
+  const before = await stored()
+  const { queues } = collectionsOver(Effect.succeed(world.txn))
+  expect(await Effect.runPromise(queues ?? expect.unreachable())).toMatchObject([{ name: "mails" }])
+  expect(await stored()).toEqual(before)
 })
