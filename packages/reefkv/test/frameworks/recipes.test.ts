@@ -1,11 +1,11 @@
-/** Builds and runs the recipes of docs/guide/frameworks.md. Other ways to build them are in builds.test.ts, which `hunt` runs. */
+/** Builds and runs the recipes of docs/guide/frameworks.md. Other ways to build them are in builds.test.ts. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { livesThroughRestart, nextFiles, nuxtFiles, svelteKitFiles, works } from "./recipes.ts"
 import { buildTimeoutMs, canInstall, next, nextConfig, Workshop } from "./Workshop.ts"
 
-describe.skipIf(!canInstall || process.env["CI"] === undefined)("the recipes (they run with CI=1 on Linux x64)", () => {
+describe.skipIf(!canInstall)("the recipes (on Linux x64)", () => {
   let workshop: Workshop
   beforeAll(() => {
     workshop = new Workshop()
