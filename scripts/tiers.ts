@@ -47,13 +47,14 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "examples/test/*.test.ts",
     "packages/client/test/realCluster.test.ts",
     "packages/ctl/test/{backup,consistencyCheck,ctl,prompt,removeStore,shell,status,unsafe}.test.ts",
-    "packages/process/test/{board,frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
+    "packages/process/test/{frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
     "packages/reefkv/test/{executable,guides,package,readme,secureGuide,start}.test.ts"
   ],
   hunt: [
     "bench/test/{tiny.system,ycsb}.test.ts",
     "chaos/test/moreFailedStops.test.ts",
     "packages/client/test/tikv/variants.test.ts",
+    "packages/process/test/board.test.ts",
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/betterAuth/suites.system.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",

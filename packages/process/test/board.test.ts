@@ -6,11 +6,18 @@ import { expect, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { awaitCondition, spawnProcess, startCluster } from "@reefkv/process/testing"
+import { awaitCondition, freeAddresses, spawnProcess, startCluster } from "@reefkv/process/testing"
+import { $ } from "bun"
 
 const folder = join(import.meta.dir, "../../../deploy/monitoring")
 const prometheus = Bun.which("prometheus")
+const canInstall = process.platform === "linux" && Bun.which("micromamba") !== null
 const testTimeoutMs = 180_000
+
+const installPrometheus = async (prefix: string): Promise<string> => {
+  await $`micromamba create -q -y -p ${prefix} --override-channels -c conda-forge prometheus=2.34.0`
+  return join(prefix, "bin/prometheus")
+}
 
 interface Panel {
   readonly title: string
@@ -30,8 +37,8 @@ const limits: Readonly<Record<string, readonly [least: number, most: number]>> =
   s: [0, 60]
 }
 
-test.skipIf(prometheus === null)(
-  `each panel of the board shows data${prometheus === null ? " (skipped: prometheus is not installed)" : ""}`,
+test.skipIf(prometheus === null && !canInstall)(
+  "each panel of the board shows data (it needs prometheus, or micromamba on Linux)",
   async () => {
     await using cluster = await startCluster({
       stores: 3,
@@ -50,16 +57,18 @@ test.skipIf(prometheus === null)(
     }
     // JSON is YAML.
     writeFileSync(join(directory, "prometheus.yml"), JSON.stringify(configuration))
+    const main = prometheus ?? (await installPrometheus(join(directory, "programs")))
+    const [address] = freeAddresses(1)
     const server = spawnProcess({
       name: "prometheus",
-      main: prometheus ?? "",
+      main,
       args: [
         `--config.file=${directory}/prometheus.yml`,
         `--storage.tsdb.path=${directory}/prometheus`,
-        "--web.listen-address=127.0.0.1:0"
+        `--web.listen-address=${address}`
       ]
     })
-    const [, address = ""] = await server.waitForLine(/msg="Listening on" address=(\S+)/)
+    await server.waitForLine(/Server is ready to receive web requests/)
     const query = async (expression: string): Promise<ReadonlyArray<number>> => {
       const text = encodeURIComponent(expression.replaceAll("$__rate_interval", "10s"))
       const response = await fetch(`http://${address}/api/v1/query?query=${text}`)
