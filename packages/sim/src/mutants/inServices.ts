@@ -201,7 +201,7 @@ export const inServices: MutantsByName = {
   },
   "tso-at-the-mark": {
     what: "after a restart timestamps are allocated in the last millisecond that was used before",
-    workload: "weak/time-and-ids",
+    workload: "weak/crash-at-the-time-limit",
     in: "makeTso",
     from: "if (physical >= saved || !isValid",
     to: "if (physical > saved || !isValid"

@@ -291,6 +291,32 @@ export const crashes: Scenarios = {
       )
     }
   },
+  "crash-at-the-time-limit": {
+    what: "timestamps never repeat although the scheduler crashes in the millisecond of its saved limit",
+    options: { disk: slowDisk, scheduler: { tsoSaveIntervalMs: 20 } },
+    plot: (s) => {
+      const { scheduler, timestamps } = s.cluster
+      const admin = new Admin(s.cluster)
+      for (let pauseMs = 18; pauseMs <= 22; pauseMs += 0.5) {
+        // The first request saves a limit. Without requests in between, the second one arrives near that limit.
+        s.forMs(500)
+        admin.askTimestamp()
+        s.forMs(pauseMs)
+        scheduler.disk.crashAt(undefined, "before", () => scheduler.kill(true))
+        admin.askTimestamp()
+        s.forMs(5)
+        scheduler.kill(true)
+        scheduler.disk.disarm()
+        // After so small a step back, the scheduler waits for the limit, and has no new lead to save first.
+        scheduler.host.wallSkewMs -= 100
+        scheduler.start()
+        s.until("it is up", () => scheduler.service !== undefined)
+        const { count } = timestamps
+        admin.askTimestamp()
+        s.until("a timestamp is given", () => timestamps.count > count)
+      }
+    }
+  },
   "stores-restart-without-scheduler": {
     what: "stores that restart while the scheduler is away serve their regions, and register when it is back",
     plot: (s) => {
