@@ -114,7 +114,7 @@ export class SqliteView implements FileView {
     }
   }
 
-  /** The first rows of a range. Its ends are checked, but not the rows. */
+  /** The first rows of a range. Its ends and their order are checked, but not their checksums. */
   private rows(cf: ColumnFamily, options: ScanOptions): Array<Row> {
     const { end, keyOnly, limit, reverse, start } = options
     this.check()
@@ -130,9 +130,24 @@ export class SqliteView implements FileView {
       this.checkKey(cf, neighbours.next())
       this.checkKey(cf, neighbours.next())
       if (!rows.every(hasKey)) throw damagedFile(`a key of ${cf}`, this.path)
+      this.checkOrder(cf, rows, options)
       return rows
     } catch (cause) {
       throw toEngineError(cause, "scanning", this.path)
+    }
+  }
+
+  /** The rows of a page at a wrong place pass their checksums. Without this check a scan would repeat them. */
+  private checkOrder(cf: ColumnFamily, rows: ReadonlyArray<Row>, { reverse }: ScanOptions): void {
+    const direction = reverse === true ? -1 : 1
+    for (let i = 1; i < rows.length; i++) {
+      const before = rows[i - 1]!
+      const row = rows[i]!
+      if (direction * compareBytes(before[0], row[0]) < 0) continue
+      // A corrupt key fails the scan only if that goes so far.
+      if (isSumOfKey(before[1], before[0]) && isSumOfKey(row[1], row[0])) {
+        throw damagedFile(`the order of the keys of ${cf}`, this.path)
+      }
     }
   }
 
