@@ -1,7 +1,11 @@
 /** Versions of keys that engines keep in memory are those of the engine, whatever happens to the region. */
 import { Effect } from "effect"
 import type { Scenarios } from "../calm.ts"
-import { Transacting, writeAll } from "./transacting.ts"
+import { Transacting, textOfValue, writeAll } from "./transacting.ts"
+
+/** A `get` keeps the newest version in memory at once. A `batchGet` keeps it only when it reads the key again. */
+const readCached = (t: Transacting, key: string): string =>
+  textOfValue(t.do(`get ${key}`, (client) => client.snapshot().get(key)))
 
 export const cachedVersions: Scenarios = {
   "txn/leader-that-left": {
@@ -10,7 +14,7 @@ export const cachedVersions: Scenarios = {
       const t = new Transacting(s)
       t.do("write", (client) => client.transaction(writeAll(["k"])))
       const { store } = s.leader("k")
-      s.assert(t.read("k")[0] === "new", "the first leader has not read the value")
+      s.assert(readCached(t, "k") === "new", "the first leader has not read the value")
       s.transferLeader("k", s.followers("k")[0])
       s.removePeer("k", store)
       s.until("the removed peer is destroyed", () => s.status(store, s.region("k").id) === undefined)
@@ -19,7 +23,7 @@ export const cachedVersions: Scenarios = {
       s.until("both versions are deleted", () => s.stores.every((one) => s.entries(one) === 0))
       s.addPeer("k", store)
       s.transferLeader("k", store)
-      s.assert(t.read("k")[0] === "", "the deleted value was read")
+      s.assert(readCached(t, "k") === "", "the deleted value was read")
     }
   },
   "txn/old-rollback-beside-cached-versions": {
@@ -54,7 +58,7 @@ export const cachedVersions: Scenarios = {
       const first = s.leader("k").store
       const other = s.followers("k").find((store) => store !== right) ?? right
       s.transferLeader("k", other)
-      s.assert(t.read("k")[0] === "3", "the newest value was not read")
+      s.assert(readCached(t, "k") === "3", "the newest value was not read")
       s.transferLeader("k", first)
       // Only the other key is locked. Who meets that lock rolls the transaction back at its primary key.
       s.hand(({ from, label, to }) => {
