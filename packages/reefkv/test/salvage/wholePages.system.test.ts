@@ -47,6 +47,18 @@ test.each([
   await expect(db.backup(files.target)).rejects.toThrow("a page is corrupt")
 })
 
+test("a count fails at a page that repeats earlier rows, and the other rows are served", async () => {
+  using files = scratch()
+  changeFile(await fill(files.source), (file) => {
+    pageWith(file, "note-120-").copy(pageWith(file, "note-400-"))
+    return file
+  })
+  await using db = await open(files.source, { onEvent() {} })
+  const counted = db.in(notes).count()
+  expect(await counted.catch((error) => error.code)).toBe("damaged")
+  expect(await db.in(notes).get(5)).toBe("note-5-text")
+})
+
 test("a salvage doubts just the rows that a page at a wrong place has replaced", async () => {
   using files = scratch()
   changeFile(await fill(files.source), misplacePage)
