@@ -5,7 +5,7 @@
 import { collection, type Database } from "reefkv"
 import { z } from "zod"
 import type { Application } from "../Application.ts"
-import { below, chance } from "../calls.ts"
+import { below, chance, sleep } from "../calls.ts"
 import { duplicatesIn } from "./audit.ts"
 import { Operators } from "./Operators.ts"
 import { collectionName, defaultPlan, type Program, type Value } from "./Program.ts"
@@ -73,6 +73,18 @@ export const migrations: Application = {
     const operators = new Operators(run, traffic, leaseMs)
     const work = (program: Program) => (db: Database) =>
       traffic.work(db, program, leaseMs / 4, () => operators.haveEnded)
+    // A count relies on an index for a whole lease. A search for rows would notice a new shape, so this process makes none.
+    const counter = async (db: Database): Promise<void> => {
+      while (!operators.haveEnded) {
+        const [indexed, all] = await traffic.repeat(() => {
+          const table = db.snapshot().in(newer.definition)
+          return Promise.all([table.listBy("email").count(), table.list().count()])
+        })
+        run.assert(indexed === all, `listBy("email") counts ${indexed} rows instead of ${all}`)
+        run.count("countsChecked")
+        await sleep(below(leaseMs / 2))
+      }
+    }
 
     return {
       leaseMs,
@@ -83,7 +95,8 @@ export const migrations: Application = {
         ...(rng.chance(0.5) && { bob: operators.add([downgrade, upgrade]) }),
         older: work(older),
         newer1: work(newer),
-        newer2: work(newer)
+        newer2: work(newer),
+        counter
       },
       check: async (db) => {
         await traffic.audit(db, newer)
