@@ -17,6 +17,8 @@ const adminRounds = 4
 /** If the first occurrence that was not sent is older than this, only the latest one is sent. */
 const downtimeMs = 60_000
 const drainMsMax = 60_000
+/** After so long without a process, several occurrences are due at once. Faults rarely stop all processes for that long. */
+const lateStartMs = 2_500
 
 class Occurrences {
   private readonly run: ApplicationRun
@@ -81,10 +83,16 @@ export const schedules: Application = {
     const occurrences = new Occurrences(run)
     let storedMs = 0
     let round = 0
+    let startsLate = run.rng.chance(0.5)
+    const start = async (): Promise<void> => {
+      if (startsLate) await sleep(lateStartMs)
+      startsLate = false
+    }
     const consume = (db: Database) =>
       db.in(ticks).consume((job) => occurrences.onJob(db, job), { concurrency: 4, lease: "3s", attempts: 100 })
 
     const worker = async (db: Database): Promise<void> => {
+      await start()
       const consumer = consume(db)
       while (round < adminRounds) {
         await untilDone(() => db.in(ticks).repeat("steady", 0, everySecond))
@@ -95,6 +103,7 @@ export const schedules: Application = {
     }
     let value = 0
     const admin = async (db: Database): Promise<void> => {
+      await start()
       const jobs = db.in(ticks)
       for (; round < adminRounds; round++) {
         const own = ++value

@@ -126,7 +126,8 @@ export const inJobs: MutantsByName = {
     workload: "schedules",
     in: "sendDue",
     from: "{ ...schedule, nextMs,",
-    to: "{ ...schedule, nextMs: due[1] ?? nextMs,"
+    to: "{ ...schedule, nextMs: due[1] ?? nextMs,",
+    also: [{ in: "sendDue", from: "!isInRun(runs, due[index + 1] ?? nextMs)", to: "true" }]
   },
   "lock-renewed-by-earlier-holder": {
     what: "a holder renews or frees a lock that another process has taken",
