@@ -80,7 +80,7 @@ export const migrations: Application = {
           const table = db.snapshot().in(newer.definition)
           return Promise.all([table.listBy("email").count(), table.list().count()])
         })
-        run.assert(indexed === all, `listBy("email") counts ${indexed} rows instead of ${all}`)
+        if (indexed !== all) run.fail(`listBy("email") counts ${indexed} rows instead of ${all}`)
         run.count("countsChecked")
         await sleep(below(leaseMs / 2))
       }
