@@ -6,7 +6,7 @@ export type Tier = "quick" | "system" | "hunt"
 
 /** Tests of the tier `quick` that mostly wait for real timers. They get a process of their own, so that no worker's core is idle. */
 const waiting: ReadonlyArray<string> = [
-  "packages/reefkv/test/{backup/option,releases/continuous,releases/handover}.test.ts"
+  "packages/reefkv/test/{backup/option,releases/continuous,releases/handover,releases/outbox}.test.ts"
 ]
 
 /**

@@ -16,7 +16,8 @@ import { fingerprint, publicTests, type ReleasedTest } from "./select.ts"
 
 const commits: ReadonlyMap<string, string> = new Map([
   ["0.4", "8d504068"],
-  ["0.5", "8e2259ae"]
+  ["0.5", "8e2259ae"],
+  ["0.6", "384ad4f6"]
 ])
 
 interface Options {

@@ -12,6 +12,7 @@ import { writeAged } from "./agedSample.ts"
 import { archiveKey, writeContinuous } from "./continuousSample.ts"
 import { writeHandover } from "./handoverSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
+import { writeOutboxes } from "./outboxSample.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
 
 const { positionals, values } = parseArgs({
@@ -20,6 +21,7 @@ const { positionals, values } = parseArgs({
     "opened-by": { type: "string" },
     embedded: { type: "string" },
     aged: { type: "string" },
+    outbox: { type: "string" },
     end: { type: "string" }
   }
 })
@@ -102,6 +104,11 @@ const writeAgedEmbedded = async (directory: string) => {
 if (values.aged !== undefined) {
   await writeAgedEmbedded(values.aged)
   process.exit(0)
+}
+
+if (values.outbox !== undefined) {
+  await writeOutboxes(await load("reefkv/src/index.ts"), await load("reefkv/src/engine.ts"), values.outbox)
+  process.kill(process.pid, "SIGKILL")
 }
 
 const commitOf = (root: string) => run("git", "-C", root, "rev-parse", "--short=8", "HEAD").trim()
@@ -236,6 +243,13 @@ for (const kind of has("packages/archive") ? ["plain", "encrypted"] : []) {
 if (has("packages/backup/src/handover")) {
   await archive("handover", async (directory, pack) => {
     await writeHandover(await load("reefkv/src/index.ts"), directory)
+    pack(directory)
+  })
+}
+
+if (has("packages/reefkv/src/engine.ts")) {
+  await archive("outbox", async (directory, pack) => {
+    run(process.execPath, import.meta.path, checkout, "--outbox", directory)
     pack(directory)
   })
 }

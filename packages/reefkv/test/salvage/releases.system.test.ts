@@ -30,9 +30,10 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
 })
 
 test.each([
+  ["384ad4f6/nodes-killed", "node-1"],
+  ["384ad4f6/cluster-rocksdb-killed", "store-2"],
   ["8e2259ae/nodes-killed", "node-1"],
   ["8e2259ae/cluster-rocksdb-killed", "store-2"],
-
   ["306224a8/cluster-sqlite-killed", "store-1"]
 ])("a salvage of one member of %s has its keys, and says that others may have more", async (archive, member) => {
   using files = await unpack(archive)
