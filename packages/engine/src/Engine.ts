@@ -110,6 +110,39 @@ export interface EngineStats {
 export const roomOnDisk = ({ availableBytes, reusableBytes = 0 }: EngineStats, reserveBytes: number) =>
   availableBytes === undefined || availableBytes < reserveBytes / 2 ? availableBytes : availableBytes + reusableBytes
 
+export interface VerifiedStep {
+  /** The key at which the next step starts, or undefined if the range is finished. */
+  readonly next: Uint8Array | undefined
+  /**
+   * Errors with the reason "corrupt" and with `cf`. One with `range` is a mismatch: rows in that range may be missing, outdated, or
+   * back after their deletion, and reads do not notice. Its range can reach beyond the one that was asked for. One with `key` is a
+   * corrupt value, which also fails every read of it.
+   */
+  readonly found: ReadonlyArray<EngineError>
+}
+
+/**
+ * An engine's record of what its files should contain. Row checksums cannot reveal a write that the disk has lost, because the older
+ * rows that remain have valid checksums. So the engine keeps a running digest for each small range of keys, and compares on request.
+ */
+export interface Digests {
+  /**
+   * Compares the first rows of `range` in the files with their digests. A step reads a bounded amount of data, and does so on another
+   * thread unless the files are small. It fails only if it cannot tell, for example after an I/O error.
+   *
+   * Overwriting or deleting single keys does not hide a mismatch. So a check that starts *after* a read and finds nothing also
+   * vouches for that read. Only a range delete clears a mismatch, for the keys that it covers.
+   */
+  readonly verify: (cf: ColumnFamily, range: KeyRange) => Effect.Effect<VerifiedStep, EngineError>
+  /** The mismatches that the engine has found since it was opened, without the parts that range deletes have cleared. Reads no file. */
+  readonly mismatches: () => ReadonlyArray<EngineError>
+  /**
+   * Names the keys at which the engine should start a new digest in the data families, so that a mismatch stays within one region.
+   * The engine calls `keys` when it writes to its files. They must be ascending.
+   */
+  readonly setBoundaries: (keys: () => ReadonlyArray<Uint8Array>) => void
+}
+
 export interface EngineService {
   /** "sqlite", "memory", …: the name in the configuration and in the marker file of a data directory. */
   readonly kind: string
@@ -149,6 +182,8 @@ export interface EngineService {
   readonly lostFile?: () => string | undefined
   /** For an engine whose damaged pages can lose rows without failing a read: fails with "corrupt" then. A backup runs it first. */
   readonly checkPages?: Effect.Effect<void, EngineError>
+  /** For an engine that can tell whether its files still have what it wrote. The store then checks that by itself. */
+  readonly digests?: Digests
   /**
    * For an engine that refuses all writes after its background work has met corrupt data: it asks `survives` first, and goes on if
    * that returns true. Without `canFlush` it keeps all further writes in its journal and in memory, so the store must limit them.

@@ -9,8 +9,8 @@ import type { ColumnFamily } from "./ColumnFamily.ts"
 /** The cause of a failure. If opening fails, the files are left unchanged. */
 export const EngineErrorReason = /* @__PURE__ */ Schema.Literals([
   /**
-   * Stored data does not match its checksum. With `cf` and `key` one value is lost; with `groupId` the log or state of one
-   * group; with neither, no data in the file can be trusted.
+   * Stored data does not match its checksum. With `cf` and `key` one value is lost; with `cf` and `range` any row in that
+   * range; with `groupId` the log or state of one group; with none of these, no data in the file can be trusted.
    */
   "corrupt",
   /** The file was written by a newer version of this software. */
@@ -55,6 +55,8 @@ export class EngineError extends Data.TaggedError("EngineError")<{
   /** Column family and key of the corrupt value, if only that value is lost. */
   readonly cf?: ColumnFamily | undefined
   readonly key?: Uint8Array | undefined
+  /** With `cf`: the keys `[start, end)` whose rows differ from what was written. An empty `end` is +∞. */
+  readonly range?: { readonly start: Uint8Array; readonly end: Uint8Array } | undefined
   /** The group whose log or state is corrupt, if only that is lost. */
   readonly groupId?: number | undefined
   readonly cause?: unknown

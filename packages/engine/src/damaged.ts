@@ -1,5 +1,6 @@
 /** The errors for data whose checksum does not match. */
 import type { ColumnFamily } from "./ColumnFamily.ts"
+import type { KeyRange } from "./Engine.ts"
 import { EngineError, rejoinAdvice } from "./EngineError.ts"
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex")
@@ -13,6 +14,18 @@ export const damagedRow = (cf: ColumnFamily, key: Uint8Array, path?: string): En
     key: new Uint8Array(key),
     ...(path === undefined ? {} : { path })
   })
+/** The rows in a range differ from their digest. `cause` says how, such as "expected 512 rows, found 498". */
+export const damagedRange = (cf: ColumnFamily, range: KeyRange, cause: string, path?: string): EngineError => {
+  const from = range.start.length === 0 ? "the first key" : hex(range.start)
+  const to = range.end.length === 0 ? "the last key" : hex(range.end)
+  return new EngineError({
+    reason: "corrupt",
+    message: `the disk has lost or damaged a write: the rows from ${from} to ${to} in ${cf} do not match their digest (${cause})`,
+    cf,
+    range,
+    ...(path === undefined ? {} : { path })
+  })
+}
 /** Log or state of one group is corrupt. */
 export const damagedGroup = (groupId: number, what: string, path?: string): EngineError =>
   new EngineError({

@@ -1,5 +1,7 @@
 export { hashOf } from "../cache/hashOf.ts"
+export { damagedRange } from "../damaged.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
+export type { Digests, VerifiedStep } from "../Engine.ts"
 export { closedError, isCorruption, onlyCopyAdvice, withOnlyCopyAdvice } from "../EngineError.ts"
 export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"
@@ -18,5 +20,6 @@ export {
   type VisitRow
 } from "../table/LayeredView.ts"
 export { type FlushFailure, MemTableStack } from "../table/MemTableStack.ts"
+export { type VerifyOptions, verifyRows } from "../verifyRows.ts"
 export { fittingVolume, onVolume, reserveOf, usualReserveBytes } from "../volume.ts"
 export { WriteGate } from "../WriteGate.ts"

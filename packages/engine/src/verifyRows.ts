@@ -1,0 +1,54 @@
+/** Runs the steps of `Digests.verify` over a key range. */
+import { Clock, Effect } from "effect"
+import { allFamilies, type ColumnFamily } from "./ColumnFamily.ts"
+import type { EngineService, KeyRange, VerifiedStep } from "./Engine.ts"
+import type { EngineError } from "./EngineError.ts"
+
+export interface VerifyOptions {
+  /** Default: all families. */
+  readonly families?: ReadonlyArray<ColumnFamily>
+  /** Default: all keys. */
+  readonly range?: KeyRange
+  /** Pauses between steps, for a check that no caller waits for. */
+  readonly inBackground?: boolean
+  /** Called as soon as a step has found damage, since a check in the background can take minutes. */
+  readonly onFound?: (error: EngineError) => void
+}
+
+/** A check in the background takes this share of a core and of the disk's time. */
+const timeShare = 1 / 32
+/** Shorter pauses are saved up, so that the check of a small store ends at once. */
+const pauseMsMin = 500
+/** A step can seem to take very long if the process is suspended meanwhile. */
+const pauseMsMax = 2_000
+
+const allKeys: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
+
+/** Returns everything that the steps have found. An engine without digests has nothing to report. */
+export const verifyRows = Effect.fnUntraced(function* (
+  { digests }: Pick<EngineService, "digests">,
+  { families = allFamilies, inBackground = false, onFound, range = allKeys }: VerifyOptions = {}
+): Effect.fn.Return<ReadonlyArray<EngineError>, EngineError> {
+  const found: Array<EngineError> = []
+  if (digests === undefined) return found
+  const clock = yield* Clock.Clock
+  let pauseMs = 0
+  for (const cf of families) {
+    for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
+      const startNanos = clock.monotonicTimeNanosUnsafe()
+      const step: VerifiedStep = yield* digests.verify(cf, { start, end: range.end })
+      for (const error of step.found) {
+        found.push(error)
+        onFound?.(error)
+      }
+      start = step.next
+      if (inBackground) pauseMs += (Number(clock.monotonicTimeNanosUnsafe() - startNanos) / 1e6) * (1 / timeShare - 1)
+      if (pauseMs < pauseMsMin) yield* Effect.yieldNow
+      else {
+        yield* Effect.sleep(Math.min(pauseMs, pauseMsMax))
+        pauseMs = 0
+      }
+    }
+  }
+  return found
+})
