@@ -44,7 +44,7 @@ export interface Archive {
   readonly name: string
   /**
    * Creates an object unless its name is taken. The object appears whole or not at all, and it is durable on return. The result
-   * can also be "exists" if this call created the object and an answer was lost, so the caller must compare the content.
+   * can also be "exists" if this call created the object and an answer was lost. `createOrRecognize` handles that case.
    * The archive has finished with a piece when it asks for the next one. It may stop asking when it finds the name taken.
    */
   create<E = never>(

@@ -3,7 +3,7 @@
  * folder without it holds no complete backup.
  */
 import { createHash } from "node:crypto"
-import { type Archive, readWhole } from "@reefkv/archive/internal"
+import { type Archive, createOrRecognize, readWhole } from "@reefkv/archive/internal"
 import { apiVersions, physicalMsOf, textOfFile } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
@@ -107,8 +107,8 @@ export const writeManifest = Effect.fnUntraced(function* (archive: Archive, mani
   const backup = { ...manifest, files: manifest.files.filter(isUsual), ...(moreFiles.length > 0 && { moreFiles }) }
   const layer: Layer = { archive, manifest, sha256: sha256Of(JSON.stringify(backup)) }
   const text = `${JSON.stringify({ sha256: layer.sha256, backup }, null, 1)}\n`
-  if ((yield* archive.create(manifestName, Buffer.from(text))) === "created") return layer
-  // An answer was lost, or a second writer has finished the same plan.
+  if ((yield* createOrRecognize(archive, manifestName, Buffer.from(text))) === "own") return layer
+  // A second writer may have finished the same plan.
   const present = yield* readManifest(archive)
   if (present?.manifest.timestamp === manifest.timestamp) return present
   return yield* new BackupError({ message: `another backup has written ${pathOf(archive, manifestName)}` })

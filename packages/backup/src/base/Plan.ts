@@ -4,7 +4,7 @@
  *
  * Earlier releases kept both in `progress.jsonl`, a line for each. Such a backup can be continued too.
  */
-import { type Archive, readWhole } from "@reefkv/archive/internal"
+import { type Archive, createOrRecognize, readWhole } from "@reefkv/archive/internal"
 import { compareBytes, EMPTY, hex, type KeyRange, makeKeyCodec, textOfFile } from "@reefkv/wire"
 import { Effect, Option, Schema, Stream } from "effect"
 import { BackupError } from "../common/BackupError.ts"
@@ -35,7 +35,7 @@ const entryIn = Schema.decodeUnknownOption(Schema.fromJsonString(FileEntry))
 const readText = (archive: Archive, name: string) =>
   Effect.map(withArchiveRetries(readWhole(archive, name)), (bytes) => bytes && textOfFile(bytes))
 const createJson = (archive: Archive, name: string, value: unknown) =>
-  withArchiveRetries(archive.create(name, Buffer.from(JSON.stringify(value))))
+  withArchiveRetries(createOrRecognize(archive, name, Buffer.from(JSON.stringify(value))))
 
 export interface Begun {
   readonly plan: Plan
@@ -57,10 +57,9 @@ export const readPlan = Effect.fnUntraced(function* (archive: Archive) {
   return begun
 })
 
+/** An identical plan has the same cluster and timestamp, so it is the same backup, whichever process has written it. */
 export const writePlan = Effect.fnUntraced(function* (archive: Archive, plan: Plan) {
-  if ((yield* createJson(archive, planName, plan)) === "created") return
-  // The answer to an earlier attempt may have been lost.
-  if ((yield* readText(archive, planName)) === JSON.stringify(plan)) return
+  if ((yield* createJson(archive, planName, plan)) === "own") return
   return yield* new BackupError({ message: `another backup has written ${pathOf(archive, planName)}` })
 })
 

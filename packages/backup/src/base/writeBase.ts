@@ -146,7 +146,8 @@ const writeFile = (
     const written = yield* writeDataFile(archive, name, chunks, { isCompressed })
     const mark = written && reading.mark()
     const { end, kind, start } = part
-    // The file exists after a lost answer or an interruption. Raw keys may have changed since, so it is read.
+    // The file exists after a lost answer or an interruption. Any complete file of this plan is valid, even if raw keys have changed
+    // since. So it is not compared with the new bytes, and the manifest describes the stored ones.
     const content = written ?? (yield* describeDataFile(archive, name))
     const file: FileEntry = { name, kind, start, end, ...content, ...(mark && { mark }) }
     return file

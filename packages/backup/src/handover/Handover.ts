@@ -88,6 +88,11 @@ export class Handover implements WritePolicy {
     return this.isUnguarded || !(this.role instanceof Tenure) || this.role.mayAcknowledge()
   }
 
+  /** Returns when a call of a durable database waits for the archive. */
+  get awaitDemand(): Effect.Effect<void> {
+    return this.options.gate.barrier?.awaitDemand ?? Effect.never
+  }
+
   /** Waits until the database has read its own records, which does not need the archive. */
   readonly awaitRole: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     while (this.role === undefined && this.problem === undefined) yield* Effect.sleep(checkEveryMs)

@@ -1,5 +1,5 @@
 /** A request for the archive is a small object with the rank of its sender. Each turn of a holder has one name for it. */
-import { type Archive, encryptionBytes, readWhole } from "@reefkv/archive/internal"
+import { type Archive, createOrRecognize, encryptionBytes, readWhole } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
 import type { LogHead } from "../log/LogObject.ts"
 import { logName } from "../log/readLog.ts"
@@ -15,7 +15,7 @@ export const requestName = ({ holder, log, number }: LogHead): string => `handov
 
 /** If the name is taken, the holder answers the other request. That begins a new turn, in which the sender asks again. */
 export const sendRequest = (archive: Archive, last: LogHead, rank: string) =>
-  archive.create(requestName(last), new TextEncoder().encode(rank))
+  createOrRecognize(archive, requestName(last), new TextEncoder().encode(rank))
 
 /** A request with an unknown key is from a deploy that rotates the key. It ranks just above the holder, unless it has the lowest rank's size. */
 const rankBySize = (archive: Archive, last: LogHead) =>

@@ -135,7 +135,8 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   )
   const pause = Effect.suspend(() => {
     running = undefined
-    return Effect.timeoutOption(endOfPause.await, Math.min(pauseMsMax, pauseMsMin * 2 ** failures++))
+    const end = Effect.raceFirst(endOfPause.await, options.handover?.awaitDemand ?? Effect.never)
+    return Effect.timeoutOption(end, Math.min(pauseMsMax, pauseMsMin * 2 ** failures++))
   })
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(attempt, pause)))
 

@@ -10,7 +10,7 @@
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
-import { Cause, Effect, type Scope } from "effect"
+import { Cause, Effect, Option, type Scope } from "effect"
 import { type Manifest, readManifest, sha256Of } from "../base/Manifest.ts"
 import { rawCopyPrefix } from "../base/rawCopies.ts"
 import { type WriteBaseOptions, writeBase } from "../base/writeBase.ts"
@@ -35,6 +35,7 @@ const logBytesMin = 64 * 1_048_576
 const baseEveryMsMin = 10 * 60_000
 /** A program that exits sooner does not read all its data only to find that nothing has changed. */
 const compareAfterMs = 60_000
+/** The pause after a failed base. It ends early if calls of a durable database wait for a base. */
 const failedPauseMs = 30_000
 /** A base keeps old versions from GC, so it is given up if an outage lets it make no progress for this long. */
 const stuckMsMax = 3_600_000
@@ -270,9 +271,22 @@ export class BaseSchedule {
       this.notBeforeMs = state.nowMs() + failedPauseMs
       state.onFailure("base", `the base could not be written: ${messageOf(Cause.squash(cause))}`)
       // Repeated attempts would otherwise fill the archive. If this fails too, the sweep after the next base deletes the files.
-      return Effect.catch(deleteBase(archive, prefix), ({ message }) =>
+      const cleanUp = Effect.catch(deleteBase(archive, prefix), ({ message }) =>
         Effect.logDebug(`the files of an unfinished base were not deleted: ${message}`)
       )
+      return Effect.andThen(cleanUp, this.endPauseOnDemand())
     })
   }
+
+  /** A durable database accepts no write until it has a base. */
+  private readonly endPauseOnDemand = Effect.fnUntraced({ self: this }, function* () {
+    const { state } = this.parts
+    const { barrier } = state.options
+    if (barrier === undefined || this.hasBase) return
+    const demand = yield* Effect.timeoutOption(barrier.awaitDemand, Math.max(0, this.notBeforeMs - state.nowMs()))
+    if (Option.isNone(demand)) return
+    this.notBeforeMs = 0
+    this.hasNews = true
+    state.wake()
+  })
 }

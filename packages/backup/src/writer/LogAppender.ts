@@ -3,7 +3,8 @@
  *
  * 1. The run claims the number in the database (marks.ts).
  * 2. It creates the object unless the name is taken. After a failure it sends the same bytes again.
- * 3. If the name is taken, it reads the object. Its own checksum means that an answer was lost. Any other ends the run.
+ * 3. If the name is taken, it reads the object. The same bytes mean that an answer was lost, because they contain the random id
+ *    of the run. Any other object ends the run.
  *
  * A name can also be free because the object was deleted. Writer A freezes before it creates object 8. Writer B takes over, and
  * weeks later its retention deletes the objects up to 500. A wakes and creates 8. So a run checks at intervals, and after every
@@ -12,7 +13,7 @@
  * mergeBlock.ts explains why the names that a merge frees let no writer in.
  */
 
-import type { Archive } from "@reefkv/archive/internal"
+import { type Archive, createOrRecognize } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Stream } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
@@ -204,9 +205,10 @@ export class LogAppender implements Timeline {
       )
       const isFence = !hasWritten && holdsDurably(last.holder)
       const attempt = Effect.gen({ self: this }, function* () {
-        if (isFence) yield* archive.create(fenceName(number), new Uint8Array())
-        const answer = yield* archive.create(logName(number), bytes)
-        if (answer === "exists" && (yield* readLogObject(archive, number)).sha256 !== head.sha256) {
+        if (isFence) yield* createOrRecognize(archive, fenceName(number), new Uint8Array())
+        if ((yield* createOrRecognize(archive, logName(number), bytes)) === "other") {
+          // If the object is damaged or has another key, that is the error to report.
+          yield* readLogObject(archive, number)
           return yield* this.lost(number)
         }
         yield* this.checkNeighbors(number, isFence)

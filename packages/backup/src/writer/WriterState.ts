@@ -9,7 +9,7 @@ import type { TenureHooks } from "./TenureHooks.ts"
 
 const firstPauseMs = 200
 const pauseMsMax = 10_000
-/** No write succeeds during a pause of a durable log. */
+/** No write of a durable database succeeds while its log or its feed fails, or while it has no base. */
 const durablePauseMsMax = 1_000
 /** A step of the log that takes longer is reported. A network volume whose server is away can hang without an error. */
 const silenceMsMax = 60_000
@@ -202,7 +202,8 @@ export class WriterState {
   /** The pause after the given number of failures in a row. A call of `flush` ends it. */
   readonly pause = Effect.fnUntraced({ self: this }, function* (failures: number) {
     const { flushCalls } = this
-    const msMax = this.options.barrier !== undefined && this.isFailing("log") ? durablePauseMsMax : pauseMsMax
+    const blocksWrites = this.isFailing("log") || this.isFailing("feed") || (this.isFailing("base") && !this.hasBase)
+    const msMax = this.options.barrier !== undefined && blocksWrites ? durablePauseMsMax : pauseMsMax
     const ms = Math.min(msMax, firstPauseMs * 2 ** (failures - 1)) * (0.5 + (yield* Random.next) / 2)
     yield* this.waitUntil(() => this.flushCalls > flushCalls, ms)
   })

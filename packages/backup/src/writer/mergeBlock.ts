@@ -11,7 +11,7 @@
  *    lists the log after its first object, so C finds the later objects and ends. Its object is a *stray*. A stray exists only after
  *    the merged object with its number, so readers and mergers recognize it by a list after their read.
  */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+import { type Archive, type ArchiveError, createOrRecognize } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { type BackupError, isDamage } from "../common/BackupError.ts"
@@ -89,7 +89,7 @@ export const mergeBlock = Effect.fnUntraced(function* (
     if (objects.length < 2) return
     const range = { first: objects[0]!.number, last: objects.at(-1)!.number }
     if ((yield* withArchiveRetries(findMerged(archive, range))).length > 0) return
-    yield* withArchiveRetries(archive.create(mergedName(range), yield* encodeMerged(objects)))
+    yield* withArchiveRetries(createOrRecognize(archive, mergedName(range), yield* encodeMerged(objects)))
     created++
     yield* deleteSingles(range)
   })

@@ -38,6 +38,9 @@ const passing = pathsOf(
 /** They change only locks, so they count as reads. */
 const locking = pathsOf("KvPessimisticLock", "KvCheckSecondaryLocks", "KvTxnHeartBeat")
 
+/** Clients repeat a waiting call at least twice a second. */
+const demandCheckMs = 500
+
 const waitText = (problem: string): string => `with backup.durable the call waits for the archive: ${problem}`
 const notYet = (problem: string): Reply => replyTo({ isFinal: false, message: waitText(problem) })
 const undetermined = (problem: string): Reply =>
@@ -74,6 +77,8 @@ export class CommitBarrier implements FeedRules {
   explain = (): string | undefined => undefined
   private readonly unarchived = new Unarchived()
   private readonly prewritten = new Prewritten()
+  /** Counts the requests that cannot succeed without a working writer. */
+  private demands = 0
   private archivedTs = 0n
   /** The newest commit. */
   private awaitedTs = 0n
@@ -96,6 +101,12 @@ export class CommitBarrier implements FeedRules {
     if (this.writer !== undefined) return this.writer.problem
     return this.explain() ?? (this.isConfirmed ? lostText : "the database compares its data with it")
   }
+
+  /** Returns after the next request that needs the writer, and not before `demandCheckMs`. It ends the long pauses after a failure. */
+  readonly awaitDemand: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const before = this.demands
+    while (this.demands === before) yield* Effect.sleep(demandCheckMs)
+  })
 
   /** A writer runs until the scope closes. */
   attach(wake: () => void): Effect.Effect<void, never, Scope.Scope> {
@@ -190,6 +201,7 @@ export class CommitBarrier implements FeedRules {
   }
 
   private after(commits: ReadonlyArray<Commit>, resume: Resume): void {
+    if (commits.length > 0) this.demands++
     if (commits.length === 0) resume()
     else if (this.problem !== undefined) resume(this.problem)
     else this.unarchived.wait(commits, resume)
@@ -212,6 +224,7 @@ export class CommitBarrier implements FeedRules {
       this.prewritten.onProgress(request.context.resolvedLocks[0] ?? 0n)
       return void send(done)
     }
+    if (!this.isConfirmed || locking.has(path)) this.demands++
     // That stops heartbeats too, so no transaction of the last owner keeps the writer from its first round.
     if (!this.isConfirmed) return void answer(notYet(this.problem ?? "its writer is starting"))
     const { floorTs } = this
@@ -228,6 +241,7 @@ export class CommitBarrier implements FeedRules {
   private prewrite(request: kvrpcpb.PrewriteRequest, write: Write): void {
     const { mutations, startVersion } = request
     const { problem, writer } = this
+    this.demands++
     if (this.unarchived.commits.has(startVersion)) return void write.answer(notYet(problem ?? "an upload is under way"))
     // Without a writer the policy of the gate answers, which then asks for the archive.
     if (writer !== undefined && (!this.isConfirmed || (problem !== undefined && !this.prewritten.has(startVersion)))) {
