@@ -1,4 +1,5 @@
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
@@ -29,6 +30,28 @@ test("a damaged frame of the write-ahead log is noticed, and later commits are s
         pages.close()
         expect(found).toEqual([isDamaged, true])
       }
+    })
+  ))
+
+test("an unreadable frame at the end of the write-ahead log is not taken for an interrupted write", () =>
+  runScoped(
+    Effect.map(temporaryDirectory, (directory) => {
+      const [path, copy] = [join(directory, "open.db"), join(directory, "copy.db")]
+      const db = new Database(path)
+      db.pragma("journal_mode = WAL")
+      db.exec("CREATE TABLE t (text); INSERT INTO t VALUES ('last')")
+      for (const suffix of ["", "-wal"]) copyFileSync(path + suffix, copy + suffix)
+      db.close()
+      const { readSync } = fs
+      const badAt = readFileSync(`${copy}-wal`).indexOf("last")
+      const read = (fd: number, buffer: Buffer, offset: number, length: number, at: number) => {
+        if (at <= badAt && badAt < at + length) throw Object.assign(new Error("EIO"), { code: "EIO" })
+        return readSync(fd, buffer, offset, length, at)
+      }
+      using _ = spyOn(fs, "readSync").mockImplementation(read as typeof readSync)
+      const pages = new Pages(copy)
+      pages.close()
+      expect(pages.isLogDamaged).toBe(true)
     })
   ))
 

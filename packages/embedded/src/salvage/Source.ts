@@ -36,7 +36,7 @@ export const isVersioned = (key: Uint8Array): boolean => isMemcomparable(key.sub
 
 const readRecords = ({ batches, doubt, read }: Remains, cf: ColumnFamily): Records => {
   const rows = new Map<string, readonly [Uint8Array, Uint8Array]>()
-  let isWhole = doubt === undefined && batches.afterGap.length === 0
+  let isWhole = doubt === undefined && batches.afterGap.length === 0 && !batches.isEndUnreadable
   for (const found of read(cf)) {
     if (found.type === "row") rows.set(mapKey(found.key), [found.key, found.value])
     else isWhole = false

@@ -2,9 +2,9 @@
  * The pages of a SQLite file with its write-ahead log, as in sqlite.org/fileformat2.html. SQLite itself stops at the first damaged
  * page and writes beside the file, and its bindings lack the extension for recovery.
  */
-import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs"
-import { codeOf } from "@reefkv/disk"
+import { closeSync } from "node:fs"
 import { pageBytes } from "../options.ts"
+import { openIfPresent, readSectors, sizeOf } from "./sectors.ts"
 
 const logHeadBytes = 32
 const frameHeadBytes = 24
@@ -15,20 +15,6 @@ const pagesPerMap = Math.floor(pageBytes / mapEntryBytes) + 1
 /** SQLite never uses the page that has its lock bytes. */
 const lockPage = 2 ** 30 / pageBytes + 1
 const [rootType, childType] = [1, 5]
-
-/** Bytes that the file lacks, or that the disk cannot read, are zeros. No check accepts those. */
-const readAt = (fd: number | undefined, at: number, length: number): Buffer => {
-  const bytes = Buffer.alloc(length)
-  try {
-    if (fd !== undefined) readSync(fd, bytes, 0, length, at)
-  } catch (cause) {
-    if (codeOf(cause) !== "EIO") throw cause
-  }
-  return bytes
-}
-
-const openIfPresent = (path: string): number | undefined => (existsSync(path) ? openSync(path, "r") : undefined)
-const sizeOf = (fd: number | undefined): number => (fd === undefined ? 0 : fstatSync(fd).size)
 
 /** Each checksum of the log continues the one before it. All supported processors are little-endian. */
 const hasChecksum = (before: Buffer, parts: ReadonlyArray<Buffer>, stored: Buffer): boolean => {
@@ -67,8 +53,8 @@ export class Pages {
 
   read(page: number): Buffer {
     const place = this.placesInLog.get(page)
-    if (place !== undefined) return readAt(this.log, place, pageBytes)
-    return readAt(page >= 1 && page <= this.count ? this.file : undefined, (page - 1) * pageBytes, pageBytes)
+    if (place !== undefined) return readSectors(this.log, place, pageBytes).bytes
+    return readSectors(page >= 1 && page <= this.count ? this.file : undefined, (page - 1) * pageBytes, pageBytes).bytes
   }
 
   close(): void {
@@ -77,14 +63,16 @@ export class Pages {
 
   /** Goes on after a damaged frame, because a checkpoint may have copied later frames into the file. */
   private readLog(): void {
-    const head = readAt(this.log, 0, logHeadBytes)
+    const head = readSectors(this.log, 0, logHeadBytes).bytes
     let before = head.subarray(24)
     this.isLogDamaged = head[0] === 0 || !hasChecksum(Buffer.alloc(8), [head.subarray(0, 24)], before)
     let salt = this.isLogDamaged ? undefined : head.subarray(16, 24)
     let isBroken = false
     const uncommitted: Array<readonly [page: number, place: number]> = []
     for (let at = logHeadBytes, size = sizeOf(this.log); at + frameBytes <= size; at += frameBytes) {
-      const frame = readAt(this.log, at, frameBytes)
+      const { bytes: frame, holes } = readSectors(this.log, at, frameBytes)
+      // A crash also leaves a broken frame at the end of the log, but an unreadable one may have been committed.
+      this.isLogDamaged ||= holes.length > 0 && !isBroken
       const [page, pagesAtCommit, sum] = [frame.readUInt32BE(0), frame.readUInt32BE(4), frame.subarray(16, 24)]
       const isIntact = page > 0 && hasChecksum(before, [frame.subarray(0, 8), frame.subarray(frameHeadBytes)], sum)
       before = sum

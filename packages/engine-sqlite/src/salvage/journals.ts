@@ -1,25 +1,45 @@
-/** Reads the intact records of both journals, also those behind a damaged one. */
-import { existsSync, readFileSync } from "node:fs"
+/** Reads the intact records of both journals, also those behind a damaged or unreadable one. */
 import { journalPath, sides } from "../journal/JournalFiles.ts"
 import type { RecordFormat, StoredRecord } from "../journal/RecordFormat.ts"
 import { format } from "../table/Journal.ts"
+import { readFileSectors } from "./sectors.ts"
 
-/** The records are ascending. `isCut`: a later record may have existed. */
+/** The first bytes of a record tell whether there is one. */
+const markBytes = 4
+
+const salvageFile = (path: string, journal: RecordFormat) => {
+  const { bytes, holes } = readFileSectors(path)
+  const found = journal.salvageRecords(bytes)
+  const isUnreadable = (at: number) => holes.some(([start, end]) => start < at + markBytes && at < end)
+  return {
+    ...found,
+    isStartUnreadable: isUnreadable(journal.recordsAt),
+    isEndUnreadable: isUnreadable(found.records.at(-1)?.next ?? journal.recordsAt)
+  }
+}
+
+/**
+ * The records are ascending. `isCut`: a later record may have existed. `isEndUnreadable`: the disk cannot read the place of such a
+ * record, which a crash does not explain.
+ */
 export const intactRecords = (path: string, journal: RecordFormat) => {
-  const files = sides
-    .map((side) => journalPath(path, side))
-    .filter(existsSync)
-    .map((file) => journal.salvageRecords(readFileSync(file)))
+  const files = sides.map((side) => salvageFile(journalPath(path, side), journal))
   const records: ReadonlyArray<StoredRecord> = files.flatMap((file) => file.records).sort((a, b) => a.number - b.number)
   // A cut in the older file shows in the numbers of the records, if it matters.
   const newest = files.filter((file) => file.records.length === 0 || file.records.at(-1) === records.at(-1))
-  return { records, isCut: newest.some(({ isCut }) => isCut) }
+  // A file that is overwritten can look like the older one if only the records of its previous use are readable.
+  const mayHideNewest = (file: (typeof files)[number]) =>
+    newest.includes(file) ? file.isEndUnreadable : journal.options.isOverwritten && file.isStartUnreadable
+  const isEndUnreadable = files.some(mayHideNewest)
+  return { records, isEndUnreadable, isCut: isEndUnreadable || newest.some(({ isCut }) => isCut) }
 }
 
 export interface Batches {
   /** These continue the engine's files without a gap. */
   readonly next: ReadonlyArray<Uint8Array>
   readonly afterGap: ReadonlyArray<Uint8Array>
+  /** The newest batches may be in sectors that the disk cannot read. */
+  readonly isEndUnreadable: boolean
 }
 
 /**
@@ -27,10 +47,10 @@ export interface Batches {
  * Writing them again changes nothing.
  */
 export const batchesAfter = (path: string, lastBatch: number): Batches => {
-  const { records } = intactRecords(path, format)
+  const { isEndUnreadable, records } = intactRecords(path, format)
   const first = records.findIndex(({ number }) => number > lastBatch)
-  if (first < 0) return { next: [], afterGap: [] }
+  if (first < 0) return { next: [], afterGap: [], isEndUnreadable }
   const isInRun = (at: number) => records[at]?.number === lastBatch + 1 + at - first
   const contents = (keep: (at: number) => boolean) => records.filter((_, at) => keep(at)).map(({ content }) => content)
-  return { next: contents(isInRun), afterGap: contents((at) => at >= first && !isInRun(at)) }
+  return { next: contents(isInRun), afterGap: contents((at) => at >= first && !isInRun(at)), isEndUnreadable }
 }

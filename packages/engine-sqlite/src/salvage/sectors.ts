@@ -1,0 +1,49 @@
+/** Reads files on a disk that has unreadable sectors. */
+import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs"
+import { codeOf } from "@reefkv/disk"
+
+/** The operating system reads whole blocks of this size, so one bad sector makes its block unreadable. */
+const blockBytes = 4096
+
+export interface ReadBytes {
+  /** Bytes that the file lacks, or that the disk cannot read, are zeros. No checksum accepts those. */
+  readonly bytes: Buffer
+  /** The parts of `bytes` that the disk could not read. */
+  readonly holes: ReadonlyArray<readonly [start: number, end: number]>
+}
+
+export const openIfPresent = (path: string): number | undefined => (existsSync(path) ? openSync(path, "r") : undefined)
+export const sizeOf = (fd: number | undefined): number => (fd === undefined ? 0 : fstatSync(fd).size)
+
+/** After the first I/O error it continues block by block, so that it loses only the unreadable blocks. */
+export const readSectors = (fd: number | undefined, at: number, length: number): ReadBytes => {
+  const bytes = Buffer.alloc(length)
+  const holes: Array<readonly [number, number]> = []
+  let hasFailed = false
+  for (let done = 0; fd !== undefined && done < length; ) {
+    const blockEnd = Math.min(length, done + blockBytes - ((at + done) % blockBytes))
+    const end = hasFailed ? blockEnd : length
+    try {
+      const count = readSync(fd, bytes, done, end - done, at + done)
+      if (count === 0) break
+      done += count
+    } catch (cause) {
+      if (codeOf(cause) !== "EIO") throw cause
+      hasFailed = true
+      if (end > blockEnd) continue
+      holes.push([done, end])
+      done = end
+    }
+  }
+  return { bytes, holes }
+}
+
+/** A missing file is empty. */
+export const readFileSectors = (path: string): ReadBytes => {
+  const fd = openIfPresent(path)
+  try {
+    return readSectors(fd, 0, sizeOf(fd))
+  } finally {
+    if (fd !== undefined) closeSync(fd)
+  }
+}
