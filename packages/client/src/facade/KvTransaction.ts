@@ -72,6 +72,11 @@ class PromisedTransaction implements KvTransaction {
     return { ...snapshotOf(reads), inner: this, isolation: this.isolation, release: reads.release }
   }
 
+  unrecorded(): KvSnapshot & { release(): void } {
+    const reads = frozenReadsOf(this.txn, "snapshot")
+    return { ...snapshotOf(reads), release: reads.release }
+  }
+
   static presumeAbsence(promised: KvTransaction): boolean {
     return promised instanceof PromisedTransaction && presumeAbsenceIn(promised.txn)
   }
@@ -151,6 +156,13 @@ export interface FrozenView extends KvSnapshot {
 
 /** Reads that see the writes which the transaction has made so far, and no later ones. */
 export const frozenView = (txn: KvTransaction): FrozenView => (txn as PromisedTransaction).frozen()
+
+/**
+ * Works like `frozenView`, but a serializable transaction does not check these reads at its commit. Use it only to validate
+ * arguments, never for data that a result or a write depends on.
+ */
+export const unrecordedView = (txn: KvTransaction): KvSnapshot & { release(): void } =>
+  (txn as PromisedTransaction).unrecorded()
 
 /** See `presumeAbsenceIn`. */
 export const presumeAbsence = (txn: KvTransaction): boolean => PromisedTransaction.presumeAbsence(txn)

@@ -41,8 +41,12 @@ const callsPerCheck = 256
 
 type Buffered = Pick<BufferView, "find">
 
-/** Reads that see the writes which the transaction has made so far, and no later ones. */
-export const frozenReadsOf = (txn: Transaction): Snapshot & { release(): void } => (txn as OpenTransaction).frozen()
+/**
+ * Reads that see the writes which the transaction has made so far, and no later ones. With the isolation "snapshot" they stay out of
+ * the read set of a serializable transaction.
+ */
+export const frozenReadsOf = (txn: Transaction, isolation?: "snapshot"): Snapshot & { release(): void } =>
+  (txn as OpenTransaction).frozen(isolation)
 
 /**
  * Returns true if this run may insert keys instead of reading them first. If a store then refuses its prewrite, it neither waits nor
@@ -141,8 +145,8 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     return ts === undefined || nowMs - this.lockTsMs < holdEveryMs / 2 ? undefined : { ts, key: this.lastRead }
   }
 
-  private get reads(): SnapshotReads {
-    if (this.isolation === "serializable") {
+  private readsWith(isolation = this.isolation): SnapshotReads {
+    if (isolation === "serializable") {
       this.recorded ??= new RecordedReads(new ReadSet(), this.parts, this.clearLocks, this.start, () => this.deadlineMs)
       return this.recorded
     }
@@ -242,54 +246,56 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     }
   }
 
-  frozen(): Snapshot & HasDirectReads & { release(): void } {
+  frozen(isolation?: Isolation): Snapshot & HasDirectReads & { release(): void } {
     const view = this.writes.view()
     const reads = (readable = this.lastRead): SnapshotReads => {
       this.checkOpen()
       this.lastRead = readable
-      return this.reads
+      return this.readsWith(isolation)
     }
     return {
       [directReads]: new DirectReads(this.parts.routing.runner, reads, view),
       timestamp: Effect.suspend(() => this.timestamp),
-      get: (key) => this.getIn(view, key),
-      getAsync: (key) => this.getAsyncIn(view, key),
-      getNow: (key) => this.getNowIn(view, key),
-      batchGet: (keys) => this.batchGetIn(view, keys),
-      scan: (options) => Stream.unwrap(this.scanIn(view, options)),
+      get: (key) => this.getIn(view, key, isolation),
+      getAsync: (key) => this.getAsyncIn(view, key, isolation),
+      getNow: (key) => this.getNowIn(view, key, isolation),
+      batchGet: (keys) => this.batchGetIn(view, keys, isolation),
+      scan: (options) => Stream.unwrap(this.scanIn(view, options, isolation)),
       release: view.release
     }
   }
 
   // ---- reads, of the buffer itself or of a view of it
 
-  private getIn(writes: Buffered, key: Bytes): ReturnType<Snapshot["get"]> {
+  private getIn(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["get"]> {
     return this.started(() => {
       const bytes = toKey(key)
       this.lastRead = bytes
       const known = writes.find(bytes)
-      return known === undefined ? this.reads.get(bytes) : Effect.succeed(known.value && own(known.value))
+      return known === undefined
+        ? this.readsWith(isolation).get(bytes)
+        : Effect.succeed(known.value && own(known.value))
     })
   }
-  private async getAsyncIn(writes: Buffered, key: Bytes): Promise<Uint8Array | undefined> {
+  private async getAsyncIn(writes: Buffered, key: Bytes, isolation?: Isolation): Promise<Uint8Array | undefined> {
     this.checkOpen()
     const bytes = toKey(key)
     this.lastRead = bytes
     const known = writes.find(bytes)
-    return known === undefined ? this.reads.getAsync(bytes) : known.value && own(known.value)
+    return known === undefined ? this.readsWith(isolation).getAsync(bytes) : known.value && own(known.value)
   }
-  private getNowIn(writes: Buffered, key: Bytes): ReturnType<Snapshot["getNow"]> {
+  private getNowIn(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["getNow"]> {
     this.checkOpen()
     const bytes = checkedKey(key)
     const known = writes.find(bytes)
-    return known === undefined ? this.reads.getNow(bytes) : { value: known.value && own(known.value) }
+    return known === undefined ? this.readsWith(isolation).getNow(bytes) : { value: known.value && own(known.value) }
   }
-  private batchGetIn(writes: Buffered, keys: Iterable<Bytes>): ReturnType<Snapshot["batchGet"]> {
+  private batchGetIn(writes: Buffered, keys: Iterable<Bytes>, isolation?: Isolation): ReturnType<Snapshot["batchGet"]> {
     return this.started(() => {
       const items = keyItems(keys)
       this.lastRead = items[0]?.key ?? this.lastRead
       const buffered = items.map(({ key }) => writes.find(key))
-      return Effect.map(this.reads.batchGet(items.filter((_, i) => buffered[i] === undefined)), (read) =>
+      return Effect.map(this.readsWith(isolation).batchGet(items.filter((_, i) => buffered[i] === undefined)), (read) =>
         items.map(({ key }, i) => {
           const known = buffered[i]
           return known === undefined ? read.get(mapKey(key)) : known.value && own(known.value)
@@ -297,12 +303,16 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
       )
     })
   }
-  private scanIn(view: BufferView, options: TxnScanOptions = {}): Effect.Effect<ReturnType<Snapshot["scan"]>, KvError> {
+  private scanIn(
+    view: BufferView,
+    options: TxnScanOptions = {},
+    isolation?: Isolation
+  ): Effect.Effect<ReturnType<Snapshot["scan"]>, KvError> {
     return this.started(() => {
       // The read that holds this transaction's versions needs a key that the client has a right for.
       const start = rangeOf(options)?.start
       if (start !== undefined && start.length > 0) this.lastRead = start
-      return Effect.succeed(this.reads.scan(options, view))
+      return Effect.succeed(this.readsWith(isolation).scan(options, view))
     })
   }
 

@@ -3,7 +3,7 @@
  * moves within the index is not found again.
  */
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { checkSurplus, frozenView } from "@reefkv/client/internal"
+import { checkSurplus, frozenView, unrecordedView } from "@reefkv/client/internal"
 import { join, unpackKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
 import { afterPart, CollectionError, errorIn, KvError, messageOfThrown } from "../../common/errors.ts"
@@ -73,18 +73,20 @@ export const writesOfList = (
   }
 }
 
-const openChecked = async ({ call, query, writer }: Change, view: KvSnapshot): Promise<Finder> => {
-  for (const search of query.searches) await checkBounds(writer.access.shapes, view, call, search)
+/** The check of the bounds reads rows outside of them, so it uses `unrecorded`, which must see the same data as `view`. */
+const openChecked = async ({ call, query, writer }: Change, view: KvSnapshot, unrecorded = view): Promise<Finder> => {
+  for (const search of query.searches) await checkBounds(writer.access.shapes, unrecorded, call, search)
   return query.open(view, query.after)
 }
 
 const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): Promise<number> => {
   const { call, selection, writer } = change
   const keys: Array<Uint8Array> = []
-  const view = frozenView(txn)
+  const [view, unrecorded] = [frozenView(txn), unrecordedView(txn)]
   try {
+    const finder = await openChecked(change, view, unrecorded)
     // Keys alone would need a search for expired rows, now and again in the commit.
-    for await (const page of selectRows(...(await skipping(await openChecked(change, view), selection)))) {
+    for await (const page of selectRows(...(await skipping(finder, selection)))) {
       // A key can be a part of a buffer with the values of its page.
       for (const [key] of page) keys.push(new Uint8Array(key.subarray(writer.rows.length)))
       if (keys.length <= manyRowsMax) continue
@@ -93,6 +95,7 @@ const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): P
     }
   } finally {
     view.release()
+    unrecorded.release()
   }
   return changeRows(change, txn, shape, keys, () => true)
 }
