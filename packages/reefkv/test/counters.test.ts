@@ -1,5 +1,9 @@
 import { expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
+import { encodeValue } from "@reefkv/format"
+import { openWritesMax, WriteQueue } from "../../client/src/facade/WriteQueue.ts"
+import { storedKey } from "../src/common/storedKey.ts"
+import { Adder } from "../src/counters/Adder.ts"
 import { makeDatabase } from "../src/database/Database.ts"
 import { KvError } from "../src/index.ts"
 import { notOnTikv } from "./tikv/target.ts"
@@ -17,24 +21,41 @@ test("several processes that count at once, also in transactions, lose no additi
   expect(sums.toSorted((a, b) => Number(a - b))).toEqual(Array.from({ length: 40 }, (_, i) => BigInt(i + 1)))
 })
 
-notOnTikv("it opens an embedded store")(
-  "more calls than can wait are refused, and those before them are written",
-  async () => {
-    const store = await openStore()
-    const { promise: isFree, resolve: free } = Promise.withResolvers<void>()
-    const transaction: typeof store.transaction = (body, options) => isFree.then(() => store.transaction(body, options))
-    const db = makeDatabase({ ...store, transaction }, { leaseMs: 100, onEvent: () => {} })
-    const callsMax = 65_536
-    const calls = Array.from({ length: callsMax }, () => db.add(["visits"], 1n))
-    const refused: unknown = await db.add(["others"], 1n).catch((reason: unknown) => reason)
+test("each addition counts as one open write, and only the limit on those refuses it", async () => {
+  await using world = await virtualStore()
+  const writes = new WriteQueue(world.clock)
+  const adder = new Adder(world.store, writes)
+  const add = (key: string) => adder.add([key], 1n, undefined, undefined)
+  const additions = 70_000
+  // These stand for other open writes, and keep no memory.
+  const endless = { finally: () => {} } as Promise<void>
+  for (let i = 0; i < openWritesMax - additions - 2; i++) void writes.track("writes", () => endless)
+  const calls = [add("a"), add("b"), ...Array.from({ length: additions }, () => add("visits"))]
+  for (const refused of await Promise.all([add("visits"), add("c")].map((call) => call.catch((error) => error)))) {
     expect(refused).toBeInstanceOf(KvError)
-    expect(refused).toMatchObject({ reason: "unavailable", message: expect.stringContaining("calls are open already") })
-    free()
-    expect((await Promise.all(calls)).at(-1)).toBe(BigInt(callsMax))
-    expect(await db.add(["others"], 1n)).toBe(1n)
-    await db.close()
+    expect(refused).toMatchObject({ reason: "unavailable", code: "too-many-calls" })
   }
-)
+  expect((await Promise.all(calls)).at(-1)).toBe(BigInt(additions))
+  expect(await add("c")).toBe(1n)
+})
+
+test("an addition with a TTL finds the expiry that an older package has left, also in a batch that began without a TTL", async () => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await db.add(["visits"], 5n, { ttl: "1s" })
+  // A package that knows no TTL writes the value back without its mark.
+  await world.store.transaction((txn) => txn.put(storedKey(["visits"], "counter"), encodeValue(6n)))
+  await db.close()
+  await world.clock.pause(1_500)
+  // The snapshot holds the batch back until all three calls have joined it.
+  const writes = new WriteQueue(world.clock)
+  const adder = new Adder(world.store, writes)
+  writes.onSnapshot(world.store.snapshot().timestamp())
+  const all = [undefined, { ttl: "1s" as const }, undefined].map((options) =>
+    adder.add(["visits"], 1n, options, undefined)
+  )
+  expect(await Promise.all(all)).toEqual([1n, 2n, 3n])
+})
 
 notOnTikv("it opens an embedded store")(
   "calls that are written together fail together, and later ones go on",

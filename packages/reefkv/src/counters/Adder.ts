@@ -3,14 +3,10 @@ import type { ByteStore } from "@reefkv/client/facade"
 import type { Space, Turn, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
-import { KvError } from "../common/errors.ts"
 import { type AddOptions, checkedChange } from "./counters.ts"
 import { type Change, changeCounter } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart> | KeyPart
-
-/** Calls of `add` of one database that can be open at the same time, as many as the client has for other calls. */
-const additionsMax = 65_536
 
 const counters = Symbol("counters")
 
@@ -28,42 +24,33 @@ interface Batch {
   readonly before: Promise<bigint>
 }
 
+/** The total after the additions that the batch has so far. */
+const totalAfter = ({ before, sum: { amount } }: Batch): Promise<bigint> => before.then((total) => total + amount)
+
 export class Adder {
   private readonly store: ByteStore
   private readonly writes: WriteQueue
   /** The last batch of each counter, until it begins. */
   private readonly waiting = new Map<string, Batch>()
   private readonly spaces = new WeakMap<Caller, Space>()
-  private open = 0
 
   constructor(store: ByteStore, writes: WriteQueue) {
     this.store = store
     this.writes = writes
   }
 
+  /** Each call counts as one open write: the first of a batch by its place in the queue, and the others by `track`. */
   async add(key: Key, amount: bigint, options: AddOptions | undefined, caller: Caller | undefined): Promise<bigint> {
     const change = checkedChange(key, amount, options)
-    if (this.open >= additionsMax) {
-      const message = `add: ${additionsMax} calls are open already; wait for some of them`
-      throw new KvError({ reason: "unavailable", code: "too-many-calls", message })
-    }
-    this.open += 1
-    try {
-      return await this.writes.track("writes", () => this.join(change, caller))
-    } finally {
-      this.open -= 1
-    }
-  }
-
-  private join(change: Change, caller: Caller | undefined): Promise<bigint> {
     const [id, space] = [mapKey(change.packed), this.spaceOf(caller)]
-    let batch = this.waiting.get(id)
-    if (batch?.space === space && batch.caller === caller) {
+    const batch = this.waiting.get(id)
+    if (batch?.space !== space || batch.caller !== caller)
+      return totalAfter(this.enqueue(id, { caller, space, sum: change }))
+    return this.writes.track("writes", () => {
       const { sum } = batch
       batch.sum = { ...sum, amount: sum.amount + change.amount, mayExpire: sum.mayExpire || change.mayExpire }
-    } else batch = this.enqueue(id, { caller, space, sum: change })
-    const { amount } = batch.sum
-    return batch.before.then((before) => before + amount)
+      return totalAfter(batch)
+    })
   }
 
   /** A caller that holds locks or a turn does not wait for the calls of others, which may be waiting for it. */
