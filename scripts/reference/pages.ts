@@ -23,7 +23,7 @@ const reasonsTable = (reasons: Readonly<Record<string, ReasonFacts>>): string =>
     Object.entries(reasons).map(([reason, facts]) => [
       code(reason),
       facts.meaning,
-      facts.mayBeWritten ? "**yes**" : "no",
+      facts.mayBeWritten ? "**yes**" : "only if it has `rowsChanged`",
       facts.retry
     ])
   )
@@ -31,12 +31,17 @@ const reasonsTable = (reasons: Readonly<Record<string, ReasonFacts>>): string =>
 export const errorsPage = (): string =>
   page("Errors", "packages/reefkv/src/common/errorReasons.ts", [
     "Both classes of errors have a `reason` for programs and a `message` for people. An error that the function of a transaction throws is passed on unchanged, and nothing is written.",
+    "## Calls that commit in parts",
+    "Outside a transaction, these calls commit in several transactions: `update`, `patch` and `delete` of a list, `clear`, `load`, `copyFrom`, a queue's `purge`, `resendAll` and `discardAll`, and `clear` of the adapters. If such a call fails after a commit, the error's `rowsChanged` is the number of rows or messages that it has committed, whatever the reason is. These changes stay, so repeating an `update` applies it to those rows again. If the call has committed no row, `rowsChanged` is undefined.",
+    "The count is exact, unless the reason is `undetermined`: the rows of one more transaction may then have been committed too. `putMany`, `insertMany` and `deleteMany` of a collection write all rows or none.",
+    "`indexed`, `dropIndex`, `upgrade`, `downgrade` and `checkIndexes` count the rows that they have stored in another form, but not index entries. These calls and `restore`, which has no count, can leave a part of their work done after any error. Call them again to finish it.",
+    "An error that the function of a list's `update` or `where`, or the source of a `load`, throws becomes the `cause` of a `CollectionError` with `rowsChanged`. Other values that the program throws, for example in `onProgress` or as the reason of a `signal`, are passed on as the same value. They get `rowsChanged` too, unless they are frozen, are not objects, or have such a property already. If several calls fail with one object, it has the count of the last one. In these cases, take the count of a `load` from `onProgress`.",
     "## KvError",
     "The store could not do what was asked. The client has already repeated what it safely could, within `timeoutMs`.",
     reasonsTable(kvErrorReasons),
-    "`putMany`, `deleteMany` and `deleteRange` of `db.raw` are not atomic: after any error, a part of them may have been applied.",
+    "`putMany`, `deleteMany` and `deleteRange` of `db.raw` are not atomic: after any error, a part of them may have been applied. For the first two, `rowsChanged` is the number of keys that the stores have confirmed, and others may have been written too.",
     "### Codes",
-    "If a reason has several causes, the error may also have a `code`. Compare the code, never the message. Only `reason` says whether data may have been written. Later releases add codes, so expect unknown ones and `undefined`.",
+    "If a reason has several causes, the error may also have a `code`. Compare the code, never the message. Only `reason` and `rowsChanged` say whether data may have been written. Later releases add codes, so expect unknown ones and `undefined`.",
     table(
       ["code", "cause"],
       Object.entries(kvErrorCodes).map(([name, cause]) => [code(name), cause])

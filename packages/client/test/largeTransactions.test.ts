@@ -294,7 +294,7 @@ describe("an error agrees with the data", () => {
       Effect.fnUntraced(function* (newClient) {
         let puts = 0
         const { raw } = yield* newClient(({ case: name }) => name !== "rawBatchPut" || ++puts === 1)
-        const { message, reason } = yield* Effect.flip(
+        const { message, reason, rowsChanged } = yield* Effect.flip(
           raw.batchPut(
             keys(600).map((key) => [key, "v"] as const),
             { timeoutMs: 500 }
@@ -302,6 +302,7 @@ describe("an error agrees with the data", () => {
         )
         expect(yield* raw.get(keyOf(0))).toBeDefined()
         expect(reason).toBe("undetermined")
+        expect(rowsChanged).toBe((yield* raw.batchGet(keys(600))).filter((value) => value !== undefined).length)
         expect(message).toEndWith("other entries of the call may have been written")
       })
     ))

@@ -33,21 +33,28 @@ export const writeBatch = <Reply extends RegionReply, Item extends KeyItem>(
   const onWritten = (): undefined => {
     mayHaveWritten = true
   }
+  let confirmed = 0
+  const onReply: Batch<Reply, Item>["onReply"] = (_reply, _region, taken) => {
+    confirmed += taken.length
+    return onWritten()
+  }
   const makeNoted: typeof make = (group) => {
     const { command, taken } = make(group)
     return { command: { ...command, onUncertain: onWritten }, taken }
   }
   const run = (some: ReadonlyArray<Item>) =>
-    runBatch(parts, { items: some, deadlineMs, make: makeNoted, onReply: onWritten, shrink: false })
+    runBatch(parts, { items: some, deadlineMs, make: makeNoted, onReply, shrink: false })
   if (given.length <= 1) return run(given)
   // The requests of a call can overtake each other, so only the last entry of a key is sent.
   const items = [...new Map(given.map((item) => [mapKey(item.key), item])).values()]
-  const [first, ...others] = [
+  const large = new Set([
     ...largest(items, ({ value }) => value?.length ?? 0, usualValueBytesMax),
     ...largest(items, ({ key }) => key.length, usualKeyBytesMax)
-  ]
-  const all = others.length === 0 ? run(items) : Effect.andThen(run(others), run(items))
+  ])
+  const [first, ...others] = large
+  const rest = first === undefined ? items : items.filter((item) => !large.has(item))
+  const all = others.length === 0 ? run(rest) : Effect.andThen(run(others), run(rest))
   return Effect.mapError(first === undefined ? all : Effect.andThen(run([first]), all), (error) =>
-    mayHaveWritten ? partlyWritten(error, "other entries of the call may have been written") : error
+    mayHaveWritten ? partlyWritten(error, "other entries of the call may have been written", confirmed) : error
   )
 }

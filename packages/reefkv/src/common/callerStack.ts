@@ -17,7 +17,7 @@ export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise
   } catch (thrown) {
     if (!(thrown instanceof KvError || thrown instanceof CollectionError)) throw thrown
     // Calls that have shared a request fail with one error.
-    const error = callers.has(thrown) && !passesOn ? copyOf(thrown) : thrown
+    const error = callers.has(thrown) && !passesOn ? copyOfError(thrown) : thrown
     const count = callers.get(error) ?? 0
     if (count === 0) ownStacks.set(error, error.stack)
     callers.set(error, count + 1)
@@ -33,9 +33,10 @@ export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise
 /** The stacks without callers. */
 const ownStacks = new WeakMap<Error, string | undefined>()
 
-const copyOf = (error: Error): Error => {
+/** The copy has the stack without the lines of callers. */
+export const copyOfError = (error: Error): Error => {
   const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error))
-  const stack = { value: ownStacks.get(error), configurable: true, writable: true }
+  const stack = { value: ownStacks.get(error) ?? error.stack, configurable: true, writable: true }
   return Object.defineProperties(copy, { ...Object.getOwnPropertyDescriptors(error), stack })
 }
 

@@ -3,7 +3,7 @@ import type { CollectionErrorReason, KvErrorCode, KvErrorReason } from "./errors
 
 export interface ReasonFacts {
   readonly meaning: string
-  /** Whether the call that failed may have changed data. */
+  /** Whether the transaction that failed may have changed data. `rowsChanged` counts the rows of earlier transactions of the call. */
   readonly mayBeWritten: boolean
   /** Whether to try again, and what to do first. */
   readonly retry: string
@@ -37,7 +37,7 @@ export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
   },
   undetermined: {
     meaning:
-      "A write was sent, but its answer was lost. The write may have been applied, or may be applied later. A call that is not atomic, such as `clear`, also has this reason if it fails after a part of its writes.",
+      "A write was sent, but its answer was lost. The write may have been applied, or may be applied later. A call that is not atomic, such as `clear`, also has this reason if it times out, conflicts, or loses its connection after a part of its writes.",
     mayBeWritten: true,
     retry: "Only if writing twice does no harm. Otherwise read first."
   },

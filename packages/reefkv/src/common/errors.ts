@@ -3,7 +3,6 @@
  * arguments do not fit a collection.
  */
 import { KvError as ClientError } from "@reefkv/client"
-import { partlyWritten } from "@reefkv/client/internal"
 import { describeKey, type KeyPart, shown } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal"
@@ -17,6 +16,11 @@ export interface KvError extends Error {
   readonly code?: KvErrorCode | undefined
   /** The key that caused the reason `conflict` or `exists`, as bytes. */
   readonly key: Uint8Array | undefined
+  /**
+   * The number of rows that the call had committed when it failed, if it commits in several transactions. Undefined if there are
+   * none. With the reason `undetermined`, the rows of one more transaction may have been committed too.
+   */
+  readonly rowsChanged?: number | undefined
 }
 
 /** Use this class with `instanceof`. Its declared type does not mention Effect, so programs compile without Effect. */
@@ -31,7 +35,7 @@ export const KvError: {
  * - `taken`: another row has the same value in a unique field.
  * - `other-shape`: the stored collection has different key types, or more migrations than this definition.
  *
- * Nothing was written in any of these cases, except the rows of a `load` before `position`.
+ * Nothing was written in any of these cases, unless the error has `rowsChanged`.
  */
 export type CollectionErrorReason = "invalid-key" | "invalid-value" | "exists" | "taken" | "other-shape"
 
@@ -68,6 +72,8 @@ export class CollectionError extends Error {
   readonly issues: ReadonlyArray<StandardSchemaV1.Issue>
   /** The index of the row at which `load` has stopped, from 0. It is also the number of rows that were written. */
   readonly position: number | undefined
+  /** The number of rows that the call had committed when it failed, if it commits in several transactions. Undefined if there are none. */
+  declare readonly rowsChanged?: number | undefined
 
   constructor(reason: CollectionErrorReason, problem: string, details: CollectionErrorDetails) {
     const { collection, field, issues, key } = details
@@ -96,17 +102,6 @@ export const errorIn = (
   reason: KvErrorReason = "invalid-argument",
   code?: KvErrorCode
 ): KvError => new KvError({ reason, code, message: terminalLine(`${where}: ${problem}`) })
-
-/** The error of a `clear` whose earlier steps have deleted rows. */
-export const afterDeletes = (error: unknown, count: number): unknown =>
-  count === 0 ? error : afterPart(error, `${count} rows were deleted before that; call clear again for the others`)
-
-/** Adds to an error what its call has committed before. */
-export const afterPart = (error: unknown, done: string): unknown => {
-  if (error instanceof ClientError) return partlyWritten(error, done)
-  if (error instanceof CollectionError) error.message += `; ${done}`
-  return error
-}
 
 /** For the message of an error whose cause a function of the program has thrown. */
 export const messageOfThrown = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : shown(thrown))

@@ -20,5 +20,6 @@ const named = (error: unknown): unknown => {
   const name = describeStored(error.key)
   if (name === undefined) return error
   const message = error.message.replace(printable(error.key), () => terminalLine(name))
-  return new KvError({ reason: error.reason, code: error.code, message, keyHex: error.keyHex, cause: error })
+  const { code, keyHex, reason, rowsChanged } = error
+  return new KvError({ reason, code, message, keyHex, ...(rowsChanged !== undefined && { rowsChanged }), cause: error })
 }

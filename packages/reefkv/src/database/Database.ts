@@ -20,6 +20,7 @@ import { orderOfRows } from "../collections/lists/ListWrite.ts"
 import { deleteAtIntervals } from "../collections/rows/deleteExpired.ts"
 import { readInView } from "../collections/rows/ReadAccess.ts"
 import { Indexer } from "../collections/schemaChanges/Indexer.ts"
+import { RewrittenRows } from "../collections/schemaChanges/RewrittenRows.ts"
 import { Shapes } from "../collections/shapes/shapes.ts"
 import { makeTable, type WriteAccess } from "../collections/tables/makeTable.ts"
 import { makeTableReader } from "../collections/tables/makeTableReader.ts"
@@ -200,7 +201,8 @@ export const makeDatabase = (
   const store = withSnapshotIsolation(forApplication)
   const background = new Background(clock, defersWork)
   const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
-  const work = { store, shapes, leaseMs, clock, signal: background.signal }
+  const rewritten = new RewrittenRows(store)
+  const work = { store: rewritten.store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)
   const expiry = once(() =>
     background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime, isStandby))
@@ -410,7 +412,7 @@ export const makeDatabase = (
       return withCallers({ ...view, in: within })
     },
     live: makeLive({ store, shapes, clock, context: queries }, background.signal),
-    ...makeSchemaChanges(work, indexer),
+    ...makeSchemaChanges(work, indexer, rewritten),
     lock: async (key, options, body) => {
       queries.checkOutside("db.lock")
       const packed = storedKey(key, "lock")

@@ -14,6 +14,7 @@ import {
 } from "../collections/schemaChanges/changeVersion.ts"
 import type { Indexer } from "../collections/schemaChanges/Indexer.ts"
 import { loadIndexCheck } from "../collections/schemaChanges/loadIndexCheck.ts"
+import type { RewrittenRows } from "../collections/schemaChanges/RewrittenRows.ts"
 import type { ShapeWork } from "../collections/schemaChanges/ShapeWork.ts"
 import type { AnyCollection } from "../collections/shapes/shapes.ts"
 import { errorIn } from "../common/errors.ts"
@@ -65,8 +66,11 @@ export interface SchemaChanges {
   ): Promise<void>
 }
 
-export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer): SchemaChanges => ({
-  indexed: async (collection) => hold(indexer.indexed(checked("indexed", collection))),
+export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer, rewritten: RewrittenRows): SchemaChanges => ({
+  indexed: async (collection) => {
+    const definition = checked("indexed", collection)
+    return hold(rewritten.during(definition.name, () => indexer.indexed(definition)))
+  },
   checkIndexes: async (collection, options = {}) => {
     const definition = checked("checkIndexes", collection)
     checkOptions("checkIndexes", options, ["repair"])
@@ -74,17 +78,23 @@ export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer): SchemaChan
     if (typeof repair !== "boolean")
       throw errorIn("checkIndexes", `repair must be true or false, this is ${shown(repair)}`)
     const { verifyIndexes } = await loadIndexCheck()
-    return hold(verifyIndexes(work, definition, repair))
+    return hold(rewritten.during(definition.name, () => verifyIndexes(work, definition, repair)))
   },
-  dropIndex: async (collection, fields) => hold(indexer.drop(checked("dropIndex", collection), fields)),
+  dropIndex: async (collection, fields) => {
+    const definition = checked("dropIndex", collection)
+    return hold(rewritten.during(definition.name, () => indexer.drop(definition, fields)))
+  },
   upgrade: async (given) => {
     const definition = checkedOrQueue("upgrade", given)
-    await hold(isQueue(definition) ? upgradeQueue(work, definition) : upgrade(work, indexer, definition))
+    const change = () => (isQueue(definition) ? upgradeQueue(work, definition) : upgrade(work, indexer, definition))
+    await hold(rewritten.during(definition.name, change))
   },
   downgrade: async (given, options) => {
     const definition = checkedOrQueue("downgrade", given)
     const target = downgradeTargetOf(definition.name, definition.migrations, options)
-    await hold(isQueue(definition) ? downgradeQueue(work, definition, target) : downgrade(indexer, definition, target))
+    const change = () =>
+      isQueue(definition) ? downgradeQueue(work, definition, target) : downgrade(indexer, definition, target)
+    await hold(rewritten.during(definition.name, change))
   }
 })
 

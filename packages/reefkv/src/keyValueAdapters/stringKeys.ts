@@ -3,8 +3,8 @@
 import { encodeValue, packKey } from "@reefkv/format"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import { textsWith } from "../collections/keys/rowKeys.ts"
-import { afterDeletes } from "../common/errors.ts"
 import { pageBytesMax } from "../common/PageSize.ts"
+import { afterDeletes } from "../common/rowsChanged.ts"
 import { compoundWriteOf } from "../database/compoundWrite.ts"
 import type { Database } from "../database/Database.ts"
 

@@ -13,9 +13,10 @@ import {
   shown,
   stateOf
 } from "@reefkv/format/internal"
-import { afterPart, errorIn } from "../common/errors.ts"
+import { errorIn } from "../common/errors.ts"
 import { leadOf } from "../common/leadOf.ts"
 import { PageSize } from "../common/PageSize.ts"
+import { afterPart } from "../common/rowsChanged.ts"
 import { after } from "./deadLetters.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
@@ -174,7 +175,7 @@ const purge = async (
     }
     return count
   } catch (error) {
-    throw count === 0 ? error : afterPart(error, `${count} messages were purged before that`)
+    throw count === 0 ? error : afterPart(error, count, `${count} messages were purged before that`)
   }
 }
 

@@ -1,8 +1,8 @@
 /** The messages that have failed in all attempts. */
 
 import { encodeValue, messageId, type QueueKey, queueKeys, type Serial, serialOf } from "@reefkv/format/internal"
-import { afterPart } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
+import { afterPart } from "../common/rowsChanged.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, serialIn, without } from "./QueueRows.ts"
 import { checkName, listedValue, type Queue } from "./queue.ts"
@@ -101,7 +101,7 @@ export const makeDeadLetters = <Input, Output>(
         }
         return count
       } catch (error) {
-        throw count === 0 ? error : afterPart(error, `${count} dead letters were ${done} before that`)
+        throw count === 0 ? error : afterPart(error, count, `${count} dead letters were ${done} before that`)
       }
     })
   return {

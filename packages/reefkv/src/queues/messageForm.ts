@@ -5,6 +5,7 @@
 import { decodeValue, type Row } from "@reefkv/format"
 import { writeRow } from "../collections/rows/writeRow.ts"
 import { forEachRow } from "../collections/schemaChanges/forEachRow.ts"
+import { onRowRewritten } from "../collections/schemaChanges/RewrittenRows.ts"
 import { outlastLease, type ShapeWork } from "../collections/schemaChanges/ShapeWork.ts"
 import type { AnyCollection, Shapes } from "../collections/shapes/shapes.ts"
 import { updateShape } from "../collections/shapes/storedShape.ts"
@@ -58,6 +59,7 @@ export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, tar
     const shape = await work.shapes.forWrite(messages)
     txn.limitCommit(shape.limit)
     await writeRow(txn, shape.target, packed, row, { ...row, encoded: next })
+    onRowRewritten(txn, collection)
   })
 }
 

@@ -15,6 +15,8 @@ export class KvError extends Data.TaggedError("KvError")<{
   readonly message: string
   /** See `key`. */
   readonly keyHex?: string | undefined
+  /** The number of rows that a call with several commits had committed when it failed. Absent if there are none. */
+  readonly rowsChanged?: number | undefined
   readonly cause?: unknown
 }> {
   static {

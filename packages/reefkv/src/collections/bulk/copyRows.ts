@@ -3,9 +3,10 @@ import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { decodeValue, join, type KeyPart, msOf, type Range, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
-import { afterPart, errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../common/errors.ts"
 import { onOwnExpiry } from "../../common/expiries.ts"
 import { PageSize } from "../../common/PageSize.ts"
+import { afterPart } from "../../common/rowsChanged.ts"
 import { hasExpired, readPage, rowIn } from "../../common/storedRows.ts"
 import { olderForm } from "../../schemas/olderForm.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
@@ -73,7 +74,7 @@ export const copyRows = async (to: Destination, table: unknown, options: Options
       return count
     } catch (error) {
       throw count > 0
-        ? afterPart(error, `${count} rows were copied before that; call copyFrom again for the others`)
+        ? afterPart(error, count, `${count} rows were copied before that; call copyFrom again for the others`)
         : error
     } finally {
       hold?.release()

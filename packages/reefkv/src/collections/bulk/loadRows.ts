@@ -2,7 +2,8 @@
 import { checkOptions } from "@reefkv/client/internal"
 import { shown, textOf } from "@reefkv/format/internal"
 import { millisOf } from "../../common/duration.ts"
-import { afterPart, CollectionError, errorIn } from "../../common/errors.ts"
+import { CollectionError, errorIn } from "../../common/errors.ts"
+import { afterPart, withRowsChanged } from "../../common/rowsChanged.ts"
 import { partsOf } from "../../common/storedKey.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { freshIn } from "../../schemas/rewritten.ts"
@@ -66,9 +67,10 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
     return batch.written
   } catch (error) {
     await source.close()
-    if (error instanceof BadRow) throw atPosition(name, error.cause, batch.written)
-    if (batch.written === 0 || (signal?.aborted === true && error === signal.reason)) throw error
-    throw afterPart(error, `load has written the first ${batch.written} rows before that`)
+    if (error instanceof BadRow) throw withRowsChanged(atPosition(name, error.cause, batch.written), batch.written)
+    if (batch.written === 0 || (signal?.aborted === true && error === signal.reason))
+      throw withRowsChanged(error, batch.written)
+    throw afterPart(error, batch.written, `load has written the first ${batch.written} rows before that`)
   } finally {
     source.release()
   }

@@ -92,8 +92,8 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
 
 /**
  * A list of a table that can write. Its writes change each row once, and return the number of rows. In a transaction they change
- * all rows or none, up to 100,000. Outside they go page by page, and leave out a row that no longer matches. An error then says
- * how many rows were changed before it. `where` can run more than once for a row.
+ * all rows or none, up to 100,000. Outside they go page by page, and leave out a row that no longer matches. An error then has
+ * the number of changed rows in `rowsChanged`. `where` can run more than once for a row.
  *
  * They refuse a bound or a `where` that is undefined, and a `from` or `to` that is outside the prefix or has
  * another type than the stored values.

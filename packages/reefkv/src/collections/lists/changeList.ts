@@ -6,7 +6,8 @@ import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkSurplus, frozenView, unrecordedView } from "@reefkv/client/internal"
 import { join, unpackKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
-import { afterPart, CollectionError, errorIn, KvError, messageOfThrown } from "../../common/errors.ts"
+import { CollectionError, errorIn, KvError, messageOfThrown } from "../../common/errors.ts"
+import { afterPart } from "../../common/rowsChanged.ts"
 import { held } from "../../common/storedRows.ts"
 import { checkBoundsSet } from "../keys/rowKeys.ts"
 import type { Finder, Listed, Query } from "../queries/Query.ts"
@@ -137,8 +138,7 @@ const changeInPages = async (
     return count
   } catch (error) {
     const done = `${count} rows were ${call === "delete" ? "deleted" : "changed"} before that`
-    // A KvError without earlier pages keeps its reason, which tells the program whether it can try again.
-    throw count === 0 && error instanceof KvError ? error : afterPart(error, done)
+    throw afterPart(error, count, done)
   }
 }
 

@@ -41,6 +41,7 @@ import { backfill } from "./backfill.ts"
 import { forEachRow } from "./forEachRow.ts"
 import { IndexDryRun } from "./IndexDryRun.ts"
 import type { Indexer } from "./Indexer.ts"
+import { onRowRewritten } from "./RewrittenRows.ts"
 import { settleDefaults } from "./reindex.ts"
 import { removeIndexes } from "./removeIndexes.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
@@ -220,6 +221,7 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
       if (shape.version !== target) throw overtaken(collection)
       txn.limitCommit(shape.limit)
       await writeRow(txn, shape.target, packed, row, await rewritten(packed, row))
+      onRowRewritten(txn, collection)
     })
     // A released program with the same migrations does not know of the downgrade, and goes on writing the new form.
     await forEachRow(store, collection, signal, async (_, __, row) => {

@@ -11,6 +11,7 @@ import { gapKeyOf, gapsIn } from "../rows/writeGaps.ts"
 import { writeRow } from "../rows/writeRow.ts"
 import { valuesOf } from "../shapes/indexDefaults.ts"
 import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
+import { onRowRewritten } from "./RewrittenRows.ts"
 
 /** Returns the defaulted fields that the schema has given a value. Throws CollectionError, and then writes nothing. */
 export const reindexRow = async (
@@ -43,6 +44,7 @@ export const reindexRow = async (
   if (isRepaired || !isSame || filled.length > 0) {
     txn.limitCommit(limit)
     await writeRow(txn, target, packed, row, { ...row, encoded: encoded(value, details, definition.limits), version })
+    onRowRewritten(txn, collection)
   } else if (lacking.length > 0) {
     txn.limitCommit(limit)
     for (const gap of await gapsIn(target, packed, row, stored)) txn.put(gapKeyOf(target, gap, packed), packed)

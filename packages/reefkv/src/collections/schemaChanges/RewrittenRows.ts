@@ -1,0 +1,45 @@
+/** Counts the rows that the schema changes of one database have rewritten, for `rowsChanged` of their errors. */
+import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { afterRewrites } from "../../common/rowsChanged.ts"
+
+/** Each transaction of a schema change writes one collection. */
+const uncommitted = new WeakMap<KvTransaction, { readonly collection: string; readonly count: number }>()
+
+/** Call it after each write of a row. The row counts when the transaction has committed. */
+export const onRowRewritten = (txn: KvTransaction, collection: string): void => {
+  uncommitted.set(txn, { collection, count: (uncommitted.get(txn)?.count ?? 0) + 1 })
+}
+
+export class RewrittenRows {
+  /** Schema changes must use this store. */
+  readonly store: ByteStore
+  private readonly counts = new Map<string, number>()
+
+  constructor(store: ByteStore) {
+    const transaction: ByteStore["transaction"] = async (body, options) => {
+      let lastRun: KvTransaction | undefined
+      const result = await store.transaction((txn) => {
+        lastRun = txn
+        return body(txn)
+      }, options)
+      const rows = lastRun && uncommitted.get(lastRun)
+      if (rows !== undefined) this.counts.set(rows.collection, this.countOf(rows.collection) + rows.count)
+      return result
+    }
+    this.store = { ...store, transaction }
+  }
+
+  /** A call can join the filling of an index that is under way, so the rows of that work count too. */
+  async during<A>(collection: string, change: () => Promise<A>): Promise<A> {
+    const before = this.countOf(collection)
+    try {
+      return await change()
+    } catch (error) {
+      throw afterRewrites(error, this.countOf(collection) - before)
+    }
+  }
+
+  private countOf(collection: string): number {
+    return this.counts.get(collection) ?? 0
+  }
+}

@@ -1,0 +1,49 @@
+/** The errors of calls that commit in several transactions. They have the number of committed rows in `rowsChanged`. */
+import { KvError } from "@reefkv/client"
+import { partlyWritten } from "@reefkv/client/internal"
+import { copyOfError } from "./callerStack.ts"
+import { CollectionError } from "./errors.ts"
+
+/** The objects whose `rowsChanged` was set here. Any other property of that name belongs to the program. */
+const counted = new WeakSet<object>()
+
+/** Sets the property in place, if the value can have one, and returns the value. */
+export const withRowsChanged = (error: unknown, count: number): unknown => {
+  if (typeof error !== "object" || error === null) return error
+  const isOurs = error instanceof KvError || error instanceof CollectionError || counted.has(error)
+  if (!isOurs && "rowsChanged" in error) return error
+  // A program can throw one object again and again. Both calls do nothing if it is frozen.
+  if (count === 0) Reflect.deleteProperty(error, "rowsChanged")
+  else
+    Reflect.defineProperty(error, "rowsChanged", { value: count, configurable: true, enumerable: true, writable: true })
+  counted.add(error)
+  return error
+}
+
+/**
+ * Returns the error to throw after `count` rows were committed. `done` says so for the message. A value that the program has thrown
+ * keeps its identity and its message.
+ */
+export const afterPart = (error: unknown, count: number, done: string): unknown => {
+  if (error instanceof KvError) return count === 0 ? error : partlyWritten(error, done, count)
+  if (!(error instanceof CollectionError)) return withRowsChanged(error, count)
+  // Calls that wait for the same shape fail with one error, but each has its own count.
+  const own = error.reason === "other-shape" ? copyOfError(error) : error
+  Reflect.set(own, "message", `${error.message}; ${done}`)
+  return withRowsChanged(own, count)
+}
+
+/** The error of a `clear` whose earlier steps have deleted rows. */
+export const afterDeletes = (error: unknown, count: number): unknown =>
+  count === 0
+    ? error
+    : afterPart(error, count, `${count} rows were deleted before that; call clear again for the others`)
+
+/**
+ * The error of a schema change that has rewritten `count` rows. Repeating such a call is always safe, so the error keeps its reason.
+ * It can be shared with other calls that wait for the same work.
+ */
+export const afterRewrites = (error: unknown, count: number): unknown => {
+  const mayBeShared = error instanceof KvError || error instanceof CollectionError
+  return withRowsChanged(mayBeShared && count > 0 ? copyOfError(error) : error, count)
+}
