@@ -16,7 +16,7 @@ const waiting: ReadonlyArray<string> = [
 const patient: ReadonlyArray<string> = [
   "packages/client/test/{apiVersion,embedded,tikvRequests,tikvStores}.test.ts",
   "packages/engine-{rocksdb,sqlite}/test/{crash,logJournal}.test.ts",
-  "packages/reefkv/test/{fromGit,tikv/collections,tikv/jobs}.system.test.ts",
+  "packages/reefkv/test/{fromGit,interrupted/short,tikv/collections,tikv/jobs}.system.test.ts",
   "packages/reefkv/test/{judge/short,simulate*}.test.ts",
   "packages/sim/test/{applications.system,disk,mirror,mutants,scenarios,seeds,transactions}.test.ts",
   "packages/storage/test/recorded.test.ts",
@@ -58,7 +58,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/betterAuth/suites.system.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",
-    "packages/reefkv/test/{judge,kubernetes,tikv}/long.test.ts",
+    "packages/reefkv/test/{interrupted,judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/kubernetes/{apiServer,deployment.system}.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",

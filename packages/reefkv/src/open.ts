@@ -20,7 +20,7 @@ import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 import { makeRealClock } from "./common/Clock.ts"
 import { errorIn } from "./common/errors.ts"
-import { makeWarn } from "./common/events.ts"
+import { guarded, makeWarn } from "./common/events.ts"
 import { refuseOldNode } from "./common/oldNode.ts"
 import { type Database, makeDatabase } from "./database/Database.ts"
 import { embeddedOf } from "./database/embeddedOf.ts"
@@ -172,7 +172,8 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     const place = options.directory && options.directory !== inMemory ? resolve(options.directory) : undefined
     return simulated("open", place, { ...options, slowMs })
   }
-  const { directory, onEvent = makeWarn(), ...others } = options
+  const { directory, onEvent: listener = makeWarn(), ...others } = options
+  const onEvent = guarded(listener)
   if (cluster !== undefined) {
     refuseOldNode("open")
     const { openNode } = await import("./cluster/openNode.ts")
@@ -273,7 +274,8 @@ export const connect = async (
     "token",
     "tracing"
   ])
-  const { onEvent = makeWarn(), slowMs, ...storeOptions } = options
+  const { onEvent: listener = makeWarn(), slowMs, ...storeOptions } = options
+  const onEvent = guarded(listener)
   checkSlowMs("connect", slowMs)
   const simulated = simulatedOpenOf.get(localProcess)
   if (simulated !== undefined) {

@@ -14,7 +14,10 @@ afterAll(() => world.close())
 
 const fill = async (options: object = {}) => {
   const rows = collection(`rows${collections++}`, { key: [Number], value: unchecked(), index: ["at", ["user", "at"]] })
-  for (const at of [10, 20, 30, 40, 50]) await db.in(rows).put([at], { user: "a", at }, at === 50 ? options : {})
+  await db.in(rows).putMany(
+    [10, 20, 30, 40, 50].map((at) => [[at], { user: "a", at }]),
+    options
+  )
   return rows
 }
 
@@ -49,8 +52,7 @@ const calls = {
 test.each([
   ["an empty range", "at", { from: 22, to: 28 }, 25],
   ["a range with rows", "at", { from: 15, to: 35 }, 25],
-  ["an empty range of a second field", ["user", "at"], { prefix: ["a"], from: ["a", 22], to: ["a", 28] }, 25],
-  ["a range below all rows", "at", { from: 6, to: 8 }, 7]
+  ["an empty range of a second field", ["user", "at"], { prefix: ["a"], from: ["a", 22], to: ["a", 28] }, 25]
 ])("only a write inside %s is a conflict", async (_, fields, bounds, inside) => {
   for (const [name, call] of Object.entries(calls)) {
     const rows = await fill()

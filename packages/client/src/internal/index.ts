@@ -37,7 +37,9 @@ export {
   serversOf,
   smallBytesMax,
   smallKeysMax,
-  updatePdRecords
+  updatePdRecords,
+  warnOfListener,
+  warnOfRejection
 } from "@reefkv/network-client/internal"
 export {
   endpointsOf,

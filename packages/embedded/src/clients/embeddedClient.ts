@@ -6,6 +6,7 @@ import {
   type Clients,
   type ClientsAndRaw,
   contextOf,
+  guardedListener,
   invalidArgument,
   type KvError,
   planOfOption,
@@ -102,8 +103,10 @@ const openClient = Effect.fnUntraced(function* (
     directory,
     gate: new WriteGate(),
     historyMs: () => (holds > 0 ? Number.POSITIVE_INFINITY : historyMs),
-    onDamage: options.onDamage ?? (() => {}),
-    onClockWarning: options.onClockWarning ?? ((message) => process.emitWarning(`reefkv: ${message}`))
+    onDamage: guardedListener("onDamage", options.onDamage) ?? (() => {}),
+    onClockWarning:
+      guardedListener("onClockWarning", options.onClockWarning) ??
+      ((message) => process.emitWarning(`reefkv: ${message}`))
   }
   const { access, gate, onHistory, parts } = yield* directory && engine.durable
     ? useDirectory({ ...host, directory, engine, givenHistoryMs }, timeoutMs)

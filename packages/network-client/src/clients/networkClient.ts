@@ -1,9 +1,11 @@
 /** The clients for a cluster on the network: finds the scheduler, loads the keyspace, and connects to the stores. */
+
 import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
 import { shown } from "@reefkv/wire/internal"
 import { Clock, Effect, Layer, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
+import { guardedListener } from "../contract/listeners.ts"
 import type { ServerKind } from "../contract/Servers.ts"
 import { askApiVersion } from "../keyForm/askApiVersion.ts"
 import { type AskedServers, askServers } from "../keyForm/askServers.ts"
@@ -116,7 +118,7 @@ export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
   const wrong = wrongTls(files)
   if (wrong !== undefined) return yield* invalidArgument(wrong)
   const tls = yield* Effect.mapError(makeTls(files), ({ message }) => invalidArgument(`tls: ${message}`))
-  yield* warnOfCertificates(tls, options.onCertificateWarning)
+  yield* warnOfCertificates(tls, guardedListener("onCertificateWarning", options.onCertificateWarning))
   return yield* Effect.provideService(work, Security, { ...provided, tls })
 })
 

@@ -16,6 +16,7 @@ export {
 export { toBytes, toKey, toText, toValue } from "../contract/Bytes.ts"
 export type { ClientStats } from "../contract/ClientStats.ts"
 export { invalidArgument, KvError, type KvErrorCode, type KvErrorReason, nothingWritten } from "../contract/KvError.ts"
+export { guardedListener, warnOfListener, warnOfRejection } from "../contract/listeners.ts"
 export { planOfOption } from "../contract/memoryOption.ts"
 export { partlyWritten } from "../contract/partlyWritten.ts"
 export type { Retried } from "../contract/Retries.ts"

@@ -14,6 +14,7 @@ import { Clock, Effect, type Fiber, FiberSet, Random, Scheduler, type Scope } fr
 import { defaultTimeoutMs, wrongIsolation } from "../contract/arguments.ts"
 import type { ClientStats } from "../contract/ClientStats.ts"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
+import { guardedListener } from "../contract/listeners.ts"
 import type { Isolation } from "../contract/options.ts"
 import { Retries } from "../contract/Retries.ts"
 import type { ContextBase, VersionSearch } from "../keyForm/KeyForm.ts"
@@ -75,7 +76,7 @@ const withDefaults = (given: Partial<ClientOptions>, plan: MemoryPlan): ClientOp
   watchBytesMax: given.watchBytesMax ?? batchSize(plan, 16 * 1_048_576),
   resendWrites: given.resendWrites ?? true,
   isolation: given.isolation,
-  onWatchWarning: given.onWatchWarning
+  onWatchWarning: guardedListener("onWatchWarning", given.onWatchWarning)
 })
 
 /** The options with their defaults. Fails if one is out of its range. */

@@ -17,13 +17,13 @@ import {
 } from "@reefkv/backup/internal"
 import type { Kv, NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
-import { checkOptions, endpointsOf, warnOfArgument, withSecurity } from "@reefkv/client/internal"
+import { checkOptions, endpointsOf, warnOfArgument, warnOfRejection, withSecurity } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import { codeOf } from "../common/codeOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
-import type { Backups, CallOptions } from "./BackupCalls.ts"
+import type { BackupProgress, Backups, CallOptions } from "./BackupCalls.ts"
 import { warnOfAccess } from "./warnOfAccess.ts"
 
 /** Regions at the same time. The work shares its thread with the program. */
@@ -43,13 +43,17 @@ const locationOf = (where: string, text: unknown): string => {
   return absoluteLocation(parsed.success)
 }
 
+/** An exception of the listener fails the call. The call does not wait for a promise, so a rejection is only a warning. */
+const tell = (onProgress: CallOptions["onProgress"], progress: BackupProgress): void =>
+  warnOfRejection("onProgress has thrown", onProgress?.(progress))
+
 /** The options that both calls have. The archive checks the keys and `s3`. */
 const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions) => {
   if (onProgress !== undefined && typeof onProgress !== "function") {
     throw errorIn(where, `onProgress must be a function, this is ${typeof onProgress}`)
   }
   const progressOf = (_label: string, step: "check-base" | "base"): ShownProgress => ({
-    show: (done, total, note) => onProgress?.({ step, done, total, note }),
+    show: (done, total, note) => tell(onProgress, { step, done, total, note }),
     end: () => {}
   })
   return { access: { key, oldKeys, s3 }, jobs, progressOf }
@@ -78,7 +82,7 @@ const kvErrorOf = (where: string, error: Error): KvError => {
 /** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */
 const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backups => {
   const run = <A>(where: string, given: Work<A>, { onProgress }: CallOptions): Promise<A> => {
-    const work = tellingSilence(given, (note) => onProgress?.({ step: "wait", done: 0, total: 1, note }))
+    const work = tellingSilence(given, (note) => tell(onProgress, { step: "wait", done: 0, total: 1, note }))
     const closed = () => errorIn(where, "the database is closed", "closed")
     if (closing.aborted) return Promise.reject(closed())
     const untilClosed = Effect.callback<never, KvError>((resume, signal) =>
@@ -113,7 +117,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
         const { damaged, dates, keys, leftOut } = yield* restoreAt(archive, yield* endpoint, {
           at,
           jobs,
-          onProgress: options.onProgress
+          onProgress: (progress) => tell(options.onProgress, progress)
         })
         return {
           keys,

@@ -1,5 +1,6 @@
 /** What happens without a call that could report it. */
 
+import { warnOfListener, warnOfRejection } from "@reefkv/client/internal"
 import { shown, textOf } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import type { BackupStatus } from "./BackupStatus.ts"
@@ -110,16 +111,25 @@ export type DatabaseEvent =
 
 export type OnEvent = (event: DatabaseEvent) => void
 
-/** An exception of the program's listener must not end the work that sends the event. It is thrown as that of a timer is. */
+/** A call of the program sends these events, so a listener can fail that call by throwing. */
+const sentByCalls: ReadonlySet<DatabaseEvent["type"]> = new Set([
+  "half-restored",
+  "index-unused",
+  "location",
+  "transform-skipped",
+  "value-not-stored"
+])
+
+/** Any other error of the program's listener, and the rejection of an `async` one, becomes a warning. It must not end the process. */
 export const guarded =
   (onEvent: OnEvent): OnEvent =>
   (event) => {
+    const what = `onEvent has thrown for the event ${event.type}`
     try {
-      onEvent(event)
+      warnOfRejection(what, onEvent(event))
     } catch (error) {
-      queueMicrotask(() => {
-        throw error
-      })
+      if (sentByCalls.has(event.type)) throw error
+      warnOfListener(what, error)
     }
   }
 

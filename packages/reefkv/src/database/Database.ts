@@ -192,11 +192,12 @@ export const makeDatabase = (
     processName,
     leaseMs,
     newestNow = () => undefined,
-    onEvent,
+    onEvent: listener,
     slowMs,
     timeoutMs
   }: DatabaseOptions
 ): Database => {
+  const onEvent = guarded(listener)
   const forApplication = withNamedKeys(isStandby === undefined ? raw : recheckingDuplicates(raw, isStandby))
   const store = withSnapshotIsolation(forApplication)
   const background = new Background(clock, defersWork)
@@ -209,7 +210,7 @@ export const makeDatabase = (
   )
   const writes = new WriteQueue(clock, timeoutMs)
   const inRowOrder = orderOfRows(writes)
-  const observed = new ObservedCalls(slowMs, clock, guarded(onEvent))
+  const observed = new ObservedCalls(slowMs, clock, onEvent)
   const adder = new Adder(store, writes)
   const checkCaller = checkOfCaller()
   const queries = new QueryContext()

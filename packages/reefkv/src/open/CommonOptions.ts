@@ -10,7 +10,11 @@ export interface CommonOptions {
    * they ran one at a time. Default `"snapshot"`.
    */
   readonly isolation?: Isolation | undefined
-  /** Receives the events of background work. By default, failures are reported as process warnings. */
+  /**
+   * Receives the events of background work. By default, failures are reported as process warnings. The function may be `async`, but
+   * nothing waits for it. If it throws or rejects, its error becomes a process warning. Only an exception for the events `location`,
+   * `half-restored`, `index-unused`, `transform-skipped` and `value-not-stored` fails the call that has sent the event.
+   */
   readonly onEvent?: OnEvent
   /**
    * A call that takes so many milliseconds gives the event `slow-call`, except `consume`, `live`, `load`, `lock` and `watch`,

@@ -1,9 +1,7 @@
 /** The queues of one database: what their senders and consumers share, and their end when the database closes. */
 import type { WriteQueue } from "@reefkv/client/internal"
-import { textOf } from "@reefkv/format"
 import type { TransactionAccess } from "../collections/tables/transactionAccess.ts"
 import { Alarm } from "../common/Alarm.ts"
-import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"
 import { windDownMs } from "./Attempt.ts"
 import { makeBacklog } from "./backlog.ts"
@@ -48,8 +46,7 @@ export class Queues {
     let number = firstNumber
     this.host = {
       ...host,
-      onEvent: guarded(host.onEvent),
-      restoreGate: new RestoreGate(host.store, guarded(host.onEvent)),
+      restoreGate: new RestoreGate(host.store, host.onEvent),
       processed: new Set(),
       suspects: new Map(),
       blamed: new PoisonMessages(host.background.clock),
@@ -154,14 +151,3 @@ export class Queues {
     this.host.background.run(() => sweep(this.host, messages, ending.signal))
   }
 }
-
-/** A listener that throws must not stop a consumer, or leave its messages leased. */
-const guarded =
-  (onEvent: OnEvent): OnEvent =>
-  (event) => {
-    try {
-      onEvent(event)
-    } catch (error) {
-      print(`onEvent has thrown for the event ${event.type}: ${textOf(error)}`)
-    }
-  }

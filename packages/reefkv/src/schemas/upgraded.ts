@@ -94,6 +94,8 @@ export const migrated = (
     try {
       if (step === undefined) throw new TypeError("it is missing")
       value = step(value as never)
+      // The refusal replaces a rejection, which would end the process as an unhandled one.
+      if (value instanceof Promise) void Promise.allSettled([value])
       if (value === undefined || value instanceof Promise) throw new TypeError("it must return the new value at once")
     } catch (cause) {
       const problem = `${isUp ? "" : "down of "}migration ${number} has failed: ${textOf(cause)}`

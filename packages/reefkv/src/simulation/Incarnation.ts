@@ -6,7 +6,7 @@ import { type Cluster, type Host, makeSimClients, type Rng, type WireTap } from 
 import { Cause, Exit, Scope } from "effect"
 import { makeClock } from "../common/Clock.ts"
 import { KvError } from "../common/errors.ts"
-import type { DatabaseEvent } from "../common/events.ts"
+import { type DatabaseEvent, guarded } from "../common/events.ts"
 import { type Database, makeDatabase } from "../database/Database.ts"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 import { type SimulatedOpen, simulatedOpenOf } from "../open/simulatedOpen.ts"
@@ -190,8 +190,7 @@ export class Incarnation implements Running {
     const common = this.surroundings.plan.options
     const { isolation = common.isolation, slowMs, timeoutMs = common.timeoutMs } = given
     const onEvent = (event: DatabaseEvent): void => {
-      common.onEvent?.(event)
-      given.onEvent?.(event)
+      for (const listener of [common.onEvent, given.onEvent]) if (listener !== undefined) guarded(listener)(event)
     }
     const options = { isolation, onEvent, slowMs, ...(timeoutMs === undefined ? {} : { timeoutMs }) }
     // The clients end with the host, so nothing closes their scope. They send nothing before their first call.
@@ -231,7 +230,7 @@ export class Incarnation implements Running {
         this.tell(`event ${event.type}${about}${work}`, event.type, "error" in event ? errorText(error) : undefined)
       if (event.type === "job-failed")
         jobs.onFailure(this.name, event.queue, { seed: host.world.seed, error, isExplained: isExplained(error) })
-      options.onEvent?.(event)
+      if (options.onEvent !== undefined) guarded(options.onEvent)(event)
     }
     return makeDatabase(
       { ...store, transaction: this.withConflicts(store) },

@@ -60,8 +60,9 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
     // A cursor is a place, and the entries of a unique index are not.
     if (index.isUnique && hasCursor) return undefined
     for (const hole of search.holes) if ((await firstEntries(view, hole, 1, false)).length > 0) return undefined
-    const using = use({ collection, range, index, limit, reverse })
-    return (await Promise.all([using, shapes.checkVersion(definition, index, view)]))[0]
+    // The check can throw at once, so it starts first. Otherwise nothing would handle a rejection of the read.
+    const checking = shapes.checkVersion(definition, index, view)
+    return (await Promise.all([checking, use({ collection, range, index, limit, reverse })]))[1]
   }
   const finderIn = (rest: Range) =>
     finderOf(shapes, view, asked, { ...plan, search: { ...search, range: rest } }, hasCursor)

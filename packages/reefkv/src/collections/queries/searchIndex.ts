@@ -205,14 +205,13 @@ export const searchIndex = async function* (
     // Expired rows take the places of others. The more there were, the more will probably follow.
     const size = Math.min(wanted + skipped, ready ? pageMax : sortedMax)
     const checking = ready && range === search.range ? shapes.checkVersion(definition, ready.index, reader) : undefined
-    const reading = ready
-      ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
-      : hitsInRows(reader, { ...search, range }, size, lowest)
-    const page = checking
-      ? (await Promise.all([reading, checking]))[0]
-      : reading instanceof Promise
-        ? await reading
-        : reading
+    const read = () =>
+      ready
+        ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
+        : hitsInRows(reader, { ...search, range }, size, lowest)
+    // The read can throw at once, and a rejection of the check must still be handled.
+    const reading = checking ? Promise.all([(async () => read())(), checking]).then(([hits]) => hits) : read()
+    const page = reading instanceof Promise ? await reading : reading
     const placed = gaps?.merged(page, page.length < size) ?? page
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
     const left = placed.filter(({ place }) => hasPlace(search, place))

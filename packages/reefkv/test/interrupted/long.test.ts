@@ -1,0 +1,10 @@
+/** Many seeds of interruptCalls.ts, from `REEFKV_SEED` on. */
+import { test } from "bun:test"
+import { interruptDatabase, interruptTransactions } from "./interruptCalls.ts"
+
+const firstSeed = Number(process.env["REEFKV_SEED"] ?? 1)
+const seeds = (count: number) => Array.from({ length: count }, (_, i) => firstSeed + i)
+
+test.each(seeds(8))("calls whose transaction ends: seed %d", (seed) => interruptTransactions(seed, 40), 600_000)
+
+test.each(seeds(100))("calls whose database closes: seed %d", (seed) => interruptDatabase(seed), 600_000)
