@@ -6,23 +6,21 @@
 import { type ColumnFamily, perFamily } from "@reefkv/engine"
 import { rowSum } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
-import { deleteRange, deleteRow, getValue, putRow, putRows, rowSums, rowsFrom } from "./generated/statements.ts"
+import { columnsPerRow, DigestedRows, putsAtOnce } from "./digest/DigestedRows.ts"
+import type { RunningDigest } from "./digest/RunningDigest.ts"
+import { getValue, rowSums, rowsFrom } from "./generated/statements.ts"
 import { OpenFile } from "./OpenFile.ts"
 import { usualCacheBytes } from "./options.ts"
 import { openDirectory } from "./storeDirectory.ts"
 import { dataRole, filePath } from "./storeFile.ts"
-import { putsAtOnce } from "./table/MemTableWriter.ts"
+import { writerStatements } from "./writerStatements.ts"
 
 /** The page cache has this share of a store's caches. */
 const cacheShare = 1 / 6
-const columnsPerRow = 3
 const firstKey = Buffer.alloc(0)
 const noLimit = -1
 
-const openFamily = (db: Database, cf: ColumnFamily) => {
-  const putMany = db.prepare(putRows(cf))
-  const putOne = db.prepare(putRow(cf))
-  const deleteOne = db.prepare(deleteRow(cf))
+const openFamily = (db: Database, written: DigestedRows, cf: ColumnFamily) => {
   const getOne = db.prepare<[Uint8Array], Uint8Array>(getValue(cf)).pluck()
   const stored = db.prepare<[Uint8Array], [key: Uint8Array, sum: number, value: Uint8Array]>(rowsFrom(cf)).raw()
   let columns: Array<Uint8Array | number> = []
@@ -37,13 +35,13 @@ const openFamily = (db: Database, cf: ColumnFamily) => {
       if (columns.push(key, sum, value) < putsAtOnce * columnsPerRow) return
       const full = columns
       columns = []
-      putMany.run(...full)
+      written.put(cf, full)
     },
-    delete: (key: Uint8Array): void => void deleteOne.run(key),
-    deleteRange: (start: Uint8Array, end: Uint8Array): void => void db.prepare(deleteRange(cf, true)).run(start, end),
+    delete: (key: Uint8Array): void => written.delete(cf, key),
+    deleteRange: (start: Uint8Array, end: Uint8Array): void => written.deleteRange({ cf, start, end }),
     get: (key: Uint8Array): Uint8Array | undefined => getOne.get(key),
     rowsFrom: (start: Uint8Array) => stored.iterate(start),
-    clear: (): void => void db.prepare(deleteRange(cf, false)).run(firstKey),
+    clear: (): void => written.deleteRange({ cf, start: firstKey, end: undefined }),
     beginRun: (): void => {
       run = undefined
     },
@@ -58,7 +56,7 @@ const openFamily = (db: Database, cf: ColumnFamily) => {
       return rows === run.rows && sum === run.sum
     },
     flush: (): void => {
-      while (columns.length > 0) putOne.run(...columns.splice(0, columnsPerRow))
+      while (columns.length > 0) written.put(cf, columns.splice(0, columnsPerRow))
     }
   }
 }
@@ -69,6 +67,7 @@ export class BulkLoad {
   private readonly file: OpenFile
   private readonly release: () => void
   private readonly families: LoadedFamilies
+  private readonly digest: RunningDigest
 
   constructor(directory: string, storeCacheBytes?: number) {
     const { memtables, release } = openDirectory(directory, [dataRole])
@@ -84,7 +83,9 @@ export class BulkLoad {
       release()
       throw cause
     }
-    this.families = perFamily((cf) => openFamily(this.file.db, cf))
+    const rows = new DigestedRows(this.file.db, writerStatements())
+    this.digest = rows.digest
+    this.families = perFamily((cf) => openFamily(this.file.db, rows, cf))
   }
 
   /** `change` must `flush` before it reads or deletes a key that it has put. If this throws, the caller must close the load. */
@@ -92,7 +93,7 @@ export class BulkLoad {
     const { db, wal } = this.file
     wal.open()
     if (!db.inTransaction) {
-      db.exec("BEGIN IMMEDIATE")
+      this.digest.begin()
       for (const family of Object.values(this.families)) family.beginRun()
     }
     const result = change(this.families)
@@ -108,21 +109,30 @@ export class BulkLoad {
   commit(): void {
     const { db, wal } = this.file
     if (!db.inTransaction) return
-    db.exec("COMMIT")
+    this.digest.commitLoaded()
     wal.sync()
     db.pragma("wal_checkpoint(PASSIVE)")
   }
 
   rollback(): void {
-    if (this.file.db.inTransaction) this.file.db.exec("ROLLBACK")
+    this.digest.rollback()
   }
 
   /** Discards the writes since the last commit. After a failure no checkpoint may run: see `OpenFile.close`. */
   close(options: { readonly checkpoint: boolean }): void {
+    let checkpoint = false
     try {
-      this.file.close(options)
+      if (options.checkpoint) {
+        this.digest.rollback()
+        this.digest.endLoad()
+        checkpoint = true
+      }
     } finally {
-      this.release()
+      try {
+        this.file.close({ checkpoint })
+      } finally {
+        this.release()
+      }
     }
   }
 }

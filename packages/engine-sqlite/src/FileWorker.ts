@@ -66,10 +66,10 @@ export class FileWorker {
     return this.underWay.size > 0
   }
 
-  /** Calls `done` once: later, or before `request` returns if there is no thread. */
-  request(work: Work, done: Done): void {
+  /** Calls `done` once: later, or before `request` returns if there is no thread. Short work need not start one. */
+  request(work: Work & Pick<WorkerRequest, "digests">, done: Done, { startsThread } = { startsThread: true }): void {
     const request = { ...work, id: this.nextId++ }
-    const worker = this.start()
+    const worker = startsThread ? this.start() : this.worker
     if (worker === undefined) {
       done(this.answerHere(request))
       return

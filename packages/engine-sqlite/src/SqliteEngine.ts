@@ -9,12 +9,14 @@
  * acknowledged data, so the engine refuses further writes with reason "io".
  */
 
-import { mkdirSync, statfsSync } from "node:fs"
+import { mkdirSync, rmSync, statfsSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { createEmptyFile, makeDirectory, syncDirectory, syncFile } from "@reefkv/disk/internal"
 import {
+  type ColumnFamily,
   type EngineError,
   type EngineService,
+  type KeyRange,
   type Reclaim,
   SizeEstimate,
   type SizeSource,
@@ -23,11 +25,20 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { closedError, fittingVolume, LayeredView, type Syncing } from "@reefkv/engine/internal"
+import {
+  closedError,
+  fittingVolume,
+  LayeredView,
+  type Syncing,
+  type VerifiedStep,
+  verifyRows
+} from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
 import { checkPages } from "./checkPages.ts"
 import { DataFile } from "./DataFile.ts"
+import { DataDigests } from "./digest/DataDigests.ts"
+import { readDigestHeader } from "./digest/digestHeader.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
 import { kind } from "./kind.ts"
 import { defaults, type SqliteOptions } from "./options.ts"
@@ -85,8 +96,9 @@ class SqliteEngineState {
   private readonly journal: Journal
   private readonly sizes: SizeEstimate
   private readonly syncHere: boolean
+  private readonly digests: DataDigests
   private readonly reclaimer: DataReclaimer
-  /** Held by a step of the reclaimer, and by the close. */
+  /** Held by a step of the reclaimer or of a check, and by the close. */
   private readonly turn = Semaphore.makeUnsafe(1)
   /** Why the file cannot be written any more. */
   private fileFailure: EngineError | undefined
@@ -113,10 +125,17 @@ class SqliteEngineState {
     }
     this.journal = found.journal
     this.syncHere = !(options.syncThread ?? defaults.syncThread)
+    this.digests = new DataDigests({
+      path,
+      worker: () => this.file.worker,
+      isSmall: () => this.isSmall(),
+      memtables: () => this.memtables.states,
+      isComplete: readDigestHeader(this.file.opened.db)?.isComplete ?? false
+    })
     this.memtables = new SqliteMemTables(
       {
         worker: {
-          request: (work, done) => this.file.worker.request(work, done),
+          request: (work, done) => this.digests.request(work, done),
           prepare: () => this.file.worker.prepare()
         },
         // A memtable is on the disk three times: in its journal, in the write-ahead log and in the file.
@@ -128,6 +147,7 @@ class SqliteEngineState {
         onWritten: (ops) => {
           this.cached.onWrite(ops)
           this.sizes.note(ops)
+          this.digests.onWrite(ops)
         },
         onFlushed: () => this.onFlushed(),
         mayCommitPart: (memtable) => this.copies === 0 && this.journal.syncMemTable(memtable),
@@ -153,6 +173,7 @@ class SqliteEngineState {
       path,
       pairId: found.pairId,
       file: () => this.file,
+      worker: this.digests,
       memtables: this.memtables,
       journal: this.journal,
       deletedBytes: () => this.sizes.deletedBytes,
@@ -189,8 +210,32 @@ class SqliteEngineState {
 
   /** One step, if the engine can write. */
   private reclaim(): Reclaim {
-    const isSound = !this.isDamaged && (this.journal.failed ?? this.fileFailure) === undefined
-    return isSound ? this.reclaimer.step : Effect.succeed("idle")
+    const canWrite = !this.isDamaged && (this.journal.failed ?? this.fileFailure) === undefined
+    if (!canWrite) return Effect.succeed("idle")
+    const step = this.digests.mismatches.length === 0 ? this.reclaimer.step : Effect.succeed("idle" as const)
+    return Effect.flatMap(step, (result) => (result === "worked" ? Effect.succeed(result) : this.buildDigests()))
+  }
+
+  /** For a file that an older release has written. It comes after the steps that free space, since it needs a little itself. */
+  private buildDigests(): Reclaim {
+    if (this.memtables.isFlushing || this.file.isLost()) return Effect.succeed("idle")
+    return Effect.catch(this.digests.buildNext(), (cause) => {
+      const error = this.onWorkFailed(cause, { canFlush: true })
+      return error.reason === "disk-full" ? Effect.succeed("idle" as const) : Effect.fail(error)
+    })
+  }
+
+  private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
+    return this.inTurn(() => {
+      if (this.closed || !this.file.opened.db.open) return Effect.fail(closedError("engine", this.path))
+      // The path does not lead to this engine's rows. The store reports that by `lostFile`.
+      if (this.file.isLost()) return Effect.succeed({ next: undefined, found: [] })
+      return this.digests.verify(cf, range)
+    })
+  }
+
+  private isSmall(): boolean {
+    return sizeOf(this.path) + sizeOf(`${this.path}-wal`) <= checkedHereBytesMax
   }
 
   service(): SqliteEngineHandle {
@@ -211,6 +256,13 @@ class SqliteEngineState {
         this.reclaimer.reserveBytes = bytes
       },
       checkPages: Effect.suspend(() => this.checkPages()),
+      digests: {
+        verify: (cf, range) => this.verify(cf, range),
+        mismatches: () => this.digests.mismatches,
+        setBoundaries: (keys) => {
+          this.digests.boundaries = keys
+        }
+      },
       onDamage: (survives) => {
         this.survivesDamage = survives
       },
@@ -287,9 +339,7 @@ class SqliteEngineState {
       return error
     }
     if (!this.file.opened.db.open) return Effect.fail(closedError("engine", path))
-    if (sizeOf(path) + sizeOf(`${path}-wal`) <= checkedHereBytesMax) {
-      return Effect.try({ try: () => checkPages(path), catch: toError })
-    }
+    if (this.isSmall()) return Effect.try({ try: () => checkPages(path), catch: toError })
     return Effect.callback((resume) => {
       this.pageChecks++
       this.file.copier.request({ type: "checkPages" }, (answer) => {
@@ -325,24 +375,28 @@ class SqliteEngineState {
     } catch (cause) {
       return Effect.fail(toEngineError(cause, "making the directory of the copy", target))
     }
+    const toError = (cause: unknown): EngineError => toEngineError(cause, "copying data.db", file)
     const copy = Effect.callback<void, EngineError>((resume) => {
-      this.file.copier.request({ type: "copy", to: file }, (answer) => {
-        try {
-          if (answer.type === "failed") throw failureOf(answer)
-          syncFile(file)
-          // First the name of the data, then the marker.
-          syncDirectory(target)
-          writeDirectoryMarker(target, kind)
-          syncDirectory(dirname(target))
-          resume(Effect.void)
-        } catch (cause) {
-          resume(Effect.fail(toEngineError(cause, "copying data.db", file)))
-        }
-      })
+      this.file.copier.request({ type: "copy", to: file }, (answer) =>
+        resume(answer.type === "failed" ? Effect.fail(toError(failureOf(answer))) : Effect.void)
+      )
     })
+    const verify = Effect.flatMap(verifyRows(this.service()), (found) => {
+      const mismatch = found.find(({ range }) => range !== undefined)
+      if (mismatch === undefined) return Effect.void
+      rmSync(target, { recursive: true })
+      return Effect.fail(mismatch)
+    })
+    const publish = (): void => {
+      syncFile(file)
+      // First the name of the data, then the marker.
+      syncDirectory(target)
+      writeDirectoryMarker(target, kind)
+      syncDirectory(dirname(target))
+    }
     this.copies++
     return Effect.ensuring(
-      Effect.andThen(this.flush(), copy),
+      Effect.all([this.flush(), copy, verify, Effect.try({ try: publish, catch: toError })], { discard: true }),
       Effect.sync(() => this.copies--)
     )
   }

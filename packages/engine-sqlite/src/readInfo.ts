@@ -6,6 +6,7 @@
  * of those entries. Rows from it on are left from an interrupted transfer, and are ignored.
  */
 import type { Database } from "better-sqlite3"
+import { readDigestHeader } from "./digest/digestHeader.ts"
 import { allInfo } from "./generated/statements.ts"
 import { prepareRows } from "./prepareRows.ts"
 
@@ -24,7 +25,8 @@ export const readInfo = (db: Database): { readonly pairId: string | undefined; r
   const info = new Map(prepareRows<readonly [string, string]>(db, allInfo()).all())
   const number = (name: string): number => Number(info.get(name) ?? 0)
   const progress = {
-    lastBatch: number("last_batch"),
+    // If the page of `store_info` is outdated, the journal continues after the copy of this number in the digests.
+    lastBatch: Math.max(number("last_batch"), readDigestHeader(db)?.lastBatch ?? 0),
     neededBatch: number("needed_batch"),
     lastRecord: number("last_record"),
     lastMoved: number("last_record") - number("unmoved_records"),

@@ -9,6 +9,7 @@ import { createEmptyFile, renameFile, renameFiles, syncFile } from "@reefkv/disk
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { prepareLogFiles } from "./connection.ts"
+import { addDataDigests } from "./digest/digestHeader.ts"
 import { dataMigrations, raftMigrations } from "./generated/migrations.ts"
 import { anyGroup, anyRow, randomId, setInfo } from "./generated/statements.ts"
 import { kind } from "./kind.ts"
@@ -23,13 +24,16 @@ export interface FileRole extends FileSchema {
   readonly applicationId: number
   /** A query that returns a row if the file has any data. */
   readonly anyRow: () => string
+  /** Called last when a file is created. */
+  readonly addDigests?: (db: Database.Database) => void
 }
 
 export const dataRole: FileRole = {
   name: "data.db",
   applicationId: 0x52_4b_56_64,
   migrations: dataMigrations,
-  anyRow
+  anyRow,
+  addDigests: addDataDigests
 }
 export const raftRole: FileRole = {
   name: "raft.db",
@@ -168,6 +172,7 @@ const createDraft = (path: string, role: FileRole, pairId: string | undefined): 
       const id = pairId ?? String(db.prepare(randomId()).pluck().get())
       const set = db.prepare(setInfo())
       for (const row of Object.entries({ engine: kind, part: role.name, pair_id: id })) set.run(...row)
+      role.addDigests?.(db)
       // The journal mode is stored in the file, for all later connections.
       db.pragma("journal_mode = WAL")
       db.close()

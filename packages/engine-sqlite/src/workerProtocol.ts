@@ -3,6 +3,10 @@ import { codeOf } from "@reefkv/disk"
 import type { WriteOp } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { checkPages } from "./checkPages.ts"
+import { connect } from "./connection.ts"
+import { RangeChecker, wholeFamily } from "./digest/RangeChecker.ts"
+import { type FamilyRange, type Finding, taggedFamilies } from "./digest/RangeDigest.ts"
+import type { DigestContext } from "./digest/RunningDigest.ts"
 import { Draft, removeDraft } from "./space/Draft.ts"
 import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts"
@@ -20,6 +24,10 @@ export type Work =
   /** Copies the write-ahead log into the file. With `syncsFirst` its commits are durable also if a reader prevents that. */
   | { readonly type: "checkpoint"; readonly syncsFirst?: boolean }
   | { readonly type: "checkPages" }
+  /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
+  | { readonly type: "verify"; readonly range: FamilyRange }
+  /** `RunningDigest.buildNext`. Not between the first `write` of a memtable and its `commit`. Repeated while the answer `hasMore`. */
+  | { readonly type: "buildDigests" }
   | { readonly type: "copy"; readonly to: string }
   /**
    * Operations of a memtable, see opsCodec.ts. `isFirst` begins a transaction. With `partOf`, the number of the memtable's last batch, they end
@@ -34,16 +42,25 @@ export type Work =
   /** Commits the transaction and makes it durable. */
   | { readonly type: "commit"; readonly lastBatch: number }
 
-export type WorkerRequest = { readonly id: number } & (Work | { readonly type: "close" })
+/** A request that begins a transaction should have `digests`. */
+export type WorkerRequest = { readonly id: number; readonly digests?: DigestContext } & (
+  | Work
+  | { readonly type: "close" }
+)
 
-export type WorkerAnswer =
-  | { readonly id: number; readonly type: "done"; readonly hasMore?: boolean }
+type Outcome =
+  | { readonly type: "done"; readonly hasMore?: boolean; readonly next?: Uint8Array | undefined }
   /** An error, sent between threads as code and message. */
-  | { readonly id: number; readonly type: "failed"; readonly code: string; readonly message: string }
+  | { readonly type: "failed"; readonly code: string; readonly message: string }
+
+/** Any request can come upon rows that differ from their digest. */
+export type WorkerAnswer = { readonly id: number; readonly found?: ReadonlyArray<Finding> } & Outcome
 
 /** The error of a failed request, as it was thrown. */
 export const failureOf = (answer: WorkerAnswer): Error | undefined =>
   answer.type === "failed" ? Object.assign(new Error(answer.message), { code: answer.code }) : undefined
+
+const checkCacheBytes = 1024 * 1024
 
 export class FileServant {
   private readonly db: Database
@@ -52,6 +69,10 @@ export class FileServant {
   private readonly path: string
   private draft: Draft | undefined
   private memtables: MemTableWriter | undefined
+  private checking: { readonly db: Database; readonly checker: RangeChecker } | undefined
+  private sourceChecker: RangeChecker | undefined
+  private context: DigestContext | undefined
+  private readonly found: Array<Finding> = []
   /** Requests may have been sent before the store heard of a failed sync. They fail too. */
   private syncFailure: unknown
 
@@ -64,12 +85,21 @@ export class FileServant {
 
   answer(request: WorkerRequest): WorkerAnswer {
     const { id } = request
+    this.context = request.digests
+    const outcome = this.outcomeOf(request)
+    const found = [...this.found.splice(0), ...(this.memtables?.rows.digest.found.splice(0) ?? [])]
+    return found.length === 0 ? { id, ...outcome } : { id, found, ...outcome }
+  }
+
+  private outcomeOf(request: WorkerRequest): Outcome {
     try {
+      if (request.type === "verify") return { type: "done", next: this.verify(request.range) }
       if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
-      if (request.type === "clear") return { id, type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
-      if (request.type === "copyNext") return { id, type: "done", hasMore: !this.copyNext() }
+      if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
+      if (request.type === "copyNext") return { type: "done", hasMore: !this.copyNext() }
+      if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests() }
       this.perform(request)
-      return { id, type: "done" }
+      return { type: "done" }
     } catch (cause) {
       if (isSyncFailure(cause)) this.syncFailure = cause
       if (request.type === "write" || request.type === "commit" || request.type === "clear") {
@@ -77,7 +107,6 @@ export class FileServant {
         this.dropDraft()
       }
       return {
-        id,
         type: "failed",
         code: codeOf(cause) || "SQLITE_ERROR",
         message: cause instanceof Error ? cause.message : String(cause)
@@ -90,6 +119,43 @@ export class FileServant {
     this.wal.close()
     this.draft?.close()
     this.draft = undefined
+    this.checking?.db.close()
+    this.checking = undefined
+  }
+
+  /** Has its own connection and empties its cache, because a cached page could hide what the disk has. */
+  private verify(range: FamilyRange): Uint8Array | undefined {
+    if (this.checking === undefined) {
+      const db = connect(this.path, { cacheBytes: checkCacheBytes, readonly: true })
+      this.checking = { db, checker: new RangeChecker(db, this.statements()) }
+    }
+    const { checker, db } = this.checking
+    try {
+      const { found, next } = checker.step(range)
+      this.found.push(...found)
+      return next
+    } finally {
+      db.exec("PRAGMA shrink_memory")
+    }
+  }
+
+  /** Throws unless the rows match their digests. It uses the connection that copies them, so it sees the same pages. */
+  private vouchFor(range: FamilyRange): void {
+    this.sourceChecker ??= new RangeChecker(this.db, this.statements())
+    const mismatches = this.sourceChecker.mismatchesIn(range)
+    if (mismatches.length === 0) return
+    this.found.push(...mismatches)
+    throw new Error(`rows in ${range.cf} do not match their digest, so the file is not rewritten`)
+  }
+
+  private buildDigests(): boolean {
+    const { digest } = this.writer().rows
+    this.wal.open()
+    try {
+      return digest.buildNext()
+    } finally {
+      digest.rollback()
+    }
   }
 
   private clearSome(bytes: Uint8Array, lastBatch: number): boolean {
@@ -113,7 +179,7 @@ export class FileServant {
   /** A memtable must not fail because of the draft. The copy then begins again, and reports a cause that remains. */
   private inDraft(write: (writer: MemTableWriter) => void): void {
     try {
-      if (this.draft !== undefined) write(this.draft.writer)
+      if (this.draft !== undefined) this.withDraft(this.draft, ({ writer }) => write(writer))
     } catch {
       this.dropDraft()
     }
@@ -122,12 +188,21 @@ export class FileServant {
   private copyNext(): boolean {
     try {
       this.draft ??= Draft.open(this.db, this.path, this.statements(), true)
-      return this.draft?.copyNext() ?? false
+      if (this.draft === undefined) return false
+      return this.withDraft(this.draft, (draft) => draft.copyNext((copied) => this.vouchFor(copied)))
     } catch (cause) {
       this.dropDraft()
       // Under another code: a failed sync of the draft, or a corrupt key that it has met, must not stop the engine.
       throw new Error(`copying the data to a smaller file: ${cause instanceof Error ? cause.message : String(cause)}`)
     }
+  }
+
+  private withDraft<A>(draft: Draft, work: (draft: Draft) => A): A {
+    const { digest } = draft.writer.rows
+    if (this.context !== undefined) digest.setContext(this.context)
+    const result = work(draft)
+    if (digest.found.length > 0) throw new Error("the disk has lost a write to the copy")
+    return result
   }
 
   private dropDraft(): void {
@@ -138,6 +213,7 @@ export class FileServant {
 
   private writer(): MemTableWriter {
     this.memtables ??= new MemTableWriter(this.db, this.wal, this.statements())
+    if (this.context !== undefined) this.memtables.rows.digest.setContext(this.context)
     return this.memtables
   }
 
@@ -166,6 +242,7 @@ export class FileServant {
       case "vacuum":
         // The new pages would look intact without the lost rows.
         checkPages(this.path)
+        for (const cf of taggedFamilies) this.vouchFor(wholeFamily(cf))
         vacuum(this.db)
         return
       case "truncateLog":

@@ -2,14 +2,23 @@ import { perFamily } from "@reefkv/engine"
 import {
   allInfo,
   copyFile,
+  createDigests,
+  deleteDigests,
   deleteRange,
   deleteRow,
+  digestBefore,
+  hasDigests,
+  keyAfter,
   neighbour,
+  positionAfter,
+  putDigest,
   putRow,
   putRows,
   rowSums,
   rowsFrom,
-  setInfo
+  rowTotals,
+  setInfo,
+  unknownFrom
 } from "./generated/statements.ts"
 import type { WriterStatements } from "./table/MemTableWriter.ts"
 
@@ -25,8 +34,22 @@ export const writerStatements = (): WriterStatements => ({
     above: neighbour(cf, "above"),
     sumsOfRange: rowSums(cf, true),
     sumsFrom: rowSums(cf, false),
-    rowsFrom: rowsFrom(cf)
+    rowsFrom: rowsFrom(cf),
+    keyAfter: keyAfter(cf),
+    totalsOfRange: rowTotals(cf, true, false),
+    totalsFrom: rowTotals(cf, false, false),
+    checkedTotalsOfRange: rowTotals(cf, true, true),
+    checkedTotalsFrom: rowTotals(cf, false, true)
   })),
+  digests: {
+    create: createDigests(),
+    exists: hasDigests(),
+    before: digestBefore(),
+    after: positionAfter(),
+    unknownFrom: unknownFrom(),
+    put: putDigest(),
+    delete: deleteDigests()
+  },
   allInfo: allInfo(),
   setInfo: setInfo(),
   copyFile: copyFile()

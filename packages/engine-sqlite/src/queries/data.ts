@@ -1,8 +1,9 @@
 /** The statements on `data.db`. A range is a start and, with `hasEnd`, an end that is not part of it. */
 import { type ColumnFamily, columnFamilies } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
+import { putsAtOnce } from "../digest/DigestedRows.ts"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
-import { putsAtOnce } from "../table/MemTableWriter.ts"
+import { bytesOf, weightOf } from "./rowTotals.ts"
 import { build, countParam, family, flag, oneOf, param, statement } from "./text.ts"
 
 /** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
@@ -150,18 +151,23 @@ export const keyAfter = statement((cf: ColumnFamily) => {
     .offset(countParam)
 }, family)
 
+/** A condition that is always true, and passes the stored row to the running digest (DigestedRows.ts) before it is changed. */
+const noteRemoved = ({ key, sum, value }: FamilyTable, needsKey: boolean) =>
+  sql`row_removed(${needsKey ? key : sql`NULL`}, ${bytesOf(key, value)}, ${weightOf(sum)})`
+
 /** OR FAIL is enough, because the whole transaction is rolled back after a failure. */
 const upsert = (cf: ColumnFamily, rows: number) => {
   const table = tableOf[cf]
   const [key, sum, value] = [table.key, table.sum, table.value].map(({ name }) => sql.identifier(name))
   const values = sql.raw(Array(rows).fill("(?, ?, ?)").join())
   return sql`INSERT OR FAIL INTO ${table} (${key}, ${sum}, ${value}) VALUES ${values}
-    ON CONFLICT (${key}) DO UPDATE SET ${sum} = excluded.${sum}, ${value} = excluded.${value}`
+    ON CONFLICT (${key}) DO UPDATE SET ${sum} = excluded.${sum}, ${value} = excluded.${value} WHERE ${noteRemoved(table, true)}`
 }
 export const putRow = statement((cf: ColumnFamily) => upsert(cf, 1), family)
 export const putRows = statement((cf: ColumnFamily) => upsert(cf, putsAtOnce), family)
 export const deleteRow = statement(
-  (cf: ColumnFamily) => build.delete(tableOf[cf]).where(eq(tableOf[cf].key, param)),
+  (cf: ColumnFamily) =>
+    build.delete(tableOf[cf]).where(and(eq(tableOf[cf].key, param), noteRemoved(tableOf[cf], false))),
   family
 )
 export const deleteRange = statement(

@@ -9,7 +9,7 @@ const list = (parts: ReadonlyArray<SQL>): SQL => sql.join([...parts], sql.raw(",
 const named = ({ name }: { readonly name: string }): SQL => sql`${sql.identifier(name)}`
 
 /** Each table is STRICT. One whose key is no integer is WITHOUT ROWID: its rows are in the tree of the key, with no second one. */
-const createTable = (table: SQLiteTable): string => {
+export const createTable = (table: SQLiteTable): string => {
   const { checks, columns, foreignKeys, indexes, name, primaryKeys, uniqueConstraints } = getTableConfig(table)
   const hasMore =
     [checks, foreignKeys, indexes, primaryKeys, uniqueConstraints].some(({ length }) => length > 0) ||

@@ -18,6 +18,7 @@ import { dirname } from "node:path"
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../DataFile.ts"
+import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { createFile, dataRole } from "../storeFile.ts"
 import type { Journal } from "../table/Journal.ts"
@@ -49,6 +50,7 @@ export interface DataReclaimerParts {
   readonly path: string
   readonly pairId: string
   readonly file: () => DataFile
+  readonly worker: Pick<FileWorker, "request">
   readonly memtables: SqliteMemTables
   readonly journal: Journal
   /** Estimated bytes that all writes since the start have deleted. */
@@ -191,7 +193,7 @@ export class DataReclaimer {
     return Effect.callback<boolean, EngineError>((resume) => {
       const file = this.parts.file()
       file.endRead()
-      file.worker.request(work, (answer) => {
+      this.parts.worker.request(work, (answer) => {
         file.endRead()
         if (answer.type === "done") resume(Effect.succeed(answer.hasMore !== true))
         else resume(Effect.fail(this.parts.toError(failureOf(answer)!)))

@@ -11,6 +11,7 @@ import type { ColumnFamily } from "@reefkv/engine"
 import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
 import { connect } from "../connection.ts"
+import type { FamilyRange } from "../digest/RangeDigest.ts"
 import { defaults } from "../options.ts"
 import { MemTableWriter, type WriterStatements } from "../table/MemTableWriter.ts"
 import { WriteAheadLog } from "../WriteAheadLog.ts"
@@ -63,25 +64,33 @@ export class Draft {
     this.writer = new MemTableWriter(db, this.wal, statements)
   }
 
-  /** Copies the next rows durably. True if the draft has all. */
-  copyNext(): boolean {
+  /**
+   * Copies the next rows durably. True if the draft has all. `vouchFor` must throw if the source's rows in a range differ from their
+   * digests, because the draft computes its own digests from the rows that it gets. If this throws, the draft must be dropped.
+   */
+  copyNext(vouchFor: (copied: FamilyRange) => void): boolean {
     const { db, source, statements } = this
     const families = Object.keys(statements.families) as Array<ColumnFamily>
     const [first = families[0], hex = ""] = infoOf(db, statements).get(positionName)?.split(":") ?? []
     const setInfo = db.prepare(statements.setInfo)
-    const copy = db.transaction((): boolean => {
+    const copy = (): boolean => {
       for (const row of infoOf(source, statements)) if (row[0] !== positionName) setInfo.run(...row)
       const left = { bytes: stepBytes }
       for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
-        const next = this.copyRows(cf, Buffer.from(cf === first ? hex : "", "hex"), left)
+        const start = Buffer.from(cf === first ? hex : "", "hex")
+        const next = this.copyRows(cf, start, left)
+        vouchFor({ cf, start, end: next })
         if (next === undefined) continue
         setInfo.run(positionName, `${cf}:${Buffer.from(next).toString("hex")}`)
         return false
       }
       return true
-    })
+    }
+    const { digest } = this.writer.rows
     this.wal.open()
+    digest.begin()
     const isWhole = copy()
+    digest.commit()
     this.wal.sync()
     db.pragma("wal_checkpoint(PASSIVE)")
     return isWhole
@@ -90,13 +99,12 @@ export class Draft {
   /** Returns the first key that was not copied. A corrupt value keeps its wrong sum. */
   private copyRows(cf: ColumnFamily, start: Uint8Array, left: { bytes: number }): Uint8Array | undefined {
     const texts = this.statements.families[cf]
-    const put = this.db.prepare(texts.put)
     for (const [key, sum, value] of this.source.prepare<[Uint8Array], Row>(texts.rowsFrom).raw().iterate(start)) {
       // In the copy a corrupt key would stand at another place, where reads of the true key do not notice it.
       if (!(key instanceof Uint8Array && isSumOfKey(sum, key)))
         throw Object.assign(new Error("a key is corrupt: its checksum does not match"), { code: "SQLITE_CORRUPT" })
       if (left.bytes <= 0) return key
-      put.run(key, sum, value)
+      this.writer.rows.put(cf, [key, sum, value])
       left.bytes -= rowBytes + key.length + value.length
     }
     return undefined

@@ -7,23 +7,13 @@ import type { ColumnFamily, WriteOp } from "@reefkv/engine"
 import { isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database, Statement } from "better-sqlite3"
+import { DigestedRows, putsAtOnce, type RowColumns, type RowStatements } from "../digest/DigestedRows.ts"
 import { walBytesOf } from "../options.ts"
 import { capacityOf } from "../space/fileSpace.ts"
 import type { WriteAheadLog } from "../WriteAheadLog.ts"
 
-/** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
-export const putsAtOnce = 32
-
-interface FamilyStatements {
-  readonly puts: Statement<Array<Uint8Array | number>>
-  readonly put: Statement<[Uint8Array, number, Uint8Array]>
-  readonly delete: Statement<[Uint8Array]>
-  readonly deleteRange: Statement<[Uint8Array, Uint8Array]>
-  readonly deleteFrom: Statement<[Uint8Array]>
-  /** The last row below a key, and the first row at or after it. */
-  readonly below: Statement<[Uint8Array], KeyRow>
-  readonly above: Statement<[Uint8Array], KeyRow>
-}
+/** The last row below a key, and the first row at or after it. */
+type Neighbour = "below" | "above"
 
 interface KeyRow {
   readonly key: Uint8Array
@@ -39,22 +29,11 @@ const clearRowsMax = 8192
 const clearBytesMax = 64 * 1024 * 1024
 
 /** The SQL of queries/data.ts. */
-export interface WriterStatements {
-  readonly families: Readonly<Record<ColumnFamily, Readonly<Record<keyof FamilyStatements | RareStatement, string>>>>
-  readonly allInfo: string
+export type WriterStatements = RowStatements & {
+  readonly families: Readonly<Record<ColumnFamily, Readonly<Record<Neighbour | RareStatement, string>>>>
   readonly setInfo: string
   readonly copyFile: string
 }
-
-const prepareFamily = (db: Database, texts: WriterStatements["families"][ColumnFamily]): FamilyStatements => ({
-  puts: db.prepare(texts.puts),
-  put: db.prepare(texts.put),
-  delete: db.prepare(texts.delete),
-  deleteRange: db.prepare(texts.deleteRange),
-  deleteFrom: db.prepare(texts.deleteFrom),
-  below: db.prepare(texts.below),
-  above: db.prepare(texts.above)
-})
 
 /** A corrupt key could end the deletion of a range early, so that rows of the range would remain. */
 const assertRight = (row: KeyRow | undefined): void => {
@@ -65,32 +44,24 @@ const assertRight = (row: KeyRow | undefined): void => {
 export class MemTableWriter {
   private readonly db: Database
   private readonly wal: WriteAheadLog
-  private readonly statements: Record<ColumnFamily, FamilyStatements>
+  readonly rows: DigestedRows
   private readonly texts: WriterStatements["families"]
   private readonly setInfo: Statement<[string, string]>
 
-  constructor(db: Database, wal: WriteAheadLog, { families, setInfo }: WriterStatements) {
+  constructor(db: Database, wal: WriteAheadLog, statements: WriterStatements) {
     this.db = db
     this.wal = wal
-    this.texts = families
+    this.texts = statements.families
     // The log grows while an old snapshot is open. SQLite truncates it when it begins the log again.
     db.pragma(`journal_size_limit = ${walBytesOf(capacityOf(db.name))}`)
-    this.statements = {
-      default: prepareFamily(db, families.default),
-      lock: prepareFamily(db, families.lock),
-      write: prepareFamily(db, families.write),
-      raft: prepareFamily(db, families.raft),
-      raw: prepareFamily(db, families.raw),
-      raw_lock: prepareFamily(db, families.raw_lock),
-      raw_write: prepareFamily(db, families.raw_write)
-    }
-    this.setInfo = db.prepare(setInfo)
+    this.rows = new DigestedRows(db, statements)
+    this.setInfo = db.prepare(statements.setInfo)
   }
 
   /** If this or a commit throws, the caller must call `rollback`. */
   write(ops: ReadonlyArray<WriteOp>, isFirst: boolean): void {
     this.wal.open()
-    if (isFirst) this.db.exec("BEGIN IMMEDIATE")
+    if (isFirst) this.rows.digest.begin()
     else this.assertBegun()
     for (let from = 0; from < ops.length; from += putsAtOnce) {
       const some = ops.slice(from, from + putsAtOnce)
@@ -107,7 +78,7 @@ export class MemTableWriter {
     if (step === undefined) return false
     this.write(step, true)
     this.setInfo.run("needed_batch", String(lastBatch))
-    this.db.exec("COMMIT")
+    this.rows.digest.commit()
     this.wal.sync()
     return true
   }
@@ -140,9 +111,9 @@ export class MemTableWriter {
   private putAll(ops: ReadonlyArray<WriteOp>): boolean {
     const { cf } = ops[0]!
     if (ops.length < putsAtOnce || !ops.every((op) => op.type === "put") || ops.some((op) => op.cf !== cf)) return false
-    const columns: Array<Uint8Array | number> = []
+    const columns: RowColumns = []
     for (const { key, value } of ops) columns.push(key, rowSum(key, value), value)
-    this.statements[cf].puts.run(...columns)
+    this.rows.put(cf, columns)
     return true
   }
 
@@ -152,45 +123,39 @@ export class MemTableWriter {
    */
   commitPart(lastBatch: number): void {
     this.setInfo.run("needed_batch", String(lastBatch))
-    this.db.exec("COMMIT")
+    this.rows.digest.commit()
     // The checkpoint does not sync while a snapshot holds it back.
     this.wal.sync()
     this.db.pragma("wal_checkpoint(PASSIVE)")
-    this.db.exec("BEGIN IMMEDIATE")
+    this.rows.digest.begin()
   }
 
   /** Commits and syncs. `lastBatch` is the number of the last batch that the file has afterwards. */
   commit(lastBatch: number): void {
     this.assertBegun()
     this.setInfo.run("last_batch", String(lastBatch))
-    this.db.exec("COMMIT")
+    this.rows.digest.commit()
     this.wal.sync()
   }
 
   rollback(): void {
-    // After some failures SQLite has already rolled back.
-    if (this.db.inTransaction) this.db.exec("ROLLBACK")
+    this.rows.digest.rollback()
   }
 
   private apply(op: WriteOp): void {
-    const family = this.statements[op.cf]
-    switch (op.type) {
-      case "put":
-        family.put.run(op.key, rowSum(op.key, op.value), op.value)
-        return
-      case "delete":
-        family.delete.run(op.key)
-        return
-      case "deleteRange":
-        family.deleteRange.run(op.start, op.end)
-        assertRight(family.below.get(op.start))
-        assertRight(family.above.get(op.end))
-        return
-      case "deleteFrom":
-        family.deleteFrom.run(op.start)
-        assertRight(family.below.get(op.start))
-        return
+    const { cf } = op
+    if (op.type === "put") this.rows.put(cf, [op.key, rowSum(op.key, op.value), op.value])
+    else if (op.type === "delete") this.rows.delete(cf, op.key)
+    else {
+      const end = op.type === "deleteRange" ? op.end : undefined
+      this.rows.deleteRange({ cf, start: op.start, end })
+      assertRight(this.neighbour(cf, "below", op.start))
+      if (end !== undefined) assertRight(this.neighbour(cf, "above", end))
     }
+  }
+
+  private neighbour(cf: ColumnFamily, side: Neighbour, key: Uint8Array): KeyRow | undefined {
+    return this.db.prepare<[Uint8Array], KeyRow>(this.texts[cf][side]).get(key)
   }
 
   /** After the failure of a piece the later ones arrive nevertheless. They must not be written without it. */

@@ -1,0 +1,33 @@
+/** The keys at which a new range should start: those of the store's regions. They are packed, because each flush sends them to its thread. */
+import type { ColumnFamily } from "@reefkv/engine"
+import { compareBytes } from "@reefkv/engine/tree"
+
+export interface Boundaries {
+  readonly keys: Uint8Array
+  /** Where each key ends in `keys`. */
+  readonly ends: Uint32Array
+}
+
+/** `keys` are ascending. */
+export const packBoundaries = (keys: ReadonlyArray<Uint8Array>): Boundaries => {
+  let length = 0
+  const ends = Uint32Array.from(keys, (key) => {
+    length += key.length
+    return length
+  })
+  const packed = new Uint8Array(length)
+  for (const [i, key] of keys.entries()) packed.set(key, ends[i]! - key.length)
+  return { keys: packed, ends }
+}
+
+/** The first boundary that is not below `key`. The store's own records, in the family `raft`, belong to no region. */
+export const boundaryFrom = ({ ends, keys }: Boundaries, cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
+  const keyAt = (i: number): Uint8Array => keys.subarray(ends[i - 1] ?? 0, ends[i])
+  let low = 0
+  for (let high = ends.length; low < high; ) {
+    const middle = (low + high) >>> 1
+    if (compareBytes(keyAt(middle), key) < 0) low = middle + 1
+    else high = middle
+  }
+  return cf === "raft" || low === ends.length ? undefined : keyAt(low)
+}

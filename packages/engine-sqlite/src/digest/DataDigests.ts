@@ -1,0 +1,149 @@
+/**
+ * The engine's side of the digests: sends checks to the worker, and remembers the mismatches that were found.
+ *
+ * The file can still mismatch in a range that a memtable has deleted, such as that of a replaced replica. No read sees those rows, and
+ * the flush will clear the mismatch, so such ranges are left out of every result.
+ */
+import { type ColumnFamily, damagedRow, type EngineError, type KeyRange, type WriteOp } from "@reefkv/engine"
+import { damagedRange, type VerifiedStep } from "@reefkv/engine/internal"
+import type { TableState } from "@reefkv/engine/table"
+import { compareBytes } from "@reefkv/engine/tree"
+import { Effect } from "effect"
+import type { FileWorker } from "../FileWorker.ts"
+import { toEngineError } from "../sqliteError.ts"
+import { failureOf, type Work, type WorkerAnswer } from "../workerProtocol.ts"
+import { packBoundaries } from "./Boundaries.ts"
+import { type FamilyRange, type Finding, firstKey } from "./RangeDigest.ts"
+
+type Bounds = Pick<FamilyRange, "start" | "end">
+
+/** More mismatches in a family are remembered as one range that covers them all. */
+const mismatchesPerFamilyMax = 256
+
+/** Undefined is +∞. */
+const isBelow = (key: Uint8Array, end: Uint8Array | undefined): boolean =>
+  end === undefined || compareBytes(key, end) < 0
+const endsLater = (a: Bounds, b: Bounds): boolean => b.end !== undefined && isBelow(b.end, a.end)
+
+const without = (finding: Finding, deleted: Bounds): ReadonlyArray<Finding> => {
+  if (!isBelow(finding.start, deleted.end) || !isBelow(deleted.start, finding.end)) return [finding]
+  return [
+    ...(isBelow(finding.start, deleted.start) ? [{ ...finding, end: new Uint8Array(deleted.start) }] : []),
+    ...(endsLater(finding, deleted) ? [{ ...finding, start: new Uint8Array(deleted.end!) }] : [])
+  ]
+}
+
+const beginsTransaction = (work: Work): boolean =>
+  work.type === "write" ? work.isFirst : ["clear", "copyNext", "buildDigests"].includes(work.type)
+
+export interface DataDigestsParts {
+  readonly path: string
+  readonly worker: () => Pick<FileWorker, "request">
+  /** True if a step takes less of the calling thread's time than the start of another thread. */
+  readonly isSmall: () => boolean
+  readonly memtables: () => ReadonlyArray<TableState>
+  /** True if all rows of the file have a digest. */
+  readonly isComplete: boolean
+}
+
+export class DataDigests {
+  boundaries: () => ReadonlyArray<Uint8Array> = () => []
+  /** `known` as errors, so that asking for them is cheap. */
+  mismatches: ReadonlyArray<EngineError> = []
+  private readonly parts: DataDigestsParts
+  private known: ReadonlyArray<Finding> = []
+  private isComplete: boolean
+
+  constructor(parts: DataDigestsParts) {
+    this.parts = parts
+    this.isComplete = parts.isComplete
+  }
+
+  /** Sends work to the file's worker, and remembers the mismatches that it has come upon. */
+  request(
+    work: Work,
+    done: (answer: WorkerAnswer, found: VerifiedStep["found"]) => void,
+    options?: { readonly startsThread: boolean }
+  ): void {
+    const context = beginsTransaction(work) && {
+      digests: { boundaries: packBoundaries(this.boundaries()), mismatches: this.known }
+    }
+    // Answers arrive in order, so every memtable that the worker has written since the check is still in memory.
+    this.parts
+      .worker()
+      .request({ ...work, ...context }, (answer) => done(answer, this.onFound(answer.found ?? [])), options)
+  }
+
+  verify(cf: ColumnFamily, { end, start }: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
+    const { isSmall, path } = this.parts
+    const range = { cf, start: new Uint8Array(start), end: end.length === 0 ? undefined : new Uint8Array(end) }
+    return Effect.callback((resume) => {
+      const onAnswer = (answer: WorkerAnswer, found: VerifiedStep["found"]): void =>
+        resume(
+          answer.type === "done"
+            ? Effect.succeed({ next: answer.next, found })
+            : Effect.fail(toEngineError(failureOf(answer), "checking data.db", path))
+        )
+      this.request({ type: "verify", range }, onAnswer, { startsThread: !isSmall() })
+    })
+  }
+
+  /** One step of computing the first digests. No flush may be under way. */
+  buildNext(): Effect.Effect<"worked" | "idle", Error> {
+    if (this.isComplete) return Effect.succeed("idle")
+    return Effect.callback((resume) => {
+      const onAnswer = (answer: WorkerAnswer): void => {
+        if (answer.type === "done") this.isComplete = answer.hasMore !== true
+        resume(answer.type === "done" ? Effect.succeed("worked") : Effect.fail(failureOf(answer)!))
+      }
+      this.request({ type: "buildDigests" }, onAnswer, { startsThread: !this.parts.isSmall() })
+    })
+  }
+
+  private onFound(findings: ReadonlyArray<Finding>): VerifiedStep["found"] {
+    const visible = findings.flatMap((finding) => this.visiblePartsOf(finding))
+    for (const finding of visible) if (!finding.isValue) this.remember(finding)
+    return visible.map((finding) => this.errorOf(finding))
+  }
+
+  onWrite(ops: ReadonlyArray<WriteOp>): void {
+    if (this.known.length === 0) return
+    for (const op of ops) {
+      if (op.type !== "deleteRange" && op.type !== "deleteFrom") continue
+      const deleted = { start: op.start, end: op.type === "deleteRange" ? op.end : undefined }
+      if (!isBelow(deleted.start, deleted.end)) continue
+      this.setKnown(this.known.flatMap((finding) => (finding.cf === op.cf ? without(finding, deleted) : [finding])))
+    }
+  }
+
+  private visiblePartsOf(finding: Finding): ReadonlyArray<Finding> {
+    const tables = this.parts.memtables().map((state) => state[finding.cf])
+    // A memtable that has a newer value or a deletion hides the corrupt one.
+    if (finding.isValue) return tables.some((table) => table.get(finding.start) !== undefined) ? [] : [finding]
+    return tables
+      .flatMap(({ ranges }) => ranges.ranges)
+      .reduce<ReadonlyArray<Finding>>((parts, deleted) => parts.flatMap((part) => without(part, deleted)), [finding])
+  }
+
+  private remember(finding: Finding): void {
+    const own = this.known.filter(({ cf }) => cf === finding.cf)
+    if (own.some((one) => !isBelow(finding.start, one.start) && !endsLater(finding, one))) return
+    if (own.length < mismatchesPerFamilyMax) {
+      this.setKnown([...this.known, finding])
+      return
+    }
+    const { start } = own.reduce((a, b) => (isBelow(a.start, b.start) ? a : b), finding)
+    const { end } = own.reduce((a, b) => (endsLater(a, b) ? a : b), finding)
+    const all = { ...finding, start, end }
+    this.setKnown([...this.known.filter(({ cf }) => cf !== finding.cf), all])
+  }
+
+  private setKnown(known: ReadonlyArray<Finding>): void {
+    this.known = known
+    this.mismatches = known.map((finding) => this.errorOf(finding))
+  }
+
+  private errorOf({ cause, cf, end = firstKey, isValue, start }: Finding): EngineError {
+    return isValue ? damagedRow(cf, start, this.parts.path) : damagedRange(cf, { start, end }, cause, this.parts.path)
+  }
+}

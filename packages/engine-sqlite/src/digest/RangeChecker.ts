@@ -1,0 +1,104 @@
+/** Compares the rows of `data.db` with their digests, in bounded steps. */
+import type { ColumnFamily } from "@reefkv/engine"
+import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
+import type { Database } from "better-sqlite3"
+import { type DigestStatements, DigestTable } from "./DigestTable.ts"
+import {
+  differenceOf,
+  type FamilyRange,
+  type Finding,
+  findingOf,
+  firstKey,
+  mismatched,
+  type RangeDigest,
+  unknown
+} from "./RangeDigest.ts"
+import { sizeOf } from "./RangeSizes.ts"
+import { isCorruptPage } from "./RunningDigest.ts"
+
+export interface CheckedStep {
+  /** Undefined if the range is finished. */
+  readonly next: Uint8Array | undefined
+  readonly found: ReadonlyArray<Finding>
+}
+
+/** A step reads about so many ranges of the usual size. */
+const stepRanges = 16
+/** What an empty range costs, in the same unit. */
+const emptyRangeSize = 1 / 16
+
+export class RangeChecker {
+  private readonly db: Database
+  private readonly table: DigestTable
+  /** The long rows of the current range whose checksum is wrong, and whether that of a key is wrong too. */
+  private corruptKeys: Array<Uint8Array> = []
+  private hasCorruptKey = false
+
+  /** `db` must have no open transaction during a step. */
+  constructor(db: Database, statements: DigestStatements) {
+    this.db = db
+    this.table = new DigestTable(db, statements)
+    db.function("check_row", { directOnly: true }, (key: unknown, sum: unknown, value: unknown) => {
+      if (!(key instanceof Uint8Array && typeof sum === "number" && isSumOfKey(sum, key))) this.hasCorruptKey = true
+      else if (!(value instanceof Uint8Array && rowSum(key, value) === sum)) this.corruptKeys.push(key)
+      return null
+    })
+  }
+
+  /** Checks the first digests that overlap `range`. It sees the last commit, so it may run between the parts of a flush. */
+  step(range: FamilyRange): CheckedStep {
+    const found: Array<Finding> = []
+    let start = range.start
+    this.db.exec("BEGIN")
+    try {
+      const header = this.table.header()
+      if (header === undefined) return { next: undefined, found }
+      const cause = range.cf === "raft" ? this.table.headerMismatch(header) : undefined
+      if (cause !== undefined) return { next: undefined, found: [findingOf(wholeFamily("raft"), cause)] }
+      let left = stepRanges
+      for (const digest of this.table.overlapping(range)) {
+        if (left <= 0) return { next: new Uint8Array(start), found }
+        found.push(...this.check(digest))
+        left -= Math.max(emptyRangeSize, sizeOf(digest))
+        start = digest.end ?? start
+      }
+      return { next: undefined, found }
+    } catch (cause) {
+      if (!isCorruptPage(cause)) throw cause
+      // Without their digests, nothing vouches for the remaining rows.
+      return { next: undefined, found: [...found, findingOf({ ...range, start }, cause.message)] }
+    } finally {
+      // A commit would throw after a read that has met a corrupt page.
+      if (this.db.inTransaction) this.db.exec("ROLLBACK")
+    }
+  }
+
+  /** All steps of a range. Returns its mismatches. */
+  mismatchesIn(range: FamilyRange): ReadonlyArray<Finding> {
+    const mismatches: Array<Finding> = []
+    for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
+      const { found, next } = this.step({ ...range, start })
+      mismatches.push(...found.filter(({ isValue }) => !isValue))
+      start = next
+    }
+    return mismatches
+  }
+
+  private check(digest: RangeDigest): ReadonlyArray<Finding> {
+    if (digest.rows === unknown) return []
+    if (digest.rows === mismatched) return [findingOf(digest, "found by an earlier check")]
+    this.corruptKeys = []
+    this.hasCorruptKey = false
+    try {
+      const difference = differenceOf(digest, this.table.measure(digest, "checkedTotals"))
+      const cause = difference ?? (this.hasCorruptKey ? "a key is corrupt" : undefined)
+      if (cause !== undefined) return [findingOf(digest, cause)]
+      return this.corruptKeys.map((key) => ({ ...findingOf({ ...digest, start: key }, "corrupt"), isValue: true }))
+    } catch (cause) {
+      if (!isCorruptPage(cause)) throw cause
+      return [findingOf(digest, cause.message)]
+    }
+  }
+}
+
+export const wholeFamily = (cf: ColumnFamily): FamilyRange => ({ cf, start: firstKey, end: undefined })

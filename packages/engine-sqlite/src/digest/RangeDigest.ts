@@ -1,0 +1,91 @@
+/**
+ * The digest of a key range: how many rows it should have, their size, and a sum over their checksums. A write adds its new rows and
+ * subtracts the rows that it finds in the file. If the disk has brought back an older row, the write subtracts that one, so the
+ * difference stays in the digest.
+ *
+ * Each row of the table `row_digest` is one range, which ends where the next range of its family starts. Everything in this folder
+ * except `DataDigests.ts` runs on the worker thread too, so it must not import Effect.
+ */
+import type { ColumnFamily } from "@reefkv/engine"
+
+export interface Totals {
+  /** The number of rows, or `mismatched` or `unknown`. */
+  rows: number
+  /** Of keys and values. */
+  bytes: number
+  /** The sum of `weightOf` of each row, modulo 2^32. */
+  sum: number
+}
+
+/** `[start, end)` in a family. An undefined `end` is +∞. */
+export interface FamilyRange {
+  readonly cf: ColumnFamily
+  readonly start: Uint8Array
+  readonly end: Uint8Array | undefined
+}
+
+export interface RangeDigest extends FamilyRange, Totals {}
+
+/** The rows have differed from the digest. That stays so until a range delete removes them. */
+export const mismatched = -1
+/** An older release has written the rows, and their first digest is still to be computed. */
+export const unknown = -2
+
+export const isCounted = ({ rows }: Totals): boolean => rows >= 0
+
+export const noRows: Readonly<Totals> = { rows: 0, bytes: 0, sum: 0 }
+
+/**
+ * What a row's checksum adds to a digest. A CRC is linear, so in a plain sum the same change in two rows would cancel out too often.
+ * The factor depends on the key alone and is odd, so a change of one row always changes the sum. queries/digests.ts has the same in SQL.
+ */
+export const weightOf = (rowSum: number): number => Math.imul(rowSum % 2 ** 32, (rowSum / 2 ** 32) | 1) >>> 0
+
+/** Adds `other` to `totals`, or subtracts it. */
+export const addTotals = (totals: Totals, other: Totals, sign: 1 | -1): void => {
+  totals.rows += sign * other.rows
+  totals.bytes += sign * other.bytes
+  totals.sum = (totals.sum + sign * other.sum) >>> 0
+}
+
+/** Undefined if the two are equal. */
+export const differenceOf = (expected: Totals, found: Totals): string | undefined => {
+  if (expected.rows !== found.rows) return `expected ${expected.rows} rows, found ${found.rows}`
+  return expected.bytes === found.bytes && expected.sum === found.sum ? undefined : "a row has other content"
+}
+
+/** The first byte of a position. These numbers are stored. */
+export const familyTags: Readonly<Record<ColumnFamily, number>> = {
+  default: 1,
+  lock: 2,
+  write: 3,
+  raft: 4,
+  raw: 5,
+  raw_lock: 6,
+  raw_write: 7
+}
+export const taggedFamilies = Object.keys(familyTags) as ReadonlyArray<ColumnFamily>
+
+/** The key of the row in `row_digest` for the range that starts at `start`. */
+export const positionOf = (cf: ColumnFamily, start: Uint8Array): Uint8Array => {
+  const position = new Uint8Array(1 + start.length)
+  position[0] = familyTags[cf]
+  position.set(start, 1)
+  return position
+}
+
+/** Damage as it is sent between threads. With `isValue`, only the value of the key `start` is corrupt. */
+export interface Finding extends FamilyRange {
+  readonly cause: string
+  readonly isValue?: boolean
+}
+
+/** Copies the keys, because a message between threads would contain the whole buffers that they are views of. */
+export const findingOf = ({ cf, end, start }: FamilyRange, cause: string): Finding => ({
+  cf,
+  start: new Uint8Array(start),
+  end: end && new Uint8Array(end),
+  cause
+})
+
+export const firstKey = new Uint8Array(0)

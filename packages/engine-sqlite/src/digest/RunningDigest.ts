@@ -1,0 +1,268 @@
+/**
+ * Keeps the digests current while one connection changes rows. Each transaction goes through `begin` and `commit`, so rows and digests
+ * change atomically, and no crash can make them differ.
+ *
+ * Ranges are split and merged in a transaction of their own, after the commit. A split reads rows that the write has not touched. If
+ * one of their pages is corrupt, SQLite refuses to commit, and that must not cost the write.
+ */
+import { codeOf } from "@reefkv/disk"
+import type { ColumnFamily } from "@reefkv/engine"
+import { compareBytes } from "@reefkv/engine/tree"
+import type { Database } from "better-sqlite3"
+import type { Boundaries } from "./Boundaries.ts"
+import { type DigestStatements, DigestTable } from "./DigestTable.ts"
+import {
+  addTotals,
+  type FamilyRange,
+  type Finding,
+  findingOf,
+  firstKey,
+  isCounted,
+  mismatched,
+  noRows,
+  type RangeDigest,
+  taggedFamilies,
+  unknown
+} from "./RangeDigest.ts"
+import { isUndersized, RangeSizes, sizeOf } from "./RangeSizes.ts"
+
+/** What the engine knows and the writer needs. */
+export interface DigestContext {
+  readonly boundaries: Boundaries
+  /** The writer records them in the file. A later range delete can then clear exactly the keys that it covers. */
+  readonly mismatches: ReadonlyArray<FamilyRange>
+}
+
+/** One step of computing first digests reads about so many ranges of the usual size. */
+const buildStepRanges = 16
+
+export const isCorruptPage = (cause: unknown): cause is Error => codeOf(cause).startsWith("SQLITE_CORRUPT")
+
+const contains = ({ cf, end, start }: FamilyRange, family: ColumnFamily, key: Uint8Array): boolean =>
+  cf === family && (end === undefined || compareBytes(key, end) < 0) && compareBytes(key, start) >= 0
+
+export class RunningDigest {
+  /** Mismatches that the writer has met. The caller takes them out. */
+  readonly found: Array<Finding> = []
+  private readonly db: Database
+  private readonly table: DigestTable
+  private readonly sizes: RangeSizes
+  private mismatches: ReadonlyArray<FamilyRange> = []
+  private isComplete = true
+  /** True between the transactions of a bulk load, which leave no header. */
+  private isLoading = false
+  /** The range of the last key, and the changes of its totals that are not in the table yet. Keys mostly come in order. */
+  private current: RangeDigest | undefined
+  private readonly change = { ...noRows }
+  /** Ranges that this transaction has made too large or too small. */
+  private readonly due: Array<FamilyRange> = []
+  /** No range before this one is `unknown`. */
+  private built: FamilyRange | undefined
+
+  constructor(db: Database, statements: DigestStatements) {
+    this.db = db
+    this.table = new DigestTable(db, statements)
+    this.sizes = new RangeSizes(this.table)
+  }
+
+  setContext({ boundaries, mismatches }: DigestContext): void {
+    this.sizes.boundaries = boundaries
+    this.mismatches = mismatches
+  }
+
+  /** If this or any later call throws, the caller must call `rollback`. */
+  begin(): void {
+    this.db.exec("BEGIN IMMEDIATE")
+    const header = this.table.header()
+    if (header !== undefined) {
+      this.isComplete = header.isComplete
+      const cause = this.table.headerMismatch(header)
+      if (cause !== undefined) this.report({ cf: "raft", start: firstKey, end: undefined }, cause)
+    } else if (!this.isLoading) this.startAnew()
+    for (const range of this.mismatches) this.flag(range)
+    this.mismatches = []
+  }
+
+  /** The file is from an older release, or one has written to it. */
+  private startAnew(): void {
+    this.table.reset()
+    const filled = taggedFamilies.filter((cf) => this.table.keyAfter(cf, firstKey, 0) !== undefined)
+    for (const cf of filled) this.table.put({ cf, start: firstKey, end: undefined, ...noRows, rows: unknown })
+    this.isComplete = filled.length === 0
+    this.built = undefined
+  }
+
+  /** Notes that a row was added to the file (1) or removed from it (-1). */
+  count(cf: ColumnFamily, key: Uint8Array, bytes: number, weight: number, sign: 1 | -1): void {
+    if (this.current === undefined || !contains(this.current, cf, key)) {
+      this.writeCurrent()
+      this.current = this.table.at(cf, key)
+    }
+    const { change } = this
+    change.rows += sign
+    change.bytes += sign * bytes
+    change.sum = (change.sum + sign * weight) >>> 0
+  }
+
+  private writeCurrent(): void {
+    const { change, current } = this
+    if (current !== undefined && isCounted(current)) {
+      addTotals(current, change, 1)
+      const hasShrunk = change.rows < 0 && isUndersized(current)
+      if (this.put(current) && (hasShrunk || this.sizes.needsSplit(current))) this.due.push(current)
+    }
+    this.forgetCurrent()
+  }
+
+  private forgetCurrent(): void {
+    this.current = undefined
+    Object.assign(this.change, noRows)
+  }
+
+  /** Stores a digest from which rows may have been subtracted. False if those were more than it had. */
+  private put(digest: RangeDigest): boolean {
+    const isPossible = digest.rows >= 0 && digest.bytes >= 0
+    this.table.put(isPossible ? digest : { ...digest, rows: mismatched })
+    if (!isPossible) this.found.push(findingOf(digest, "the file had rows that were deleted before"))
+    return isPossible
+  }
+
+  /** Call it before the rows are deleted. The deleted keys get a new, empty digest, whatever the old ones said. */
+  deleteRange(deleted: FamilyRange): void {
+    this.writeCurrent()
+    const { cf, end, start } = deleted
+    const first = this.table.at(cf, start)
+    const last = end === undefined ? undefined : this.table.at(cf, end)
+    const hasHead = compareBytes(first.start, start) < 0
+    if (hasHead && isCounted(first) && end !== undefined && contains(first, cf, end)) {
+      // Without reading them, the remaining rows cannot be divided between the two sides.
+      this.keep(first, deleted)
+      return
+    }
+    this.table.delete(deleted)
+    if (hasHead) this.keep(first, { cf, start, end: first.end })
+    this.table.put({ ...deleted, ...noRows })
+    this.due.push(deleted)
+    if (last !== undefined && end !== undefined && compareBytes(last.start, end) < 0)
+      this.keep({ ...last, start: end }, { cf, start: last.start, end })
+  }
+
+  /** Stores what remains of a digest without the rows in `deleted`. */
+  private keep(digest: RangeDigest, deleted: FamilyRange): void {
+    if (!isCounted(digest)) this.table.put(digest)
+    else {
+      addTotals(digest, this.table.measure(deleted), -1)
+      if (this.put(digest)) this.due.push(digest)
+    }
+  }
+
+  private flag(range: FamilyRange): void {
+    for (const digest of this.table.overlapping(range))
+      if (digest.rows !== mismatched) this.table.put({ ...digest, rows: mismatched })
+  }
+
+  private report(range: FamilyRange, cause: string): void {
+    this.flag(range)
+    this.found.push(findingOf(range, cause))
+  }
+
+  /** Call it after the changes of `store_info`, which delete the header. */
+  commit(): void {
+    this.writeCurrent()
+    this.table.putHeader(this.isComplete)
+    this.db.exec("COMMIT")
+    this.resize()
+  }
+
+  rollback(): void {
+    this.forgetCurrent()
+    this.due.length = 0
+    // After some failures SQLite has already rolled back.
+    if (this.db.inTransaction) this.db.exec("ROLLBACK")
+  }
+
+  /**
+   * Commits a part of a bulk load, and leaves the header out until `endLoad`. An older release can continue an interrupted
+   * load, and its bulk load does not run the trigger.
+   */
+  commitLoaded(): void {
+    this.writeCurrent()
+    this.table.deleteHeader()
+    this.db.exec("COMMIT")
+    this.isLoading = true
+    this.resize()
+  }
+
+  /** Writes the header after `commitLoaded`. */
+  endLoad(): void {
+    if (this.isLoading) this.table.putHeader(this.isComplete)
+    this.isLoading = false
+  }
+
+  private resize(): void {
+    const due = this.due.splice(0)
+    for (let at = 0; at < due.length; ) {
+      const from = at
+      const unreadable = this.reading((read) => {
+        for (; at < due.length; at++) {
+          const digest = read(this.table.at(due[at]!.cf, due[at]!.start))
+          if (!isCounted(digest)) continue
+          const difference = this.sizes.needsSplit(digest) ? this.sizes.split(digest) : undefined
+          if (difference !== undefined) this.report(digest, difference)
+          else if (isUndersized(digest) && !this.sizes.needsSplit(digest)) this.sizes.merge(digest)
+        }
+      })
+      if (unreadable) due.splice(at, 1)
+      if (unreadable) at = from
+    }
+  }
+
+  /** Computes the first digests of some more rows. True if rows remain without one. */
+  buildNext(): boolean {
+    this.begin()
+    this.commit()
+    if (this.isComplete) return false
+    let { built } = this
+    const unreadable = this.reading((read) => {
+      const digest = this.table.firstUnknown(built)
+      if (digest === undefined) {
+        this.isComplete = true
+        this.table.putHeader(true)
+        return
+      }
+      built = digest
+      let left = buildStepRanges
+      for (const piece of this.sizes.piecesOf(read(digest))) {
+        this.table.put(piece)
+        if (piece.end === digest.end || piece.end === undefined) return
+        left -= Math.max(1 / 16, sizeOf(piece))
+        if (left <= 0) return this.table.put({ ...digest, start: piece.end })
+      }
+    })
+    if (!unreadable) this.built = built
+    return !this.isComplete
+  }
+
+  /**
+   * Runs a transaction that changes only digests. `work` passes each range to `read` before it reads its rows. If those meet a corrupt
+   * page, the transaction is rolled back, the range is reported, and the result is true.
+   */
+  private reading(work: (read: (digest: RangeDigest) => RangeDigest) => void): boolean {
+    let last: RangeDigest | undefined
+    const transaction = this.db.transaction((run: () => void) => run()).immediate
+    try {
+      transaction(() =>
+        work((digest) => {
+          last = digest
+          return digest
+        })
+      )
+      return false
+    } catch (cause) {
+      const range = last
+      if (range === undefined || !isCorruptPage(cause)) throw cause
+      transaction(() => this.report(range, cause.message))
+      return true
+    }
+  }
+}

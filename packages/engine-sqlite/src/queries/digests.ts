@@ -1,0 +1,85 @@
+/** The statements on `row_digest`, and those that compute the digest of rows. */
+import type { ColumnFamily } from "@reefkv/engine"
+import { and, desc, eq, getTableColumns, gt, gte, inArray, lt, type SQL, sql } from "drizzle-orm"
+import { unknown } from "../digest/RangeDigest.ts"
+import { tableOf } from "../schema/data.ts"
+import { createTable } from "../schema/definitions.ts"
+import { rowDigest } from "../schema/digests.ts"
+import { storeInfo } from "../schema/storeInfo.ts"
+import { bytesOf, weightOf } from "./rowTotals.ts"
+import { build, family, flag, param, statement } from "./text.ts"
+
+const { position, rows } = rowDigest
+
+/** Every release writes one of these to `store_info` in each transaction that changes rows, except in a bulk load. */
+const progressNames = ["last_batch", "needed_batch", "pair_id"]
+
+/**
+ * The trigger also runs under older releases, which do not maintain the digests. It deletes the header, without which no digest counts.
+ * This release writes the header again before it commits.
+ */
+export const createDigests = statement(() => {
+  const name = sql`new.${sql.identifier(storeInfo.name.name)}`
+  return sql`${sql.raw(createTable(rowDigest))};
+    CREATE TRIGGER row_digest_outdated AFTER INSERT ON ${storeInfo} WHEN ${inArray(name, progressNames)}
+    BEGIN DELETE FROM ${rowDigest} WHERE ${sql.identifier(position.name)} = x''; END`
+})
+
+export const hasDigests = statement(() => sql`SELECT 1 FROM sqlite_schema WHERE name = 'row_digest'`)
+
+/** The last digest before a position. */
+export const digestBefore = statement(() =>
+  build.select().from(rowDigest).where(lt(position, param)).orderBy(desc(position)).limit(1)
+)
+/** The first position after a position. */
+export const positionAfter = statement(() =>
+  build.select({ position }).from(rowDigest).where(gt(position, param)).orderBy(position).limit(1)
+)
+/** The first position, from a position on, whose rows have no digest yet. */
+export const unknownFrom = statement(() =>
+  build
+    .select({ position })
+    .from(rowDigest)
+    .where(and(gte(position, param), eq(rows, unknown)))
+    .orderBy(position)
+    .limit(1)
+)
+export const putDigest = statement(() => {
+  const columns = Object.values(getTableColumns(rowDigest))
+  return sql`REPLACE INTO ${rowDigest} ${columns.map(({ name }) => sql.identifier(name))} VALUES ${columns.map(() => param)}`
+})
+/** Parameters: the first position, and the one after the last. */
+export const deleteDigests = statement(() =>
+  build.delete(rowDigest).where(and(gte(position, param), lt(position, param)))
+)
+
+/** A longer row can continue on overflow pages, which can be outdated while its checksum is not. */
+const onePageBytesMax = 900
+
+/**
+ * The `Totals` of a range. With `checksValues`, it calls the function `check_row(key, sum, value)` for each long row.
+ *
+ * A table with row ids is joined to its index explicitly. Otherwise SQLite would take the key from the index without comparing it, and
+ * an outdated index entry whose row id was used again would count as the new row.
+ */
+export const rowTotals = statement(
+  (cf: ColumnFamily, hasEnd: boolean, checksValues: boolean) => {
+    const table = tableOf[cf]
+    const hasRowIds = "id" in getTableColumns(table)
+    const [entry, row] = [sql`entry`, hasRowIds ? sql`stored` : sql`entry`]
+    const column = (from: SQL, { name }: { readonly name: string }) => sql`${from}.${sql.identifier(name)}`
+    const [key, sum, value] = [column(entry, table.key), column(row, table.sum), column(row, table.value)]
+    const join = hasRowIds
+      ? sql` LEFT JOIN ${table} AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +${column(row, table.key)} = ${key}`
+      : undefined
+    const bytes = bytesOf(key, value)
+    const check = checksValues
+      ? sql`, count(iif(${bytes} > ${onePageBytesMax}, check_row(${key}, ${sum}, ${value}), NULL))`
+      : undefined
+    return sql`SELECT count(*), total(${bytes}), coalesce(sum(${weightOf(sum)}), 0) & 0xffffffff${check}
+      FROM ${table} AS entry${join} WHERE ${and(gte(key, param), hasEnd ? lt(key, param) : undefined)}`
+  },
+  family,
+  flag("hasEnd"),
+  flag("checksValues")
+)

@@ -1,0 +1,69 @@
+/** What the tests of digests share: rows by number, short runs of an engine, and accidents of its file. */
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { rowSum, WriteBatch } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
+import Database from "better-sqlite3"
+import { Effect } from "effect"
+import { makeSqliteEngine } from "../src/index.ts"
+
+export const pageBytes = 4_096
+export const allKeys = { start: new Uint8Array(0), end: new Uint8Array(0), limit: Infinity }
+export const keyOf = (n: number): Uint8Array => Buffer.from(`key${String(n).padStart(6, "0")}`)
+export const dataPath = (directory: string): string => join(directory, "data.db")
+
+/** `use` returns an Effect, or is a generator of them. */
+export const withEngine = (directory: string, use, options = {}) =>
+  Effect.scoped(
+    Effect.flatMap(
+      makeSqliteEngine({ directory, checkpointWorker: false, syncThread: false, ...options }),
+      (engine) => {
+        const work = use(engine)
+        return Effect.isEffect(work) ? work : Effect.gen(() => work)
+      }
+    )
+  )
+
+export const putRows = (engine, cf, from: number, to: number, text: string, step = 1) => {
+  const batch = new WriteBatch()
+  for (let n = from; n < to; n += step) batch.put(cf, keyOf(n), Buffer.from(`${text}-${n}-`))
+  return engine.write(batch, { sync: false })
+}
+
+const textOf = (key: Uint8Array): string => Buffer.from(key).toString()
+export const rangesOf = (errors): ReadonlyArray<string> =>
+  errors.map(({ cf, key, range }) =>
+    key ? `${cf} ${textOf(key)}` : `${cf} ${textOf(range.start)}..${textOf(range.end)}`
+  )
+export const check = (engine, options = {}) => Effect.map(verifyRows(engine, options), rangesOf)
+
+/** Puts the content of `before` back into the page that has `text`. */
+export const loseWrite = (directory: string, before: Buffer, text: string): void => {
+  const file = readFileSync(dataPath(directory))
+  const at = file.indexOf(text) & ~(pageBytes - 1)
+  if (at < 0 || at >= before.length) throw new Error(`"${text}" is in no old page`)
+  before.copy(file, at, at, at + pageBytes)
+  writeFileSync(dataPath(directory), file)
+}
+
+export const withSql = (directory: string, use) => {
+  const db = new Database(dataPath(directory))
+  try {
+    return use(db)
+  } finally {
+    db.close()
+  }
+}
+
+/** Changes rows as the flush of release 0.6 does: it writes `name` to `store_info`, and knows no digests. */
+export const flushAsOldRelease = (directory: string, name: string, numbers: ReadonlyArray<number>): void =>
+  withSql(directory, (db) => {
+    const value = Buffer.from("from the old release")
+    const put = db.prepare("REPLACE INTO cf_write VALUES (?, ?, ?)")
+    for (const n of numbers) put.run(keyOf(n), rowSum(keyOf(n), value), value)
+    db.prepare("REPLACE INTO store_info SELECT ?, value FROM store_info WHERE name = 'last_batch'").run(name)
+  })
+
+export const reclaimAll = Effect.fnUntraced(function* (engine) {
+  while ((yield* engine.reclaim) === "worked");
+})
