@@ -40,6 +40,7 @@ import { DataFile } from "./DataFile.ts"
 import { DataDigests } from "./digest/DataDigests.ts"
 import { readDigestHeader } from "./digest/digestHeader.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
+import { removeJournalMark } from "./journal/JournalMark.ts"
 import { kind } from "./kind.ts"
 import { defaults, type SqliteOptions } from "./options.ts"
 import { readInfo } from "./readInfo.ts"
@@ -49,6 +50,7 @@ import { capacityOf, sizeOf, spaceOf } from "./space/fileSpace.ts"
 import { replaceByDraft } from "./space/replaceByDraft.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { dataRole, filePath } from "./storeFile.ts"
+import { DataMark } from "./table/DataMark.ts"
 import { Journal, type JournalMemTable } from "./table/Journal.ts"
 import { SqliteMemTables } from "./table/SqliteMemTables.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
@@ -94,6 +96,7 @@ class SqliteEngineState {
   private readonly cached: CachedReads
   private readonly memtables: SqliteMemTables
   private readonly journal: Journal
+  private readonly mark: DataMark
   private readonly sizes: SizeEstimate
   private readonly syncHere: boolean
   private readonly digests: DataDigests
@@ -156,6 +159,14 @@ class SqliteEngineState {
       },
       recovered
     )
+    this.mark = new DataMark({
+      path,
+      file: () => this.file,
+      mayWrite: () => this.writeRefusal() === undefined,
+      journal: this.journal,
+      memtables: this.memtables,
+      toError: (cause) => this.onWorkFailed(cause, { canFlush: true })
+    })
     this.view = new LayeredView(() => {
       this.assertOpen()
       return this.memtables.states
@@ -200,6 +211,7 @@ class SqliteEngineState {
         this.file = this.openFile()
         this.view.file = this.file.view
       }
+      this.mark.onNewFile()
     } catch (cause) {
       const error = toEngineError(cause, "replacing data.db by a smaller copy", this.path)
       // After a failed sync it is not known which of the two files a power loss would leave.
@@ -305,14 +317,14 @@ class SqliteEngineState {
       return Effect.fail(toEngineError(cause, "writing", this.path))
     }
     this.memtables.write(ops)
-    if (sync) return this.journal.sync(true)
+    if (sync) return this.mark.sync(true)
     if (!this.syncHere) this.journal.syncAhead()
     return Effect.void
   }
 
   private sync(): Effect.Effect<void, EngineError> {
     const refusal = this.writeRefusal()
-    return refusal === undefined ? this.journal.sync(this.syncHere) : Effect.fail(refusal)
+    return refusal === undefined ? this.mark.sync(this.syncHere) : Effect.fail(refusal)
   }
 
   private onFlushed(): void {
@@ -320,7 +332,7 @@ class SqliteEngineState {
     this.file.readers.onNewState()
   }
 
-  private onWorkFailed(cause: Error, state: { readonly canFlush: boolean }): EngineError {
+  private onWorkFailed(cause: unknown, state: { readonly canFlush: boolean }): EngineError {
     const error = toEngineError(cause, "writing to data.db", this.path)
     if (isSyncFailure(cause)) this.fileFailure ??= error
     else if (error.reason === "corrupt") {
@@ -388,6 +400,7 @@ class SqliteEngineState {
       return Effect.fail(mismatch)
     })
     const publish = (): void => {
+      removeJournalMark(file)
       syncFile(file)
       // First the name of the data, then the marker.
       syncDirectory(target)

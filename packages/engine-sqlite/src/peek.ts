@@ -14,13 +14,13 @@ import Database from "better-sqlite3"
 import { Effect, type Scope } from "effect"
 import { prepareLogFiles } from "./connection.ts"
 import { getRow, getValue } from "./generated/statements.ts"
-import { journalPath, sides } from "./journal/JournalFiles.ts"
+import { absentFiles, journalPath, sides } from "./journal/JournalFiles.ts"
 import type { RecordFormat } from "./journal/RecordFormat.ts"
 import { logFormat } from "./log/journalRecords.ts"
 import { busyTimeoutMs } from "./options.ts"
 import { prepareRows } from "./prepareRows.ts"
 import { toEngineError } from "./sqliteError.ts"
-import { checkDirectory, checkFiles, journalMemTables, keepLogFiles, lockOf } from "./storeDirectory.ts"
+import { checkDirectory, checkFiles, journalMemTables, journalRecords, keepLogFiles, lockOf } from "./storeDirectory.ts"
 import { dataRole, type FileInfo, type FileRole, filePath, raftRole } from "./storeFile.ts"
 import { format } from "./table/Journal.ts"
 import { readOps } from "./table/opsCodec.ts"
@@ -55,9 +55,10 @@ export const peekSqlite = Effect.fnUntraced(function* (
   }
   const { data, raft } = yield* attempt(() => checkFiles(directory, roles))
   const path = filePath(directory, dataRole)
-  if (raft !== undefined) yield* attempt(() => checkJournals(filePath(directory, raftRole), raft, logFormat))
+  if (raft !== undefined)
+    yield* attempt(() => checkJournals(filePath(directory, raftRole), raft, logFormat, journalRecords))
   if (data === undefined || part === "raftLog") return emptyPeek
-  yield* attempt(() => checkJournals(path, data, format))
+  yield* attempt(() => checkJournals(path, data, format, journalMemTables))
   yield* attempt(() => prepareLogFiles(path))
   const db = yield* holding(
     () => new Database(path, { readonly: true, timeout: busyTimeoutMs }),
@@ -66,12 +67,19 @@ export const peekSqlite = Effect.fnUntraced(function* (
   return peekInto(db, path, data)
 })
 
-const checkJournals = (path: string, { pairId }: FileInfo, journal: RecordFormat): void => {
+/** Reads only the heads, unless a file that the store may need is absent. */
+const checkJournals = (
+  path: string,
+  info: FileInfo,
+  journal: RecordFormat,
+  readAll: (path: string, info: FileInfo) => unknown
+): void => {
+  if (info.progress.neededRecord > 0 && absentFiles(path, journal).length > 0) readAll(path, info)
   for (const file of sides.map((side) => journalPath(path, side)).filter(existsSync)) {
     const head = Buffer.alloc(journal.recordsAt)
     const fd = openSync(file, "r")
     try {
-      journal.readHead(head.subarray(0, readSync(fd, head)), pairId, file)
+      journal.readHead(head.subarray(0, readSync(fd, head)), info.pairId, file)
     } finally {
       closeSync(fd)
     }

@@ -8,17 +8,19 @@
 import type { Database } from "better-sqlite3"
 import { readDigestHeader } from "./digest/digestHeader.ts"
 import { allInfo } from "./generated/statements.ts"
+import { neededRecord } from "./journal/neededRecord.ts"
 import { prepareRows } from "./prepareRows.ts"
 
 /** How much of its journal a file has. A number that the file does not have is 0. */
 export interface Progress {
-  /** The last whole batch in `data.db`, and the last batch of a memtable that the file has in part. */
+  /** The last whole batch in `data.db`. */
   readonly lastBatch: number
-  readonly neededBatch: number
   /** The progress of `raft.db`; see `RaftFile`. */
   readonly lastRecord: number
   readonly lastMoved: number
   readonly nextSeq: number | undefined
+  /** The record that the journal must reach, or 0 if the file does not need its journal. */
+  readonly neededRecord: number
 }
 
 export const readInfo = (db: Database): { readonly pairId: string | undefined; readonly progress: Progress } => {
@@ -27,10 +29,10 @@ export const readInfo = (db: Database): { readonly pairId: string | undefined; r
   const progress = {
     // If the page of `store_info` is outdated, the journal continues after the copy of this number in the digests.
     lastBatch: Math.max(number("last_batch"), readDigestHeader(db)?.lastBatch ?? 0),
-    neededBatch: number("needed_batch"),
     lastRecord: number("last_record"),
     lastMoved: number("last_record") - number("unmoved_records"),
-    nextSeq: info.has("next_seq") ? number("next_seq") : undefined
+    nextSeq: info.has("next_seq") ? number("next_seq") : undefined,
+    neededRecord: neededRecord(number)
   }
   return { pairId: info.get("pair_id"), progress }
 }

@@ -53,10 +53,10 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
 export const lockOf = (path: string): LockFile => takeLock(path.replace(/\.db$/, ".lock"))
 
 export const journalMemTables = (path: string, { pairId, progress }: FileInfo): ReadonlyArray<JournalMemTable> =>
-  readJournal(path, pairId, progress.lastBatch, progress.neededBatch)
+  readJournal(path, pairId, progress.lastBatch, progress.neededRecord)
 
-const journalRecords = (path: string, { pairId, progress }: FileInfo): ReadonlyArray<JournalRecord> =>
-  readLogJournal(path, pairId, progress.lastMoved, progress.lastRecord)
+export const journalRecords = (path: string, { pairId, progress }: FileInfo): ReadonlyArray<JournalRecord> =>
+  readLogJournal(path, pairId, progress.lastMoved, progress.neededRecord)
 
 const checkUnchanged = (directory: string, roles: ReadonlyArray<FileRole>) => {
   const putBacks = roles.map((role) => keepLogFiles(filePath(directory, role)))

@@ -7,6 +7,7 @@ import { connect } from "./connection.ts"
 import { RangeChecker, wholeFamily } from "./digest/RangeChecker.ts"
 import { type FamilyRange, type Finding, taggedFamilies } from "./digest/RangeDigest.ts"
 import type { DigestContext } from "./digest/RunningDigest.ts"
+import { markName } from "./journal/neededRecord.ts"
 import { Draft, removeDraft } from "./space/Draft.ts"
 import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts"
@@ -23,6 +24,8 @@ export interface WorkerFile {
 export type Work =
   /** Copies the write-ahead log into the file. With `syncsFirst` its commits are durable also if a reader prevents that. */
   | { readonly type: "checkpoint"; readonly syncsFirst?: boolean }
+  /** Writes the mark of journal/JournalMark.ts, in the transaction of a memtable if one is open. */
+  | { readonly type: "mark"; readonly record: number }
   | { readonly type: "checkPages" }
   /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
   | { readonly type: "verify"; readonly range: FamilyRange }
@@ -222,6 +225,10 @@ export class FileServant {
       case "checkpoint":
         if (request.syncsFirst === true) this.wal.sync()
         this.db.pragma("wal_checkpoint(PASSIVE)")
+        return
+      case "mark":
+        this.db.prepare(this.statements().setInfo).run(markName, String(request.record))
+        if (!this.db.inTransaction) this.db.pragma("wal_checkpoint(PASSIVE)")
         return
       case "copy":
         this.db.prepare(this.statements().copyFile).run(request.to)

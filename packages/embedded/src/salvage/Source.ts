@@ -3,7 +3,13 @@ import { existsSync, readdirSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
 import { readStoreIdent } from "@reefkv/core/internal/salvage"
 import type { ColumnFamily } from "@reefkv/engine"
-import { lockForReading, type Remains, readOps, sqliteRemains } from "@reefkv/engine-sqlite/internal/salvage"
+import {
+  lockForReading,
+  type Remains,
+  readOps,
+  sqliteRemains,
+  wasLeftOpen
+} from "@reefkv/engine-sqlite/internal/salvage"
 import { KvError } from "@reefkv/network-client/internal"
 import { type ApiVersion, EMPTY, isMemcomparable, keyInRange, keyModeOf, mapKey, TIMESTAMP_BYTES } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -68,9 +74,10 @@ const hasAny = (folder: string, ...names: ReadonlyArray<string>) => names.some((
 const isRocksdb = (folder: string): boolean => hasAny(folder, "data/CURRENT")
 const isStore = (folder: string): boolean => isRocksdb(folder) || hasAny(folder, "data.db", "raft.db")
 
-/** A store that closes removes its journals and write-ahead logs. */
+/** A store that closes removes its journals and write-ahead logs, and its SQLite files do not need them. */
 const isClosed = (folder: string): boolean =>
   existsSync(folder) &&
+  !wasLeftOpen(folder) &&
   !readdirSync(folder).some((name) => /(\.journal[01]|-wal)$/.test(name) && statSync(join(folder, name)).size > 0)
 
 const openRemains = Effect.fnUntraced(function* (folder: string) {

@@ -132,6 +132,8 @@ export const unknownFrom = (): string => "select \"position\" from \"row_digest\
 
 export const allInfo = (): string => "select \"name\", \"value\" from \"store_info\""
 
+export const deleteInfo = (): string => "delete from \"store_info\" where \"store_info\".\"name\" = ?"
+
 export const randomId = (): string => "SELECT lower(hex(randomblob(16)))"
 
 export const setInfo = (): string => "REPLACE INTO \"store_info\" (\"name\", \"value\") VALUES (?, ?)"

@@ -1,5 +1,6 @@
 export { BulkLoad, type LoadedFamilies } from "../BulkLoad.ts"
 export { journalPath, removeJournal } from "../journal/JournalFiles.ts"
+export { removeJournalMark } from "../journal/JournalMark.ts"
 export { takeLock } from "../lockFile.ts"
 export { Journal, type JournalMemTable, type JournalSegment, readJournal } from "../table/Journal.ts"
 export { readOps } from "../table/opsCodec.ts"

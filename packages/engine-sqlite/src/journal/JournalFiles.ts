@@ -2,10 +2,10 @@
  * The two files of a journal, which are used in turn: `data.journal0` and `data.journal1` in front of `data.db`, and the same for
  * `raft.db`. `path` is that of the SQLite file, or of RocksDB's folder `data`.
  */
-import { close, existsSync, openSync, readFileSync, rmSync } from "node:fs"
-import { dirname } from "node:path"
+import { close, existsSync, openSync, readFileSync, rmSync, statSync } from "node:fs"
+import { basename, dirname } from "node:path"
 import { syncDirectory } from "@reefkv/disk"
-import type { EngineError } from "@reefkv/engine"
+import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import { RecordFile, type RecordFileOptions } from "./RecordFile.ts"
 import type { JournalHead, RecordFormat, StoredRecord } from "./RecordFormat.ts"
 
@@ -84,6 +84,29 @@ export const readJournalFiles = (path: string, format: RecordFormat, pairId: str
     const head = format.readHead(bytes, pairId, file)
     return head === undefined ? [] : [{ side, bytes, head, records: format.readRecords(bytes, head, file) }]
   })
+
+/** Describes each file that is missing or too short to have a head. */
+export const absentFiles = (path: string, { recordsAt }: RecordFormat): ReadonlyArray<string> =>
+  sides
+    .map((side) => journalPath(path, side))
+    .flatMap((file) => {
+      if (!existsSync(file)) return `${basename(file)} is missing`
+      return statSync(file).size < recordsAt ? `${basename(file)} is empty` : []
+    })
+
+/** The error for a journal that lacks a file, or the durable record `number`. */
+export const incompleteJournal = (path: string, format: RecordFormat, number?: number): EngineError => {
+  const states = absentFiles(path, format)
+  const { database, title } = format.options
+  const cause =
+    number === undefined ? `${database} may lack the newest writes` : `record ${number} of ${title} is missing`
+  const details = states.length > 0 ? ` (${states.join(", ")})` : ""
+  return new EngineError({
+    reason: "corrupt",
+    message: `the store was not closed, and ${cause}${details}; put back the files that the store had when it stopped. If they are lost: ${rejoinAdvice}`,
+    path
+  })
+}
 
 /** True if a file has the beginning of a record, so that the store may have data that the SQLite file does not have. */
 export const hasRecords = (path: string, { recordsAt }: RecordFormat): boolean =>

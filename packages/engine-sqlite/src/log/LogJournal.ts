@@ -2,10 +2,18 @@
  * The journal of the raft log. Each change is one record at the end of a file, and durable after one sync. `LogFlush` moves
  * what is still needed of the other file to `raft.db`, and then continues there.
  */
-import { damagedFile, type EngineError } from "@reefkv/engine"
+import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import { ByteWriter } from "../journal/ByteWriter.ts"
-import { hasRecords, JournalFiles, readJournalFiles, removeJournal, type Side } from "../journal/JournalFiles.ts"
+import {
+  hasRecords,
+  incompleteJournal,
+  JournalFiles,
+  readJournalFiles,
+  removeJournal,
+  type Side
+} from "../journal/JournalFiles.ts"
+import type { DurableRecords } from "../journal/JournalMark.ts"
 import type { RecordFile } from "../journal/RecordFile.ts"
 import { decodeRecord, encodeRecord, type JournalRecord, logFormat } from "./journalRecords.ts"
 import type { LogChange } from "./logChange.ts"
@@ -79,12 +87,15 @@ export class LogJournal {
   private readonly writer = new ByteWriter()
   /** Number of the last record. */
   last: number
+  /** The first record of the file that has the last one. */
+  private firstOfFile: number
   /** Since the start. */
   appendedBytes = 0
 
   /** Replaces the files of before, whose records must be durable in `raft.db`. */
   constructor({ keepsSpace, last, pairId, path }: LogJournalOptions) {
     this.last = last
+    this.firstOfFile = last + 1
     removeJournal(path)
     const syncing = "syncing; the raft log has stopped"
     this.files = new JournalFiles(path, { format: logFormat, pairId, keepsSpace, syncing })
@@ -97,6 +108,10 @@ export class LogJournal {
 
   get failed(): EngineError | undefined {
     return this.files.failed
+  }
+  /** The records that a sync would cover if it started now. */
+  get appended(): DurableRecords {
+    return { last: this.last, firstOfFile: this.firstOfFile }
   }
   /** The end of the current file. */
   get length(): number {
@@ -128,6 +143,7 @@ export class LogJournal {
     current.file.append(writer, this.last + 1)
     if (change.appends.some(({ entries }) => entries.length > 0)) current.noteEntries(seq, place)
     this.last++
+    if (place === logFormat.recordsAt) this.firstOfFile = this.last
     this.appendedBytes += current.length - place
   }
 
@@ -187,7 +203,7 @@ export const readLogJournal = (
   const missing = found.findIndex(({ number }, i) => number !== last + 1 + i)
   if (missing < 0 && last + found.length >= durable) return found.map(decodeRecord)
   const number = last + 1 + (missing < 0 ? found.length : missing)
-  throw damagedFile(`the log's journal (record ${number} is missing)`, path)
+  throw incompleteJournal(path, logFormat, number)
 }
 
 export const hasLogJournal = (path: string): boolean => hasRecords(path, logFormat)

@@ -27,6 +27,7 @@ import { closedError, onVolume, type Syncing } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { FileWorker } from "../FileWorker.ts"
 import { removeJournal } from "../journal/JournalFiles.ts"
+import { JournalMark } from "../journal/JournalMark.ts"
 import { kind } from "../kind.ts"
 import { defaults, type SqliteOptions } from "../options.ts"
 import { capacityOf, sizeOf } from "../space/fileSpace.ts"
@@ -74,6 +75,7 @@ class SqliteRaftLogState {
   nextSeq: number
   private readonly file: RaftFile
   private readonly journal: LogJournal
+  private readonly mark: JournalMark
   private readonly worker: LogWorker
   private readonly flush: LogFlush
   private readonly reclaimer: LogReclaimer
@@ -96,6 +98,13 @@ class SqliteRaftLogState {
       this.groups = file.load(records.slice(0, unmoved))
       this.nextSeq = file.nextSeq
       if (records.length > 0) this.recover(records.slice(unmoved))
+      this.mark = new JournalMark({
+        path,
+        connection: () => file.db,
+        contained: () => file.lastMoved,
+        checkpointLater: () =>
+          this.worker.checkpoint((failure) => failure && this.flush.errorOf(failure, "syncing raft.db"))
+      })
       this.journal = new LogJournal({
         path,
         pairId: file.pairId,
@@ -170,8 +179,8 @@ class SqliteRaftLogState {
     if (error !== undefined) return Effect.fail(error)
     let entries = 0
     for (let i = 0; i < appends.length; i++) entries += appends[i]!.entries.length
-    if (!this.syncsOnThread) return this.journal.sync("syncHere")
-    return this.journal.sync(entries <= smallAppendEntries ? "syncSmall" : "sync")
+    if (!this.syncsOnThread) return this.sync("syncHere")
+    return this.sync(entries <= smallAppendEntries ? "syncSmall" : "sync")
   }
 
   private destroy(groupIds: ReadonlyArray<number>): Effect.Effect<void, EngineError> {
@@ -180,7 +189,20 @@ class SqliteRaftLogState {
     const destroyed = groupIds.filter((groupId) => this.groups.has(groupId))
     const error = this.write({ ...nothing, destroyed })
     if (error !== undefined) return Effect.fail(error)
-    return this.journal.sync(this.syncsOnThread ? "sync" : "syncHere")
+    return this.sync(this.syncsOnThread ? "sync" : "syncHere")
+  }
+
+  private sync(how: Parameters<LogJournal["sync"]>[0]): Effect.Effect<void, EngineError> {
+    const { appended } = this.journal
+    const synced = this.journal.sync(how)
+    if (!this.mark.isDue(appended)) return synced
+    const mark = Effect.try({
+      try: () => {
+        if (!this.closed && this.flush.syncFailure === undefined) this.mark.update(appended)
+      },
+      catch: (cause) => this.flush.errorOf(cause, "syncing raft.db")
+    })
+    return Effect.andThen(synced, mark)
   }
 
   private compact(

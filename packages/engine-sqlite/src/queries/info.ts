@@ -1,5 +1,5 @@
 /** The statements on `store_info`. */
-import { sql } from "drizzle-orm"
+import { eq, sql } from "drizzle-orm"
 import { storeInfo } from "../schema/storeInfo.ts"
 import { build, param, statement } from "./text.ts"
 
@@ -10,6 +10,9 @@ export const setInfo = statement(() => {
   const columns = [storeInfo.name, storeInfo.value].map(({ name }) => sql.identifier(name))
   return sql`REPLACE INTO ${storeInfo} ${columns} VALUES (${param}, ${param})`
 })
+
+/** Parameter: name. */
+export const deleteInfo = statement(() => build.delete(storeInfo).where(eq(storeInfo.name, param)))
 
 /** 32 hex digits. */
 export const randomId = statement(() => sql`SELECT lower(hex(randomblob(16)))`)

@@ -1,5 +1,6 @@
 /** What can still be read of `raft.db` and its journal. */
 import { entrySum, isSumOfGroupHead, type LogEntry } from "@reefkv/engine"
+import { neededRecord } from "../journal/neededRecord.ts"
 import { decodeRecord, logFormat } from "../log/journalRecords.ts"
 import { filePath, raftRole } from "../storeFile.ts"
 import { infoNumber } from "./data.ts"
@@ -38,8 +39,8 @@ export function* logRemains(directory: string): Generator<LogFinding> {
   try {
     const roots = findRoots(pages, raftRole, path)
     yield* readTables(pages, roots)
-    const needed = infoNumber(pages, roots, "last_record")
-    let last = needed - infoNumber(pages, roots, "unmoved_records")
+    const needed = neededRecord((name) => infoNumber(pages, roots, name))
+    let last = infoNumber(pages, roots, "last_record") - infoNumber(pages, roots, "unmoved_records")
     const { isCut, records } = intactRecords(path, logFormat)
     for (const record of records) {
       if (record.number > last + 1) yield { type: "gap" }

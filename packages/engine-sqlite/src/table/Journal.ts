@@ -12,9 +12,18 @@
  * After a crash the batches become memtables again, and the files go on: writing them to SQLite first would take seconds.
  */
 import { existsSync } from "node:fs"
-import { damagedFile, type EngineError, type WriteOp } from "@reefkv/engine"
+import type { EngineError, WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
-import { hasRecords, JournalFiles, journalPath, readJournalFiles, type Side } from "../journal/JournalFiles.ts"
+import {
+  hasRecords,
+  incompleteJournal,
+  JournalFiles,
+  journalPath,
+  readJournalFiles,
+  type Side,
+  sides
+} from "../journal/JournalFiles.ts"
+import type { DurableRecords } from "../journal/JournalMark.ts"
 import type { RecordFile } from "../journal/RecordFile.ts"
 import { type JournalHead, RecordFormat } from "../journal/RecordFormat.ts"
 import { OpsWriter } from "./opsCodec.ts"
@@ -51,9 +60,11 @@ export class Journal {
   private readonly even: MemTableFile
   private readonly odd: MemTableFile
   private readonly writer = new OpsWriter()
+  private lastBatch: number
 
   /** Creates the files, or continues them after the batches of `kept`, a result of `readJournal`. */
   constructor(path: string, pairId: string, kept: ReadonlyArray<JournalMemTable> = []) {
+    this.lastBatch = kept[0] === undefined ? 0 : kept[0].firstBatch + kept[0].batches.length - 1
     const syncing = "syncing the journal; the engine has stopped writing"
     this.files = new JournalFiles(path, { format, pairId, keepsSpace: false, syncing })
     const open = (side: Side): MemTableFile => {
@@ -85,6 +96,11 @@ export class Journal {
     return this.files.sizeBytes
   }
 
+  /** The batches that a sync would cover if it started now. */
+  get appended(): DurableRecords {
+    return { last: this.lastBatch, firstOfFile: Math.max(this.even.firstBatch ?? 0, this.odd.firstBatch ?? 0) }
+  }
+
   /** Adds the next batch of `memtable`, which is written to the memtable afterwards. If it throws, nothing is added. */
   append(memtable: JournalSegment, batch: ReadonlyArray<WriteOp>): void {
     const { writer } = this
@@ -97,6 +113,7 @@ export class Journal {
     }
     own.file.append(writer, memtable.lastBatch + 1)
     own.unsyncedBytes += writer.length
+    this.lastBatch = memtable.lastBatch + 1
   }
   /** Empties the files of memtables that are durable in the SQLite file: all but `memtables`. Returns the bytes that this frees. */
   keepOnly(memtables: ReadonlyArray<JournalSegment>): number {
@@ -165,15 +182,21 @@ export const readJournal = (path: string, pairId: string, last: number, needed =
     ...file,
     records: file.records.filter(({ number }) => number > last)
   }))
+  // A file starts again only when its batches are durable in the SQLite file. So the older of two files never begins after a gap.
+  const firsts = files.flatMap(({ records }) => records[0]?.number ?? [])
+  const durable = firsts.length === 2 ? Math.max(needed, Math.min(...firsts) - 1) : needed
   const memtables: Array<JournalMemTable> = []
   for (let firstBatch = last + 1; ; ) {
     const file = files.find(({ records }) => records[0]?.number === firstBatch)
-    if (file === undefined && firstBatch <= needed)
-      throw damagedFile(`the journal (batch ${firstBatch} is missing)`, path)
-    if (file === undefined) return memtables
+    if (file === undefined && firstBatch <= durable) throw incompleteJournal(path, format, firstBatch)
+    if (file === undefined) break
     const { bytes, head, records, side } = file
     const batches = records.map(({ content }) => content)
     memtables.unshift({ isOdd: side === 1, firstBatch, batches, bytes: bytes.subarray(0, records.at(-1)!.next), head })
     firstBatch += records.length
   }
+  // Both names are durable before any batch is, and the missing file may have had later batches.
+  if (needed > last && !sides.every((side) => existsSync(journalPath(path, side))))
+    throw incompleteJournal(path, format)
+  return memtables
 }

@@ -27,6 +27,7 @@ import { dumpLog, dumpView, makeMirrorEngine, makeMirrorRaftLog } from "@reefkv/
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import type { Binding } from "@reefkv/engine-rocksdb"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
+import { removeJournalMark } from "@reefkv/engine-sqlite/internal"
 import {
   batchOf,
   type Content,
@@ -282,12 +283,18 @@ class Replay {
   private tearLog(call: Exclude<DiskCall, { readonly type: "rot" }>): void {
     const before = this.disk.fork()
     const start = lengthOf(logJournalOf(this.directory))
+    const walBytes = () => lengthOf(join(this.directory, "raft.db-wal"))
+    const walBefore = walBytes()
     this.do(call)
     const end = lengthOf(logJournalOf(this.directory))
     if (end <= start) return
     this.copies++
     const at = start + this.rng.below(end - start)
-    const lose = (copy: string): void => loseTail(logJournalOf(copy), at, this.rng)
+    const lose = (copy: string): void => {
+      loseTail(logJournalOf(copy), at, this.rng)
+      // The call has written the mark after its sync, which this power loss precedes.
+      if (walBytes() !== walBefore) removeJournalMark(join(copy, "raft.db"))
+    }
     this.tryCopy(
       `without power inside a log write at byte ${at} of ${start} to ${end}`,
       before,

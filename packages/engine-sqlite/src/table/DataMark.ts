@@ -1,0 +1,76 @@
+/** Syncs the data journal, and keeps its mark in `data.db` (journal/JournalMark.ts), which the worker thread may be writing to. */
+import type { EngineError } from "@reefkv/engine"
+import { Effect } from "effect"
+import type { DataFile } from "../DataFile.ts"
+import { type DurableRecords, JournalMark } from "../journal/JournalMark.ts"
+import { isSyncFailure } from "../WriteAheadLog.ts"
+import { failureOf, type Work } from "../workerProtocol.ts"
+import type { Journal } from "./Journal.ts"
+import type { SqliteMemTables } from "./SqliteMemTables.ts"
+
+export interface DataMarkOptions {
+  readonly path: string
+  readonly file: () => DataFile
+  readonly mayWrite: () => boolean
+  readonly journal: Journal
+  readonly memtables: Pick<SqliteMemTables, "active" | "frozen">
+  /** Called for a failed sync. */
+  readonly toError: (cause: unknown) => EngineError
+}
+
+export class DataMark {
+  private readonly options: DataMarkOptions
+  private readonly mark: JournalMark
+  private durable: DurableRecords = { last: 0, firstOfFile: 0 }
+  /** The last mark that was sent to the worker. */
+  private sent = 0
+
+  constructor(options: DataMarkOptions) {
+    const { file, memtables, path } = options
+    this.options = options
+    this.mark = new JournalMark({
+      path,
+      connection: () => {
+        file().endRead()
+        return file().opened.db
+      },
+      contained: () => (memtables.frozen ?? memtables.active).firstBatch - 1,
+      checkpointLater: () => this.request({ type: "checkpoint" })
+    })
+  }
+
+  /** See `Journal.sync`. */
+  sync(here: boolean): Effect.Effect<void, EngineError> {
+    const { journal, toError } = this.options
+    const { appended } = journal
+    const update = (): void => {
+      if (appended.last > this.durable.last) this.durable = appended
+      this.update()
+    }
+    return Effect.andThen(journal.sync(here), Effect.try({ try: update, catch: toError }))
+  }
+
+  /** A draft that has replaced the file can have an older mark. Throws if a sync fails. */
+  onNewFile(): void {
+    this.mark.forget()
+    this.update()
+  }
+
+  private update(): void {
+    const { durable, mark, options } = this
+    if (!mark.isDue(durable) || !options.mayWrite()) return
+    if (!options.file().worker.busy) mark.update(durable)
+    else if (this.sent < durable.firstOfFile) {
+      // A flush holds the write lock until it ends, so the mark joins its transaction.
+      this.sent = durable.last
+      this.request({ type: "mark", record: durable.last })
+    }
+  }
+
+  private request(work: Work): void {
+    this.options.file().worker.request(work, (answer) => {
+      const failure = failureOf(answer)
+      if (isSyncFailure(failure)) this.options.toError(failure)
+    })
+  }
+}
