@@ -41,6 +41,21 @@ interface Timers {
   setImmediate(task: () => void): unknown
 }
 
+let isAhead = false
+
+/**
+ * The transaction that `start` begins before it returns does not wait for its turn. Use it for work that open transactions wait for:
+ * behind a burst it would begin only after all of them, and they would time out first.
+ */
+export const aheadOfOthers = <A>(start: () => A): A => {
+  isAhead = true
+  try {
+    return start()
+  } finally {
+    isAhead = false
+  }
+}
+
 /** Each process has one. */
 export const makePaced = (timers: Timers): Paced => {
   let open = 0
@@ -141,6 +156,7 @@ export const makePaced = (timers: Timers): Paced => {
   }
 
   return <A>(transaction: () => Promise<A>, isLocal = false): Promise<A> => {
+    if (isAhead) return run(transaction, isLocal)
     if (waiting.length - next >= waitingMax) {
       const message = `transaction: ${waitingMax} others have not begun yet; wait for some of them`
       return Promise.reject(new KvError({ reason: "unavailable", code: "too-many-calls", message }))

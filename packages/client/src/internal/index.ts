@@ -47,7 +47,7 @@ export {
   makePdClient,
   withSecurity
 } from "@reefkv/network-client/internal/connect"
-export { makePaced } from "../facade/admission.ts"
+export { aheadOfOthers, makePaced } from "../facade/admission.ts"
 export { answersOf } from "../facade/answersOf.ts"
 export { checkOptions } from "../facade/checkOptions.ts"
 export { connectStore } from "../facade/connect.ts"

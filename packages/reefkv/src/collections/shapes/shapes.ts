@@ -13,8 +13,8 @@
  * could leave an entry of a deleted row behind.
  */
 
-import type { ByteStore, CommitLimit, Isolation, KvSnapshot } from "@reefkv/client/facade"
-import { outsideTransaction } from "@reefkv/client/internal"
+import type { ByteStore, CommitLimit, Isolation, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { aheadOfOthers, outsideTransaction } from "@reefkv/client/internal"
 import { indexOf, later, plainNameOf, rowsOf, shapeKey, shownPath } from "@reefkv/format/internal"
 import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../../common/Clock.ts"
@@ -284,13 +284,15 @@ export class Shapes {
     const demands = await demandsOf(definition)
     const seen = (await this.read(name))?.stored
     if (seen !== undefined && additionsTo(seen, definition, demands) === undefined) return seen
-    await this.store.transaction(async (txn) => {
+    const store = async (txn: KvTransaction): Promise<void> => {
       const found = await readShape(txn, name)
       if (found === undefined) return writeShape(txn, name, firstShapeOf(definition, demands))
       // Another process may have added it in the meantime.
       const added = additionsTo(found, definition, demands)
       if (added !== undefined) writeShape(txn, name, { ...found, ...added, changes: found.changes + 1 })
-    })
+    }
+    // The first writes of the definition wait for this one, and their transactions may be open already.
+    await aheadOfOthers(() => this.store.transaction(store))
     this.forget(name)
     return this.declare(definition)
   }
