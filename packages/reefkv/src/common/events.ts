@@ -30,6 +30,12 @@ export type DatabaseEvent =
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
   /** Old rows lack a value that a default, a transform or a migration makes. `field` is empty for a migration. */
   | { readonly type: "value-not-stored"; readonly collection: string; readonly field: string; readonly message: string }
+  /**
+   * A write has dropped a stored field that its schema does not know, and that the program has not removed. `field` is the
+   * path, such as `address.country`, `lines[].gift` or `byUser.*.role`, and the message says how to keep the field. Each
+   * transaction sends the event once per path, after its commit. Without `onEvent`, each path is printed once.
+   */
+  | { readonly type: "field-dropped"; readonly collection: string; readonly field: string; readonly message: string }
   /** Files of an embedded database are damaged, lost or cannot be written. Calls that need them fail. */
   | { readonly type: "damaged"; readonly message: string }
   /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
@@ -185,11 +191,28 @@ const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => st
   }
 }
 
+/** The most paths of dropped fields that are printed. The names of unknown fields can be data, so there can be any number. */
+export const droppedWarningsMax = 256
+
+/** Prints each path once. `printed` has the earlier ones. */
+const warnOfDropped = (
+  printed: Set<string>,
+  { collection, field, message }: DatabaseEvent & { type: "field-dropped" }
+): void => {
+  const id = JSON.stringify([collection, field])
+  if (printed.has(id) || printed.size >= droppedWarningsMax) return
+  printed.add(id)
+  print(`${collection}: ${message}`)
+  if (printed.size === droppedWarningsMax) print("no more dropped fields are printed; the option onEvent gets all")
+}
+
 /** For programs without `onEvent`: failures are printed by the runtime. */
 export const makeWarn = (nowMs = (): number => performance.now()): OnEvent => {
   const counts = new Map<string, number>()
   let periodEndMs = Number.NEGATIVE_INFINITY
+  const droppedFields = new Set<string>()
   return (event) => {
+    if (event.type === "field-dropped") return warnOfDropped(droppedFields, event)
     const repeated = repeatedWarningOf(event)
     if (repeated === undefined) return warn(event)
     if (nowMs() >= periodEndMs) {

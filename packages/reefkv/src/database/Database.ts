@@ -26,6 +26,7 @@ import { makeTable, type WriteAccess } from "../collections/tables/makeTable.ts"
 import { makeTableReader } from "../collections/tables/makeTableReader.ts"
 import { type TransactionAccess, transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { watchRows } from "../collections/tables/watchRows.ts"
+import { reportingDropped } from "../collections/writes/droppedFieldEvents.ts"
 import { Background } from "../common/Background.ts"
 import type { BackupStatus } from "../common/BackupStatus.ts"
 import { attachMeter, type CallMeter, startingMeter } from "../common/CallMeter.ts"
@@ -198,7 +199,8 @@ export const makeDatabase = (
   }: DatabaseOptions
 ): Database => {
   const onEvent = guarded(listener)
-  const forApplication = withNamedKeys(isStandby === undefined ? raw : recheckingDuplicates(raw, isStandby))
+  const named = withNamedKeys(isStandby === undefined ? raw : recheckingDuplicates(raw, isStandby))
+  const forApplication = reportingDropped(named, onEvent)
   const store = withSnapshotIsolation(forApplication)
   const background = new Background(clock, defersWork)
   const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)

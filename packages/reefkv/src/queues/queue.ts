@@ -12,12 +12,15 @@ import { copyOf, decodeValue, type Message, noLimits, type QueueKey, shown, valu
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import type { Table } from "../collections/contract/Table.ts"
 import { type Collection, collection, unchecked } from "../collections/definitions/Collection.ts"
+import { type CopySource, copySource } from "../collections/rows/ReadAccess.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
+import { noteDropped } from "../collections/writes/droppedFieldEvents.ts"
 import { CollectionError, errorIn, KvError, tooLong } from "../common/errors.ts"
 import { attachBases } from "../schemas/bases.ts"
+import type { DroppedField } from "../schemas/droppedFields.ts"
 import { needsBase } from "../schemas/quickChecks.ts"
 import { type Migrations, upgraded } from "../schemas/upgraded.ts"
-import { encoded, inTime, validated } from "../schemas/validated.ts"
+import { encoded, inTime, validated, type Wait } from "../schemas/validated.ts"
 import { messageForm } from "./messageForm.ts"
 import { type Origin, sentValue } from "./sentValue.ts"
 
@@ -85,17 +88,31 @@ export type Transact = <A>(body: (tx: QueueTransaction) => Promise<A>, options?:
 export const messageLimits = { ...valueLimits, bytesMax: valueLimits.bytesMax - 4_096 }
 const nameBytesMax = 512
 
-/** Checks a value of the program, and returns what a message or a schedule stores of it. */
+/** Call it when `tx` has written the value for which `storedValue` has found these fields. */
+export const noteDroppedIn = (
+  tx: QueueTransaction,
+  queue: Queue<unknown, unknown>,
+  dropped: ReadonlyArray<DroppedField>
+): void => {
+  if (dropped.length === 0) return
+  const { access }: CopySource = Reflect.get(tx.in(queue.messages), copySource)()
+  noteDropped(access.reader(), queue.name, dropped)
+}
+
+/** Checks a value of the program, and returns what a message or a schedule stores of it. Adds to `dropped` what it loses. */
 export const storedValue = async (
   { shapes, write }: { readonly shapes: Shapes; readonly write: Transact },
   queue: Queue<unknown, unknown>,
   given: unknown,
+  dropped: Array<DroppedField>,
   isFresh = false
 ): Promise<Pick<Message, "value" | "version">> => {
   const details = { collection: queue.name }
   const copy = (output: unknown) => decodeValue(encoded(output, details, messageLimits))
-  const check = isFresh ? validated : sentValue
-  const value = await check(queue.schema, given, details, copy, (checking) => inTime(write, checking))
+  const wait: Wait = (checking) => inTime(write, checking)
+  const value = await (isFresh
+    ? validated(queue.schema, given, details, copy, wait)
+    : sentValue(queue.schema, given, details, copy, wait, shapes.recentReads, (found) => dropped.push(...found)))
   const form = await messageForm(shapes, queue, value)
   // An older form is a new value, which can be larger.
   return form.value === value ? form : { ...form, value: copy(form.value) }

@@ -10,12 +10,13 @@ import { terminalLine } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
 import { leadOf } from "../common/leadOf.ts"
 import { isEqual } from "../schemas/compare.ts"
+import type { DroppedField } from "../schemas/droppedFields.ts"
 import { dueOccurrences, isSetBack, type NextAfter, parseCron } from "./cron.ts"
 import { doubtsOf } from "./cronDoubts.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
-import { checkName, listedValue, type Queue, storedValue } from "./queue.ts"
+import { checkName, listedValue, noteDroppedIn, type Queue, storedValue } from "./queue.ts"
 import type { InOrder } from "./send.ts"
 
 export interface RepeatOptions extends LaneOptions {
@@ -102,7 +103,8 @@ export const makeSchedules = <Input, Output>(
       throw errorIn(where, `overlap must be "allow" or "skip", this is ${shown(overlap)}`)
     }
     const lane = laneFields(where, options)
-    const storing = storedValue({ shapes: host.shapes, write: host.transaction }, queue, value)
+    const dropped: Array<DroppedField> = []
+    const storing = storedValue({ shapes: host.shapes, write: host.transaction }, queue, value, dropped)
     // The call reports the rejection when it has its turn.
     storing.catch(() => {})
     await inOrder(name, async () => {
@@ -122,6 +124,7 @@ export const makeSchedules = <Input, Output>(
         const schedule = { ...stored, ...lane, ...ofOverlap, ...ofClock, cron, timeZone, nextMs, serial }
         // Programs repeat their schedules at each start, and a write of a standby would take the archive.
         if (host.isStandby?.() !== true || !isEqual(before, schedule)) await replace(rows, name, before, schedule)
+        noteDroppedIn(tx, queue, dropped)
         return dateMs
       })
       const doubts = doubtsOf({ cron, timeZone }, nowMs)

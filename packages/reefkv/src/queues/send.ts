@@ -18,12 +18,13 @@ import type { Shapes } from "../collections/shapes/shapes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { leadOf } from "../common/leadOf.ts"
+import type { DroppedField } from "../schemas/droppedFields.ts"
 import { freshIn } from "../schemas/rewritten.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { callingJobSerial } from "./jobContext.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
-import { checkName, type Queue, storedValue, type Transact } from "./queue.ts"
+import { checkName, noteDroppedIn, type Queue, storedValue, type Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
 
 export interface SendOptions extends LaneOptions {
@@ -85,7 +86,8 @@ export const makeWriter = <Input, Output>(
     const { id } = fields
     const number = nextNumber()
     const caller = id === undefined ? undefined : callingJobSerial()
-    const storing = storedValue({ shapes, write }, queue, value, freshIn(queue.name, options))
+    const dropped: Array<DroppedField> = []
+    const storing = storedValue({ shapes, write }, queue, value, dropped, freshIn(queue.name, options))
     // The call reports the rejection when it has its turn.
     storing.catch(() => {})
     const send = (message: Message) =>
@@ -97,6 +99,7 @@ export const makeWriter = <Input, Output>(
         const key = queueKeys.waiting(Math.max(sentMs + delayMs, timeOfDate(date)), serial)
         if (id === undefined && key[1] === sentMs && !hasLane(message)) {
           await tx.in(queue.messages).put(key, message)
+          noteDroppedIn(tx, queue, dropped)
           return generatedId(serial)
         }
         const rows = new QueueRows(tx, queue.messages)
@@ -105,6 +108,7 @@ export const makeWriter = <Input, Output>(
         await rows.add(key, { ...(passed?.keepMs && { keepMs: passed.keepMs }), ...message }, passed?.earlier)
         if (message.group !== undefined && key[1] > sentMs) await rows.groups.addDelayed(laneOf(message), key)
         if (date !== undefined) await noteDate(rows, key, date)
+        noteDroppedIn(tx, queue, dropped)
         return id ?? generatedId(serial)
       })
     return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }), fields.group)

@@ -1,4 +1,4 @@
-/** The objects that a read has returned carry their own base: a copy of what they held. Nothing else is remembered of a read. */
+/** The objects that a read has returned carry their own base: a copy of what they held. No other trace of a read decides what a write stores. */
 
 import { copyOf, expandsBeyond } from "@reefkv/format/internal"
 import { orElse, ownCopyOf } from "./compare.ts"

@@ -8,7 +8,7 @@ import { objectsIn, partAt } from "./leaves.ts"
 import { fieldIn, isMade, isOpen, type Outline, variantsOf } from "./Outline.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
 import { transformsOf } from "./quickChecks.ts"
-import { rewritten } from "./rewritten.ts"
+import { type OnUnknowns, rewritten } from "./rewritten.ts"
 import { outputOf } from "./runs.ts"
 import { repeatsStored } from "./selfChanging/transformedOnce.ts"
 import { run, type Steps } from "./steps.ts"
@@ -35,19 +35,26 @@ export const checkedPatch = (schema: Schema, fields: unknown, details: Collectio
 }
 
 /** `fields` is a result of `checkedPatch`. Returns a promise only if the schema is asynchronous. */
-export const patched = (source: Source, stored: unknown, fields: Fields, details: CollectionErrorDetails): unknown => {
+export const patched = (
+  source: Source,
+  stored: unknown,
+  fields: Fields,
+  details: CollectionErrorDetails,
+  onUnknowns?: OnUnknowns
+): unknown => {
   if (!isFields(stored))
     throw new CollectionError("invalid-value", "patch needs a row that is an object; use update", details)
   return isUnchecked(source.schema)
     ? { ...stored, ...copyOfFields(fields) }
-    : run(throughSchema(source, stored, fields, details))
+    : run(throughSchema(source, stored, fields, details, onUnknowns))
 }
 
 function* throughSchema(
   source: Source,
   stored: Fields,
   fields: Fields,
-  details: CollectionErrorDetails
+  details: CollectionErrorDetails,
+  onUnknowns: OnUnknowns | undefined
 ): Steps<unknown> {
   const { schema } = source
   const outline = outlineOfFields(schema)
@@ -61,7 +68,7 @@ function* throughSchema(
       source,
       stored,
       row,
-      { isPut: false, fresh, passed: skipsOthers ? new Set(alone.keys()) : undefined },
+      { isPut: false, fresh, onUnknowns, passed: skipsOthers ? new Set(alone.keys()) : undefined },
       details
     )
   // To build another schema is slow. It is needed if a function of the row would get a field that is transformed twice, or after a refusal.

@@ -47,6 +47,10 @@ export const hasTransforms = (schema: Schema): boolean => {
 export const hasUnknowns = (schema: Schema, value: unknown): boolean =>
   unknownsCheckOf(inputOutlineOf(schema) ?? anything)(value)
 
+/** What a schema of another library knows shows only when it runs. */
+export const mayHaveUnknowns = (schema: Schema, value: unknown): boolean =>
+  !isUnchecked(schema) && (inputOutlineOf(schema) === undefined || hasUnknowns(schema, value))
+
 /** False if the schema leaves the value as it is when it gets it again, so that no base can matter. */
 export const needsBase = (schema: Schema, value: unknown): boolean => baseCheckOf(schema)(value)
 

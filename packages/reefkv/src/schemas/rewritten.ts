@@ -1,6 +1,6 @@
 /**
  * The rule for writes: the result is the schema's output, with the unknown parts of the base (unknownParts.ts), and with those parts of
- * the base that the schema would change again (selfChanging/). It depends on nothing but the arguments.
+ * the base that the schema would change again (selfChanging/). It depends on the arguments, and on the bases that their objects carry (bases.ts).
  */
 
 import { expandsBeyond, shown } from "@reefkv/format/internal"
@@ -19,6 +19,8 @@ import { awaited, type Steps } from "./steps.ts"
 import { split } from "./unknownParts.ts"
 import { type Path, validatedNow } from "./validated.ts"
 
+export type OnUnknowns = (given: unknown, atKey: unknown) => void
+
 export interface Rules {
   /** A put leaves out the unknown fields that it does not name, and renews the times that transforms set. */
   readonly isPut: boolean
@@ -26,6 +28,8 @@ export interface Rules {
   readonly fresh?: ReadonlyArray<string> | true | undefined
   /** Gets the path of each part that stays although the schema would change it. */
   readonly onKept?: ((path: Path) => void) | undefined
+  /** Gets a copy of the value if it or the stored one has unknown parts, so that the write can look for dropped fields. */
+  readonly onUnknowns?: OnUnknowns | undefined
   /** The schema has already been run on the value. */
   readonly first?: Run
   /** The fields that the schema is to take as they are. */
@@ -75,6 +79,7 @@ export function* rewritten(
   // Most writes meet no unknown part.
   const hasUnknowns = unknownsCheckOf(outline)
   const pair = hasUnknowns(stored) || hasUnknowns(given) ? paired(given, row) : undefined
+  if (pair !== undefined || (atKey !== stored && (isOpaque || hasUnknowns(atKey)))) rules.onUnknowns?.(given, atKey)
   const keeps = fresh !== true && mayTransform(source.schema)
   if (pair === undefined && !keeps) {
     const { output, refusal } = first ?? (yield* runOf(schema, given, details))

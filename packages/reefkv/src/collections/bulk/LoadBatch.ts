@@ -81,8 +81,8 @@ export class LoadBatch {
     return this.rows.length >= this.fittingRows || this.bytes >= batchBytesMax * this.batchShare
   }
 
-  add({ encoded, packed, withBase }: PackedRow, mode: Mode): void {
-    this.rows.push({ encoded, packed, mode, withBase })
+  add({ encoded, origin, packed, withBase }: PackedRow, mode: Mode): void {
+    this.rows.push({ encoded, packed, mode, origin, withBase })
     this.bytes += packed.length + encoded.length
   }
 

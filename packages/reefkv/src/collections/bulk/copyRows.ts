@@ -8,25 +8,28 @@ import { onOwnExpiry } from "../../common/expiries.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { afterPart } from "../../common/rowsChanged.ts"
 import { hasExpired, readPage, rowIn } from "../../common/storedRows.ts"
+import { orElse } from "../../schemas/compare.ts"
 import { olderForm } from "../../schemas/olderForm.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { migrated, newerVersion, oldestVersionOf } from "../../schemas/upgraded.ts"
 import { encoded } from "../../schemas/validated.ts"
 import type { CopyOptions } from "../contract/Table.ts"
 import { checkBoundsSet, claimOf, type KeyBounds, packedKey, rangeOf } from "../keys/rowKeys.ts"
-import { PackedRows } from "../rows/PackedRows.ts"
+import { type Origin, PackedRows } from "../rows/PackedRows.ts"
 import { type CopySource, copySource } from "../rows/ReadAccess.ts"
 import { readValue } from "../rows/readValue.ts"
 import { checkUniqueAcrossVersions, hasSeveralForms } from "../rows/uniqueAcrossVersions.ts"
 import { writeMany } from "../rows/writeMany.ts"
 import { findRow, writeRow } from "../rows/writeRow.ts"
-import type { AnyCollection, Shape } from "../shapes/shapes.ts"
+import type { AnyCollection, Shape, Shapes } from "../shapes/shapes.ts"
+import { checkDropped, withReplaced } from "../writes/checkDropped.ts"
 
 type Options = KeyBounds & Pick<CopyOptions<never>, "overwrite">
 type Write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>) => Promise<A>
 
 interface Destination {
   readonly definition: AnyCollection
+  readonly shapes: Shapes
   /** Each page has a transaction of its own. */
   readonly isOwn: boolean
   readonly isStandby?: (() => boolean) | undefined
@@ -159,7 +162,7 @@ const chosenOf = async (
 export const writeCopies = async (
   txn: KvTransaction,
   shape: Shape,
-  { definition, isOwn }: Omit<Destination, "inOrder">,
+  { definition, isOwn, shapes }: Omit<Destination, "inOrder">,
   copies: ReadonlyMap<string, Copied>
 ): Promise<void> => {
   const prefix = rowsOf(definition.name)
@@ -175,13 +178,25 @@ export const writeCopies = async (
   // Rows may exchange unique values, so all of them are deleted first. Between pages that commit, that could lose rows.
   const deletesFirst = !isOwn && shape.target.indexes.some(({ isUnique }) => isUnique)
   const deletes = deletesFirst ? rows.map(({ packed }) => ({ packed, encoded: new Uint8Array() })) : []
+  /** The rows with unknown parts that are overwritten. */
+  const origins = new Map<string, Origin>()
   const writes = PackedRows.from([...deletes, ...rows])
   await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { encoded, packed }) => {
     const previous = await findRow(store, definition.name, packed)
-    if (encoded.length === 0) return writeRow(store, shape.target, packed, previous, undefined)
-    const { row } = copies.get(mapKey(packed)) as Copied
-    if (Number.isFinite(row.expiresMs)) onOwnExpiry(store, join(prefix, packed), row.expiresMs)
-    await writeRow(store, shape.target, packed, previous, row)
+    const id = mapKey(packed)
+    const row = encoded.length === 0 ? undefined : (copies.get(id) as Copied).row
+    if (row !== undefined && Number.isFinite(row.expiresMs)) onOwnExpiry(store, join(prefix, packed), row.expiresMs)
+    // A copy can replace a row whose value is damaged.
+    const before =
+      previous?.isExpired === false && !isUnchecked(definition.schema)
+        ? orElse(() => decodeValue(previous.encoded), undefined)
+        : undefined
+    await writeRow(store, shape.target, packed, previous, row, before)
+    const origin =
+      previous && before !== undefined ? withReplaced(definition, undefined, previous, before) : origins.get(id)
+    if (origin === undefined) return
+    if (row === undefined) origins.set(id, origin)
+    else await checkDropped(store, shapes, definition, { packed, encoded: row.encoded }, row.version, origin)
   })
 }
 

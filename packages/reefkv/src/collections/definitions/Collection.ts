@@ -129,7 +129,8 @@ export interface CollectionOptions<
    * schema, and the result does not pass it again. `stored` is the row that the write replaces, if there is one.
    *
    * It runs in the transaction of each write of a value, and again after a conflict. It must be synchronous, and can throw
-   * to refuse the write. It does not run for `expire`, `copyFrom`, a restore, a migration or the filling of an index.
+   * to refuse the write. It does not run for `expire`, `copyFrom`, a restore, a migration or the filling of an index. An
+   * import runs it for new rows, and for rows that were edited after the export.
    */
   readonly onWrite?: (
     value: StandardSchemaV1.InferOutput<Schema>,

@@ -8,12 +8,23 @@ const blockBytesMax = 256 * 1024
 /** The numbers of each row in `places`: its block, the start of its key, the start of its value, and its end. */
 const fields = 4
 
+/** What checkDropped.ts compares a row with. A row without unknown parts has no origin. */
+export interface Origin {
+  /** A copy of the program's value. If it is undefined, the row's own value has the same fields. */
+  readonly given?: unknown
+  /** The stored value in its newest form, if the write has read it. */
+  readonly replaced?: unknown
+  /** The call has `fresh: true`, by which the program gives up the unknown fields. */
+  readonly isFresh?: boolean
+}
+
 export interface PackedRow {
   readonly packed: Uint8Array
   /** It is empty if the row has no new value. */
   readonly encoded: Uint8Array
   /** Makes the new value from the stored one, if it depends on that. `finalRows` calls it. */
   readonly withBase?: ((stored: unknown) => Promise<Uint8Array>) | undefined
+  readonly origin?: Origin | undefined
 }
 
 export class PackedRows {
@@ -22,6 +33,7 @@ export class PackedRows {
   valueBytes = 0
   /** By the index of the row. */
   readonly withBases = new Map<number, PackedRow["withBase"]>()
+  readonly origins = new Map<number, Origin>()
   private readonly places: Uint32Array
   private readonly blocks: Array<Uint8Array> = []
   /** The used bytes of the last block. */
@@ -34,7 +46,10 @@ export class PackedRows {
 
   static from(rows: ReadonlyArray<PackedRow>): PackedRows {
     const all = new PackedRows(rows.length)
-    for (const [index, { encoded, packed }] of rows.entries()) all.set(index, packed, encoded)
+    for (const [index, { encoded, origin, packed }] of rows.entries()) {
+      all.set(index, packed, encoded)
+      if (origin !== undefined) all.origins.set(index, origin)
+    }
     return all
   }
 
@@ -64,7 +79,8 @@ export class PackedRows {
       rows.push({
         packed: block.subarray(places[at + 1], places[at + 2]),
         encoded: block.subarray(places[at + 2], places[at + 3]),
-        withBase: this.withBases.get(at / fields)
+        withBase: this.withBases.get(at / fields),
+        origin: this.origins.get(at / fields)
       })
     }
     return rows

@@ -48,6 +48,7 @@ export const findRow = async (txn: RowStore, collection: string, packed: Uint8Ar
 
 /**
  * Replaces the row with the key `packed`; undefined stands for no row. `previous` can be left out if the collection has no index.
+ * A caller that has decoded its value passes that too.
  * Changes nothing before all checks have passed, because the program may catch the error and go on with its transaction.
  */
 export const writeRow = async (
@@ -55,7 +56,8 @@ export const writeRow = async (
   target: Target,
   packed: Uint8Array,
   previous: Row | undefined,
-  next: Row | undefined
+  next: Row | undefined,
+  decodedPrevious?: unknown
 ): Promise<void> => {
   const { collection, defaulted, indexes, keyTypes } = target
   const removed: Array<Uint8Array> = []
@@ -68,7 +70,7 @@ export const writeRow = async (
   }
   // Entries are made of what is stored, as they will be when the row is changed again.
   const needsValues = indexes.length > 0 || defaulted.length > 0
-  const previousValue = needsValues && previous && decodeValue(previous.encoded)
+  const previousValue = needsValues && previous && (decodedPrevious ?? decodeValue(previous.encoded))
   const nextValue = needsValues && next && decodeValue(next.encoded)
   for (const one of defaulted) if (lacksField(previousValue, one.field)) removed.push(gapKeyOf(target, one, packed))
   if (next !== undefined && defaulted.some(({ field }) => lacksField(nextValue, field))) {

@@ -9,7 +9,7 @@ import {
   type Turn,
   type WriteQueue
 } from "@reefkv/client/internal"
-import { type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
+import { decodeValue, type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { partOfBytes } from "@reefkv/wire"
 import { metered } from "../../common/CallMeter.ts"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../../common/errors.ts"
@@ -29,14 +29,16 @@ import { checkKeyFields } from "../definitions/keyFields.ts"
 import { checkBoundsSet, checkIterable, claimOf, keyIn, packedKey, rangeOf } from "../keys/rowKeys.ts"
 import { type InSteps, writesOfList } from "../lists/changeList.ts"
 import type { RowClaim } from "../lists/ListWrite.ts"
-import { PackedRows } from "../rows/PackedRows.ts"
+import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
 import type { ReadAccess } from "../rows/ReadAccess.ts"
 import { manyRowsMax, writeMany } from "../rows/writeMany.ts"
 import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"
 import type { Shape } from "../shapes/shapes.ts"
 import type { Target } from "../shapes/Target.ts"
 import { updateRow, upsertRow } from "../writes/changeRow.ts"
+import { checkDropped, withReplaced } from "../writes/checkDropped.ts"
 import { createRow } from "../writes/createRow.ts"
+import { droppedCount, forgetDropped } from "../writes/droppedFieldEvents.ts"
 import { encodeRows } from "../writes/encodeRows.ts"
 import { areFinal, finalRows } from "../writes/finalRows.ts"
 import { insertRow } from "../writes/insertRow.ts"
@@ -95,9 +97,11 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
           turn.begin()
           const shape = await access.shapes.forWrite(definition)
           txn.limitCommit(shape.limit)
+          const dropped = droppedCount(txn)
           try {
             return await withSchema(() => body(txn, shape))
           } catch (error) {
+            forgetDropped(txn, dropped)
             throw explainIndexError(error, definition)
           }
         })
@@ -126,24 +130,26 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     txn: RowStore,
     { target, version }: Shape,
     mode: Mode,
-    { encoded, packed }: { readonly packed: Uint8Array; readonly encoded: Uint8Array },
+    row: PackedRow,
     ttlMs: number | undefined
   ): Promise<void> => {
+    const { encoded, packed } = row
     const previous = readsRows(mode, target) ? await findRow(txn, collection, packed) : undefined
     if (mode === "insert" && previous?.isExpired === false) {
       const key = unpackKey(packed, definition.keyTypes)
       throw new CollectionError("exists", "there is a row with this key", { collection, key })
     }
-    await writeRow(txn, target, packed, previous, {
-      encoded,
-      expiresMs: await expiryIn(txn, rows, packed, ttlMs),
-      version
-    })
+    const next = { encoded, expiresMs: await expiryIn(txn, rows, packed, ttlMs), version }
+    const before = previous?.isExpired === false ? decodeValue(previous.encoded) : undefined
+    await writeRow(txn, target, packed, previous, next, before)
+    const origin =
+      previous && before !== undefined ? withReplaced(definition, row.origin, previous, before) : row.origin
+    if (origin !== undefined) await checkDropped(txn, access.shapes, definition, row, version, origin)
   }
   const putting =
-    (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, { encoded, withBase }: PutValue): Body<void> =>
+    (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, { encoded, origin, withBase }: PutValue): Body<void> =>
     async (txn, shape) => {
-      const row = { packed, encoded, withBase }
+      const row = { packed, encoded, origin, withBase }
       const [written = row] =
         areFinal(definition, shape) && !withBase ? [] : await finalRows(writer, txn, shape, [row], mode)
       await (mode === "insert"
@@ -274,7 +280,11 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     },
     copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("copyFrom", 2, surplus)
-      return copyRows({ definition, isOwn, isStandby: access.isStandby, inOrder: inSteps }, source, options)
+      return copyRows(
+        { definition, shapes: access.shapes, isOwn, isStandby: access.isStandby, inOrder: inSteps },
+        source,
+        options
+      )
     }
   }
 }

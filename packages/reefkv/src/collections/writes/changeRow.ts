@@ -32,12 +32,11 @@ export const upsertRow = async (
   const { definition, rows, update } = writer
   const { name, schema } = definition
   const fresh = freshIn(name, options)
-  const keeping = changing(
-    definition,
-    "upsert",
-    change,
-    async (value, details) => (await putValue(writer, { mode: "insert", fresh }, value, details)).output
-  )
+  const keeping = changing(definition, "upsert", change, async (value, details, onUnknowns) => {
+    const { origin, output } = await putValue(writer, { mode: "insert", fresh }, value, details)
+    if (origin?.given !== undefined) onUnknowns?.(origin.given, undefined)
+    return output
+  })
   const ttlMs = ttlOf(name, options)
   const rewrite: Rewrite = fresh
     ? (stored, details) => validatedNow(schema, change(stored as never), details, (output) => output)

@@ -9,12 +9,14 @@ import { CollectionError } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { rowIn } from "../../common/storedRows.ts"
 import { Turns } from "../../common/Turns.ts"
+import { ownCopyOf } from "../../schemas/compare.ts"
 import { refusePromise } from "../../schemas/validated.ts"
 import { inWrittenForm } from "../rows/inWrittenForm.ts"
 import type { PackedRow } from "../rows/PackedRows.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { hasSeveralForms, type NewRow } from "../rows/uniqueAcrossVersions.ts"
 import type { AnyCollection, Shape } from "../shapes/shapes.ts"
+import { overValue } from "./checkDropped.ts"
 import type { Mode, RowWriter } from "./RowWriter.ts"
 
 /** The most stored rows that one request reads. */
@@ -48,7 +50,12 @@ export const finalRows = async (
   const written = hasSeveralForms(definition, shape)
     ? await inWrittenForm(txn, definition, shape, results ?? rows, typeof over === "string" ? undefined : over)
     : (results ?? rows)
-  return written.map(({ encoded, packed }, at) => ({ packed, encoded, result: results?.[at]?.encoded }))
+  return written.map(({ encoded, packed }, at) => ({
+    packed,
+    encoded,
+    origin: (results ?? rows)[at]?.origin,
+    result: results?.[at]?.encoded
+  }))
 }
 
 const overStored = async (
@@ -56,10 +63,10 @@ const overStored = async (
   txn: KvTransaction,
   rows: ReadonlyArray<CheckedRow>,
   over: Mode | Row
-): Promise<ReadonlyArray<NewRow>> => {
+): Promise<ReadonlyArray<CheckedRow>> => {
   const { definition } = writer
   const version = definition.migrations.length
-  const results: Array<NewRow> = []
+  const results: Array<CheckedRow> = []
   // A call can name a key twice. Its second row then replaces the first.
   const earlier = new Map<string, Row>()
   const size = new PageSize(pageRowsMax)
@@ -81,10 +88,21 @@ const overStored = async (
       const key = join(writer.rows, packed)
       const stored = mode === "put" ? (earlier.get(mapKey(packed)) ?? (await rowIn(key, found[at], txn))) : mode
       const read = async () => (typeof stored === "object" ? valueToStore(definition, stored, key) : undefined)
-      let encoded = row.withBase === undefined ? row.encoded : await row.withBase(await read().catch(asNoBase))
-      if (definition.onWrite !== undefined) encoded = resultOf(writer, { encoded, packed }, await read())
+      let { encoded, origin } = row
+      if (row.withBase !== undefined) {
+        const base = await read().catch(asNoBase)
+        encoded = await row.withBase(base)
+        origin = overValue(definition, origin, base)
+      }
+      if (definition.onWrite !== undefined) {
+        const before = await read()
+        // `onWrite` may change its arguments.
+        if (mode === "put" && origin?.replaced === undefined && overValue(definition, origin, before) !== undefined)
+          origin = overValue(definition, origin, ownCopyOf(before))
+        encoded = onWriteResult(writer, { encoded, packed }, before)
+      }
       earlier.set(mapKey(packed), { encoded, expiresMs: Number.POSITIVE_INFINITY, version })
-      results.push({ ...row, encoded })
+      results.push({ ...row, encoded, origin })
     }
   }
   return results
@@ -96,7 +114,11 @@ const asNoBase = (error: unknown): undefined => {
 }
 
 /** `onWrite` gets a copy, so it may change it although the transaction can run again. */
-const resultOf = ({ definition, encode }: RowWriter, { encoded, packed }: PackedRow, stored: unknown): Uint8Array => {
+export const onWriteResult = (
+  { definition, encode }: Pick<RowWriter, "definition" | "encode">,
+  { encoded, packed }: PackedRow,
+  stored: unknown
+): Uint8Array => {
   const details = { collection: definition.name, key: unpackKey(packed, definition.keyTypes) }
   const result: unknown = definition.onWrite?.(decodeValue(encoded), stored)
   refusePromise(result, "onWrite must be synchronous, but it returns a promise", details)

@@ -5,12 +5,12 @@
 import type { CollectionErrorDetails } from "../../common/errors.ts"
 import { baseOf, carriesBases, copyWithBases } from "../../schemas/bases.ts"
 import { orElse } from "../../schemas/compare.ts"
-import { hasTransforms, hasUnknowns } from "../../schemas/quickChecks.ts"
+import { hasTransforms, hasUnknowns, mayHaveUnknowns } from "../../schemas/quickChecks.ts"
 import { inputFor, rewritten } from "../../schemas/rewritten.ts"
 import { changesNothing, runOf } from "../../schemas/runs.ts"
 import { run, type Steps } from "../../schemas/steps.ts"
 import { type Path, validatedNow, type Wait } from "../../schemas/validated.ts"
-import type { PackedRow } from "../rows/PackedRows.ts"
+import type { Origin, PackedRow } from "../rows/PackedRows.ts"
 import type { Mode, RowWriter } from "./RowWriter.ts"
 
 export interface Putting {
@@ -29,6 +29,7 @@ export interface PutValue extends Omit<PackedRow, "packed"> {
 type Encode = (output: unknown) => Uint8Array
 
 const noBytes = new Uint8Array()
+const freshOrigin: Origin = { isFresh: true }
 
 /** Returns a promise only if the schema is asynchronous. Otherwise it throws its errors. */
 export const putValue = (
@@ -41,8 +42,10 @@ export const putValue = (
   const { schema } = writer.definition
   const { fresh, wait } = putting
   const given = fresh === true ? undefined : inputFor(schema, value)
-  if (given === undefined)
-    return validatedNow(schema, value, details, (output) => ({ output, encoded: encode(output) }), wait)
+  if (given === undefined) {
+    const origin = fresh === true ? freshOrigin : undefined
+    return validatedNow(schema, value, details, (output) => ({ output, encoded: encode(output), origin }), wait)
+  }
   const checking = run(checked(writer, putting, given, details, encode))
   return checking instanceof Promise && wait !== undefined ? wait(checking) : checking
 }
@@ -61,12 +64,13 @@ function* checked(
   if (isBlind) return { output, encoded: encode(output) }
   const onKept = fresh === undefined ? (path: Path) => access.shapes.onKept(definition, path) : undefined
   const rules = { isPut: true, fresh: fresh === true || !hasTransforms(schema) || undefined, onKept, first }
+  const origin = mayHaveUnknowns(schema, given) ? { given } : undefined
   function* over(stored: unknown): Steps<PutValue> {
     const isNew = stored === undefined && refusal === undefined && !carriesBases(given)
     const result = isNew ? output : yield* rewritten(definition, stored, given, rules, details)
-    return { output: result, encoded: encode(result) }
+    return { output: result, encoded: encode(result), origin }
   }
   if (mode === "insert" || baseOf(given)?.source.schema === schema) return yield* over(undefined)
   const withBase = async (stored: unknown) => (await run(over(stored))).encoded
-  return { output: output ?? given, encoded: orElse(() => encode(output ?? given), noBytes), withBase }
+  return { output: output ?? given, encoded: orElse(() => encode(output ?? given), noBytes), origin, withBase }
 }

@@ -5,20 +5,22 @@ import { type CollectionErrorDetails, errorIn } from "../../common/errors.ts"
 import { attachBases } from "../../schemas/bases.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { checkedPatch, patched } from "../../schemas/patched.ts"
-import { rewritten } from "../../schemas/rewritten.ts"
+import { type OnUnknowns, rewritten } from "../../schemas/rewritten.ts"
 import { run } from "../../schemas/steps.ts"
 import { refusePromise } from "../../schemas/validated.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { updatedValue } from "../rows/handedOut.ts"
+import type { Origin } from "../rows/PackedRows.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { hasSeveralForms } from "../rows/uniqueAcrossVersions.ts"
 import { type RowStore, writeRow } from "../rows/writeRow.ts"
 import type { Shape } from "../shapes/shapes.ts"
+import { checkDropped } from "./checkDropped.ts"
 import { areFinal, finalRows } from "./finalRows.ts"
 import type { RowWriter } from "./RowWriter.ts"
 
 /** Returns the value to store, or a promise of it. It may change `stored`, which is undefined for a missing row. */
-export type Rewrite = (stored: unknown, details: CollectionErrorDetails) => unknown
+export type Rewrite = (stored: unknown, details: CollectionErrorDetails, onUnknowns?: OnUnknowns) => unknown
 
 /** Throws if `change` is no function. `call` is named in the error. `checkNew` checks the value for a missing row. */
 export const changing = (
@@ -36,17 +38,17 @@ export const changing = (
     return next
   }
   if (isUnchecked(schema)) return changed
-  return (stored, details) => {
-    if (stored === undefined && checkNew !== undefined) return checkNew(changed(stored, details), details)
+  return (stored, details, onUnknowns) => {
+    if (stored === undefined && checkNew !== undefined) return checkNew(changed(stored, details), details, onUnknowns)
     const base = attachBases(definition, stored)
-    return run(rewritten(definition, base, changed(stored, details), { isPut: false }, details))
+    return run(rewritten(definition, base, changed(stored, details), { isPut: false, onUnknowns }, details))
   }
 }
 
 /** Checks and copies the fields, so call it before the first `await`. One result serves any number of rows. */
 export const patching = (definition: AnyCollection, fields: unknown): Rewrite => {
   const own = checkedPatch(definition.schema, fields, { collection: definition.name })
-  return (stored, details) => patched(definition, stored, own, details)
+  return (stored, details, onUnknowns) => patched(definition, stored, own, details, onUnknowns)
 }
 
 export interface Rewriting {
@@ -77,7 +79,10 @@ export const rewriteRow = async (
   const hasForms = hasSeveralForms(definition, shape)
   // `rewrite` can change its argument.
   const before = hasForms ? await read() : undefined
-  const result = rewrite(await read(), details)
+  let origin: Origin | undefined
+  const result = rewrite(await read(), details, (given, replaced) => {
+    origin = { given, replaced }
+  })
   // Without a schema, the result is the program's own value, and `await` would call its `then`.
   const next = isUnchecked(schema) ? result : await result
   const row = { packed, encoded: encode(next, details), before }
@@ -87,5 +92,8 @@ export const rewriteRow = async (
     expiresMs: expiresMs ?? alive?.expiresMs ?? Number.POSITIVE_INFINITY,
     version: shape.version
   })
-  return updatedValue(definition, final?.result ?? row.encoded, next)
+  const encoded = final?.result ?? row.encoded
+  if (origin !== undefined)
+    await checkDropped(txn, writer.access.shapes, definition, { packed, encoded }, definition.migrations.length, origin)
+  return updatedValue(definition, encoded, next)
 }

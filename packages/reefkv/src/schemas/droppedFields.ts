@@ -1,0 +1,220 @@
+/**
+ * Finds the stored unknown fields that a write loses although the program has not removed them. It only compares values after the
+ * result is final, so it has no influence on what is stored (rewritten.ts decides that).
+ *
+ * The program removes a field if it sets the field to undefined, deletes it from an object of a read, or removes its parent. A nested
+ * object with another `id`, or of another member of a tagged union, is a different object, so the stored one counts as removed too.
+ */
+
+import { eachElement, shownPath } from "@reefkv/format/internal"
+import { type Base, baseOf, type Source } from "./bases.ts"
+import { inputOutlineOf, outlineOfOutput } from "./inputOutlineOf.ts"
+import { childrenOf, hasParts, isContainer, type Leaf, leafOf, partAt, partsOf, printOf } from "./leaves.ts"
+import { byContent, byId, byLeaves, type Clue, haveOtherIds, matchElements } from "./matchElements.ts"
+import { isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { unknownsIn } from "./quickChecks.ts"
+import { outputOf } from "./runs.ts"
+import type { Steps } from "./steps.ts"
+import { hasUnknownField, unknownFieldsIn } from "./unknownFields.ts"
+import { eachValue } from "./valueSources.ts"
+import { type Fields, isFields } from "./withDefaults.ts"
+
+export interface DroppedField {
+  /** The path, with `[]` for the elements of an array or a set, and `*` for the keys of a record or a map. */
+  readonly field: string
+  /**
+   * The write has replaced the field's row or its nested object, or has changed that to another member of a union, or the field was
+   * read in another place and not taken along.
+   */
+  readonly cause: "row" | "object" | "variant" | "moved"
+}
+
+export interface Write {
+  readonly source: Source
+  /** The value that the write replaces. Undefined if there is none, or if the write has not read it. */
+  readonly stored: unknown
+  /** What the program has passed to the write. */
+  readonly given: unknown
+  readonly result: unknown
+  /** Values that the program has read, and may have spread into `given`. */
+  readonly reads: () => ReadonlyArray<Base>
+}
+
+export function* droppedFields({ given, reads, result, source, stored }: Write): Steps<Array<DroppedField>> {
+  if (hasFieldsOf(result, stored) && hasFieldsOf(result, given)) return []
+  const declared = inputOutlineOf(source.schema)
+  const outline = declared ?? outlineOfOutput((yield* outputOf(source.schema, stored)) ?? result)
+  const row = { source, stored, outline }
+  const [expected, written] = [new Survey(outline, given, stored), new Survey(outline, result, undefined)]
+  const [inStored, inGiven, inResult] = [stored, given, result].map((value) =>
+    countsOf(unknownFieldsIn(outline, value))
+  )
+  const isLost = (leaf: Leaf, before: Counts | undefined) => (inResult?.get(leaf) ?? 0) < (before?.get(leaf) ?? 0)
+
+  function* causeOf({
+    carrier,
+    givenPart,
+    name,
+    path,
+    storedPart
+  }: Sighting): Steps<DroppedField["cause"] | undefined> {
+    if (storedPart !== undefined) {
+      const leaf = leafOf(name, storedPart)
+      if (isLost(leaf, inStored) && (yield* hasUnknownField(row, leaf))) return path.length === 0 ? "row" : "object"
+    }
+    if (givenPart === undefined) return undefined
+    // A field that no read has returned is surplus input, which a schema is meant to strip.
+    const leaf = leafOf(name, givenPart)
+    for (const base of isLost(leaf, inGiven) ? [carrier ?? row, row, ...reads()] : []) {
+      if (yield* hasUnknownField(base, leaf)) return "moved"
+    }
+    return undefined
+  }
+
+  const dropped: Array<DroppedField> = []
+  for (const [place, { fields, objects }] of expected.places) {
+    const found = written.places.get(place)
+    for (const [name, all] of fields) {
+      const sightings = all.filter(({ isRemoved }) => !isRemoved)
+      const kept = found?.fields.get(name)?.length ?? 0
+      // A transform or `onWrite` may have removed whole objects, which is no loss of a field.
+      if (kept >= sightings.length || (found?.objects ?? 0) - kept <= objects - sightings.length) continue
+      for (const sighting of sightings) {
+        const cause = yield* causeOf(sighting)
+        if (cause === undefined) continue
+        const field = shownPath([...sighting.path, name]).replaceAll(`.${eachElement}`, eachElement)
+        dropped.push({ field, cause: sighting.isOtherVariant ? "variant" : cause })
+        break
+      }
+    }
+  }
+  return dropped
+}
+
+/** Whether `value` has each field of `other` at the same path. That is so for most writes. */
+const hasFieldsOf = (value: unknown, other: unknown): boolean => {
+  if (isFields(other)) {
+    if (!isFields(value)) return false
+    for (const name in other) {
+      if (other[name] === undefined) continue
+      if (!Object.hasOwn(value, name) || !hasFieldsOf(value[name], other[name])) return false
+    }
+    return true
+  }
+  if (!isContainer(other)) return true
+  if (other instanceof Map) return [...other].every(([key, part]) => hasFieldsOf(partAt(value, key), part))
+  const elements = partsOf(value)
+  return partsOf(other).every((part, i) => (i < elements.length ? hasFieldsOf(elements[i], part) : !hasParts(part)))
+}
+
+type Counts = ReadonlyMap<Leaf, number>
+
+const countsOf = (leaves: ReadonlyArray<Leaf>): Counts => {
+  const counts = new Map<Leaf, number>()
+  for (const leaf of leaves) counts.set(leaf, (counts.get(leaf) ?? 0) + 1)
+  return counts
+}
+
+/** An unknown field of one object, or of the stored object that it replaces. */
+interface Sighting {
+  readonly path: ReadonlyArray<string>
+  readonly name: string
+  readonly givenPart: unknown
+  readonly storedPart: unknown
+  readonly isRemoved: boolean
+  readonly isOtherVariant: boolean
+  /** The base of the outermost object of a read that contains the field. */
+  readonly carrier: Base | undefined
+}
+
+/** All elements of an array are one place, because a schema may sort them. */
+interface Place {
+  objects: number
+  readonly fields: Map<string, Array<Sighting>>
+}
+
+/** The unknown fields of a value and of the stored value that it replaces, by their places. */
+class Survey {
+  readonly places = new Map<string, Place>()
+
+  constructor(outline: Outline, value: unknown, stored: unknown) {
+    this.visit(outline, value, stored, [], undefined)
+  }
+
+  private visit(outline: Outline, value: unknown, stored: unknown, path: Array<string>, outer: Base | undefined): void {
+    if (!hasParts(value) || isOpen(outline)) return
+    const carrier = outer ?? baseOf(value)
+    if (isFields(value)) {
+      this.visitObject(outline, value, stored, path, carrier)
+      return
+    }
+    const replaced = value instanceof Map ? undefined : replacedElements(outline, value, stored)
+    for (const [i, [key, part, inner]] of childrenOf(outline, value).entries()) {
+      if (inner === undefined) continue
+      if (replaced === undefined) this.visit(inner, part, partAt(stored, key), [...path, eachValue], carrier)
+      else this.visit(inner, part, replaced[i], [...path, eachElement], carrier)
+    }
+  }
+
+  private visitObject(
+    outline: Outline,
+    value: Fields,
+    atPlace: unknown,
+    path: Array<string>,
+    carrier: Base | undefined
+  ) {
+    const variants = variantsOf(outline, value)
+    const isOtherVariant = isFields(atPlace) && !variantsOf(outline, atPlace).some((one) => variants.includes(one))
+    const isReplaced = isFields(atPlace) && (path.length === 0 || !(isOtherVariant || haveOtherIds(value, atPlace)))
+    const stored = isReplaced ? atPlace : {}
+    const id = JSON.stringify(path)
+    const place: Place = this.places.get(id) ?? { objects: 0, fields: new Map() }
+    this.places.set(id, place)
+    place.objects += 1
+    for (const [name, , inner] of childrenOf(outline, { ...stored, ...value })) {
+      const [givenPart, storedPart] = [partAt(value, name), partAt(stored, name)]
+      if (inner !== undefined) {
+        const step = variants.some(({ fields }) => fields.has(String(name))) ? String(name) : eachValue
+        this.visit(inner, givenPart, storedPart, [...path, step], carrier)
+        continue
+      }
+      const wasThere = Object.hasOwn(value, String(name)) || partAt(baseOf(value)?.stored, name) !== undefined
+      const isRemoved = givenPart === undefined && wasThere
+      const sightings = place.fields.get(String(name)) ?? []
+      sightings.push({ carrier, givenPart, isOtherVariant, isRemoved, name: String(name), path, storedPart })
+      place.fields.set(String(name), sightings)
+    }
+  }
+}
+
+/**
+ * The stored element that each element replaces. A new element that takes the place of a missing one cannot be told from a changed
+ * one, unless they have different ids. So the remaining elements are paired too, first with those that have something to lose.
+ */
+const replacedElements = (outline: Outline, value: unknown, stored: unknown): Array<unknown> => {
+  const [given, earlier] = [partsOf(value), isContainer(stored) ? partsOf(stored) : []]
+  const element = earlier.length === 0 ? undefined : childrenOf(outline, value).at(-1)?.[2]
+  if (element === undefined) return []
+  const marksOf = (one: unknown) => unknownsIn(element, one)
+  const clueOf = (keysOf: Clue["keysOf"]): Clue => ({ keysOf, proves: false })
+  const tupleLength = Math.max(0, ...outline().map((one) => (one.type === "array" ? one.first.length : 0)))
+  const [ours, theirs] = [given.slice(tupleLength), earlier.slice(tupleLength)]
+  const storedOnes = new Set(theirs)
+  /** An object of a read that matches no stored element is an addition from elsewhere. */
+  const unlessAdded = (keysOf: Clue["keysOf"]) =>
+    clueOf((one) => (hasParts(one) && (storedOnes.has(one) || baseOf(one) === undefined) ? keysOf(one) : []))
+  const matches = matchElements(ours, theirs, [
+    clueOf((one) => [printOf(baseOf(one)?.stored ?? one)]),
+    byContent,
+    byId,
+    clueOf((one) => [marksOf(one).toSorted().join()].filter((all) => all !== "")),
+    clueOf((one) => [printOf(one, element)]),
+    unlessAdded(marksOf),
+    unlessAdded(byLeaves.keysOf),
+    unlessAdded((one) => (!storedOnes.has(one) || marksOf(one).length > 0 ? ["any"] : []))
+  ])
+  return [
+    ...given.slice(0, tupleLength).map((_, i) => earlier[i]),
+    ...matches.map((match) => match && theirs[match.place])
+  ]
+}
