@@ -28,6 +28,8 @@ export interface FileRow {
   readonly lastId?: unknown
   /** See convertedParts.ts. */
   readonly digests?: unknown
+  /** Undefined if the file does not tell; see rowDigest.ts. */
+  readonly isEdited?: boolean
 }
 
 export interface Entry {

@@ -1,6 +1,7 @@
 /**
  * Writes rows whose values no schema may change: exported ones, and all rows if there is no definition. Stored indexes are
- * maintained as by any write. A row whose entries depend on a migration or a default needs the definition.
+ * maintained as by any write. A row whose entries depend on a migration or a default needs the definition. Its `onWrite` runs for
+ * the rows that were edited after the export.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { join, lacksField, msOf, type Row, rowsOf, shown } from "@reefkv/format/internal"
@@ -12,10 +13,12 @@ import { fieldsOf } from "../collections/definitions/indexEntries.ts"
 import { checkKeyFields, keyInOutput } from "../collections/definitions/keyFields.ts"
 import { packedKey } from "../collections/keys/rowKeys.ts"
 import { PackedRows } from "../collections/rows/PackedRows.ts"
+import { valueToStore } from "../collections/rows/readValue.ts"
 import { writeMany } from "../collections/rows/writeMany.ts"
 import { findRow, writeRow } from "../collections/rows/writeRow.ts"
 import type { Shape, Shapes } from "../collections/shapes/shapes.ts"
 import { readShape, type StoredShape, writeShape } from "../collections/shapes/storedShape.ts"
+import { onWriteResult } from "../collections/writes/finalRows.ts"
 import { CollectionError } from "../common/errors.ts"
 import { rowIn } from "../common/storedRows.ts"
 import { isEqual } from "../schemas/compare.ts"
@@ -51,6 +54,26 @@ export interface StoredTarget {
   readonly overwrite: boolean
 }
 
+/** `onWrite` gets both values as a read returns them, with migrations and defaults. */
+const afterOnWrite = async (
+  definition: AnyCollection,
+  shape: Shape,
+  copy: Copied,
+  before: Row | undefined
+): Promise<Copied> => {
+  const { keyFields = [], limits, migrations, name: collection } = definition
+  const { key, packed, row } = copy
+  const read = (one: Row) => valueToStore(definition, one, join(rowsOf(collection), packed))
+  const encode = (value: unknown): Uint8Array => {
+    checkKeyFields(keyFields, value, { collection, key })
+    return encoded(value, { collection, key }, limits)
+  }
+  const given = { packed, encoded: encoded(await read(row), { collection, key }, limits) }
+  const result = onWriteResult({ definition, encode }, given, before && (await read(before)))
+  const newest = { ...copy, row: { ...row, encoded: result, version: migrations.length } }
+  return { ...copy, row: await inVersion(shape.version, definition, definition, newest) }
+}
+
 export class StoredWriter {
   private readonly to: StoredTarget
   /** The shape of the collection from which the rows were exported. */
@@ -78,10 +101,20 @@ export class StoredWriter {
       const nowMs = msOf(await txn.timestamp())
       const alive = rows.filter(({ expiresMs }) => expiresMs > nowMs)
       const copies = new Map<string, Copied>()
-      for (const row of alive) {
-        const copy = await this.copyOf(row, shape)
-        if (!this.to.overwrite && copies.has(mapKey(copy.packed))) throw this.exists(copy.key)
-        copies.set(mapKey(copy.packed), copy)
+      const given: Array<readonly [FileRow, Copied]> = []
+      for (const row of alive) given.push([row, await this.copyOf(row, shape)])
+      const isEdited = (row: FileRow) => row.isEdited === true && definition?.onWrite !== undefined
+      const stored = await this.replacedBy(
+        txn,
+        given.flatMap(([row, copy]) => (isEdited(row) ? [copy] : []))
+      )
+      for (const [row, exported] of given) {
+        const id = mapKey(exported.packed)
+        // A file can name a key twice. Its second row then replaces the first.
+        const before = this.to.overwrite ? (copies.get(id)?.row ?? stored.get(id)) : undefined
+        const copy = definition && isEdited(row) ? await afterOnWrite(definition, shape, exported, before) : exported
+        if (!this.to.overwrite && copies.has(id)) throw this.exists(copy.key)
+        copies.set(id, copy)
       }
       if (!this.to.overwrite) await this.checkAbsent(txn, [...copies.values()])
       if (definition !== undefined) await writeCopies(txn, shape, { definition, shapes, isOwn: true }, copies)
@@ -96,6 +129,17 @@ export class StoredWriter {
       }
       return rows.length - alive.length
     })
+  }
+
+  /** The living rows that the copies will overwrite, by the `mapKey` of their keys. */
+  private async replacedBy(txn: KvTransaction, copies: ReadonlyArray<Copied>): Promise<Map<string, Row | undefined>> {
+    const rows = new Map<string, Row | undefined>()
+    if (!this.to.overwrite || copies.length === 0) return rows
+    const keys = copies.map(({ packed }) => join(rowsOf(this.to.name), packed))
+    const found = await txn.getMany(keys)
+    for (const [i, { packed }] of copies.entries())
+      rows.set(mapKey(packed), await rowIn(keys[i] as Uint8Array, found[i], txn))
+    return rows
   }
 
   private async create(): Promise<void> {

@@ -36,10 +36,13 @@ const refusal = (path: Path, problem: string): BadInput =>
 
 const asInput = "To import the row as new input, give only the schema's input, without a version"
 
-export const checkExported = async ({ schema }: AnyCollection, { digests, value }: FileRow): Promise<void> => {
+export const checkExported = async (
+  { schema }: AnyCollection,
+  { digests, isEdited, value }: FileRow
+): Promise<void> => {
   const outline = inputOutlineOf(schema)
   if (outline === undefined) return
-  const edited = editedFieldsOf(outline, value, digests)
+  const edited = isEdited === false ? [] : editedFieldsOf(outline, value, digests)
   // A transform of the whole value can compute any field from an edited one.
   const isByField = isFields(value) && !isConverted(outline)
   const counts = (path: Path): boolean => {

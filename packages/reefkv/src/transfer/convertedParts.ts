@@ -54,11 +54,10 @@ export const fieldsOf = (outline: Outline, value: unknown): Map<string, unknown>
 export const fieldAt = (value: unknown, path: ReadonlyArray<PropertyKey>): string =>
   isFields(value) ? String(path[0] ?? "") : ""
 
-const digestOf = (part: unknown): string =>
-  createHash("sha256")
-    .update(JSON.stringify(toTagged(part)))
-    .digest("base64url")
-    .slice(0, digestChars)
+export const digestOfJson = (json: unknown): string =>
+  createHash("sha256").update(JSON.stringify(json)).digest("base64url").slice(0, digestChars)
+
+export const digestOf = (part: unknown): string => digestOfJson(toTagged(part))
 
 export const digestsOf = (outline: Outline, value: unknown, misfits: ReadonlyArray<string>): Record<string, string> =>
   Object.fromEntries(

@@ -11,6 +11,8 @@ export interface CsvRecord {
   /** The positions of the cells that are `""`. Postgres writes an empty text so, and NULL without quotes. */
   readonly emptyTexts: ReadonlyArray<number>
   readonly delimiter: string
+  /** The header ends with CR or CRLF, which an export does not write. */
+  readonly hasOtherLineEnds: boolean
 }
 
 /** Holds the largest row as text. Without a bound, a quote that is never closed would take the rest of the file. */
@@ -112,6 +114,7 @@ const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
   let line = first
   // A program that puts the whole header in quotes does so with each text, also with a missing one.
   let quotesAll: boolean | undefined
+  let hasOtherLineEnds: boolean | undefined
   const records: Array<CsvRecord> = []
   const parser = new Parser({
     delimiter,
@@ -132,7 +135,8 @@ const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
       if (cells.some((cell) => cell.trim() !== "" && cell !== "\x1a")) {
         quotesAll ??= quoted.length === cells.length
         const emptyTexts = quotesAll ? [] : quoted.filter((at) => cells[at] === "")
-        records.push({ line, lastLine, cells, emptyTexts, delimiter })
+        hasOtherLineEnds ??= /\r\n?$/.test(raw)
+        records.push({ line, lastLine, cells, emptyTexts, delimiter, hasOtherLineEnds })
       }
       line = lastLine + 1
       return null

@@ -24,6 +24,7 @@ import { outlineIn } from "./fieldTypes.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { misfitsOf } from "./misfits.ts"
 import { refuseQueue } from "./refuseQueue.ts"
+import { withRowDigest } from "./rowDigest.ts"
 import { toTagged } from "./taggedJson.ts"
 import type { ExportedRow } from "./writeCsv.ts"
 
@@ -55,7 +56,7 @@ const pagesOf = async function* (
         page.push({
           key,
           value,
-          digests,
+          digests: definition?.onWrite === undefined ? digests : withRowDigest(digests, key, value),
           expiresMs: row.expiresMs - leadMs,
           version: definition?.migrations.length ?? row.version
         })

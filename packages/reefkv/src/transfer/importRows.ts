@@ -7,9 +7,10 @@ import type { AnyCollection } from "../collections/definitions/Collection.ts"
 import { fieldOf } from "../collections/definitions/keyFields.ts"
 import { checkFit, demandsOf, isComplete } from "../collections/shapes/fitShape.ts"
 import { Shapes } from "../collections/shapes/shapes.ts"
+import { reportingDropped } from "../collections/writes/droppedFieldEvents.ts"
 import { realClock } from "../common/Clock.ts"
 import { CollectionError, KvError } from "../common/errors.ts"
-import { makeWarn } from "../common/events.ts"
+import { makeWarn, print } from "../common/events.ts"
 import { leadOf } from "../common/leadOf.ts"
 import { type Database, makeDatabase } from "../database/Database.ts"
 import { clusterLeaseMs, embeddedLeaseMs } from "../open.ts"
@@ -50,7 +51,7 @@ export const importRows = async (
   // The caller closes the store.
   const db = makeDatabase({ ...store, close: async () => {} }, { leaseMs, onEvent })
   try {
-    const writer = new StoredWriter({ store, shapes, name, definition, overwrite })
+    const writer = new StoredWriter({ store: reportingDropped(store, onEvent), shapes, name, definition, overwrite })
     const lacksIndexes =
       shape !== undefined && definition !== undefined && !isComplete(shape, await demandsOf(definition))
     await new Import(db, definition, writer, new SerialIds(store, name, definition), options, lacksIndexes).run(
@@ -74,6 +75,7 @@ class Import {
   private batchChars = 0
   private stored = 0
   private expired = 0
+  private hasWarned = false
 
   constructor(
     db: Database,
@@ -140,8 +142,22 @@ class Import {
     } catch (error) {
       return this.stopAt(line, error)
     }
+    this.warnOfSkippedOnWrite(row, line)
     this.batch.push({ line, row })
     this.batchChars += chars
+  }
+
+  private warnOfSkippedOnWrite({ isEdited, version }: FileRow, line: number): void {
+    const { definition, options } = this
+    const isSkipped =
+      definition === undefined ? isEdited === true : definition.onWrite !== undefined && isEdited === undefined
+    if (this.hasWarned || version === undefined || !isSkipped) return
+    this.hasWarned = true
+    const problem =
+      definition === undefined
+        ? "was edited after the export, and such rows are stored without onWrite. Add --definition to run it"
+        : "has no digest that shows whether it was edited, so such rows are stored without onWrite. To run onWrite for edited rows, export the file again with --definition"
+    print(`${options.collection}: the row in line ${line} ${problem}`)
   }
 
   private async stopAt(line: number, error: unknown): Promise<never> {

@@ -9,6 +9,7 @@ import { type CsvRecord, csvRecords } from "./csvRecords.ts"
 import { own } from "./csvText.ts"
 import { BadInput, type Destination, type Entry, type FileRow } from "./FileRow.ts"
 import { typedJson } from "./fieldTypes.ts"
+import { withEditState } from "./rowDigest.ts"
 import { bigintOf, booleanOf, bytesOf, numberOf, timeOf } from "./scalars.ts"
 import { fromTagged, parseJson } from "./taggedJson.ts"
 
@@ -23,13 +24,24 @@ export const readCsv = async function* (
     const columns = header
     if (columns !== undefined) {
       const chars = cells.reduce((sum, cell) => sum + cell.length + 1, 0)
-      yield { line, chars, read: () => rowOf(record, columns, to, options) }
+      yield { line, chars, read: () => withExportedLineEnds(record, (one) => rowOf(one, columns, to, options)) }
       continue
     }
     header = await columnsOf(cells, to, options).catch((error: unknown) => {
       throw error instanceof BadInput ? new BadInput(error.message, line) : error
     })
   }
+}
+
+/**
+ * A tool that converts the line ends of a file also converts those within cells. That is no edit, so if the row's digest shows that
+ * nothing else differs, the row is read as it was exported.
+ */
+const withExportedLineEnds = (record: CsvRecord, read: (record: CsvRecord) => FileRow): FileRow => {
+  const row = withEditState(read(record))
+  if (row.isEdited !== true || !record.hasOtherLineEnds || record.line === record.lastLine) return row
+  const restored = withEditState(read({ ...record, cells: record.cells.map((cell) => cell.replace(/\r\n?/g, "\n")) }))
+  return restored.isEdited === false ? restored : row
 }
 
 const checkLength = ({ cells }: CsvRecord, { names }: Columns, { ignoreUnknown }: ImportOptions): void => {

@@ -6,6 +6,7 @@ import { isFields } from "../schemas/withDefaults.ts"
 import { BadInput, checkKeyFields, type Destination, type Entry, type FileRow, missingKey } from "./FileRow.ts"
 import { fieldOf, outlineIn, typedJson } from "./fieldTypes.ts"
 import { fromMongo } from "./mongoJson.ts"
+import { withEditState } from "./rowDigest.ts"
 import { bytesOf, LongInteger, timeOf } from "./scalars.ts"
 import { fromTagged, isTag, parseJson } from "./taggedJson.ts"
 
@@ -29,7 +30,7 @@ const rowOf = (text: string, to: Destination, options: ImportOptions): FileRow =
   if (!isFields(json) || json instanceof LongInteger) {
     throw new BadInput("each line must be one whole JSON object. `jq -c '.[]'` makes such lines from an array")
   }
-  return Object.hasOwn(json, "$row") ? exportedRow(json, options) : plainRow(json, to, options)
+  return Object.hasOwn(json, "$row") ? withEditState(exportedRow(json, options)) : plainRow(json, to, options)
 }
 
 const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOptions): FileRow => {

@@ -137,3 +137,44 @@ export const foreign = collection("foreign", {
     data: z.instanceof(Uint8Array).optional()
   })
 })
+
+const product = z.object({
+  name: z.string(),
+  cents: z.number(),
+  isNew: z.boolean().optional(),
+  note: z.string().nullish(),
+  size: z
+    .object({ w: z.number(), at: z.date() })
+    .transform((size) => size)
+    .optional(),
+  revision: z.int().default(0)
+})
+const onWrite = (value, stored) => {
+  if (value.cents < 0) throw new Error("no negative price")
+  return { ...value, revision: (stored?.revision ?? 0) + 1 }
+}
+export const products = collection("products", { key: [String], value: product, onWrite })
+export const keyedProducts = collection("keyedProducts", {
+  key: [String],
+  keyFields: ["name"],
+  value: product,
+  onWrite
+})
+export const anyProducts = collection("anyProducts", {
+  key: [Uint8Array],
+  value: unchecked(),
+  onWrite: (value) => [value]
+})
+export const oldStock = collection("stock", {
+  key: [Number],
+  value: z.object({ n: z.number() }),
+  onWrite: (value) => value
+})
+export const newStock = collection("stock", {
+  key: [Number],
+  value: z.object({ count: z.number(), before: z.number().optional() }),
+  migrations: [
+    { up: ({ n, ...rest }) => ({ ...rest, count: n }), down: ({ count, ...rest }) => ({ ...rest, n: count }) }
+  ],
+  onWrite: (value, stored) => ({ ...value, before: stored?.count })
+})
