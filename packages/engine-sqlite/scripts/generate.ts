@@ -9,6 +9,7 @@ import { join } from "node:path"
 import * as data from "../src/queries/data.ts"
 import * as digests from "../src/queries/digests.ts"
 import * as info from "../src/queries/info.ts"
+import * as logDigests from "../src/queries/logDigests.ts"
 import * as raft from "../src/queries/raft.ts"
 import { family, type Query } from "../src/queries/text.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
@@ -47,7 +48,7 @@ const forAnyFamily = (texts: Query["texts"]): Query["texts"] | undefined => {
 const modules = {
   "statements.ts": [
     `${headOf("queries")}\nimport type { ColumnFamily } from "@reefkv/engine"`,
-    ...[data, digests, info, raft].flatMap((queries) => Object.entries(queries)).map(functionOf)
+    ...[data, digests, info, logDigests, raft].flatMap((queries) => Object.entries(queries)).map(functionOf)
   ],
   "migrations.ts": [
     `${headOf("schema")}\nimport type { Migrations } from "../migrate.ts"`,

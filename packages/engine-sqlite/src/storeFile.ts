@@ -13,6 +13,7 @@ import { addDataDigests } from "./digest/digestHeader.ts"
 import { dataMigrations, raftMigrations } from "./generated/migrations.ts"
 import { anyGroup, anyRow, randomId, setInfo } from "./generated/statements.ts"
 import { kind } from "./kind.ts"
+import { checkLogProgress } from "./log/LogDigests.ts"
 import { type FileSchema, migrate } from "./migrate.ts"
 import { busyTimeoutMs, pageBytes } from "./options.ts"
 import { type Progress, readInfo } from "./readInfo.ts"
@@ -117,6 +118,7 @@ const infoOf = (db: Database.Database, path: string, role: FileRole): FileInfo =
   }
   const { pairId, progress } = readInfo(db)
   if (pairId === undefined) throw corrupt(path, "the file does not say to which store it belongs")
+  if (role === raftRole) checkLogProgress(db, path, progress)
   return { pairId, progress, version, empty: isEmpty(db, path, role) }
 }
 

@@ -74,6 +74,7 @@ test("after a crash at any time the log has all appends (seed 20261224)", async 
               const scope = yield* Scope.fork(outer)
               const options = { directory, entryCacheBytes: 4_000, logJournalBytes: size, checkpointWorker: false }
               const log = yield* Scope.provide(makeSqliteRaftLog(options), scope)
+              expect(log.mismatches!()).toEqual([])
               return { log, close: Scope.close(scope, Exit.void) }
             })
             const twin = new NaiveLog()

@@ -138,6 +138,22 @@ export const randomId = (): string => "SELECT lower(hex(randomblob(16)))"
 
 export const setInfo = (): string => "REPLACE INTO \"store_info\" (\"name\", \"value\") VALUES (?, ?)"
 
+export const allLogDigests = (): string => "select \"group_id\", \"last_index\", \"entries_sum\", \"state_sum\" from \"raft_digest\" where \"raft_digest\".\"group_id\" <> -1"
+
+export const createLogDigests = (): string => "CREATE TABLE \"raft_digest\" (\"group_id\" INTEGER PRIMARY KEY NOT NULL, \"last_index\" INTEGER NOT NULL, \"entries_sum\" INTEGER NOT NULL, \"state_sum\" INTEGER NOT NULL) STRICT;\n    CREATE TRIGGER raft_digest_outdated AFTER INSERT ON \"store_info\" WHEN new.\"name\" = 'last_record'\n    BEGIN DELETE FROM \"raft_digest\" WHERE \"group_id\" = -1; END"
+
+export const deleteLogDigest = (): string => "delete from \"raft_digest\" where \"raft_digest\".\"group_id\" = ?"
+
+export const deleteLogDigests = (): string => "delete from \"raft_digest\""
+
+export const hasLogDigests = (): string => "SELECT 1 FROM sqlite_schema WHERE name = 'raft_digest'"
+
+export const logDigestHeader = (): string => "select \"last_index\", \"entries_sum\", \"state_sum\" from \"raft_digest\" where \"raft_digest\".\"group_id\" = -1"
+
+export const putLogDigest = (): string => "REPLACE INTO \"raft_digest\" (\"group_id\", \"last_index\", \"entries_sum\", \"state_sum\") VALUES (?, ?, ?, ?)"
+
+export const putLogDigestHeader = (): string => "REPLACE INTO \"raft_digest\" (\"group_id\", \"last_index\", \"entries_sum\", \"state_sum\") VALUES (-1, ?, ?, ?)"
+
 export const allGroups = (): string => "select \"group_id\", \"truncated_index\", \"truncated_term\", \"first_seq\", \"sum\", \"state\" from \"raft_group\""
 
 export const anyGroup = (): string => "select \"group_id\" from \"raft_group\" limit 1"

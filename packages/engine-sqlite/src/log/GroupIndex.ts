@@ -150,6 +150,17 @@ export class GroupIndex {
     return bytes
   }
 
+  /** A 32-bit hash of the rows, terms and sizes of all entries. It is stored in `raft.db`, so it must not change. */
+  entriesSum(): number {
+    const { rows } = this
+    let sum = 0
+    for (let at = 0; at < rows.length; at++) {
+      sum = Math.imul(sum ^ rows[at]!, 0x9e37_79b1)
+      sum ^= sum >>> 15
+    }
+    return sum >>> 0
+  }
+
   seq(index: number): number {
     return this.rows[this.rowOf(index)]!
   }

@@ -29,6 +29,7 @@ import { readInfo } from "../readInfo.ts"
 import { raftRole } from "../storeFile.ts"
 import type { DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
+import { LogDigests } from "./LogDigests.ts"
 import { currentEntries, loadEntries, loadGroups } from "./loadRaftIndex.ts"
 
 type EntryRow = readonly [seq: number, term: number, kind: number, sum: number, data: Uint8Array]
@@ -54,6 +55,7 @@ export class RaftFile {
   readonly path: string
   readonly db: Database
   readonly pairId: string
+  readonly digests: LogDigests
   private writes: Writes | undefined
   private readRows: RowStatement<EntryRow> | undefined
   private readonly opened: OpenFile
@@ -73,6 +75,7 @@ export class RaftFile {
     this.opened = new OpenFile(path, raftRole, options.raftCacheBytes ?? defaults.raftCacheBytes)
     const { db } = this.opened
     this.db = db
+    this.digests = new LogDigests(db, path)
     try {
       const { pairId = "", progress } = readInfo(db)
       this.pairId = pairId
@@ -102,6 +105,7 @@ export class RaftFile {
       })
     }
     const index = loadEntries(this.db, this.path, groups)
+    this.digests.compare(groups)
     this.dead = index.dead
     this.nextSeq = Math.max(index.nextSeq, nextSeq ?? 0)
     return groups
@@ -121,9 +125,11 @@ export class RaftFile {
       this.statements.setInfo.run("last_record", String(end.last))
       this.statements.setInfo.run("unmoved_records", String(end.last - end.lastMoved))
       this.statements.setInfo.run("next_seq", String(end.nextSeq))
+      this.digests.write(groups, end.changed, [end.last, end.lastMoved, end.nextSeq])
     })
     this.nextSeq = end?.nextSeq ?? nextSeq
     if (end === undefined) return
+    this.digests.onCommitted()
     this.last = end.last
     this.lastMoved = end.lastMoved
     this.replaced = []

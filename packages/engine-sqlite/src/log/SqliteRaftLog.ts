@@ -36,6 +36,7 @@ import { toEngineError } from "../sqliteError.ts"
 import { filePath, raftRole } from "../storeFile.ts"
 import { isSyncFailure } from "../WriteAheadLog.ts"
 import { EntryCache } from "./EntryCache.ts"
+import { fitChange } from "./fitChange.ts"
 import { GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 import { LogFlush } from "./LogFlush.ts"
@@ -142,6 +143,7 @@ class SqliteRaftLogState {
         this.checkRead()
         return this.groups.get(groupId)?.term(index)
       },
+      mismatches: () => [...this.file.digests.mismatches.values()],
       stats: () => this.stats(),
       reclaim: Effect.suspend(() => (this.writeRefusal() === undefined ? this.reclaimer.step : Effect.succeed("idle"))),
       syncFailure: () => this.journal.failed ?? this.flush.syncFailure,
@@ -152,12 +154,15 @@ class SqliteRaftLogState {
   /** After a crash: writes the records after `file.last` to `raft.db`, which then needs no journal. */
   private recover(records: ReadonlyArray<JournalRecord>): void {
     const { file, groups } = this
+    const { mismatches } = file.digests
     const changed = new Set<number>()
     // The rows are given anew. Those of the records were the same, unless rows at the end of the file have been deleted.
     const again = records.map((record) => {
       const seq = this.nextSeq
-      this.note(record.change, (groupId) => changed.add(groupId))
-      return { ...record, seq }
+      const change =
+        mismatches.size === 0 ? record.change : fitChange(record.change, groups, (id) => mismatches.has(id))
+      this.note(change, (groupId) => changed.add(groupId))
+      return { ...record, change, seq }
     })
     const last = file.last + records.length
     file.write(again, groups, { changed, last, lastMoved: last, nextSeq: this.nextSeq })
@@ -186,8 +191,13 @@ class SqliteRaftLogState {
   private destroy(groupIds: ReadonlyArray<number>): Effect.Effect<void, EngineError> {
     const refusal = this.writeRefusal()
     if (refusal !== undefined) return Effect.fail(refusal)
-    const destroyed = groupIds.filter((groupId) => this.groups.has(groupId))
-    const error = this.write({ ...nothing, destroyed })
+    // Older releases cannot replay the destruction of an unknown group. So one that has only its digest left is created first.
+    const appends = groupIds
+      .filter((groupId) => this.file.digests.mismatches.has(groupId) && !this.groups.has(groupId))
+      .map((groupId) => ({ groupId, entries: [] }))
+    const error =
+      (appends.length > 0 ? this.write({ ...nothing, appends }) : undefined) ??
+      this.write({ ...nothing, destroyed: groupIds.filter((groupId) => this.groups.has(groupId)) })
     if (error !== undefined) return Effect.fail(error)
     return this.sync(this.syncsOnThread ? "sync" : "syncHere")
   }
@@ -262,7 +272,10 @@ class SqliteRaftLogState {
   }
 
   private noteDestroyed(groupId: number): void {
-    const group = this.groups.get(groupId)!
+    this.file.digests.mismatches.delete(groupId)
+    const group = this.groups.get(groupId)
+    // The file may have lost a group that the journal destroys.
+    if (group === undefined) return
     this.file.bury(group.tailRuns(0), "compacted")
     this.cache.onRemoved(group.truncateTail(group.truncatedIndex + 1))
     this.groups.delete(groupId)

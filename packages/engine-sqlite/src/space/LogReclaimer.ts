@@ -122,6 +122,8 @@ export class LogReclaimer {
       file.deleteDead(deadRowsPerStep)
       return true
     }
+    // Moving pages would overwrite rows that a salvage can save.
+    if (file.digests.mismatches.size > 0) return false
     const space = spaceOf(file.db)
     this.isShrinking = isWorthShrinking(space) || (this.isShrinking && space.freeBytes > 0)
     if (!this.isShrinking) return false

@@ -1,0 +1,110 @@
+/**
+ * Notices that `raft.db` has lost a write. An outdated page has valid checksums, but it can bring back an old vote or hide the last
+ * entries of a group.
+ *
+ * The table `raft_digest` has one digest per group, computed from the index in memory and written in the transaction that writes the
+ * group. When the file is opened, the index is rebuilt from the rows and compared. So rows that are no longer needed do not matter, and
+ * a rewrite of the file cannot hide a mismatch. While the log is open, each read is checked against that index.
+ *
+ * The header repeats the progress in `store_info`. Without the header no digest counts, and the next move writes all of them.
+ */
+import { damagedFile, EngineError, groupSum } from "@reefkv/engine"
+import type { Database } from "better-sqlite3"
+import {
+  allLogDigests,
+  createLogDigests,
+  deleteLogDigest,
+  deleteLogDigests,
+  hasLogDigests,
+  logDigestHeader,
+  putLogDigest,
+  putLogDigestHeader
+} from "../generated/statements.ts"
+import { prepareRows } from "../prepareRows.ts"
+import type { Progress } from "../readInfo.ts"
+import type { GroupIndex } from "./GroupIndex.ts"
+
+type Header = readonly [lastRecord: number, lastMoved: number, nextSeq: number]
+type Digest = readonly [lastIndex: number, entriesSum: number, stateSum: number]
+
+/** Stored for a group with a mismatch, so that later writes do not make it look intact. */
+const mismatched: Digest = [-1, 0, 0]
+
+const digestOf = (groupId: number, group: GroupIndex): Digest => [
+  group.lastIndex,
+  group.entriesSum(),
+  groupSum(groupId, group.truncated, group.firstSeq, group.state)
+]
+
+const hasTable = (db: Database): boolean => db.prepare(hasLogDigests()).get() !== undefined
+const readHeader = (db: Database): Header | undefined =>
+  hasTable(db) ? prepareRows<Header>(db, logDigestHeader()).get() : undefined
+
+/** Throws EngineError if the page of `store_info` is outdated. Loading the file would then delete entries that it needs. */
+export const checkLogProgress = (
+  db: Database,
+  path: string,
+  { lastMoved, lastRecord, nextSeq = 0 }: Progress
+): void => {
+  const header = readHeader(db)
+  if (header === undefined || (header[0] <= lastRecord && header[1] <= lastMoved && header[2] <= nextSeq)) return
+  throw damagedFile(`the table store_info (it ends at record ${lastRecord}, the digests at record ${header[0]})`, path)
+}
+
+/** Says how a group differs from its digest, or returns undefined. */
+const differenceOf = (groupId: number, group: GroupIndex | undefined, stored: Digest | undefined) => {
+  if (stored === undefined) return "it has no digest"
+  if (stored[0] === mismatched[0]) return "found at an earlier start"
+  if (group === undefined) return "the group is missing"
+  const [lastIndex, entriesSum, stateSum] = digestOf(groupId, group)
+  if (lastIndex !== stored[0]) return `expected last index ${stored[0]}, found ${lastIndex}`
+  if (entriesSum !== stored[1]) return "its entries differ"
+  // A corrupt state has its own error, which ends when the state is written again.
+  return stateSum === stored[2] || group.damage !== undefined ? undefined : "its state differs"
+}
+
+export class LogDigests {
+  private readonly db: Database
+  private readonly path: string
+  /** False until the file has a digest for every group. */
+  private isComplete = false
+  readonly mismatches = new Map<number, EngineError>()
+
+  constructor(db: Database, path: string) {
+    this.db = db
+    this.path = path
+  }
+
+  /** `groups` must be those of the file, before any later record of the journal is applied. */
+  compare(groups: ReadonlyMap<number, GroupIndex>): void {
+    const { db, path } = this
+    this.isComplete = readHeader(db) !== undefined
+    if (!this.isComplete) return
+    const rows = prepareRows<readonly [number, ...Digest]>(db, allLogDigests()).all()
+    const stored = new Map(rows.map(([groupId, ...digest]) => [groupId, digest]))
+    for (const groupId of new Set([...groups.keys(), ...stored.keys()])) {
+      const cause = differenceOf(groupId, groups.get(groupId), stored.get(groupId))
+      if (cause === undefined) continue
+      const message = `the disk has lost or damaged a write: the Raft log of group ${groupId} does not match its digest (${cause})`
+      this.mismatches.set(groupId, new EngineError({ reason: "corrupt", message, groupId, path }))
+    }
+  }
+
+  /** Call it in the transaction that writes the `changed` groups, after `store_info` is written. Then call `onCommitted`. */
+  write(groups: ReadonlyMap<number, GroupIndex>, changed: Iterable<number>, header: Header): void {
+    const { db, isComplete } = this
+    if (!isComplete) db.exec(hasTable(db) ? deleteLogDigests() : createLogDigests())
+    const [put, remove] = [db.prepare(putLogDigest()), db.prepare(deleteLogDigest())]
+    for (const groupId of isComplete ? changed : groups.keys()) {
+      const group = groups.get(groupId)
+      if (this.mismatches.has(groupId)) put.run(groupId, ...mismatched)
+      else if (group === undefined) remove.run(groupId)
+      else put.run(groupId, ...digestOf(groupId, group))
+    }
+    db.prepare(putLogDigestHeader()).run(...header)
+  }
+
+  onCommitted(): void {
+    this.isComplete = true
+  }
+}
