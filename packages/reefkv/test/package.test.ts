@@ -404,6 +404,21 @@ withNewNodes("the command line keeps compiled code only in a home directory that
   expect([hasCacheIn(join(home, "missing")), hasCacheIn(home)]).toEqual([false, true])
 })
 
+test.each([
+  [["computedFields", "effect/patch", "passedOn", "unknownFields", "writeBase"], "."],
+  // Their other tests need several processes on virtual time.
+  [["indexDefaults", "unstoredValues", "writeRule"], "zod|valibot|arktype|Effect"]
+])(
+  "the tests of schema libraries pass on the package: %j",
+  (names, pattern) => {
+    const files = names.map((name) => join(import.meta.dir, `${name}.test.ts`))
+    const flags = [`--preload=${join(import.meta.dir, "onBuiltPackage.ts")}`, `--timeout=${installTimeoutMs}`]
+    const workspace = join(import.meta.dir, "../../..")
+    run([process.execPath, "test", ...flags, "-t", pattern, ...files], workspace, { TEST_PACKAGE: built })
+  },
+  installTimeoutMs
+)
+
 test("CommonJS", async () => {
   writeFileSync(join(user, "required.cjs"), 'console.log(typeof require("reefkv").open)')
   expect(await outputOf([process.execPath], "required.cjs")).toBe("function\n")

@@ -1,9 +1,10 @@
 /**
- * The only module that reads the internals of zod, valibot, arktype and Effect. Standard Schema has nothing but `validate`, which
- * lists no fields, and which may be slow or have effects.
+ * Only this module and effectSchema.ts read the internals of zod, valibot, arktype and Effect. Standard Schema has nothing but
+ * `validate`, which lists no fields, and which may be slow or have effects.
  */
 import { Effect, Exit, Option } from "effect"
 import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
+import { runEffect } from "./runEffect.ts"
 
 /** An object of a library. Its properties are checked as they are read. */
 type Node = Readonly<Record<string, unknown>>
@@ -223,10 +224,7 @@ const decodedAbsence = (links: ReadonlyArray<Node>): unknown => {
     }
     return Option.getOrUndefined(value)
   })
-  const outputOf = (exit: Exit.Exit<unknown, unknown>) => (Exit.isSuccess(exit) ? exit.value : undefined)
-  const fiber = Effect.runFork(decoding)
-  const exit = fiber.pollUnsafe()
-  return exit ? outputOf(exit) : new Promise((resolve) => fiber.addObserver((later) => resolve(outputOf(later))))
+  return runEffect(decoding, (exit) => (Exit.isSuccess(exit) ? exit.value : undefined))
 }
 
 const linksOf = (node: unknown): ReadonlyArray<Node> => listOf(nodeAt(node)["encoding"])
@@ -383,6 +381,6 @@ export const passingFields = async (schema: Schema, names: Names, part = partOf(
     return { "~standard": { ...standard, validate } }
   }
   if (standard.vendor !== "effect" || !("encoding" in node)) return schema
-  const { standardSchemaOf, unknownAst } = await import("./effectSchema.ts")
-  return standardSchemaOf(Object(effectPassing(node, names, unknownAst)))
+  const { anyAst, withAst } = await import("./effectSchema.ts")
+  return withAst(Object(schema), Object(effectPassing(node, names, anyAst)))
 }
