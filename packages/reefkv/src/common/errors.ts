@@ -11,6 +11,8 @@ import type { StandardSchemaV1 } from "@standard-schema/spec"
 export type { KvErrorCode, KvErrorReason }
 
 export interface KvError extends Error {
+  /** For `Effect.catchTag`. */
+  readonly _tag: "KvError"
   readonly reason: KvErrorReason
   /** The cause, if the reason has several. */
   readonly code?: KvErrorCode | undefined
@@ -53,6 +55,12 @@ const brand = Symbol.for("reefkv/CollectionError")
 export class CollectionError extends Error {
   static {
     Object.defineProperty(CollectionError.prototype, brand, { value: true })
+    // On the prototype and not enumerable, so that it does not show in JSON, in logs or in a comparison of errors.
+    Object.defineProperty(CollectionError.prototype, "_tag", {
+      value: "CollectionError",
+      writable: true,
+      configurable: true
+    })
     // A database that stays open through a hot reload throws the errors of the module that was loaded before.
     Object.defineProperty(CollectionError, Symbol.hasInstance, {
       value(this: unknown, value: unknown): boolean {
@@ -62,6 +70,8 @@ export class CollectionError extends Error {
     })
   }
 
+  /** For `Effect.catchTag`. */
+  declare readonly _tag: "CollectionError"
   override readonly name = "CollectionError"
   readonly reason: CollectionErrorReason
   readonly collection: string
