@@ -62,6 +62,17 @@ test("fetch fails the run, even if the application catches the error", async () 
   expect(error).toStartWith("not-simulated: seed 1: ada has called fetch")
 })
 
+test("a function that returns a generator fails, because it would pass without running", async () => {
+  expect(await ofProcess(ada, { check: function* () {} })).toContain("the function of check returned a generator")
+  const consume = async (db: Database) => {
+    await db.in(mails).send("hello")
+    db.in(mails).consume(function* () {}, { attempts: 1 })
+    while ((await db.in(mails).counts()).dead === 0) await sleep(100)
+    throw new Error((await Array.fromAsync(db.in(mails).dead()))[0]?.error)
+  }
+  expect(await ofProcess(consume)).toContain("mails: the handler returned a generator")
+})
+
 test("a database in memory is refused, because it would pass without any faults", async () => {
   expect(await ofProcess(() => open())).toStartWith("not-simulated: seed 1: ada has called open")
   expect(await ofProcess(() => connect([]))).toStartWith("not-simulated: seed 1: ada has called connect.")

@@ -4,6 +4,7 @@ export {
   type Commits,
   callEtcdUntil,
   callingTransaction,
+  checkNotLazy,
   contextSlowsPromises,
   directReads,
   forServers,

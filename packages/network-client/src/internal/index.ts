@@ -15,6 +15,7 @@ export {
 } from "../contract/arguments.ts"
 export { toBytes, toKey, toText, toValue } from "../contract/Bytes.ts"
 export type { ClientStats } from "../contract/ClientStats.ts"
+export { checkNotLazy } from "../contract/checkNotLazy.ts"
 export { invalidArgument, KvError, type KvErrorCode, type KvErrorReason, nothingWritten } from "../contract/KvError.ts"
 export { guardedListener, warnOfListener, warnOfRejection } from "../contract/listeners.ts"
 export { planOfOption } from "../contract/memoryOption.ts"

@@ -3,6 +3,7 @@
  * transaction, so that a transaction that it starts finds the outer one (Nesting.ts).
  */
 import { Context, Effect, Exit, Fiber } from "effect"
+import { checkNotLazy } from "../contract/checkNotLazy.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { TransactionOptions } from "../contract/options.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
@@ -65,12 +66,20 @@ export const runAsyncBody = <A>(
       resolve(exit)
     }
     const onThrown = (error: unknown): void => end(Exit.fail(new Thrown(error)))
+    const onReturned = (value: A): void => {
+      try {
+        checkNotLazy("transaction: the function", value)
+        end(Exit.succeed(value))
+      } catch (error) {
+        onThrown(error)
+      }
+    }
     if (storage !== undefined) bodiesInContext++
     open.begin((error) => end(Exit.fail(error)))
     if (hasEnded) return
     try {
       const result = storage === undefined ? body(open) : storage.run(open, body, open)
-      Promise.resolve(result).then((value) => end(Exit.succeed(value)), onThrown)
+      Promise.resolve(result).then(onReturned, onThrown)
     } catch (error) {
       onThrown(error)
     }

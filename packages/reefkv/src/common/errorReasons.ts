@@ -42,9 +42,10 @@ export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
     retry: "Only if writing twice does no harm. Otherwise read first."
   },
   closed: {
-    meaning: "The client was closed. A write that was already sent fails as `undetermined` instead.",
+    meaning:
+      "The client was closed, or the `signal` of a transaction or a lock was aborted. A write that was already sent fails as `undetermined` instead.",
     mayBeWritten: false,
-    retry: "Only after a new `open` or `connect`."
+    retry: "Only after a new `open` or `connect`, or with a new signal."
   },
   conflict: {
     meaning: "Other transactions kept changing or locking the same keys, until the call ran out of time or attempts.",

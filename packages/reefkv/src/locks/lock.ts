@@ -6,8 +6,9 @@
  * A process that stops for longer than its lease (a full disk, a suspended machine) can believe that it still has the lock when
  * another process has it already. Only the receiver of its writes can notice that, by the token, which grows with each lease.
  */
+import { checkSignal } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkNotLazy, checkOptions } from "@reefkv/client/internal"
 import { decodeValue, encodeValue, msOf, tuplesWith } from "@reefkv/format"
 import { abortWith } from "../common/abortWith.ts"
 import type { Lifetime } from "../common/Background.ts"
@@ -22,6 +23,11 @@ export interface LockOptions {
   readonly ttl: Duration
   /** How long to wait for the lock. Default `"15s"`. */
   readonly wait?: Duration
+  /**
+   * Stops the wait for the lock: the call fails with `closed`, and the function does not run. If the function is already
+   * running, the signal of its lease is aborted, and the lock stays held until the function returns.
+   */
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface Lease {
@@ -30,7 +36,10 @@ export interface Lease {
    * greatest token can reject earlier holders.
    */
   readonly token: bigint
-  /** This signal is aborted if the lease could not be renewed. Another process may then hold the lock. */
+  /**
+   * This signal is aborted if the lease could not be renewed. Another process may then hold the lock. It is also aborted
+   * by the option `signal`, and when the database closes.
+   */
   readonly signal: AbortSignal
 }
 
@@ -54,7 +63,9 @@ export const withLock = async <A>(
   lifetime: Lifetime,
   body: (lease: Lease) => A | Promise<A>
 ): Promise<A> => {
-  checkOptions("lock", options, ["ttl", "wait"])
+  checkOptions("lock", options, ["ttl", "wait", "signal"])
+  const { signal } = options
+  checkSignal("lock", signal)
   const ttlMs = millisOf("ttl", options.ttl, 100)
   const waitMs = millisOf("wait", options.wait ?? "15s", 0)
   if (typeof body !== "function") {
@@ -62,34 +73,47 @@ export const withLock = async <A>(
   }
   const { clock, signal: closing } = lifetime
   const giveUpMs = clock.nowMs() + waitMs
+  if (signal?.aborted === true) throw cancelled(name, signal)
+  // Ends the wait, and is then the signal of the lease. Its listener is removed, because the program's signal may outlive many calls.
+  const aborting = new AbortController()
+  const onAbort = (): void => aborting.abort(signal?.reason)
+  signal?.addEventListener("abort", onAbort, { once: true })
   const place = joinLine(store, key)
   try {
-    if (!place.turn.aborted) await clock.pause(waitMs, AbortSignal.any([place.turn, closing]))
+    if (!place.turn.aborted) await clock.pause(waitMs, AbortSignal.any([place.turn, closing, aborting.signal]))
     closing.throwIfAborted()
+    if (aborting.signal.aborted) throw cancelled(name, aborting.signal)
     // A call whose time is over tries once too, but not while a function of this database has the lock: its lease may have ended only
     // because it has blocked the process, and it would run beside this one.
     if (place.isHeldHere()) throw notInTime(name, waitMs)
-    const { endMs, token } = await acquire(store, key, name, ttlMs, { waitMs, giveUpMs }, lifetime)
+    const wait = { waitMs, giveUpMs, signal: signal && aborting.signal }
+    const { endMs, token } = await acquire(store, key, name, ttlMs, wait, lifetime)
     place.hold()
     const done = new AbortController()
     const lost = new AbortController()
     lost.signal.addEventListener("abort", place.leave)
     const renewing = renew(store, clock, key, token, ttlMs, endMs, done.signal, lost)
-    const aborting = new AbortController()
     lost.signal.addEventListener("abort", () => aborting.abort(lost.signal.reason))
     abortWith(closing, aborting, AbortSignal.any([done.signal, closing]))
     try {
-      return await body({ token, signal: aborting.signal })
+      // The signal cannot stop a commit, so the lock may have been taken after the abort.
+      if (signal?.aborted) throw cancelled(name, signal)
+      const result = await body({ token, signal: aborting.signal })
+      checkNotLazy(`lock ${name}: the function`, result)
+      return result
     } finally {
       done.abort()
       await renewing
-      // If it fails, the lease ends by itself.
-      await change(store, key, token, () => 0).catch(() => false)
+      await release(store, key, token)
     }
   } finally {
+    signal?.removeEventListener("abort", onAbort)
     place.leave()
   }
 }
+
+const cancelled = (name: string, { reason: cause }: AbortSignal): Error =>
+  Object.assign(errorIn(`lock ${name}`, "its signal was aborted before the function began", "closed"), { cause })
 
 const notInTime = (name: string, waitMs: number): Error =>
   errorIn(`lock ${name}`, `it was held until the waiting time of ${waitMs} ms was over`, "deadline")
@@ -100,6 +124,12 @@ const tooSlow = (name: string, ttlMs: number): Error =>
     `its ttl of ${ttlMs} ms was nearly over each time that the store answered. Raise ttl`,
     "deadline"
   )
+
+interface Wait {
+  readonly giveUpMs: number
+  readonly waitMs: number
+  readonly signal: AbortSignal | undefined
+}
 
 interface Acquired {
   readonly token: bigint
@@ -145,10 +175,11 @@ const acquire = async (
   key: Uint8Array,
   name: string,
   ttlMs: number,
-  { giveUpMs, waitMs }: { readonly giveUpMs: number; readonly waitMs: number },
+  { giveUpMs, signal, waitMs }: Wait,
   { clock, signal: closing }: Lifetime
 ): Promise<Acquired> => {
   const ended = new AbortController()
+  signal?.addEventListener("abort", () => ended.abort(), { once: true })
   // A lock that is free needs no watch.
   let changes: ReturnType<typeof changesUnder> | undefined
   // A lease of this call that arrived too late to be used.
@@ -164,7 +195,7 @@ const acquire = async (
         if (until > nowMs && token !== lateToken) return { heldMs: until - nowMs }
         txn.put(key, encodeValue({ token: token + 1n, until: nowMs + ttlMs } satisfies LockRecord))
         return { token: token + 1n }
-      })
+      }, signal && { signal })
       const leftMs = giveUpMs - clock.nowMs()
       if (found.token !== undefined) {
         if (hasTimeLeft(clock, ttlMs, endMs)) return { token: found.token, endMs }
@@ -172,10 +203,15 @@ const acquire = async (
         lateToken = found.token
         continue
       }
+      if (signal?.aborted) throw cancelled(name, signal)
       if (leftMs <= 0) throw notInTime(name, waitMs)
       changes ??= changesUnder(store, tuplesWith(key), { clock, signal: AbortSignal.any([ended.signal, closing]) })
       await changes.next(Math.min(leftMs, found.heldMs + 1))
     }
+  } catch (error) {
+    if (signal?.aborted !== true) throw error
+    if (lateToken !== undefined) await release(store, key, lateToken)
+    throw error instanceof KvError && error.reason === "closed" ? cancelled(name, signal) : error
   } finally {
     ended.abort()
   }
@@ -198,6 +234,10 @@ const change = (
     },
     timeoutMs === undefined ? {} : { timeoutMs }
   )
+
+/** If it fails, the lease ends by itself. */
+const release = (store: ByteStore, key: Uint8Array, token: bigint): Promise<boolean> =>
+  change(store, key, token, () => 0).catch(() => false)
 
 const renew = async (
   store: ByteStore,

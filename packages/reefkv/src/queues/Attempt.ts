@@ -8,7 +8,7 @@
  *
  * After `job.done` or `job.postpone` has committed, the message is no longer under its lease, so none of the three changes it.
  */
-import { checkSurplus } from "@reefkv/client/internal"
+import { checkNotLazy, checkSurplus } from "@reefkv/client/internal"
 import { attemptsOf, type Message, messageId, serialOf } from "@reefkv/format/internal"
 import { abortWith } from "../common/abortWith.ts"
 import type { Background } from "../common/Background.ts"
@@ -225,9 +225,10 @@ export class Attempt<Output> {
       }
       const timedOut = timeoutMs === undefined ? undefined : this.timedOut.signal
       const needsContext = timedOut !== undefined || message.id !== undefined
-      await handling(origin, () =>
+      const result = await handling(origin, () =>
         needsContext ? runAsJob({ serial: serialOf(key), timedOut }, () => handle(job)) : handle(job)
       )
+      checkNotLazy(`${queue.name}: the handler`, result)
       // A function that wanted its message back must not lose it by returning.
       if (this.postponing !== undefined) await this.postponing
       // Only a function that has the signal can have left its work undone because of it. A timeout or a stop has its own outcome.

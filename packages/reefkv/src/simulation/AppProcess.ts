@@ -5,6 +5,7 @@
  *     ▲             │
  *     └─ kill, or an uncaught error that a fault explains
  */
+import { checkNotLazy } from "@reefkv/client/internal"
 import { Host, type Rng } from "@reefkv/sim-world/internal"
 import { KvError } from "../common/errors.ts"
 import type { Database } from "../database/Database.ts"
@@ -66,7 +67,8 @@ export class AppProcess implements Owner {
       const { signal } = incarnation.ending
       const log = (text: string): void => incarnation.tell(String(text))
       try {
-        await this.main(narrated(incarnation, db), { name: this.name, start, seed: driver.world.seed, signal, log })
+        const context = { name: this.name, start, seed: driver.world.seed, signal, log }
+        checkNotLazy(`simulate: the function of ${this.name}`, await this.main(narrated(incarnation, db), context))
         if (this.role !== "alone" && !this.stays) incarnation.tell("returns")
       } catch (error) {
         if (!isAbortBy(signal, error)) return this.onError(error)

@@ -2,6 +2,7 @@
  * Wraps a database, so that each call of the application appears in the story, and is a moment for faults. A call is told when it
  * ends, with its result. The wrapper knows only the methods that run a function of the application, and treats all others alike.
  */
+import { checkNotLazy } from "@reefkv/client/internal"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { KvError } from "../common/errors.ts"
 import type { Database } from "../database/Database.ts"
@@ -227,7 +228,7 @@ const consume = (place: Place, method: Method, [handle, given]: ReadonlyArray<un
     const { host } = incarnation.owner
     const endMs = host.monotonicMs() + (timeoutMs ?? Infinity)
     await runBody(incarnation, open, body, async () => {
-      await (handle as Method)(observed)
+      checkNotLazy(`${queue}: the handler`, await (handle as Method)(observed))
       if (signal?.aborted || host.monotonicMs() >= endMs) return
       const succeed = () => incarnation.surroundings.jobs.onSuccess(incarnation.name, queue)
       if (postponing === undefined) succeed()
