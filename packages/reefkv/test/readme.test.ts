@@ -14,6 +14,7 @@ const exampleCounts = {
   [guide("adapters")]: 4,
   [guide("collections")]: 7,
   [guide("deploys")]: 2,
+  [guide("effect")]: 4,
   [guide("expiry")]: 1,
   [guide("from-sql")]: 5,
   [guide("jobs")]: 5,
