@@ -109,6 +109,8 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
    * Runs `body` and commits all of its writes, or none. After a conflict with another transaction, `body` runs again,
    * so it should have no side effects. If `body` throws, nothing is written. Pass `isolation: "serializable"` if what
    * `body` writes depends on rows that it only reads.
+   *
+   * If `body` returns an Effect or a generator without running it, the call fails and nothing is written.
    */
   transaction<A>(body: (tx: DatabaseTransaction) => A | Promise<A>, options?: TransactionOptions): Promise<A>
   /** Returns a read-only view of the data as of this call, or as of an earlier timestamp. It sees no later write of this `db`. */
