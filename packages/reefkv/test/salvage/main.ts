@@ -1,51 +1,116 @@
-/** `bun packages/reefkv/test/salvage/main.ts [--trials N] [--seed N] [--only-salvage]`: exits with 1 if a damage goes unnoticed. */
+/**
+ * `bun packages/reefkv/test/salvage/main.ts [FLAGS]` runs the damage trials, and exits with 1 if one violates the invariant of
+ * verdict.ts. docs/contributing.md describes the flags.
+ */
+import { join } from "node:path"
 import { parseArgs } from "node:util"
+import { freeAddresses } from "@reefkv/process/testing"
+import { tryAlone } from "./alone.ts"
+import { damageAtRandom, lostWrites, misplacedPages, someOf } from "./damages.ts"
 import { scratch } from "./support.ts"
-import { damageAtRandom, makeSamples, salvageAfter } from "./trials.ts"
+import { makeClusterSample, tryOnThreeNodes } from "./threeNodes.ts"
+import { makeSamples } from "./trials.ts"
+import { judgeControl, outcomes, type Verdict } from "./verdict.ts"
 
+const option = (fallback: number) => ({ type: "string", default: String(fallback) }) as const
 const { values } = parseArgs({
   options: {
-    trials: { type: "string", default: "200" },
-    seed: { type: "string", default: "1" },
-    "only-salvage": { type: "boolean" }
+    seed: option(1),
+    rows: option(300),
+    lost: option(1_000),
+    misplaced: option(1_000),
+    trials: option(200),
+    "node-pages": option(8),
+    "wait-ms": option(20_000),
+    port: option(0),
+    only: { type: "string", default: "" }
   }
 })
-const [trials, first] = [Number(values.trials), Number(values.seed)]
-if (!(trials >= 1 && Number.isInteger(first))) throw new Error("--trials and --seed must be whole numbers")
+const numberOf = (name: Exclude<keyof typeof values, "only">): number => {
+  if (!/^\d{1,9}$/.test(values[name])) throw new Error(`--${name} must be a whole number, got ${values[name]}`)
+  return Number(values[name])
+}
+const [seed, count, port] = [numberOf("seed"), numberOf("rows"), numberOf("port")]
+const waits = { reportMs: numberOf("wait-ms"), quietMs: 500 }
+const controlWaits = { ...waits, quietMs: Math.min(waits.reportMs, 5_000) }
+/** Trials of an embedded database spend much of their time waiting. */
+const trialsAtOnce = 3
+
+interface Trial {
+  readonly title: string
+  readonly run: () => Promise<Verdict>
+}
+
+const table: Array<string> = []
+let failures = 0
+
+const runAll = async (group: string, trials: ReadonlyArray<Trial>, atOnce: number): Promise<void> => {
+  const left = trials.filter(({ title }) => title.includes(values.only))
+  if (left.length === 0) return
+  const counts = { trials: left.length, error: 0, correct: 0, reported: 0, silent: 0, failed: 0 }
+  const work = async () => {
+    for (let trial = left.shift(); trial !== undefined; trial = left.shift()) {
+      const { faults, outcome } = await trial.run().catch((error) => ({ outcome: undefined, faults: [String(error)] }))
+      if (outcome !== undefined) counts[outcome]++
+      counts.failed += Math.sign(faults.length)
+      console.log(
+        `${group}, ${trial.title}: ${outcome ?? "no result"}${faults.length > 0 ? `; FAILED: ${faults.join("; ")}` : ""}`
+      )
+    }
+  }
+  await Promise.all(Array.from({ length: atOnce }, work))
+  failures += counts.failed
+  table.push(`| ${group} | ${Object.values(counts).join(" | ")} |`)
+}
 
 using files = scratch()
-const samples = await makeSamples(files.root, 600)
-const keys = samples.closed.model.size
-const sums = { opened: 0, misread: 0, saved: 0, whole: 0, allDoubtful: 0, silent: 0, failed: 0 }
-for (let seed = first; seed < first + trials; seed++) {
-  const state = seed % 2 === 0 ? "closed" : "killed"
-  let title = ""
-  const damage = (directory: string) => {
-    title = `seed ${seed}, ${state}, ${damageAtRandom(directory, seed)}`
+const pageDamages = (directory: string, earlier: string, lost: number, misplaced: number) =>
+  [
+    ["lost write", someOf(lostWrites(directory, earlier), lost, seed)],
+    ["misplaced page", someOf(misplacedPages(directory, seed), misplaced, seed)]
+  ] as const
+const [lost, misplaced, nodePages] = [numberOf("lost"), numberOf("misplaced"), numberOf("node-pages")]
+
+if (lost + misplaced + numberOf("trials") > 0) {
+  const samples = await makeSamples(files.root, count, "sqlite", seed)
+  const controls = (["closed", "killed"] as const).map((state) => ({
+    title: state,
+    run: async () => judgeControl(await tryAlone(samples[state], { apply() {} }, controlWaits))
+  }))
+  await runAll("alone, no damage", controls, trialsAtOnce)
+  for (const [kind, damages] of pageDamages(samples.closed.directory, samples.earlier, lost, misplaced)) {
+    const trials = damages.map((damage) => ({
+      title: damage.title,
+      run: () => tryAlone(samples.closed, damage, waits)
+    }))
+    await runAll(`alone, ${kind}`, trials, trialsAtOnce)
   }
-  try {
-    const { differing, listed, silent, wrongReads } = await salvageAfter(
-      samples[state],
-      damage,
-      !values["only-salvage"]
-    )
-    sums.opened += Number(wrongReads !== undefined)
-    sums.misread += Math.sign(wrongReads ?? 0)
-    sums.saved += keys - differing.length
-    sums.whole += Number(differing.length === 0)
-    sums.allDoubtful += Number(listed === keys)
-    sums.silent += Math.sign(silent.length)
-    console.log(
-      `${title}: wrong reads ${wrongReads ?? "-"}, not saved ${differing.length}, listed ${listed}, silent ${silent.length}`
-    )
-  } catch (error) {
-    sums.failed++
-    console.log(`${title}: FAILED`, error)
+  const atRandom = Array.from({ length: numberOf("trials") }, (_, i) => {
+    const state = i % 2 === 0 ? "closed" : "killed"
+    const trial = {
+      title: `trial ${i} (${state})`,
+      run: () => tryAlone(samples[state], { apply }, waits)
+    }
+    const apply = (directory: string) => {
+      trial.title += `, ${damageAtRandom(directory, seed + i)}`
+    }
+    return trial
+  })
+  await runAll("alone, random damage", atRandom, trialsAtOnce)
+}
+
+if (nodePages > 0) {
+  const hosts = port === 0 ? freeAddresses(3) : [0, 1, 2].map((node) => `127.0.0.1:${port + node}`)
+  const sample = await makeClusterSample(join(files.root, "nodes"), hosts, { count, seed })
+  const control = async () => judgeControl(await tryOnThreeNodes(sample, undefined, controlWaits))
+  await runAll("three nodes, no damage", [{ title: "closed", run: control }], 1)
+  for (const [kind, damages] of pageDamages(sample.directory, sample.earlier, nodePages, Math.ceil(nodePages / 2))) {
+    const trials = damages.map((damage) => ({ title: damage.title, run: () => tryOnThreeNodes(sample, damage, waits) }))
+    await runAll(`three nodes, ${kind}`, trials, 1)
   }
 }
-if (!values["only-salvage"])
-  console.log(`open: ${sums.opened} of ${trials} opened, ${sums.misread} gave a wrong answer`)
-console.log(
-  `salvage: ${sums.saved} of ${keys * trials} keys saved; of ${trials} trials ${sums.whole} saved all, ${sums.allDoubtful} doubted all, ${sums.silent} were silent, ${sums.failed} failed`
-)
-process.exitCode = Math.sign(sums.misread + sums.silent + sums.failed)
+
+if (table.length === 0) throw new Error("the flags leave no trial")
+const head = [`seed ${seed}`, "trials", ...outcomes, "failed"]
+console.log(["", `| ${head.join(" | ")} |`, `|${" --- |".repeat(head.length)}`, ...table].join("\n"))
+process.exitCode = Math.sign(failures)

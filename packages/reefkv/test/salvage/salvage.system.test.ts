@@ -10,8 +10,10 @@ import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect } from "effect"
 import { copyRunningStore } from "../../../engine/src/testing/copyRunningStore.ts"
 import { open } from "../../src/index.ts"
+import { damageAtRandom } from "./damages.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
-import { damageAtRandom, makeSamples, orders, salvageAfter } from "./trials.ts"
+import { makeSamples, salvageAfter } from "./trials.ts"
+import { orders } from "./workload.ts"
 
 const shared = scratch()
 let samples: Awaited<ReturnType<typeof makeSamples>>

@@ -1,0 +1,73 @@
+/**
+ * How a damage trial is judged. The invariant is: files that do not match what the store wrote are never the source of a backup, a
+ * snapshot or a salvage that claims to be complete, and the mismatch is reported without anyone asking.
+ */
+import { Database } from "bun:sqlite"
+import { copyFileSync } from "node:fs"
+import { join } from "node:path"
+import { isDeepStrictEqual } from "node:util"
+import { scratch } from "./support.ts"
+
+/**
+ * - `error`: the store refused to start, or calls failed. No answer was wrong.
+ * - `correct`: every answer was right, and nothing was reported.
+ * - `reported`: the store reported damage before any call had read it. Reads of an only copy may be wrong after that.
+ * - `silent`: rows were wrong without a report, or a copy of the data had wrong rows.
+ */
+export const outcomes = ["error", "correct", "reported", "silent"] as const
+
+export interface Verdict {
+  readonly outcome: (typeof outcomes)[number]
+  /** The violations of the invariant. A silent trial has at least one. */
+  readonly faults: ReadonlyArray<string>
+}
+
+export interface Observed {
+  /** The damage has changed a row of the file, so the store must report it, even if no read of the trial needs that row. */
+  readonly changesRows: boolean
+  readonly isRefused: boolean
+  readonly isReported: boolean
+  readonly reads: { readonly wrong: number; readonly failed: number }
+  /** Wrong rows that a report does not excuse, such as those in a backup. */
+  readonly spread: ReadonlyArray<string>
+}
+
+export const judge = ({ changesRows, isRefused, isReported, reads, spread }: Observed): Verdict => {
+  const isNoticed = isRefused || isReported
+  const faults = [
+    ...spread,
+    ...(reads.wrong > 0 && !isNoticed ? [`${reads.wrong} reads were wrong without a report`] : []),
+    ...(changesRows && !isNoticed ? ["changed rows were not reported by the check"] : [])
+  ]
+  const isSilent = spread.length > 0 || (!isNoticed && (reads.wrong > 0 || (changesRows && reads.failed === 0)))
+  if (isSilent) return { outcome: "silent", faults }
+  if (isReported && !isRefused) return { outcome: "reported", faults }
+  return { outcome: isRefused || reads.failed > 0 ? "error" : "correct", faults }
+}
+
+/** Without damage, any report or error is a false alarm. */
+export const judgeControl = ({ faults, outcome }: Verdict): Verdict => ({
+  outcome,
+  faults: outcome === "correct" ? faults : [...faults, "a false alarm"]
+})
+
+/** The rows of the engine's and the log's tables as SQLite reads them, or undefined if it finds the file corrupt. */
+const rowsIn = (path: string): ReadonlyArray<unknown> | undefined => {
+  // SQLite would create files beside the original.
+  using files = scratch()
+  copyFileSync(path, files.source)
+  try {
+    using db = new Database(files.source, { safeIntegers: true })
+    const names = "SELECT name FROM sqlite_schema WHERE type = 'table' AND (name GLOB 'cf_*' OR name GLOB 'raft_[ge]*')"
+    return db
+      .query<{ name: string }, []>(names)
+      .all()
+      .map(({ name }) => db.query(`SELECT * FROM ${name}`).values())
+  } catch (error) {
+    if (error instanceof Error && /malformed|corrupt|not a database/.test(error.message)) return undefined
+    throw error
+  }
+}
+
+export const hasOtherRows = (file: string, intact: string, damaged: string): boolean =>
+  !isDeepStrictEqual(rowsIn(join(intact, file)), rowsIn(join(damaged, file)))
