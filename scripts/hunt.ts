@@ -58,7 +58,7 @@ finish([
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
   await run("packages/reefkv/test/life/main.ts", "--minutes", minutes, "--seed", seed),
-  await run("packages/reefkv/test/salvage/main.ts", "--trials", "200", "--seed", seed),
+  await run("packages/reefkv/test/salvage/main.ts", "--seed", seed),
   await run("chaos:power", "--seed", seed),
   await run("chaos", "--minutes", minutes, "--seed", seed),
   await run("chaos", "--nodes", "--minutes", minutes, "--seed", seed)

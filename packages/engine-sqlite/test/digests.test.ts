@@ -167,7 +167,7 @@ test(
     const file = readFileSync(dataPath(directory))
     before.copy(file, (root - 1) * pageBytes, (root - 1) * pageBytes, root * pageBytes)
     writeFileSync(dataPath(directory), file)
-    expect(yield* withEngine(directory, check)).toEqual(["default .."])
+    expect(yield* withEngine(directory, check)).toEqual(["default ..x"])
   })
 )
 

@@ -17,19 +17,24 @@ export const runSalvage = Effect.fnUntraced(function* (
 ) {
   const { stage, ...copied } = yield* salvageToStage(resolve(source), resolve(target), apiVersion)
   const found = userLosses(copied.losses)
-  const ofCollections = found.filter(({ keyspace, kind }) => kind === "txn" && keyspace === KEYSPACE_ID_DEFAULT)
+  const ofCollections = userLosses([...copied.losses, ...copied.unverified]).filter(
+    ({ keyspace, kind }) => kind === "txn" && keyspace === KEYSPACE_ID_DEFAULT
+  )
   const notes = [...copied.notes, ...(ofCollections.length > 0 ? yield* repairIndexes(stage.path, ofCollections) : [])]
   const losses = found.map(describeLoss)
-  const lines = [...new Set(losses.map(({ cause, type, what }) => `${type}: ${what} (${cause})`))]
+  const unverified = userLosses(copied.unverified).map((range) => ({ ...describeLoss(range), type: "unverified" }))
+  const lines = [...new Set([...losses, ...unverified].map(({ cause, type, what }) => `${type}: ${what} (${cause})`))]
   // The list comes first, so that no database appears whose losses were not told.
-  yield* print({ losses, notes }, () =>
+  yield* print({ losses, notes, ...(unverified.length > 0 && { unverified }) }, () =>
     [...(lines.length > 0 ? lines : ["No key is lost."]), ...notes].map(terminalLine).join("\n")
   )
   yield* stage.publish
-  if (losses.length === 0) return
+  if (lines.length === 0) return
   const lost = losses.filter(({ type }) => type === "lost").length
-  const doubts =
-    losses.length > lost ? ". In a doubtful range, keys may be missing, older, or back after their deletion" : ""
-  const message = `${target} has all that was readable. Lost keys: ${lost}, doubtful ranges: ${losses.length - lost}${doubts}`
+  const message = [
+    `${target} has all that was readable. Lost keys: ${lost}, doubtful ranges: ${losses.length - lost}`,
+    ...(losses.length > lost ? ["In a doubtful range, keys may be missing, older, or back after their deletion"] : []),
+    ...(unverified.length > 0 ? ["In an unverified range, a write that the disk has lost would not be noticed"] : [])
+  ].join(". ")
   return yield* new CtlError({ message, exitCode: exitCodeOfLoss })
 }, Effect.scoped)

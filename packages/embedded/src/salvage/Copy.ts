@@ -3,7 +3,7 @@
  * A row whose value is lost gets a placeholder. The journal and the Raft log may replace or delete it, and `finish` lists the rest.
  */
 import type { ColumnFamily, KeyRange, WriteOp } from "@reefkv/engine"
-import type { Finding, LoadedFamilies } from "@reefkv/engine-sqlite/internal/salvage"
+import type { Finding, LoadedFamilies, Mismatch } from "@reefkv/engine-sqlite/internal/salvage"
 import { decodeStoredLock, decodeWrite, encodeLock, encodeWrite, isChange } from "@reefkv/storage/internal"
 import {
   type ApiVersion,
@@ -46,6 +46,8 @@ const lostVersion = encodeWrite({ type: "put", startTs: 0n })
 const lostRawValue = EMPTY
 const prefixes = { raw: keyspacePrefix("raw", KEYSPACE_ID_DEFAULT), txn: keyspacePrefix("txn", KEYSPACE_ID_DEFAULT) }
 const damagedValue = "its value is damaged"
+const otherDigest = "the rows do not match their digest, so the disk has lost or damaged a write"
+const noDigest = "damage prevents the comparison with a digest"
 /** The length of a memcomparable key is a multiple of this. */
 const groupBytes = 9
 
@@ -62,6 +64,8 @@ const withoutVersion = (key: Uint8Array): Uint8Array => (isVersioned(key) ? keyO
 
 export class Copy {
   readonly losses: Array<Loss> = []
+  /** Ranges whose copied rows pass their checksums, but could not be compared with a digest. */
+  readonly unverified: Array<Loss> = []
   newestTs = 0n
   private readonly api: ApiVersion
   private readonly to: LoadedFamilies
@@ -85,6 +89,17 @@ export class Copy {
     else if (found.type === "gap") this.doubtBetween(cf, found.after, found.before)
     else if (cf === "lock") this.doubtBetween(cf, found.key, found.key)
     else this.put(cf, found.key, undefined)
+  }
+
+  addMismatch(cf: ColumnFamily, { end, start, type }: Mismatch): void {
+    for (const mode of this.modesOf(cf)) {
+      const range = this.rangeOf(mode, withoutVersion(start), end)
+      if (range === undefined) continue
+      // A version names its long value, so `finish` finds out exactly which of those are missing.
+      const lacksValues = type === "lacksRows" && cf === "default" && mode === "txn"
+      if (type === "unverified" || lacksValues) this.unverified.push({ type: "doubtful", ...range, cause: noDigest })
+      else this.losses.push({ type: "doubtful", ...range, cause: otherDigest })
+    }
   }
 
   apply(op: WriteOp): void {
@@ -117,7 +132,7 @@ export class Copy {
 
   finish(): void {
     for (const family of Object.values(this.to)) family.flush()
-    const ranges = [...this.losses, ...[...this.damaged.values()].map(only)]
+    const ranges = [...this.losses, ...this.unverified, ...[...this.damaged.values()].map(only)]
     const ofTransactions = ranges.filter(({ start }) => start[0] === prefixes.txn[0])
     const suspects = this.valueBalance === 0n ? ofTransactions : [this.rangeOf("txn", EMPTY, EMPTY)!]
     for (const range of suspects) this.deleteVersionsWithoutValue(range)

@@ -5,6 +5,7 @@ import { readStoreIdent } from "@reefkv/core/internal/salvage"
 import type { ColumnFamily } from "@reefkv/engine"
 import {
   lockForReading,
+  type Mismatch,
   type Remains,
   readOps,
   sqliteRemains,
@@ -23,6 +24,8 @@ export interface Records {
   /** By their keys as text. */
   readonly rows: ReadonlyMap<string, readonly [key: Uint8Array, value: Uint8Array]>
   readonly isWhole: boolean
+  /** The readable rows do not match their digest, so any of them may be older than it should be. */
+  readonly isOutdated: boolean
 }
 
 export interface SourceStore {
@@ -43,7 +46,11 @@ export const isVersioned = (key: Uint8Array): boolean => isMemcomparable(key.sub
 const readRecords = ({ batches, doubt, read }: Remains, cf: ColumnFamily): Records => {
   const rows = new Map<string, readonly [Uint8Array, Uint8Array]>()
   let isWhole = doubt === undefined && batches.afterGap.length === 0 && !batches.isEndUnreadable
-  for (const found of read(cf)) {
+  let isOutdated = false
+  const onMismatch = ({ type }: Mismatch) => {
+    isOutdated ||= type !== "unverified"
+  }
+  for (const found of read(cf, onMismatch)) {
     if (found.type === "row") rows.set(mapKey(found.key), [found.key, found.value])
     else isWhole = false
   }
@@ -57,7 +64,7 @@ const readRecords = ({ batches, doubt, read }: Remains, cf: ColumnFamily): Recor
       }
     }
   }
-  return { rows, isWhole }
+  return { rows, isWhole: isWhole && !isOutdated, isOutdated }
 }
 
 /** An embedded store has V2, in which every key has a certain form, or else V1TTL. */

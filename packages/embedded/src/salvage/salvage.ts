@@ -54,7 +54,7 @@ function* copyStore(store: SourceStore, to: LoadedFamilies): Generator<void, Cop
   const copy = new Copy(apiVersion, to)
   let bytes = 0
   for (const cf of ["default", "write", "lock", ...(apiVersion === "DUAL" ? rawFamilies : [])] as const) {
-    for (const found of remains.read(cf)) {
+    for (const found of remains.read(cf, (mismatch) => copy.addMismatch(cf, mismatch))) {
       copy.add(cf, found)
       if (found.type === "row") bytes += found.key.length + found.value.length
       if (bytes < stepBytes) continue
@@ -68,6 +68,8 @@ function* copyStore(store: SourceStore, to: LoadedFamilies): Generator<void, Cop
   for (const write of writes) copy.apply(write)
   for (const range of incomplete) copy.doubt("recent writes may be missing from the journals and the Raft log", range)
   if (remains.doubt !== undefined) copy.doubt(remains.doubt)
+  // The records decide which entries of the log are replayed, and whether a node has the only replicas.
+  if (records.isOutdated && (writes.length > 0 || !isEmbedded)) copy.doubt("the store's own records are outdated")
   // Records can be missing because they are lost, but an embedded store is alone in any case.
   const hasAllRecords = records.isWhole && records.rows.size > 0
   if (needsOtherStores && (hasAllRecords || !isEmbedded)) copy.doubt("other stores of its cluster may have more data")
@@ -140,5 +142,10 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
     // Lost old versions are not listed, so clients must refuse to read the past.
     to.default.put(Buffer.from(backupRecords + historyStartName(KEYSPACE_ID_DEFAULT)), Buffer.from(String(now)))
   })
-  return { stage, losses: copies.flatMap(({ losses }) => losses), notes: stores.flatMap(notesOn) }
+  return {
+    stage,
+    losses: copies.flatMap(({ losses }) => losses),
+    unverified: copies.flatMap(({ unverified }) => unverified),
+    notes: stores.flatMap(notesOn)
+  }
 })

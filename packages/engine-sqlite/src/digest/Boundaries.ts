@@ -20,6 +20,12 @@ export const packBoundaries = (keys: ReadonlyArray<Uint8Array>): Boundaries => {
   return { keys: packed, ends }
 }
 
+/**
+ * In API version V2, the family `default` has raw keys below this key, and the long values of transactions from it on. A salvage can
+ * name each missing long value. With separate digests, it need not doubt the raw keys as well.
+ */
+const firstLongValue = Uint8Array.of("x".charCodeAt(0))
+
 /** The first boundary that is not below `key`. The store's own records, in the family `raft`, belong to no region. */
 export const boundaryFrom = ({ ends, keys }: Boundaries, cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
   const keyAt = (i: number): Uint8Array => keys.subarray(ends[i - 1] ?? 0, ends[i])
@@ -29,5 +35,7 @@ export const boundaryFrom = ({ ends, keys }: Boundaries, cf: ColumnFamily, key: 
     if (compareBytes(keyAt(middle), key) < 0) low = middle + 1
     else high = middle
   }
-  return cf === "raft" || low === ends.length ? undefined : keyAt(low)
+  const ofRegion = cf === "raft" || low === ends.length ? undefined : keyAt(low)
+  if (cf !== "default" || compareBytes(key, firstLongValue) > 0) return ofRegion
+  return ofRegion !== undefined && compareBytes(ofRegion, firstLongValue) < 0 ? ofRegion : firstLongValue
 }

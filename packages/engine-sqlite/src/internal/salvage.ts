@@ -1,6 +1,7 @@
 export { BulkLoad, type LoadedFamilies } from "../BulkLoad.ts"
 export { lockForReading } from "../lockFile.ts"
 export { type Finding, type Remains, sqliteRemains } from "../salvage/data.ts"
+export type { Mismatch } from "../salvage/digests.ts"
 export { batchesAfter } from "../salvage/journals.ts"
 export { type LogFinding, logRemains } from "../salvage/log.ts"
 export { wasLeftOpen } from "../salvage/wasLeftOpen.ts"

@@ -36,7 +36,7 @@ const readVarint = (bytes: Buffer, cursor: { at: number }): number => {
   }
 }
 
-/** The tables have no fractions and no negative numbers. */
+/** The tables have no fractions. */
 const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<Column> => {
   const cursor = { at: start }
   const headEnd = start + readVarint(bytes, cursor)
@@ -48,7 +48,8 @@ const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<C
     if (next > end) return []
     if (type >= 12) columns.push(type % 2 === 0 ? bytes.subarray(at, next) : bytes.toString("utf8", at, next))
     else {
-      let value = type === 9 ? 1 : 0
+      // Integers are in two's complement.
+      let value = type === 9 ? 1 : at < next && bytes[at]! >= 128 ? -1 : 0
       while (at < next) value = value * 256 + bytes[at++]!
       columns.push(type === 0 ? null : value)
     }

@@ -2,6 +2,7 @@
 import { type ColumnFamily, isSumOfKey, rowSum } from "@reefkv/engine"
 import { dataRole, filePath } from "../storeFile.ts"
 import type { Cell } from "./cells.ts"
+import { DigestComparison, type Mismatch, readDigests, type StoredDigests } from "./digests.ts"
 import { type Batches, batchesAfter } from "./journals.ts"
 import { Pages } from "./Pages.ts"
 import { findRoots, gap, type Roots, walkTree } from "./trees.ts"
@@ -15,7 +16,8 @@ export type Finding =
 
 /** The readable data of an engine. Reading it changes no file. */
 export interface Remains {
-  readonly read: (cf: ColumnFamily) => Iterable<Finding>
+  /** An engine that has digests calls `onMismatch` after the last finding. */
+  readonly read: (cf: ColumnFamily, onMismatch?: (mismatch: Mismatch) => void) => Iterable<Finding>
   readonly batches: Batches
   /** Why any row may be wrong or missing, whatever `read` finds. */
   readonly doubt: string | undefined
@@ -48,7 +50,14 @@ function* withBounds(
   if (isInGap) yield { type: "gap", after, before: noBound }
 }
 
-function* readFamily(pages: Pages, roots: Roots, cf: ColumnFamily): Generator<Finding> {
+function* readFamily(
+  pages: Pages,
+  roots: Roots,
+  digests: StoredDigests,
+  cf: ColumnFamily,
+  onMismatch?: (mismatch: Mismatch) => void
+): Generator<Finding> {
+  const comparison = new DigestComparison(digests, cf)
   const index = roots.get(`index cf_${cf}`)
   let hasRowIds = index !== undefined
   const hasKey = (cell: Cell): boolean => {
@@ -61,19 +70,28 @@ function* readFamily(pages: Pages, roots: Roots, cf: ColumnFamily): Generator<Fi
     const key = columnOf(cell, 0)
     const value = columnOf(cell, 2)
     if (!(key instanceof Uint8Array && value instanceof Uint8Array)) return undefined
-    return rowSum(key, value) === columnOf(cell, 1) ? value : undefined
+    const sum = Number(columnOf(cell, 1))
+    const isIntact = rowSum(key, value) === sum
+    comparison.addRow(key, sum, value, isIntact)
+    return isIntact ? value : undefined
   }
+  const onOutdated = () => comparison.noteOutdatedPage()
   let needsIndex = false
-  for (const finding of withBounds(walkTree(pages, roots.get(`table cf_${cf}`), hasKey), checkedValue)) {
+  for (const finding of withBounds(walkTree(pages, roots.get(`table cf_${cf}`), hasKey, onOutdated), checkedValue)) {
     if (finding.type === "gap" && hasRowIds) needsIndex = true
-    else yield finding
+    else {
+      if (finding.type === "gap") comparison.addGap(finding.after, finding.before)
+      yield finding
+    }
   }
   // Such a table is in the order of its writes, so only its index tells which keys are missing.
-  if (needsIndex)
-    yield* withBounds(
-      walkTree(pages, index, ({ columns }) => columns.length === 2),
-      () => undefined
-    )
+  const indexed = needsIndex ? walkTree(pages, index, ({ columns }) => columns.length === 2, onOutdated) : []
+  for (const finding of withBounds(indexed, () => undefined)) {
+    if (finding.type === "gap") comparison.addGap(finding.after, finding.before)
+    else comparison.addIndexed(finding.key)
+    yield finding
+  }
+  for (const mismatch of comparison.mismatches()) onMismatch?.(mismatch)
 }
 
 /** A number of `store_info`, or 0. */
@@ -89,10 +107,18 @@ export const sqliteRemains = (directory: string): Remains => {
   const pages = new Pages(path)
   try {
     const roots = findRoots(pages, dataRole, path)
+    const digests = readDigests(pages, roots)
+    const lastBatch = infoNumber(pages, roots, "last_batch")
+    // Outdated digests would vouch for rows that are outdated too.
+    const areDigestsOld = digests.lastBatch !== undefined && digests.lastBatch < lastBatch
     return {
-      read: (cf) => readFamily(pages, roots, cf),
-      batches: batchesAfter(path, infoNumber(pages, roots, "last_batch")),
-      doubt: pages.isLogDamaged ? "data.db-wal is damaged" : undefined,
+      read: (cf, onMismatch) => readFamily(pages, roots, digests, cf, onMismatch),
+      batches: batchesAfter(path, Math.max(lastBatch, digests.lastBatch ?? 0)),
+      doubt: pages.isLogDamaged
+        ? "data.db-wal is damaged"
+        : areDigestsOld
+          ? "the disk has lost a write to the digests of data.db"
+          : undefined,
       close: () => pages.close()
     }
   } catch (cause) {

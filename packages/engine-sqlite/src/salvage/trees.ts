@@ -22,8 +22,16 @@ const compareCells = (a: Cell, b: Cell): number => {
   return a.rowId === undefined || b.rowId === undefined ? -1 : a.rowId - b.rowId
 }
 
-/** Yields the cells that pass `isIntact` in the order of their keys, and a gap wherever others may have been. */
-export function* walkTree(pages: Pages, root: number | undefined, isIntact: (cell: Cell) => boolean): Generator<Step> {
+/**
+ * Yields the cells that pass `isIntact` in the order of their keys, and a gap wherever others may have been. It calls `onOutdated` for
+ * a well-formed page that fits its place only in part. Such a page is probably an older version, so the cells that fit may be old too.
+ */
+export function* walkTree(
+  pages: Pages,
+  root: number | undefined,
+  isIntact: (cell: Cell) => boolean,
+  onOutdated?: () => void
+): Generator<Step> {
   /** Yields the steps of a leaf together. A key outside `low` and `high` belongs to a page that was written to a wrong place. */
   function* walk(number: number, path: ReadonlyArray<number>, low?: Cell, high?: Cell): Generator<ReadonlyArray<Step>> {
     if (path.includes(number) || path.length > depthMax) return yield [gap]
@@ -34,7 +42,10 @@ export function* walkTree(pages: Pages, root: number | undefined, isIntact: (cel
     const mapped = pages.hasPointerMap ? (pages.children.get(number) ?? []) : page.children
     const below = [...path, number]
     const isEmpty = path.length > 0 && cells.length + page.children.length === 0
-    if (page.isWhole && !isEmpty && mapped.every((child) => page.children.includes(child))) {
+    const hasAllChildren = mapped.every((child) => page.children.includes(child))
+    const hasStranger = page.cells.some((cell, i) => cells[i] === undefined && isIntact(cell))
+    if (page.isWhole && cells.some(Boolean) && (hasStranger || !hasAllChildren)) onOutdated?.()
+    if (page.isWhole && !isEmpty && hasAllChildren) {
       if (page.children.length === 0) return yield cells.map((cell) => cell ?? gap)
       for (const [i, child] of page.children.entries()) {
         yield* walk(child, below, cells[i - 1] ?? low, cells[i] ?? high)
@@ -72,14 +83,20 @@ export function* walkTree(pages: Pages, root: number | undefined, isIntact: (cel
 type Root = readonly [name: string, page: number]
 
 const rootsIn = (rows: ReadonlyArray<ReadonlyArray<Column>>): ReadonlyArray<Root> =>
-  rows.flatMap(([type, , table, page]) => (type === "view" ? [] : [[`${type} ${table}`, Number(page)] as const]))
+  rows.flatMap(([type, , table, page]) =>
+    type === "view" || type === "trigger" ? [] : [[`${type} ${table}`, Number(page)] as const]
+  )
 
-const rootsOfNewFile = (role: FileRole): ReadonlyMap<string, number> => {
+/** The roots of a new file, without and with the table of digests, which the files of older releases lack. */
+const rootsOfNewFile = (role: FileRole): readonly [Roots, Roots] => {
   const db = new Database(":memory:")
+  const roots = () => new Map(rootsIn(db.prepare<[], Array<Column>>("SELECT * FROM sqlite_schema").raw().all()))
   try {
     db.pragma("auto_vacuum = INCREMENTAL")
     migrate(db, role)
-    return new Map(rootsIn(db.prepare<[], Array<Column>>("SELECT * FROM sqlite_schema").raw().all()))
+    const without = roots()
+    role.addDigests?.(db)
+    return [without, roots()]
   } finally {
     db.close()
   }
@@ -94,17 +111,18 @@ export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => 
     [...walkTree(pages, root, ({ columns }) => columns.length > 0)].flatMap((step) =>
       step === gap ? [] : [step.columns]
     )
-  const usual = rootsOfNewFile(role)
+  const layouts = rootsOfNewFile(role)
   const found = rootsIn(rowsOf(1))
   // With a pointer map, the roots are the pages from 3 on. Each root has one tree.
   const valid = found.filter(
     ([name, page]) =>
-      usual.has(name) &&
+      layouts[1].has(name) &&
       (!pages.hasPointerMap || (page >= 3 && page < 3 + Math.max(pages.roots, found.length))) &&
       found.filter((other) => other[0] === name || other[1] === page).length === 1
   )
-  const isUsual = pages.roots === usual.size && valid.every(([name, page]) => usual.get(name) === page)
-  const roots = isUsual ? usual : new Map(valid)
+  const fits = (layout: Roots) =>
+    pages.roots === layout.size && valid.every(([name, page]) => layout.get(name) === page)
+  const roots = layouts.find(fits) ?? new Map(valid)
   // The version has no checksum, so the list of migrations must confirm it.
   const version = pages.read(1).readUInt32BE(userVersionAt)
   const isConfirmed = rowsOf(roots.get("table __drizzle_migrations")).length === version

@@ -19,6 +19,7 @@ export const scratch = () => {
 
 export interface Report {
   readonly losses: ReadonlyArray<ReturnType<typeof describeLoss>>
+  readonly unverified?: ReadonlyArray<ReturnType<typeof describeLoss>>
   readonly notes: ReadonlyArray<string>
 }
 

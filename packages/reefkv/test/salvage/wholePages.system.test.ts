@@ -62,7 +62,8 @@ test("a count fails at a page that repeats earlier rows, and the other rows are 
 test("a salvage doubts just the rows that a page at a wrong place has replaced", async () => {
   using files = scratch()
   changeFile(await fill(files.source), misplacePage)
-  const { losses } = await salvage(files.source, files.target)
+  const { losses, unverified } = await salvage(files.source, files.target)
+  expect(unverified).toMatchObject([{ what: "all collections and transactional keys" }])
   expect(losses).toMatchObject([{ what: expect.stringMatching(/^from notes\[\d\d\] to notes\[1\d\d\]$/) }])
 })
 
@@ -81,4 +82,26 @@ test("a salvage lists a value whose page the disk did not write, and its copy ca
   expect((await salvage(files.source, files.target)).losses).toMatchObject([{ type: "lost", what: "notes[601]" }])
   await using saved = await open(files.target)
   expect(await saved.in(notes).list().toArray()).toHaveLength(601)
+})
+
+test.each([
+  ["row", "changed-text", "txn"],
+  ["raw value", "changed-raw", "raw"]
+])("a salvage doubts a %s whose change the disk did not write", async (_, text, kind) => {
+  using files = scratch()
+  const path = await fill(files.source)
+  const earlier = readFileSync(path)
+  {
+    await using db = await open(files.source)
+    await db.in(notes).put([599], "changed-text")
+    await db.raw.put("raw2", "changed-raw")
+  }
+  changeFile(path, (file) => {
+    const start = file.indexOf(text) - (file.indexOf(text) % pageBytes)
+    return file.fill(earlier.subarray(start, start + pageBytes), start, start + pageBytes)
+  })
+  const { losses } = await salvage(files.source, files.target)
+  const cause = expect.stringContaining("do not match their digest")
+  expect(losses[0]).toMatchObject({ type: "doubtful", kind, start: "", end: "", cause })
+  expect(losses.filter((loss) => loss.kind !== kind)).toEqual([])
 })

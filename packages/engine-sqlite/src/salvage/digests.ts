@@ -1,0 +1,144 @@
+/** Compares the rows that a salvage finds in `data.db` with the file's digests (digest/RangeDigest.ts). */
+import { type ColumnFamily, type KeyRange, rowSum } from "@reefkv/engine"
+import { compareBytes } from "@reefkv/engine/tree"
+import {
+  addTotals,
+  differenceOf,
+  familyTags,
+  isCounted,
+  noRows,
+  type Totals,
+  unknown,
+  weightOf
+} from "../digest/RangeDigest.ts"
+import type { Cell } from "./cells.ts"
+import type { Pages } from "./Pages.ts"
+import { gap, type Roots, walkTree } from "./trees.ts"
+
+/** A range of keys for whose rows no digest vouches. An empty `end` is no bound. */
+export interface Mismatch extends KeyRange {
+  /**
+   * - `differs`: the rows are not those that were written.
+   * - `lacksRows`: the same, and there are fewer of them.
+   * - `unverified`: the digest is unreadable, or it counts rows that are unreadable. The checksums of those rows are lost with them, so
+   *   the remaining rows cannot be compared.
+   */
+  readonly type: "differs" | "lacksRows" | "unverified"
+}
+
+interface StoredDigest {
+  readonly position: Uint8Array
+  /** Undefined if this digest is unreadable, or the next one, which tells where it ends. */
+  totals: Totals | undefined
+}
+
+export interface StoredDigests {
+  /** Ascending. Empty if the file has no valid digests. */
+  readonly all: ReadonlyArray<StoredDigest>
+  /** The last batch that the digests contain, if their header is readable. */
+  readonly lastBatch: number | undefined
+}
+
+const noBound = new Uint8Array(0)
+
+const isDigest = ({ columns: [position, ...totals], rowId }: Cell): boolean =>
+  rowId === undefined && position instanceof Uint8Array && totals.length === 3 && totals.every(Number.isSafeInteger)
+
+export const readDigests = (pages: Pages, roots: Roots): StoredDigests => {
+  const root = roots.get("table row_digest")
+  const all: Array<StoredDigest> = []
+  for (const step of root === undefined ? [] : walkTree(pages, root, isDigest)) {
+    const last = all.at(-1)
+    const [position, rows, bytes, sum] = step === gap ? [] : step.columns
+    if (position instanceof Uint8Array && (last === undefined || compareBytes(last.position, position) < 0)) {
+      all.push({ position, totals: { rows: Number(rows), bytes: Number(bytes), sum: Number(sum) } })
+    } else if (last === undefined) all.push({ position: noBound, totals: undefined })
+    else last.totals = undefined
+  }
+  const [header] = all
+  // A write of an older release deletes the header.
+  if (header?.position.length !== 0) return { all: [], lastBatch: undefined }
+  return { all, lastBatch: header.totals?.rows === header.totals?.bytes ? header.totals?.rows : undefined }
+}
+
+interface Tally {
+  readonly start: Uint8Array
+  readonly expected: Totals | undefined
+  readonly found: Totals
+  /** What `found.sum` gains if the rows that fail their checksums have the right value and a damaged checksum. */
+  otherSum: number
+  /** The rows that SQLite's index lists. It is read only if the table has a gap. */
+  indexed: number
+  hasGap: boolean
+}
+
+/** Adds up the rows of one family, which may come in any order. */
+export class DigestComparison {
+  private readonly tallies: ReadonlyArray<Tally>
+  private hasOutdatedPage = false
+
+  constructor({ all }: StoredDigests, cf: ColumnFamily) {
+    const tag = familyTags[cf]
+    const own = all.filter(({ position }) => position[0] === tag)
+    const ranges = own.map(({ position, totals }) => ({ start: position.subarray(1), expected: totals }))
+    if (all.length > 0 && ranges[0]?.start.length !== 0) {
+      const before = all.findLast(({ position }) => (position[0] ?? 0) < tag)
+      ranges.unshift({ start: noBound, expected: before?.totals && noRows })
+    }
+    this.tallies = ranges.map((range) => ({ ...range, found: { ...noRows }, otherSum: 0, indexed: 0, hasGap: false }))
+  }
+
+  /** `sum` is the row's stored checksum. */
+  addRow(key: Uint8Array, sum: number, value: Uint8Array, isIntact: boolean): void {
+    const tally = this.tallies[this.indexOf(key)]
+    if (tally === undefined) return
+    addTotals(tally.found, { rows: 1, bytes: key.length + value.length, sum: weightOf(sum) }, 1)
+    if (!isIntact) tally.otherSum += weightOf(rowSum(key, value)) - weightOf(sum)
+  }
+
+  addIndexed(key: Uint8Array): void {
+    const tally = this.tallies[this.indexOf(key)]
+    if (tally !== undefined) tally.indexed++
+  }
+
+  /** Rows between these keys are unreadable. An empty key is no bound. */
+  addGap(after: Uint8Array, before: Uint8Array): void {
+    const end = before.length === 0 ? this.tallies.length : this.indexOf(before) + 1
+    for (const tally of this.tallies.slice(this.indexOf(after), end)) tally.hasGap = true
+  }
+
+  /** Then the gaps do not explain a mismatch. */
+  noteOutdatedPage(): void {
+    this.hasOutdatedPage = true
+  }
+
+  *mismatches(): Generator<Mismatch> {
+    for (const [i, tally] of this.tallies.entries()) {
+      const type = mismatchOf(tally, this.hasOutdatedPage)
+      if (type !== undefined) yield { type, start: tally.start, end: this.tallies[i + 1]?.start ?? noBound }
+    }
+  }
+
+  private indexOf(key: Uint8Array): number {
+    let low = 0
+    for (let high = this.tallies.length; high - low > 1; ) {
+      const middle = (low + high) >>> 1
+      if (compareBytes(this.tallies[middle]!.start, key) <= 0) low = middle
+      else high = middle
+    }
+    return low
+  }
+}
+
+const mismatchOf = (
+  { expected, found, hasGap, indexed, otherSum }: Tally,
+  hasOutdatedPage: boolean
+): Mismatch["type"] | undefined => {
+  if (expected === undefined) return "unverified"
+  if (!isCounted(expected)) return expected.rows === unknown ? undefined : "differs"
+  const matches = (sum: number) => differenceOf(expected, { ...found, sum: sum >>> 0 }) === undefined
+  if (matches(found.sum) || matches(found.sum + otherSum)) return undefined
+  if (found.rows >= expected.rows) return "differs"
+  if (hasOutdatedPage || (!hasGap && indexed !== expected.rows)) return "lacksRows"
+  return found.rows === 0 ? undefined : "unverified"
+}
