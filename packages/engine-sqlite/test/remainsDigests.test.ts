@@ -1,15 +1,16 @@
-/** What a salvage learns from the digests of `data.db`. */
+/** What a salvage learns from the digests of `data.db` and `raft.db`. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { allFamilies, WriteBatch } from "@reefkv/engine"
-import { runScoped } from "@reefkv/engine/testing"
+import { entriesFrom, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../src/index.ts"
+import { makeSqliteRaftLog, makeSqliteStore } from "../src/index.ts"
 import { pageBytes } from "../src/options.ts"
 import { sqliteRemains } from "../src/salvage/data.ts"
+import { logRemains } from "../src/salvage/log.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-remains-"))
 afterAll(() => rmSync(root, { recursive: true }))
@@ -115,4 +116,37 @@ test.each([
 test("the digests are ignored after a write of an older release", () => {
   const sql = "DELETE FROM cf_lock; REPLACE INTO store_info VALUES ('last_batch', '9')"
   expect(findingsAfter(() => {}, sql)).toEqual([])
+})
+
+test("no outdated page of raft.db hides the last entry of a group", async () => {
+  const directory = join(root, "log")
+  const path = join(directory, "raft.db")
+  const append = async (index: number) => {
+    const opened = makeSqliteRaftLog({ directory, checkpointWorker: false, syncThread: false })
+    await runScoped(
+      Effect.flatMap(opened, (log) => log.append([{ groupId: 7, entries: entriesFrom(index, index, 1, 10) }]))
+    )
+    return readFileSync(path)
+  }
+  const [first, second] = [await append(1), await append(2)]
+  const findingsIn = (file: Buffer) => {
+    writeFileSync(path, file)
+    const found = [...logRemains(directory)]
+    return found.map((one) =>
+      one.type === "gap" ? "gap" : `${one.type} ${"entry" in one ? one.entry.index : one.index}`
+    )
+  }
+  const intact = ["truncated 0", "entry 1", "entry 2", "reached 2"]
+  expect(findingsIn(second)).toEqual(intact)
+  expect(findingsIn(Buffer.from(second).fill(0, 0, pageBytes))).toEqual(intact)
+  const seen = new Set<string>()
+  for (let at = 0; at < first.length; at += pageBytes) {
+    seen.add(findingsIn(Buffer.from(second).fill(first.subarray(at, at + pageBytes), at, at + pageBytes)).join())
+  }
+  expect([...seen].sort()).toEqual([
+    "truncated 0,entry 1,entry 2,gap,reached 1",
+    "truncated 0,entry 1,entry 2,gap,reached 2",
+    intact.join(),
+    "truncated 0,entry 1,reached 2"
+  ])
 })

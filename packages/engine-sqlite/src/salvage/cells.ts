@@ -36,6 +36,15 @@ const readVarint = (bytes: Buffer, cursor: { at: number }): number => {
   }
 }
 
+/** A row id is signed. A negative one has all nine bytes, and is too long for the arithmetic of `readVarint`. */
+const readRowId = (bytes: Buffer, cursor: { at: number }): number => {
+  const start = cursor.at
+  const value = readVarint(bytes, cursor)
+  if (value < 2 ** 63) return value
+  const high = bytes.subarray(start, start + 8).reduce((sum, byte) => sum * 128n + BigInt(byte & 127), 0n)
+  return Number(BigInt.asIntN(64, high * 256n + BigInt(bytes[start + 8] ?? 0)))
+}
+
 /** The tables have no fractions. */
 const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<Column> => {
   const cursor = { at: start }
@@ -79,7 +88,7 @@ const readCell = (pages: Pages, bytes: Buffer, type: number, start: number, page
   }
   const length = readVarint(bytes, cursor)
   if (type === types.tableInterior) return cursor.at
-  const rowId = type === types.tableLeaf ? readVarint(bytes, cursor) : undefined
+  const rowId = type === types.tableLeaf ? readRowId(bytes, cursor) : undefined
   const most = rowId === undefined ? localBytesMax.index : localBytesMax.table
   const rest = localBytesMin + ((length - localBytesMin) % overflowBytes)
   const isLocal = length <= most

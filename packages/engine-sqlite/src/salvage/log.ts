@@ -3,6 +3,7 @@ import { entrySum, isSumOfGroupHead, type LogEntry } from "@reefkv/engine"
 import { neededRecord } from "../journal/neededRecord.ts"
 import { decodeRecord, logFormat } from "../log/journalRecords.ts"
 import { filePath, raftRole } from "../storeFile.ts"
+import type { Cell } from "./cells.ts"
 import { infoNumber } from "./data.ts"
 import { intactRecords } from "./journals.ts"
 import { Pages } from "./Pages.ts"
@@ -11,8 +12,13 @@ import { findRoots, gap, type Roots, walkTree } from "./trees.ts"
 export type LogFinding =
   | { readonly type: "entry"; readonly groupId: number; readonly entry: LogEntry }
   | { readonly type: "truncated"; readonly groupId: number; readonly index: number }
+  /** The group had entries up to `index`, even if no finding has them. */
+  | { readonly type: "reached"; readonly groupId: number; readonly index: number }
   /** Entries of any group may be missing here. */
   | { readonly type: "gap" }
+
+/** As in schema/logDigests.ts, which would load Drizzle. */
+const headerId = -1
 
 function* readTables(pages: Pages, roots: Roots): Generator<LogFinding> {
   for (const step of walkTree(pages, roots.get("table raft_group"), () => true)) {
@@ -32,6 +38,27 @@ function* readTables(pages: Pages, roots: Roots): Generator<LogFinding> {
   if (pages.isLogDamaged) yield { type: "gap" }
 }
 
+/**
+ * A lost write can hide the last entries of a group, which only its digest (log/LogDigests.ts) reveals. Earlier entries show by their
+ * indexes if they are missing.
+ */
+function* readDigests(pages: Pages, roots: Roots): Generator<LogFinding> {
+  const root = roots.get("table raft_digest")
+  if (root === undefined) return
+  const isDigest = ({ columns }: Cell) => columns.length === 4 && columns.slice(1).every(Number.isSafeInteger)
+  const steps = [...walkTree(pages, root, isDigest)]
+  const [header, ...digests] = steps.filter((step) => step !== gap)
+  if (steps.includes(gap)) yield { type: "gap" }
+  // A write of an older release deletes the header.
+  if (header?.rowId !== headerId) return
+  if (header.columns[1] !== infoNumber(pages, roots, "last_record")) yield { type: "gap" }
+  for (const { columns, rowId: groupId = 0 } of digests) {
+    const index = Number(columns[1])
+    // The store has found a mismatch before, and has overwritten the index.
+    yield index < 0 ? { type: "gap" } : { type: "reached", groupId, index }
+  }
+}
+
 /** The file's findings, and then the journal's, in the order of their appends. Both can have the same entry. */
 export function* logRemains(directory: string): Generator<LogFinding> {
   const path = filePath(directory, raftRole)
@@ -39,6 +66,7 @@ export function* logRemains(directory: string): Generator<LogFinding> {
   try {
     const roots = findRoots(pages, raftRole, path)
     yield* readTables(pages, roots)
+    yield* readDigests(pages, roots)
     const needed = neededRecord((name) => infoNumber(pages, roots, name))
     let last = infoNumber(pages, roots, "last_record") - infoNumber(pages, roots, "unmoved_records")
     const { isCut, records } = intactRecords(path, logFormat)

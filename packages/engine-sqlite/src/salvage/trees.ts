@@ -2,8 +2,9 @@
 import { EngineError } from "@reefkv/engine"
 import { compareBytes } from "@reefkv/engine/tree"
 import Database from "better-sqlite3"
+import { createLogDigests } from "../generated/statements.ts"
 import { migrate } from "../migrate.ts"
-import type { FileRole } from "../storeFile.ts"
+import { type FileRole, raftRole } from "../storeFile.ts"
 import { type Cell, type Column, readTreePage } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
 
@@ -95,7 +96,8 @@ const rootsOfNewFile = (role: FileRole): readonly [Roots, Roots] => {
     db.pragma("auto_vacuum = INCREMENTAL")
     migrate(db, role)
     const without = roots()
-    role.addDigests?.(db)
+    if (role === raftRole) db.exec(createLogDigests())
+    else role.addDigests?.(db)
     return [without, roots()]
   } finally {
     db.close()

@@ -18,13 +18,15 @@ import {
 
 type LogFinding =
   | { readonly type: "entry"; readonly groupId: number; readonly entry: LogEntry }
-  | { readonly type: "truncated"; readonly groupId: number; readonly index: number }
+  | { readonly type: "truncated" | "reached"; readonly groupId: number; readonly index: number }
   | { readonly type: "gap" }
 
 interface Group {
   state?: RegionState
   applied?: number
   truncated: number
+  /** The log had entries up to this index. */
+  reached: number
   /** The number of gaps in the log before the group's last entry. Earlier gaps show in the indexes of its entries. */
   gapsBefore: number
   readonly entries: Map<number, LogEntry>
@@ -57,7 +59,7 @@ export const replayAlone = (
 ): Replay => {
   const groups = new Map<number, Group>()
   const groupOf = (id: number): Group => {
-    const group = groups.get(id) ?? { truncated: 0, gapsBefore: 0, entries: new Map() }
+    const group = groups.get(id) ?? { truncated: 0, reached: 0, gapsBefore: 0, entries: new Map() }
     groups.set(id, group)
     return group
   }
@@ -72,7 +74,7 @@ export const replayAlone = (
     if (found.type === "gap") gaps++
     if (found.type === "gap" || found.groupId === markGroupId) continue
     const group = groupOf(found.groupId)
-    if (found.type === "truncated") group.truncated = Math.max(group.truncated, found.index)
+    if (found.type !== "entry") group[found.type] = Math.max(group[found.type], found.index)
     else {
       group.gapsBefore = gaps
       if (!isDone(group) && found.entry.index > (group.applied ?? 0)) group.entries.set(found.entry.index, found.entry)
@@ -81,9 +83,9 @@ export const replayAlone = (
   const accepted: Array<{ readonly version: number; readonly commands: ReadonlyArray<WriteCommand> }> = []
   const incomplete: Array<KeyRange> = groups.size === 0 && !wasClosed ? [{ start: EMPTY, end: EMPTY }] : []
   for (const group of [...groups.values()].filter((one) => !isDone(one))) {
-    const { applied = initialLogIndex, gapsBefore, state, truncated } = group
+    const { applied = initialLogIndex, gapsBefore, reached, state, truncated } = group
     const entries = [...group.entries.values()].sort((a, b) => a.index - b.index)
-    const isWhole = applied + entries.length >= Math.max(truncated, entries.at(-1)?.index ?? 0)
+    const isWhole = applied + entries.length >= Math.max(truncated, reached, entries.at(-1)?.index ?? 0)
     if (!isWhole || (gapsBefore < gaps && !wasClosed)) {
       incomplete.push({ start: state?.region.startKey ?? EMPTY, end: state?.region.endKey ?? EMPTY })
     }
