@@ -398,7 +398,7 @@ export const makeDatabase = (
       return adder.add(key, amount, options, callingTransaction())
     },
     total: (key) => total(reader, getNow, key),
-    expiresIn: (key) => expiresIn(reader(), key),
+    expiresIn: async (key) => expiresIn(reader(), key),
     // With options it does not count as one of the package's own transactions.
     transaction: (body, options = {}) => {
       const signal = options?.signal === undefined ? callingJobSignal() : undefined

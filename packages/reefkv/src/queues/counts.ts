@@ -45,11 +45,12 @@ export const countMessages = async (
 ): Promise<QueueCounts> => {
   const table = snapshot.in(messages)
   const nowMs = msOf(await snapshot.timestamp())
+  // The longest lease only grows, so a later snapshot will do. Taking one throws after a close, so no read has started yet.
+  const later = store.snapshot()
   const [waiting, dead, longest] = await Promise.all([
     table.count({ from: ["waiting"], to: ["waiting", nowMs] }),
     table.count({ prefix: ["dead"] }),
-    // It only grows, so a later snapshot will do.
-    store.snapshot().get(longestLeaseKey(messages.name))
+    later.get(longestLeaseKey(messages.name))
   ])
   const counts = { waiting, delayed: 0, running: 0, dead }
   const leasesEndMs = nowMs + longestLeaseMs(longest)

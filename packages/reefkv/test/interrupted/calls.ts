@@ -1,6 +1,8 @@
 /** An example of each public call. The calls are found by walking the objects of the API, so a method without an example fails the test. */
 import { z } from "zod"
 import { collection, queue, unchecked } from "../../src/index.ts"
+import { keyvStore } from "../../src/keyv.ts"
+import unstorageDriver from "../../src/unstorage.ts"
 
 const row = (id: number) => ({ id, user: `u${id % 2}`, mail: `m${id}`, tags: ["a", `t${id}`] })
 const fields = z.object({ id: z.number(), user: z.string(), mail: z.string(), tags: z.array(z.string()) })
@@ -87,7 +89,7 @@ const table: Examples = {
   load: (a, { signal }) => a.load([row(11), { user: "u0", mail: "loaded", tags: [] }], { signal }),
   copyFrom: [
     (a) => a.copyFrom(a, { overwrite: true }),
-    (a, { db, rows }) => a.copyFrom(db.snapshot().in(rows), { overwrite: true })
+    async (a, { db, rows }) => a.copyFrom(db.snapshot().in(rows), { overwrite: true })
   ]
 }
 
@@ -202,7 +204,40 @@ const snapshot: Examples = {
   in: [[(a, { rows }) => a.in(rows), reader(list)]]
 }
 
+const keyv: Examples = {
+  on: (a) => a.on("error", () => {}),
+  get: (a) => a.get("n:a"),
+  getMany: (a) => a.getMany(["n:a"]),
+  has: (a) => a.has("n:a"),
+  set: (a) => a.set("n:a", 1, 1_000),
+  delete: (a) => a.delete("n:a"),
+  clear: (a) => a.clear(),
+  iterator: (a) => drain(a.iterator("n"))
+}
+
+const unstorage: Examples = {
+  getInstance: (a) => a.getInstance(),
+  hasItem: (a) => a.hasItem("a"),
+  getItem: (a) => a.getItem("a"),
+  getItems: (a) => a.getItems([{ key: "a" }]),
+  getItemRaw: (a) => a.getItemRaw("a"),
+  getKeys: (a) => a.getKeys(),
+  setItem: (a) => a.setItem("a", "v"),
+  setItems: (a) => a.setItems([{ key: "a", value: "v" }]),
+  setItemRaw: (a) => a.setItemRaw("a", 1),
+  removeItem: (a) => a.removeItem("a"),
+  clear: (a) => a.clear(),
+  dispose: (a) => a.dispose()
+}
+
+/** These are made from a database, and are not its methods. */
+const adapters: Examples = {
+  keyvStore: [[(a) => Object.assign(keyvStore(a), { namespace: "n" }), keyv]],
+  unstorage: [[(a) => unstorageDriver({ database: a, collection: "items" }), unstorage]]
+}
+
 export const database: Examples = {
+  ...adapters,
   ...counters,
   ...closing,
   add,
@@ -233,17 +268,32 @@ const methodsOf = (object: object | null): Array<string> =>
     ? []
     : [...Reflect.ownKeys(object), ...methodsOf(Object.getPrototypeOf(object))].map(String)
 
+/** The methods that return no promise. */
+const synchronous = /\.(getNow|hold|live)$|^txn\.(put|insert|delete|allowTimeFor|limitCommit)$/
+
 const problems = new Set<string>()
-/** The methods that were met without an example. */
-export const methodsWithoutExample = (): Array<string> => [...problems]
+/** The methods that have no example, or that have thrown although they return a promise. */
+export const problemsOfMethods = (): Array<string> => [...problems]
 
 const checkExamples = (path: string, object: object, examples: Examples): void => {
   const symbols = new Map([Symbol.asyncIterator, Symbol.asyncDispose, Symbol.dispose].map((one) => [String(one), one]))
   for (const name of methodsOf(object)) {
     const isMethod = name !== "constructor" && typeof Reflect.get(object, symbols.get(name) ?? name) === "function"
-    if (isMethod && !(name in examples)) problems.add(`${path}.${name}`)
+    if (isMethod && !(name in examples)) problems.add(`${path}.${name} has no example`)
   }
 }
+
+/** A method that returns a promise must not throw. In `Promise.all([a(), b()])`, an exception of `b` leaves `a` unhandled. */
+const rejecting =
+  (name: string, example: Example): Example =>
+  (a, given) => {
+    try {
+      return example(a, given)
+    } catch (error) {
+      if (!synchronous.test(name)) problems.add(`${name} throws instead of rejecting`)
+      throw error
+    }
+  }
 
 export interface Call {
   readonly name: string
@@ -256,7 +306,7 @@ export const callsOf = (path: string, object: object, examples: Examples, given:
   return Object.entries(examples).flatMap(([method, all]) =>
     (typeof all === "function" ? [all] : all).flatMap((example): Array<Call> => {
       const name = `${path}.${method}`
-      if (typeof example === "function") return [{ name, run: example }]
+      if (typeof example === "function") return [{ name, run: rejecting(name, example) }]
       const [make, further] = example
       return callsOf(name, make(object, given), further, given).map((call) => ({
         name: call.name,

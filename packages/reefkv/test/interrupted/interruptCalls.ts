@@ -3,7 +3,9 @@
  * unhandled rejection behind, fail with anything but an error of ReefKV, or stay open.
  */
 import { expect, spyOn } from "bun:test"
+import { loadIndexCheck } from "../../src/collections/schemaChanges/loadIndexCheck.ts"
 import { CollectionError, KvError } from "../../src/index.ts"
+import { loadCronLibrary } from "../../src/queues/cron.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 import {
   type Call,
@@ -11,7 +13,7 @@ import {
   database,
   definitions,
   fill,
-  methodsWithoutExample,
+  problemsOfMethods,
   rawTransaction,
   transaction
 } from "./calls.ts"
@@ -90,7 +92,7 @@ class Observer {
   [Symbol.dispose](): void {
     process.off("unhandledRejection", this.onUnhandled)
     this.warnings.mockRestore()
-    expect([...this.problems, ...methodsWithoutExample().map((name) => `${name} has no example`)]).toEqual([])
+    expect([...this.problems, ...problemsOfMethods()]).toEqual([])
   }
 }
 
@@ -145,6 +147,8 @@ export const interruptTransactions = async (seed: number, points: number): Promi
 
 /** Starts all calls of the database at random points, and closes it while they run. Signals are aborted in some runs. */
 export const interruptDatabase = async (seed: number): Promise<void> => {
+  // The virtual time does not wait for an import.
+  await Promise.all([loadCronLibrary(), loadIndexCheck()])
   const random = randomOf(seed)
   await using world = await virtualStore()
   using observer = new Observer(world)
@@ -169,5 +173,7 @@ export const interruptDatabase = async (seed: number): Promise<void> => {
   if (random.below(2) === 0) startLater("abort", random.below(span), () => stop.abort(ownError))
   // The store closes under running calls when `close` has waited for them in vain.
   startLater("close", closeSteps, () => (isAbrupt ? store.close().then(db.close) : db.close()))
+  await observer.settle()
+  for (const { name, run } of calls) void observer.start(`${name} after ${observer.running}`, () => run(db, given))
   await observer.settle()
 }

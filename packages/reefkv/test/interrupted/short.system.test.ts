@@ -8,7 +8,7 @@ test(
   120_000
 )
 
-test.each([1, 2])(
+test.each([1, 2, 28])(
   "every call settles without an unhandled rejection, wherever the database closes: seed %d",
   (seed) => interruptDatabase(seed),
   120_000
