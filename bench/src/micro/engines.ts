@@ -9,6 +9,7 @@ import {
   type RaftLogService,
   WriteBatch
 } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { splitCheck } from "../../../packages/core/src/raftstore/workers/splitCheck.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
@@ -202,4 +203,37 @@ export const splitCheckSuite = async (factory: EngineFactory, directory: string)
     check: assertPositive
   }
   return { benches: [bench], prepare: () => fill(engine, regionKeys), close }
+}
+
+/**
+ * The comparison of all rows with their digests, for an engine that has them. The data is like that of a collection with three indexes:
+ * each value has four short rows beside it, and the keys are written in scattered order. The item is a megabyte of keys and values.
+ */
+export const digestSuite = async (factory: EngineFactory, directory: string): Promise<Suite> => {
+  let store = await openStore(factory, directory)
+  const [values, shortRows, shortValue] = [sized(150_000, 1_000), 4, filledValue.subarray(0, 48)]
+  const bytesPerValue = keyOf(0).length * (1 + shortRows) + valueBytes + shortRows * shortValue.length
+  const bench: Micro = {
+    name: "check of the digests",
+    items: (values * bytesPerValue) / 1e6,
+    unit: "MB",
+    run: async () => keep(await Effect.runPromise(verifyRows(store.engine))),
+    check: (found) => assert.deepEqual(found, [])
+  }
+  const prepare = async (): Promise<void> => {
+    for (let start = 0; start < values; start += 1_000) {
+      const batch = new WriteBatch()
+      for (let i = start; i < start + 1_000; i++) {
+        // A prime factor makes this a permutation.
+        const scattered = (i * 7_919) % values
+        batch.put("default", keyOf(scattered), filledValue)
+        for (let row = 0; row < shortRows; row++) batch.put("write", keyOf(row * values + scattered), shortValue)
+      }
+      await drive(store.engine.write(batch, { sync: false }))
+    }
+    // The check reads only the files, and the close writes the memtables to them.
+    await store.close()
+    store = await openStore(factory, directory)
+  }
+  return { benches: store.engine.digests === undefined ? [] : [bench], prepare, close: () => store.close() }
 }

@@ -11,7 +11,7 @@ import { Bench } from "tinybench"
 import { seedDefault } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
 import { codecSuite } from "./codecs.ts"
-import { engineSuite, splitCheckSuite } from "./engines.ts"
+import { digestSuite, engineSuite, splitCheckSuite } from "./engines.ts"
 import { lookupSuite } from "./lookups.ts"
 import { raftSuite } from "./raft.ts"
 import { type Micro, type Suite, sink } from "./Suite.ts"
@@ -47,7 +47,8 @@ export const benchMicro = async (options: MicroOptions): Promise<void> => {
   const parts: Array<Part> = []
   for (const variant of new Set(options.engines)) {
     const factory = await Effect.runPromise(loadEngine(variant))
-    for (const suite of [engineSuite, splitCheckSuite]) parts.push({ variant, open: (at) => suite(factory, at) })
+    for (const suite of [engineSuite, splitCheckSuite, digestSuite])
+      parts.push({ variant, open: (at) => suite(factory, at) })
   }
   for (const open of [raftSuite, codecSuite, lookupSuite]) parts.push({ variant: "", open })
   const env = environment(undefined)
@@ -122,7 +123,10 @@ const print = (results: ReadonlyArray<MicroResult>): void => {
       ([name, row]) => [
         name,
         row[0]?.unit,
-        ...row.flatMap(({ itemsPerSecond, p50Micros }) => [p50Micros, itemsPerSecond])
+        ...variants.flatMap((variant) => {
+          const result = row.find((one) => one.variant === variant)
+          return [result?.p50Micros, result?.itemsPerSecond]
+        })
       ]
     )
     console.log(`\n${table(["benchmark", "item", ...header], rows)}`)
