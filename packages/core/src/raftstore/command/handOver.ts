@@ -40,4 +40,25 @@ export const handOverIfSlow = (store: StoreState): void => {
   }
 }
 
+/** If every voter has a mismatch, the leadership must not move for ever. */
+const mismatchHandOversMax = 3
+
+/** Called at each tick. A leader whose rows may be wrong (peer/mismatch.ts) transfers its region to another voter. */
+export const handOverIfMismatched = (store: StoreState): void => {
+  for (const peer of store.mismatchedPeers) {
+    const { mismatch } = peer
+    if (mismatch === undefined || mismatch.handOvers === mismatchHandOversMax || store.tick < mismatch.nextHandOverTick)
+      continue
+    if (!peer.isLeader || peer.destroyed || peer.damaged !== undefined || peer.destroyOrder !== undefined) continue
+    const [target, ...others] = peer.region.peers.filter(
+      (one) => one.id !== peer.id && isVoter(one) && one.role !== metapb.PeerRole.DemotingVoter
+    )
+    if (target === undefined) continue
+    mismatch.handOvers++
+    // A transfer waits up to one election timeout for its target, and takes up to another.
+    mismatch.nextHandOverTick = store.tick + 2 * store.config.electionTicks
+    transferLeader(store, peer, target, () => {}, others)
+  }
+}
+
 export const campaignDelayTicks = ({ config, pace }: StoreState): number => (pace.isBehind ? config.electionTicks : 0)

@@ -36,6 +36,7 @@ import type { AdminCommand, CommandHeader, SplitPiece } from "../codec/commandCo
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
 import { isDualStore } from "../disk/dataFamilies.ts"
+import { logMismatchOf } from "../disk/logMismatch.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
 import { containReadDamage, markDamaged, noLog } from "../peer/damage.ts"
@@ -391,7 +392,7 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
 const damageOfChild = (store: StoreState, regionId: RegionId): string | undefined => {
   try {
     startLog(store.services.raftLog, regionId, initialApplyState)
-    return store.peers.get(regionId)?.damaged
+    return store.peers.get(regionId)?.damaged ?? logMismatchOf(store.services.raftLog, regionId)?.message
   } catch (error) {
     if (error instanceof EngineError && error.reason === "corrupt" && error.groupId === regionId) return error.message
     throw error

@@ -216,7 +216,10 @@ export interface RouterService {
   ): Effect.Effect<void, SnapshotRefused>
   /** Messages to the store were lost. `isClosed`: because the connection was closed, as when its process ends. */
   onUnreachable(storeId: StoreId, isClosed?: boolean): void
-  /** To be called when a read of a `ReadDone.view` or of an engine snapshot finds corrupt data. */
+  /**
+   * To be called when a read of a `ReadDone.view` or of an engine snapshot finds corrupt data, or a check finds a mismatch. A mismatch
+   * concerns every replica in its `range`, whatever `regionId` is.
+   */
   onDamage(error: EngineError, regionId?: RegionId): void
   /** True if no other replica can replace this store's peer. After `onDamage` such a peer keeps serving, and any other halts. */
   isOnlyCopy?(regionId: RegionId): boolean

@@ -66,6 +66,8 @@ const prefixRange = (prefix: string): KeyRange => ({
   start: ascii.encode(`${prefix}/`),
   end: ascii.encode(`${prefix}0`)
 })
+/** The records of the store itself. */
+export const storeRecordsRange: KeyRange = prefixRange("store")
 /** All records of all regions. */
 export const regionRecordsRange: KeyRange = prefixRange("region")
 /** All records of one region. */

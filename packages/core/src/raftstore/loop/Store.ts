@@ -5,7 +5,8 @@
  *    with the scheduler, which knows whether the directory is an older copy (disk/register.ts).
  * 2. Load the regions: finish snapshots and removals that a crash interrupted, reset logs that do not fit the data, create the
  *    peers.
- * 3. Run the loop, the workers, the ticks and the stream of operator steps, until the scope closes.
+ * 3. Run the loop, the workers, the ticks and the stream of operator steps, until the scope closes. Compare the rows with their
+ *    digests in the background (peer/verifyAtStart.ts).
  * 4. `prepareStop` transfers the leaders and waits until accepted requests are answered (command/gracefulStop.ts).
  * 5. The scope closes: the mailbox closes, the loop finishes its pass, and all open requests are answered.
  *
@@ -30,6 +31,7 @@ import { validateStoreConfig } from "../contract/StoreConfig.ts"
 import { Transport } from "../contract/Transport.ts"
 import { type BootstrapError, checkFilesBelongTogether } from "../disk/bootstrap.ts"
 import { enterCluster } from "../disk/enterCluster.ts"
+import { logMismatchOf } from "../disk/logMismatch.ts"
 import { unownedRanges } from "../disk/ownedData.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import {
@@ -49,8 +51,10 @@ import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
 import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
+import { containMismatches, reportMismatch } from "../peer/mismatch.ts"
 import { isFoundByReads, surviveEngineDamage } from "../peer/onlyCopy.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
+import { verifyAtStart } from "../peer/verifyAtStart.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
@@ -180,6 +184,7 @@ export const startStore = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(driveTicks(store))
   yield* Effect.forkScoped(driveCommits(store))
   yield* Effect.forkScoped(driveRounds(store))
+  if (engine.digests !== undefined) yield* Effect.forkScoped(verifyAtStart(store))
   yield* Effect.forkScoped(
     Stream.runForEach(scheduler.operatorSteps(storeId), (step) =>
       // If the mailbox is full, the step is dropped: the scheduler sends it again.
@@ -269,10 +274,17 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone || isFounding ? 0 : undefined })
     peer.freeze = yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze)
     store.regions.add(peer, "restart")
+    const mismatch = logMismatchOf(raftLog, region.id)
+    if (mismatch !== undefined) reportMismatch(store, peer, mismatch)
     if (isAlone || isFounding) peer.raft.campaign()
     store.touch(peer)
   }
   for (const one of damaged) store.damageDue.push(addHalted(store, one))
+  engine.digests?.setBoundaries(() => store.boundaries())
+  containMismatches(store)
+  for (const { groupId, message } of raftLog.mismatches?.() ?? []) {
+    if (!store.peers.has(groupId ?? 0)) yield* Effect.logWarning(`${message}; no replica uses this log. Check the disk`)
+  }
   // A crash can interrupt the deletion of data: of a removed peer, or of the old range when a snapshot is applied. Source: tikv
   // `clear_stale_data`.
   const unowned = yield* readEngine(() => unownedRanges(engine, store.regions.all()))
@@ -280,7 +292,8 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
 })
 
 /**
- * A string is the reason why the region's peer must not run: it was damaged before, or its apply state or log is corrupt.
+ * A string is the reason why the region's peer must not run: it was damaged before, or its apply state or log is corrupt, or its
+ * log has lost a write that another voter may rely on.
  * Otherwise returns the reset that the log needs before the peer may run, if any.
  */
 const damageOrReset = (store: StoreState, region: metapb.Region): string | GroupAppend | undefined => {
@@ -293,6 +306,12 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
     // A peer writes its term to the log before it applies anything. An only peer has made no promises to other peers.
     if (apply.appliedIndex > initialLogIndex && region.peers.length > 1 && raftLog.group(regionId) === undefined) {
       return "its Raft log is missing, and with it its votes"
+    }
+    const mismatch = logMismatchOf(raftLog, regionId)
+    if (mismatch !== undefined) {
+      if (!isOnlyVoter(region, store.storeId)) return mismatch.message
+      const storage = new PeerStorage(raftLog, region, apply, store.outgoing)
+      if (mayChangeMembers(storage, apply.appliedIndex)) return mismatch.message
     }
     return startLog(raftLog, regionId, apply).reset
   } catch (error) {
@@ -376,8 +395,10 @@ const finishInterrupted = Effect.fnUntraced(function* (
   const damaged: Array<DamagedRegion> = []
   const removed: Array<number> = []
   const kept = new Set<number>()
-  for (const { kind, region } of states) {
+  for (const { kind, mergedInto, region } of states) {
     if (kind === "Tombstone") {
+      // The lost write may be the vote of a newer peer. Keep the log, so that this peer is halted. A merged region gets no peer.
+      if (mergedInto === undefined && logMismatchOf(raftLog, region.id) !== undefined) continue
       if (yield* readEngine(() => isLeftOver(raftLog, region.id))) removed.push(region.id)
     } else if (kind === "Normal") {
       regions.push(region)

@@ -5,6 +5,7 @@
  * The router is created before the store, because the transport needs it and the store needs the transport. It rejects all
  * requests until the store runs and after it has stopped.
  */
+import type { EngineError } from "@reefkv/engine"
 import { Clock, Context, Effect, Layer } from "effect"
 import { refusalWhileStopping } from "../command/gracefulStop.ts"
 import { readDone } from "../command/readFlow.ts"
@@ -28,6 +29,7 @@ import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
 import { containReadDamage } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
+import { containMismatches, onMismatchFound, ownersOf, reportMismatch } from "../peer/mismatch.ts"
 import { isOnlyCopy, noteDamage } from "../peer/onlyCopy.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
 import { checkRead } from "../peer/requestChecks.ts"
@@ -145,6 +147,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       if (store.phase === "running") store.mailbox.putOnce(name, { type: "unreachable", storeId, isClosed })
     },
     onDamage: (error, regionId) => {
+      if (error.range !== undefined) return onMismatch(store, error)
       const peer = store.peers.get(regionId ?? 0)
       // Not through the mailbox: a program may end as soon as its read has failed.
       if (peer !== undefined && isOnlyCopy(store, peer)) return noteDamage(store, peer, error)
@@ -188,6 +191,17 @@ export const makeRouter = (store: StoreState): RouterService => {
     health: () => healthReport(store),
     pending: () => pendingOf(store)
   }
+}
+
+const onMismatch = (store: StoreState, error: EngineError): void => {
+  if (store.phase !== "running") return
+  const listed = store.engine.digests?.mismatches()
+  // Not through the mailbox: a program may end as soon as its backup has failed.
+  for (const one of listed ?? [error]) {
+    for (const peer of ownersOf(store, one)) if (isOnlyCopy(store, peer)) reportMismatch(store, peer, one)
+  }
+  if (listed !== undefined) onMismatchFound(store)
+  else store.mailbox.offer({ type: "result", run: () => containMismatches(store, [error]) }, 1)
 }
 
 const useNow = <A>(use: (done: ReadDone) => A, done: ReadDone): Effect.Effect<A> => {

@@ -4,7 +4,7 @@ import { Cause, Effect } from "effect"
 import { proposeCompactLog } from "../command/compactLog.ts"
 import { startConsistencyCheck } from "../command/consistency.ts"
 import { announceStop } from "../command/gracefulStop.ts"
-import { campaignDelayTicks, handOverIfSlow } from "../command/handOver.ts"
+import { campaignDelayTicks, handOverIfMismatched, handOverIfSlow } from "../command/handOver.ts"
 import { onHeldTime } from "../command/heldRequests.ts"
 import { measureIfWorth, measureOneQuiet, slowMeasureMs } from "../command/measure.ts"
 import { driveMerge } from "../command/merge/rounds.ts"
@@ -13,6 +13,7 @@ import { startSplitCheck } from "../command/split.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
 import { heartbeatNow } from "../peer/heartbeats.ts"
 import { exchangeKeepAlives, hibernateIfIdle, runSlowCheck, wakeOthers } from "../peer/hibernate.ts"
+import { pollMismatches } from "../peer/mismatch.ts"
 import { measureHealth } from "../peer/probes.ts"
 import { scrubNext } from "../peer/scrubNext.ts"
 import { askSchedulerIfStale } from "../peer/stalePeer.ts"
@@ -100,6 +101,8 @@ export const onTick = (store: StoreState): void => {
     measureOneQuiet(store)
   }
   handOverIfSlow(store)
+  pollMismatches(store)
+  handOverIfMismatched(store)
   exchangeKeepAlives(store)
   measureHealth(store)
   announceStop(store)

@@ -9,7 +9,7 @@
  *
  * A halted peer rejects requests and applies no entries. It neither votes nor acknowledges entries, because the lost data may
  * be what it voted for. If no region can be identified, the store must stop (docs/decisions/0008-damage-at-rest.md).
- * A region's only voter halts only if Raft itself cannot go on (onlyCopy.ts).
+ * A region's only voter halts only if Raft itself cannot go on (onlyCopy.ts). Lost writes, which no read notices, are in mismatch.ts.
  */
 import type { EngineError, RaftLogService, WriteBatch } from "@reefkv/engine"
 import { isCorruption } from "@reefkv/engine/internal"

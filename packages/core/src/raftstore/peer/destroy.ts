@@ -65,6 +65,7 @@ export const writeTombstone = (
   for (const region of owned) {
     const range = ownedRange(region)
     if (range === undefined) continue
+    store.outgoing.onClearing(region)
     if (peer.size.bytes <= inlineDeleteBytesMax) deleteOwnedData(store.engine, batch, range)
     else pass.garbage.push(range)
   }

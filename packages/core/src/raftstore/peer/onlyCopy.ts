@@ -35,6 +35,8 @@ export const isFoundByReads = (record: string): boolean =>
  */
 export const surviveEngineDamage = (store: StoreState, stored: ReadonlyArray<metapb.Region>): void =>
   store.engine.onDamage?.((error, { canFlush }) => {
+    // The loop finds the mismatch in the engine's list at its next tick, and acts on it region by region.
+    if (error.range !== undefined && canFlush) return true
     const regions = store.phase === "running" ? store.regions.all() : stored
     if (regions.length === 0 || !regions.every((region) => isOnlyVoter(region, store.storeId))) return false
     if (!canFlush)

@@ -28,6 +28,7 @@ import {
 } from "@reefkv/wire"
 import { MessageType, makeMessage } from "../../raft/index.ts"
 import { fromEraft, mayCreatePeer, toRaftMessage } from "../codec/messageCodec.ts"
+import { logMismatchOf } from "../disk/logMismatch.ts"
 import { nothingApplied, type RegionState, readRegionState, readRemoval } from "../disk/records.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage } from "../state/PeerStorage.ts"
@@ -105,6 +106,8 @@ const maybeCreate = (store: StoreState, { message, from, to, epoch }: Addressed)
  */
 const createOrHalt = (store: StoreState, regionId: number, to: metapb.Peer): Peer => {
   try {
+    const mismatch = logMismatchOf(store.services.raftLog, regionId)
+    if (mismatch !== undefined) throw mismatch
     return createUninitialized(store, regionId, to)
   } catch (error) {
     if (!(error instanceof EngineError) || error.reason !== "corrupt" || error.groupId === undefined) throw error

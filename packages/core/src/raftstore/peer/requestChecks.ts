@@ -21,6 +21,7 @@ export interface CheckedPeer {
   readonly isInitialized: boolean
   readonly destroyed: boolean
   readonly damaged: string | undefined
+  readonly mismatch?: object | undefined
   readonly freeze?: object | undefined
   readonly destroyOrder?: { readonly isByTarget?: boolean } | undefined
   readonly isLeader: boolean
@@ -130,6 +131,8 @@ export const checkRead = (
 ): RegionError | undefined => {
   const refusal = checkRequest(store, peer, header, replicaRead ? needsOfReplicaRead : needsOfWrite)
   if (refusal !== undefined || peer === undefined) return refusal
+  // Its rows may be wrong, and the leader can answer instead.
+  if (peer.mismatch !== undefined && replicaRead && !peer.isLeader) return regionNotFound(header.regionId)
   const { region } = peer
   for (const key of keys) {
     // The ends of a scan are keys too. An empty one stands for the region's start or end, and the region's end is exclusive.

@@ -17,10 +17,14 @@ export const scrubNext = (store: StoreState): void => {
   const peer = next ?? first
   store.lastScrubbedRegionId = peer?.regionId ?? 0
   store.scrubbing = true
-  store.offLoop(store.services.workers.scrub, { region: peer?.region, allRecords: next === undefined }, (answer) => {
+  // Until it has ended, the check after the start compares the rows with their digests.
+  const task = { region: peer?.region, allRecords: next === undefined, verifies: store.isVerified }
+  store.offLoop(store.services.workers.scrub, task, (answer) => {
     store.scrubbing = false
     if (answer._tag === "Cancelled") return
     store.counters.scrubs++
+    // What the scrub has found is gone with the peer, and must not halt its successor.
+    if (peer?.destroyed && answer._tag === "Done") return
     const found = answer._tag === "Done" ? answer.value : [Cause.squash(answer.cause)]
     for (const error of found) if (!containReadDamage(store, error, peer?.regionId)) throw error
     if (peer === undefined || found.length > 0) return

@@ -15,6 +15,7 @@
  * the peer must be destroyed, that waits until the worker has finished.
  */
 import { type EngineError, WriteBatch } from "@reefkv/engine"
+import { isCorruption } from "@reefkv/engine/internal"
 import { epochOf, formatPeer, type metapb, type raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Stream } from "effect"
 import type { Message, Ready, Snapshot } from "../../raft/index.ts"
@@ -30,8 +31,12 @@ import { refuseOverlap } from "../workers/snapshot/overlap.ts"
 import { dropStaged, readHead, receiveSnapshot, type StagedSnapshot } from "../workers/snapshot/stage.ts"
 import { containReadDamage, markDamaged } from "./damage.ts"
 import { endReplacedSource, takeSource, whyNotReplaceSource } from "./mergeSource.ts"
+import { containMismatches } from "./mismatch.ts"
 
 // ---- sending
+
+/** After a snapshot has met damage, a peer that keeps serving waits this long before it reads the region again. */
+const damagePauseMs = 10_000
 
 const withDeletedRange = (store: StoreState, snapshot: Snapshot): Snapshot => {
   const manifest = decodeManifest(snapshot.data)
@@ -42,7 +47,7 @@ const withDeletedRange = (store: StoreState, snapshot: Snapshot): Snapshot => {
 export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer, message: Message): void => {
   const { regionId } = peer
   const { outgoing } = store
-  if (!outgoing.begin(regionId, to.id)) {
+  if (!outgoing.begin(regionId, to.id, peer.region)) {
     peer.raft.reportSnapshot(to.id, false)
     return
   }
@@ -54,18 +59,30 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
     ...toRaftMessage(envelope, { ...message, snapshot: snapshot && withDeletedRange(store, snapshot) }),
     extraCtx: encodeSafePoints(store.safePoints.all())
   })
-  store.offLoop(store.services.workers.sendSnapshot, { regionId, toStoreId: to.storeId, head }, (answer) => {
-    outgoing.end(regionId, to.id)
-    const ok = answer._tag === "Done"
-    const bytes = answer._tag === "Done" ? answer.value : 0
-    store.emit({ type: "SnapshotSent", storeId: store.storeId, regionId, index, toPeerId: to.id, ok, bytes })
-    if (ok) store.counters.snapshotsSent++
-    if (answer._tag === "Failed") containReadDamage(store, Cause.squash(answer.cause), regionId)
-    const now = store.peers.get(regionId)
-    if (now === undefined || now.id !== peer.id) return
-    now.raft.reportSnapshot(to.id, ok)
-    store.touch(now)
-  })
+  const wasCleared = (sent: metapb.Region) => outgoing.wasCleared(sent, to.id)
+  store.offLoop(
+    store.services.workers.sendSnapshot,
+    { regionId, toStoreId: to.storeId, head, wasCleared },
+    (answer) => {
+      outgoing.end(regionId, to.id)
+      const ok = answer._tag === "Done"
+      const bytes = answer._tag === "Done" ? answer.value : 0
+      store.emit({ type: "SnapshotSent", storeId: store.storeId, regionId, index, toPeerId: to.id, ok, bytes })
+      if (ok) store.counters.snapshotsSent++
+      if (answer._tag === "Failed") onSendFailed(store, peer, Cause.squash(answer.cause))
+      const now = store.peers.get(regionId)
+      if (now === undefined || now.id !== peer.id) return
+      now.raft.reportSnapshot(to.id, ok)
+      store.touch(now)
+    }
+  )
+}
+
+const onSendFailed = (store: StoreState, peer: Peer, error: unknown): void => {
+  if (!isCorruption(error) || peer.destroyed) return
+  peer.nextSnapshotMs = store.nowMs + damagePauseMs
+  if (error.range === undefined) containReadDamage(store, error, peer.regionId)
+  else containMismatches(store)
 }
 
 // ---- receiving
@@ -291,6 +308,8 @@ export const beginSnapshotApply = (store: StoreState, peer: Peer, ready: Ready):
   const alsoClear = [peer, source].flatMap((one) =>
     one?.isInitialized ? [{ start: one.region.startKey, end: one.region.endKey }] : []
   )
+  for (const one of [peer, source]) if (one?.isInitialized) store.outgoing.onClearing(one.region)
+  store.outgoing.onClearing(staged.region)
   const task = { staged, alsoClear, source: source && takeSource(source, staged.region) }
   store.offLoop(store.services.workers.applySnapshot, task, (answer) => {
     // Also needed if the peer must be destroyed: that has waited for this answer.

@@ -39,6 +39,7 @@ export const heartbeatStore = (store: StoreState): void => {
   if (isAlone) return
   const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
   const health = healthReport(store)
+  const mismatched = [...store.mismatchedPeers].flatMap((peer) => (peer.destroyed ? [] : [peer.regionId]))
   store.lastHeartbeat = pdpb.StoreStats.create({
     storeId: store.storeId,
     capacity: stats.capacityBytes ?? unboundedCapacityBytes,
@@ -56,7 +57,7 @@ export const heartbeatStore = (store: StoreState): void => {
     bytesRead,
     keysRead,
     interval,
-    damagedRegionsId: [...new Set([...store.damagedRegionIds, ...store.servedDamage.keys()])],
+    damagedRegionsId: [...new Set([...store.damagedRegionIds, ...store.servedDamage.keys(), ...mismatched])],
     isStopping: store.stopping !== undefined,
     slowScore: slowScoreOf(health),
     health,

@@ -9,6 +9,7 @@
  * - Destroyed: removed from the peer map. Code that kept a reference must check `destroyed` before it uses the peer.
  */
 
+import type { EngineError } from "@reefkv/engine"
 import { findPeerById, type metapb, type PeerId, type RegionId } from "@reefkv/wire"
 import { type Config, type Entry, RawNode } from "../../raft/index.ts"
 import type { RegionError } from "../contract/RegionError.ts"
@@ -158,6 +159,10 @@ export class Peer {
   destroyed = false
   /** Why the peer was halted; see damage.ts. */
   damaged: string | undefined
+  /** Set while the peer runs although its rows or its log differ from their digests; see mismatch.ts. */
+  mismatch: { readonly error: EngineError; handOvers: number; nextHandOverTick: number } | undefined
+  /** The peer sends no snapshot before this time, because the last one has met damage. */
+  nextSnapshotMs = 0
   /** Index of the last split or merge step that this leader proposed; `hasLease` is false while it is committed but not applied. */
   rangeChangeIndex = 0
   pendingSplit: PendingSplit | undefined

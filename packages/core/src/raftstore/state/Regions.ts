@@ -44,6 +44,9 @@ export class Regions {
   all(): ReadonlyArray<metapb.Region> {
     return this.ranges.all()
   }
+  boundaries(): ReadonlyArray<Uint8Array> {
+    return this.ranges.boundaries()
+  }
   byKey(key: Uint8Array): metapb.Region | undefined {
     return this.ranges.byKey(key)
   }

@@ -9,7 +9,15 @@
 
 import type { EngineError, EngineService, RaftLogService, TruncationMark } from "@reefkv/engine"
 import { isCorruption } from "@reefkv/engine/internal"
-import type { ClusterId, metapb, pdpb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
+import {
+  type ClusterId,
+  compareBytes,
+  type metapb,
+  type pdpb,
+  type RegionId,
+  type raft_serverpb,
+  type StoreId
+} from "@reefkv/wire"
 import { Cause, type Clock, Fiber, Latch, type Scope } from "effect"
 import type { Config } from "../../raft/index.ts"
 import type { ReadCpu } from "../contract/CpuMeter.ts"
@@ -43,6 +51,7 @@ import { Peer, type PeerOptions, raftConfigOf } from "./Peer.ts"
 import { AnswerBox } from "./proposals.ts"
 import { Regions } from "./Regions.ts"
 import type { Run } from "./Run.ts"
+import { distinctKeys } from "./regionMap.ts"
 import { RegionSize } from "./regionSize.ts"
 import type { StoreMessage } from "./storeMessage.ts"
 
@@ -142,6 +151,12 @@ export class StoreState {
   scrubbing = false
   /** The first damage of each peer that keeps serving (peer/onlyCopy.ts). */
   readonly servedDamage: Map<RegionId, EngineError> = new Map()
+  /** The peers with a `mismatch` (peer/mismatch.ts). */
+  readonly mismatchedPeers: Set<Peer> = new Set()
+  /** The number of mismatches that the engine listed when the loop last acted on them. */
+  mismatchCount = 0
+  /** True once the check after the start has ended (peer/verifyAtStart.ts). */
+  isVerified = false
   /** Why no client may write any more (peer/onlyCopy.ts). */
   writeRefusal: string | undefined
   /** Halted peers without a damage record. The loop's next engine write contains their records. */
@@ -197,7 +212,7 @@ export class StoreState {
     )
     this.peers = this.regions.peers
     this.incoming = new IncomingSnapshots(config, () => this.assertInLoop())
-    this.outgoing = new OutgoingSnapshots(config)
+    this.outgoing = new OutgoingSnapshots(config, (regionId) => this.withholdsSnapshot(regionId))
     this.reportedAtSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
     this.startedAtSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
     this.nowMs = this.readClockMs()
@@ -229,6 +244,18 @@ export class StoreState {
     if (this.loop !== undefined && Fiber.getCurrent() !== this.loop) {
       throw new Error("the store's state is changed outside its loop")
     }
+  }
+
+  private withholdsSnapshot(regionId: RegionId): boolean {
+    const peer = this.peers.get(regionId)
+    return peer !== undefined && (peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs)
+  }
+
+  /** The keys at which regions start or end, ascending. The rows of an incoming snapshot are written before its region is published. */
+  boundaries(): ReadonlyArray<Uint8Array> {
+    const incoming = this.incoming.reservations().flatMap(({ range }) => [range.start, range.end])
+    const published = this.regions.boundaries()
+    return incoming.length === 0 ? published : distinctKeys([...published, ...incoming].sort(compareBytes))
   }
 
   /** The engine's estimate. */

@@ -14,9 +14,14 @@ import {
   regionContains
 } from "@reefkv/wire"
 
+/** Drops the empty keys and the repeated ones from ascending keys. */
+export const distinctKeys = (keys: ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> =>
+  keys.filter((key, i) => key.length > 0 && (i === 0 || !equalBytes(key, keys[i - 1]!)))
+
 export class RegionMap {
   /** Ascending by start key; ranges do not overlap. */
   private readonly byStart: Array<metapb.Region> = []
+  private cachedBoundaries: ReadonlyArray<Uint8Array> | undefined
 
   get size(): number {
     return this.byStart.length
@@ -24,6 +29,12 @@ export class RegionMap {
   /** Ascending by start key. */
   all(): ReadonlyArray<metapb.Region> {
     return this.byStart
+  }
+
+  /** The keys at which regions start or end, ascending. */
+  boundaries(): ReadonlyArray<Uint8Array> {
+    this.cachedBoundaries ??= distinctKeys(this.byStart.flatMap(({ endKey, startKey }) => [startKey, endKey]))
+    return this.cachedBoundaries
   }
 
   byKey(key: Uint8Array): metapb.Region | undefined {
@@ -58,6 +69,7 @@ export class RegionMap {
    * the same keys.
    */
   replace(removed: ReadonlyArray<metapb.Region>, added: ReadonlyArray<metapb.Region>): void {
+    this.cachedBoundaries = undefined
     for (const region of removed) this.remove(region)
     for (const region of added) this.insert(region)
   }

@@ -1,7 +1,7 @@
 /**
  * Reads all data of the store, so that the engine verifies its checksums. Corrupt data is found while the other replicas are
  * intact, also where no client reads. Each task reads one replica: its data, log and records. Once per round over all
- * replicas, a task reads all records of the store.
+ * replicas, a task reads all records of the store. A task also compares the same rows with their digests.
  */
 
 import { type ColumnFamily, EngineError, type EngineService, type KeyRange, type RaftLogService } from "@reefkv/engine"
@@ -11,11 +11,14 @@ import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import { recordsRange } from "../disk/records.ts"
 import { scanPause } from "./scanPause.ts"
+import { verifyInBackground } from "./verifyInBackground.ts"
 
 export interface ScrubTask {
   readonly region: metapb.Region | undefined
   /** Reads all records of the store, not only the region's. */
   readonly allRecords: boolean
+  /** Also compares the rows with their digests. The result does not list the mismatches, because the engine does. */
+  readonly verifies?: boolean
 }
 
 /** Bytes of the log that are read before other fibers run. */
@@ -34,7 +37,7 @@ const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) 
 export const scrub = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService,
-  { region, allRecords }: ScrubTask,
+  { region, allRecords, verifies = false }: ScrubTask,
   sliceEntries: number
 ): Effect.fn.Return<ReadonlyArray<EngineError>, EngineError> {
   const found: Array<EngineError> = []
@@ -65,6 +68,13 @@ export const scrub = Effect.fnUntraced(function* (
       yield* scanPause(entries, Math.min(pauseMsMax, Math.max(pauseMsMin, tookMs / timeShare - tookMs)))
     }
   })
+  if (verifies) {
+    const range = region && { start: region.startKey, end: region.endKey }
+    const unreadable =
+      (allRecords ? yield* verifyInBackground(engine, { families: ["raft"] }) : undefined) ??
+      (range && (yield* verifyInBackground(engine, { families: dataFamiliesOf(engine), range })))
+    if (unreadable !== undefined) found.push(unreadable)
+  }
   if (region !== undefined) {
     for (const family of dataFamiliesOf(engine)) yield* walk(family, { start: region.startKey, end: region.endKey })
     const { id } = region

@@ -5,7 +5,7 @@
 
 import type { EngineError, EngineService, KeyRange, RaftLogService, ReadView } from "@reefkv/engine"
 import type { metapb, pdpb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
-import { type Cause, Effect, Exit, Scope } from "effect"
+import { type Cause, Effect, Exit, Scope, Stream } from "effect"
 import type { Snapshot } from "../../raft/index.ts"
 import type { RegionWithLeader, SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
@@ -28,6 +28,8 @@ export interface SendSnapshotTask {
   readonly toStoreId: StoreId
   /** Builds the first message of the stream, after the snapshot was made. */
   readonly head: (snapshot: Snapshot) => raft_serverpb.RaftMessage
+  /** See `generateSnapshot`. */
+  readonly wasCleared: (region: metapb.Region) => boolean
 }
 export interface ApplySnapshotTask extends ApplySnapshotOptions {
   readonly staged: StagedSnapshot
@@ -104,8 +106,15 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
       (task: SendSnapshotTask) =>
         Effect.scoped(
           Effect.gen(function* () {
-            const made = yield* generateSnapshot(engine, task.regionId, config)
-            yield* transport.sendSnapshot(task.toStoreId, task.head(made.snapshot), made.chunks)
+            const made = yield* generateSnapshot(engine, task.regionId, config, task.wasCleared)
+            // A transport reports a failure of the chunks as its own, but the store must learn of damage.
+            let unreadable: EngineError | SnapshotGenerateError | undefined
+            const chunks = Stream.mapError(made.chunks, (error) => {
+              unreadable = error
+              return error
+            })
+            const sending = transport.sendSnapshot(task.toStoreId, task.head(made.snapshot), chunks)
+            yield* Effect.mapError(sending, (error) => unreadable ?? error)
             return made.sent.reduce((bytes, family) => bytes + family.bytes, 0)
           })
         ).pipe(Effect.timeout(config.snapshotTimeoutMs)),

@@ -4,7 +4,7 @@
  *
  * 1. Write region state `Applying` with the new region. From here to step 4 the data is neither the old state nor the new one.
  * 2. Delete the data of the old and the new range, in slices.
- * 3. Write the staged chunks, one batch each.
+ * 3. Write the staged chunks, one batch each. Then compare the chunks with their digests, before step 4 deletes the evidence.
  * 4. In one synced batch: region state `Normal`, apply state at the snapshot's index, deletion of the staged chunks.
  *
  * The loop then resets the region's log, and only after that acknowledges the snapshot.
@@ -33,6 +33,7 @@ import {
 import { putTombstone, type Tombstone } from "../../disk/tombstone.ts"
 import { decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
 import type { StagedSnapshot } from "./stage.ts"
+import { findMismatch } from "./verify.ts"
 
 export interface ApplySnapshotOptions {
   /**
@@ -67,6 +68,9 @@ export const applySnapshot = Effect.fnUntraced(function* (
     yield* engine.write(batch, { sync: false })
     yield* Effect.yieldNow
   }
+  const chunks = stagedRange(regionId)
+  const mismatch = engine.digests && (yield* findMismatch(engine, ["raft"], chunks))
+  if (mismatch !== undefined) return yield* new SnapshotFormatError({ message: mismatch.message })
 
   const { index, term } = snapshot.metadata
   const applyState: ApplyState = { appliedIndex: index, appliedTerm: term, truncatedIndex: index, truncatedTerm: term }
@@ -76,7 +80,6 @@ export const applySnapshot = Effect.fnUntraced(function* (
   putApplyState(done, regionId, applyState)
   // The removal record belongs to the tombstone of an earlier peer, which this region state has replaced.
   deleteRemoval(done, regionId)
-  const chunks = stagedRange(regionId)
   done.deleteRange("raft", chunks.start, chunks.end)
   yield* engine.write(done, { sync: true })
   return applyState

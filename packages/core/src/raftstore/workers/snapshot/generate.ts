@@ -4,6 +4,9 @@
  *
  * Region, applied index, applied term and data are read from one engine snapshot. They fit together, because the store's loop
  * writes them in one atomic batch.
+ *
+ * The rows are compared with their digests between the last data chunk and the end chunk. No receiver, of any release, applies a
+ * snapshot without its end chunk.
  */
 
 import type { EngineError, EngineService, ReadView } from "@reefkv/engine"
@@ -17,8 +20,9 @@ import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import { readApplyState, readLastSource, readRegionState } from "../../disk/records.ts"
 import { ChunkBuilder, emptyTotals, encodeEndChunk, encodeManifest, type Totals } from "./format.ts"
+import { verifyRegion } from "./verify.ts"
 
-/** The region has no complete data here: its peer was destroyed, or is itself waiting for a snapshot. */
+/** The region has no complete data here: its peer was destroyed, or is itself waiting for a snapshot, or has received one. */
 export class SnapshotGenerateError extends Data.TaggedError("SnapshotGenerateError")<{
   readonly regionId: number
   readonly message: string
@@ -29,17 +33,19 @@ export interface GeneratedSnapshot {
   /** For the Raft message: `data` is the manifest. Its index can be above that of the snapshot that Raft asked for. */
   readonly snapshot: Snapshot
   /** Can be consumed once, while the scope is open. */
-  readonly chunks: Stream.Stream<Uint8Array, EngineError>
+  readonly chunks: Stream.Stream<Uint8Array, EngineError | SnapshotGenerateError>
   /** Totals of the chunks streamed so far. */
   readonly sent: Totals
 }
 
 export type GenerateLimits = Pick<StoreConfig, "snapshotChunkBytes" | "scanSliceEntries">
 
+/** `wasCleared`: true if rows of the region may have been deleted with their replica since the call. That hides a mismatch. */
 export const generateSnapshot = Effect.fnUntraced(function* (
   engine: EngineService,
   regionId: RegionId,
-  limits: GenerateLimits
+  limits: GenerateLimits,
+  wasCleared: (region: metapb.Region) => boolean = () => false
 ): Effect.fn.Return<GeneratedSnapshot, EngineError | SnapshotGenerateError, Scope.Scope> {
   const view = yield* engine.snapshot
   const state = yield* readEngine(() => readRegionState(view, regionId))
@@ -52,7 +58,14 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
   const { freeze, region } = state
   const lastSourceId = yield* readEngine(() => readLastSource(view, regionId))
-  const scan = new ChunkScan(view, region, limits, dataFamiliesOf(engine))
+  const failIfCleared = () =>
+    wasCleared(region)
+      ? Effect.fail(
+          new SnapshotGenerateError({ regionId, message: `region ${regionId} has changed during its snapshot` })
+        )
+      : Effect.void
+  const verify = engine.digests && Effect.flatMap(verifyRegion(engine, region), failIfCleared)
+  const scan = new ChunkScan(view, region, limits, dataFamiliesOf(engine), verify)
   const estimatedBytes = engine.approximateSize({ start: region.startKey, end: region.endKey }).bytes
   return {
     region,
@@ -67,6 +80,8 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
 })
 
+type Verify = Effect.Effect<void, EngineError | SnapshotGenerateError>
+
 /** Scans the data families of a region into chunks, and yields between slices. */
 class ChunkScan {
   readonly totals: Totals
@@ -74,12 +89,19 @@ class ChunkScan {
   private readonly view: ReadView
   private readonly region: metapb.Region
   private readonly limits: GenerateLimits
+  private readonly verify: Verify | undefined
   private family = 0
   private from: Uint8Array
   private seq = 0
   private ended = false
 
-  constructor(view: ReadView, region: metapb.Region, limits: GenerateLimits, families: ReadonlyArray<DataFamily>) {
+  constructor(
+    view: ReadView,
+    region: metapb.Region,
+    limits: GenerateLimits,
+    families: ReadonlyArray<DataFamily>,
+    verify: Verify | undefined
+  ) {
     // Throws if the region has no epoch: the receiver would reject the snapshot.
     epochOf(region)
     this.families = families
@@ -87,23 +109,28 @@ class ChunkScan {
     this.view = view
     this.region = region
     this.limits = limits
+    this.verify = verify
     this.from = region.startKey
   }
 
   /** The next chunk; the end chunk last, then undefined. */
-  readonly next: Effect.Effect<Uint8Array | undefined, EngineError> = Effect.gen({ self: this }, function* () {
-    if (this.ended) return undefined
-    const builder = new ChunkBuilder(this.limits.snapshotChunkBytes)
-    while (this.family < this.families.length && builder.bodyBytes < this.limits.snapshotChunkBytes) {
-      yield* readEngine(() => this.slice(builder))
-      yield* Effect.yieldNow
+  readonly next: Effect.Effect<Uint8Array | undefined, EngineError | SnapshotGenerateError> = Effect.gen(
+    { self: this },
+    function* () {
+      if (this.ended) return undefined
+      const builder = new ChunkBuilder(this.limits.snapshotChunkBytes)
+      while (this.family < this.families.length && builder.bodyBytes < this.limits.snapshotChunkBytes) {
+        yield* readEngine(() => this.slice(builder))
+        yield* Effect.yieldNow
+      }
+      if (builder.bodyBytes > 0) return builder.finish(this.seq++)
+      if (this.family < this.families.length)
+        throw new Error(`${formatRegion(this.region)}: an empty chunk before the end`)
+      if (this.verify !== undefined) yield* this.verify
+      this.ended = true
+      return encodeEndChunk(this.seq, this.totals)
     }
-    if (builder.bodyBytes > 0) return builder.finish(this.seq++)
-    if (this.family < this.families.length)
-      throw new Error(`${formatRegion(this.region)}: an empty chunk before the end`)
-    this.ended = true
-    return encodeEndChunk(this.seq, this.totals)
-  })
+  )
 
   /** Reads one slice of the current family, or less if the chunk is full before. */
   private slice(builder: ChunkBuilder): void {

@@ -1,0 +1,54 @@
+/** Compares all rows of the store with their digests once, in the background, soon after the store has started. */
+import type { ColumnFamily, EngineError, KeyRange } from "@reefkv/engine"
+import { nextKey, type RegionId } from "@reefkv/wire"
+import { Effect } from "effect"
+import { dataFamiliesOf } from "../disk/dataFamilies.ts"
+import type { StoreState } from "../state/StoreState.ts"
+import { verifyInBackground } from "../workers/verifyInBackground.ts"
+import { containReadDamage } from "./damage.ts"
+import { onMismatchFound } from "./mismatch.ts"
+
+/** The check must not compete with the first requests. */
+const verifyAfterMs = 1_000
+
+export const verifyAtStart = Effect.fnUntraced(function* (store: StoreState) {
+  yield* Effect.sleep(verifyAfterMs)
+  const verify = (cf: ColumnFamily, range?: KeyRange, regionId?: RegionId) =>
+    verifyInBackground(store.engine, {
+      families: [cf],
+      ...(range && { range }),
+      onFound: (error) => (error.range === undefined ? report(store, error, regionId) : onMismatchFound(store))
+    })
+  // The records come first, because a mismatch in them concerns every region.
+  const ofRecords = yield* verify("raft")
+  if (ofRecords !== undefined) report(store, ofRecords, store.regions.all()[0]?.id)
+  for (const cf of dataFamiliesOf(store.engine)) {
+    if ((yield* verify(cf)) === undefined) continue
+    // An unreadable page has ended the check. Find the regions that have such pages, and check the others.
+    for (const { endKey, id, startKey } of [...store.regions.all()]) {
+      const unreadable = yield* verify(cf, { start: startKey, end: endKey }, id)
+      if (unreadable !== undefined) report(store, unreadable, id)
+    }
+  }
+  store.mailbox.put({
+    type: "result",
+    run: () => {
+      store.isVerified = true
+    }
+  })
+})
+
+/** Reports a corrupt value or page. If the mailbox is full, the report is dropped: a read or the scrub finds the damage again. */
+const report = (store: StoreState, error: EngineError, regionId: RegionId | undefined): void => {
+  const run = (): void => {
+    const { cf, key } = error
+    try {
+      if (cf === undefined || key === undefined) throw error
+      // The value may have been replaced since the check read it.
+      store.engine.latest.scan(cf, { start: key, end: nextKey(key), limit: 1 }, () => {})
+    } catch (found) {
+      if (!containReadDamage(store, found, regionId)) throw found
+    }
+  }
+  store.mailbox.offer({ type: "result", run }, 1)
+}

@@ -1,0 +1,27 @@
+/** Keeps rows that differ from their digests out of snapshots. A check vouches only for the reads before it, so it comes last. */
+import type { ColumnFamily, EngineError, EngineService, KeyRange } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
+import type { metapb } from "@reefkv/wire"
+import { Effect } from "effect"
+import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
+import { recordsRange, storeRecordsRange } from "../../disk/records.ts"
+
+/** The first mismatch in the range. Corrupt values are left out, because they fail the reads that need them. */
+export const findMismatch = (
+  engine: EngineService,
+  families: ReadonlyArray<ColumnFamily>,
+  range: KeyRange
+): Effect.Effect<EngineError | undefined, EngineError> =>
+  Effect.map(verifyRows(engine, { families, range }), (found) => found.find((error) => error.range !== undefined))
+
+/** Fails if there is a mismatch in what a snapshot is made of: the region's rows and records, and the store's safe points. */
+export const verifyRegion = Effect.fnUntraced(function* (
+  engine: EngineService,
+  { endKey, id, startKey }: metapb.Region
+): Effect.fn.Return<void, EngineError> {
+  const mismatch =
+    (yield* findMismatch(engine, ["raft"], recordsRange(id))) ??
+    (yield* findMismatch(engine, ["raft"], storeRecordsRange)) ??
+    (yield* findMismatch(engine, dataFamiliesOf(engine), { start: startKey, end: endKey }))
+  if (mismatch !== undefined) return yield* mismatch
+})
