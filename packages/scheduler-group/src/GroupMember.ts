@@ -6,10 +6,11 @@
  *   the scope of `start` closes ─▶ it hands the leadership over; its links must be open until then
  */
 import type { RouterService, StoreStartError } from "@reefkv/core"
-import { Engine, type RaftLog } from "@reefkv/engine"
+import { Engine, RaftLog } from "@reefkv/engine"
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
+import { damageNotice, Notices } from "@reefkv/scheduler/internal"
 import type { ClusterId, grouppb, StoreId } from "@reefkv/wire"
-import { Cause, Deferred, Effect, Fiber, type Scope } from "effect"
+import { Cause, Context, Deferred, Effect, Fiber, type Scope } from "effect"
 import { discover } from "./discover.ts"
 import type { GroupHealth } from "./GroupHealth.ts"
 import { GroupError, helloIntervalMs } from "./GroupLinks.ts"
@@ -81,11 +82,28 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
     return Effect.andThen(health.update, Effect.sleep(helloIntervalMs))
   })
 
+/** Reports a lost write in a replica that keeps running because the group has no quorum without it. Any other replica halts. */
+const reportMismatch = Effect.fnUntraced(function* ({ engine, engines }: LocalMember, notices: typeof Notices.Service) {
+  const raftLog = Context.get(engines, RaftLog)
+  if (engine.digests === undefined && raftLog.mismatches === undefined) return
+  const current = () => {
+    const error = engine.digests?.mismatches()[0] ?? raftLog.mismatches?.().find(({ groupId }) => groupId === regionId)
+    return error === undefined ? [] : [damageNotice(error)]
+  }
+  yield* notices.add(current)
+  for (;;) {
+    yield* Effect.sleep(helloIntervalMs)
+    const [notice] = current()
+    if (notice !== undefined) return yield* Effect.logError(`${notice.text}. ${notice.advice}`)
+  }
+})
+
 export const makeGroupMember = Effect.fnUntraced(function* <A>(
   options: GroupMemberOptions<A>
 ): Effect.fn.Return<GroupMember<A>, GroupError | SchedulerError, Engine | RaftLog> {
   const member = yield* openLocalMember(options)
   const { clusterId, engine, health, identity, standby, view } = member
+  const notices = yield* Notices
   const failure = Deferred.makeUnsafe<never, MemberError>()
   let leadership: Leadership<TermParts & { readonly served: A }> | undefined
 
@@ -134,6 +152,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       Cause.hasInterruptsOnly(cause) ? Effect.void : Deferred.failCause(failure, cause)
     for (const duty of duties) yield* Effect.forkScoped(Effect.onError(duty, fail))
     yield* Effect.forkScoped(warnOfPeers(member))
+    yield* Effect.forkScoped(reportMismatch(member, notices))
     yield* Effect.addFinalizer(() => retire)
   })
 

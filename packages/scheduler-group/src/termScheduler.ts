@@ -8,13 +8,14 @@ import {
   type SchedulerServiceShape,
   skipLostWindows
 } from "@reefkv/scheduler"
+import { findDamage } from "@reefkv/scheduler/internal"
 import { foldProblems } from "@reefkv/scheduler/internal/health"
 import { Clock, Effect, type Scope } from "effect"
 import { clockProblems, readClocks } from "./clocks.ts"
 import type { LocalMember } from "./LocalMember.ts"
 import { type Membership, makeMembership, type TermInputs, tendIntervalMs } from "./Membership.ts"
 import type { Nodes } from "./Nodes.ts"
-import { emptyRoster, readRoster } from "./records.ts"
+import { emptyRoster, readRoster, regionId } from "./records.ts"
 import { makeNodeRemovals, type NodeRemovals, readNodes } from "./removeNode.ts"
 import { zoneProblems } from "./zones.ts"
 
@@ -59,6 +60,12 @@ export const makeTermScheduler = Effect.fnUntraced(function* <A>(
     }))
   }
   yield* readClocks(member)
+  const damage = engine.digests && (yield* findDamage(engine, { families: ["default"] }))
+  if (damage !== undefined) {
+    // If the group can do without this replica, it halts, and the write below fails. So no term serves its records.
+    router.onDamage(damage, regionId)
+    yield* skipLostWindows(log, groupClock.nowMs())
+  }
   if (member.identity()?.mayLackWrites === true) {
     yield* skipLostWindows(log, groupClock.nowMs())
     yield* member.saveMayLackWrites(false)

@@ -26,6 +26,7 @@ import { makeIdAllocator } from "./records/IdAllocator.ts"
 import { checkIdentity, identify, takeOver } from "./records/identity.ts"
 import { type CommandLog, makeCommandLog, peekRecords } from "./records/persist.ts"
 import { makeRecords } from "./records/Records.ts"
+import { damageNotice, untilRecordsDamaged, verifiedIds } from "./records/verifyRecords.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./regions/lookups.ts"
 import { makeRegionReports } from "./regions/regionReports.ts"
 import { makeRequests } from "./regions/requests.ts"
@@ -108,10 +109,21 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   }
   for (const meta of persisted.regions) cluster.loadRegion(meta)
 
-  const ids = witnessedIds(
-    makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep),
-    { cluster, config: () => config, nowMs, nowUnixMs: () => clock.currentTimeMillisUnsafe() }
-  )
+  const nowUnixMs = () => clock.currentTimeMillisUnsafe()
+  const storedIds = makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep)
+  // A member of a group verifies its records before each term, and its replica does so in the background.
+  const verifies = options.isInGroup !== true && engine.digests !== undefined
+  const ownIds = verifies ? verifiedIds(storedIds, engine, nowUnixMs) : storedIds
+  const ids = witnessedIds(ownIds, { cluster, config: () => config, nowMs, nowUnixMs })
+  if (verifies) {
+    yield* Effect.forkScoped(
+      Effect.gen(function* () {
+        const notice = damageNotice(yield* untilRecordsDamaged(engine))
+        yield* notices.add(() => [notice])
+        yield* Effect.logError(`${notice.text}. ${notice.advice}`)
+      })
+    )
+  }
   const { tsoWindowMsMax = Number.POSITIVE_INFINITY } = options
   const tso = yield* makeTso(log, clock, persisted, () => Math.min(config.tsoSaveIntervalMs, tsoWindowMsMax))
   yield* Effect.addFinalizer(() => tso.close)

@@ -32,6 +32,7 @@ import { refuseFuture, SafePoints, type SafePointTarget } from "./gc/SafePoints.
 import { allocSplitIds, makeIdAllocator } from "./records/IdAllocator.ts"
 import { identify } from "./records/identity.ts"
 import { type Command, makeCommandLog } from "./records/persist.ts"
+import { verifiedIds } from "./records/verifyRecords.ts"
 import { makeTso, type Tso } from "./time/Tso.ts"
 
 /** Ids that are reserved with one write. */
@@ -63,11 +64,16 @@ export interface SingleStoreScheduler {
 
 export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, SchedulerError, Engine> = Effect.gen(
   function* () {
-    const log = makeCommandLog(yield* Engine)
+    const engine = yield* Engine
+    const log = makeCommandLog(engine)
     const clock = yield* Clock.Clock
     const persisted = yield* log.load
     const { clusterId } = yield* identify(log, persisted)
-    const ids = makeIdAllocator(log, persisted.idWindowEnd, () => idStep)
+    const storedIds = makeIdAllocator(log, persisted.idWindowEnd, () => idStep)
+    // A new store has used no id, and its start must not wait for a check.
+    const ids = persisted.bootstrapped
+      ? verifiedIds(storedIds, engine, () => clock.currentTimeMillisUnsafe())
+      : storedIds
     /** Safe points that are raised only in memory. They are written with the next limit of timestamps, at the latest by `close`. */
     let unsaved: ReadonlyArray<Command> = []
     const writeWithUnsaved: typeof log.write = (commands, options) =>

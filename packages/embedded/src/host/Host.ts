@@ -12,6 +12,7 @@ import { Engine, EngineError, type EngineFactory } from "@reefkv/engine"
 import { type EngineKind, Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
+import { untilRecordsDamaged } from "@reefkv/scheduler/internal"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { ClientOutage } from "@reefkv/storage/internal"
 import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
@@ -177,6 +178,10 @@ const start = Effect.fnUntraced(function* (
   if (options.directory !== undefined) {
     const watched = engine.lostFile === undefined ? Context.get(schedulerEngine, Engine) : engine
     yield* Effect.forkScoped(Effect.map(noticeDeletion(watched), (message) => damage.onStopped(message)))
+  }
+  const records = Context.get(schedulerEngine, Engine)
+  if (records.digests !== undefined) {
+    yield* Effect.forkScoped(Effect.map(untilRecordsDamaged(records), (error) => damage.onSchedulerRecords(error)))
   }
   // Otherwise the first calls after a crash would wait, against their timeouts.
   yield* scheduler.time.ready

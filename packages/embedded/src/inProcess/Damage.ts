@@ -34,6 +34,11 @@ export class Damage {
     this.report(DATA_DAMAGED + reason, { isDamage: true })
   }
 
+  /** The store keeps serving, because its rows are not in these records. */
+  onSchedulerRecords({ message }: EngineError): void {
+    this.report(`${DATA_DAMAGED}in the scheduler's records, ${withOnlyCopyAdvice(message)}`, { isDamage: true })
+  }
+
   private report(message: string, { isDamage }: { readonly isDamage: boolean }): void {
     let unsaved = ""
     try {

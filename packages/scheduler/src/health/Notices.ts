@@ -8,6 +8,7 @@ export const noticeKinds = [
   "certificate-ends",
   "certificate-last-days",
   "unusable-file",
+  "damaged-replica",
   "refuses-connections",
   "unreachable"
 ] as const

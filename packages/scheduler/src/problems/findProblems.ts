@@ -149,7 +149,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   if (damagedAlone.total > 0) {
     add(
       "damaged-replica",
-      `${count(damagedAlone, "region has", "regions have")} damaged data on ${listOf(damagedAlone.stores.map((id) => `store ${id}`))}, and no other voter: calls that need this data fail`,
+      `${count(damagedAlone, "region has", "regions have")} damaged data on ${listOf(damagedAlone.stores.map((id) => `store ${id}`))}, and no other voter: calls that need this data fail or return wrong results`,
       "Keep the store's directory. Restore a backup, or stop the store and copy what is readable with `reefkv ctl --data DIR salvage NEW_DIR`.",
       { count: damagedAlone.total, storeIds: damagedAlone.stores, regionIds: damagedAlone.regionIds }
     )

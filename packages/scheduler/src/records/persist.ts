@@ -9,7 +9,7 @@
  *   scheduler/etcd/revision/<revision> · etcd/compacted · etcd/lease/<id>            revisions padded as ids are
  *   scheduler/record/<key>
  */
-import { columnFamilies, type EngineService, type Peek, WriteBatch } from "@reefkv/engine"
+import { columnFamilies, type EngineService, type KeyRange, type Peek, WriteBatch } from "@reefkv/engine"
 import {
   type ClusterId,
   decode,
@@ -126,6 +126,8 @@ const idKey = (kind: "store" | "heard" | "run" | "region" | "etcd/revision", id:
   key(`${kind}/${String(id).padStart(idDigits, "0")}`)
 /** The exclusive end of all keys below `path`: "0" is the byte after "/". */
 const endOf = (path: string): Uint8Array => key(`${path}0`)
+
+export const idWindowRange: KeyRange = { start: key("id-window"), end: key("id-window\0") }
 
 /** Stored as JSON. */
 interface GcHoldRecord {

@@ -1,0 +1,66 @@
+/**
+ * Compares the scheduler's records with their digests, to find writes that the disk has lost.
+ *
+ * Records with a mismatch are like those of an older copy of the directory. A scheduler without other members has no better ones,
+ * so it reports the mismatch and keeps running. Its limit of ids may be outdated, so it skips all ids that it can have allocated.
+ * An outdated limit of timestamps does no harm unless the clock was set back, because timestamps follow the clock.
+ */
+import type { EngineError, EngineService } from "@reefkv/engine"
+import { type VerifyOptions, verifyRows } from "@reefkv/engine/internal"
+import { Effect } from "effect"
+import type { SchedulerError } from "../common/SchedulerError.ts"
+import type { Notice } from "../health/Notices.ts"
+import type { IdAllocator } from "./IdAllocator.ts"
+import { idWindowRange } from "./persist.ts"
+
+/** The first check must not compete with the first requests. */
+const verifyAfterMs = 1_000
+const verifyEveryMs = 60_000
+
+/** Returns the first damage that the check finds. A failure of another kind, such as a full disk, proves no damage. */
+export const findDamage = (engine: EngineService, options?: VerifyOptions): Effect.Effect<EngineError | undefined> =>
+  Effect.matchEffect(verifyRows(engine, options), {
+    onSuccess: ([first]) => Effect.succeed(first),
+    onFailure: (error) =>
+      error.reason === "corrupt"
+        ? Effect.succeed(error)
+        : Effect.as(Effect.logWarning(`the scheduler's records were not verified: ${error.message}`), undefined)
+  })
+
+/** Checks all records soon after the call, and then at intervals. Returns the first damage. */
+export const untilRecordsDamaged = Effect.fnUntraced(function* (engine: EngineService) {
+  for (let waitMs = verifyAfterMs; ; waitMs = verifyEveryMs) {
+    yield* Effect.sleep(waitMs)
+    const damage = yield* findDamage(engine, { inBackground: true })
+    if (damage !== undefined) return damage
+  }
+})
+
+export const damageNotice = ({ message }: EngineError): Notice => ({
+  kind: "damaged-replica",
+  text: `the scheduler's records are damaged: ${message}`,
+  advice:
+    'Recent changes to settings, keyspaces, safe points and etcd keys may be lost. Check the disk, and see docs/guide/recovery.md, "Lost writes".'
+})
+
+/**
+ * Checks the limit of ids before the first id is allocated, which may be before the check in the background. After a mismatch, ids
+ * continue at the time in milliseconds, as after `takeOver`.
+ */
+export const verifiedIds = (ids: IdAllocator, engine: EngineService, nowUnixMs: () => number): IdAllocator => {
+  let isVerified = engine.digests === undefined
+  const verify = Effect.gen(function* () {
+    const damage = yield* findDamage(engine, { families: ["default"], range: idWindowRange })
+    if (damage !== undefined) yield* ids.skipPast(Math.floor(nowUnixMs()))
+    isVerified = true
+  })
+  const afterCheck = <A>(use: Effect.Effect<A, SchedulerError>): Effect.Effect<A, SchedulerError> =>
+    Effect.suspend(() => (isVerified ? use : Effect.andThen(verify, use)))
+  if (isVerified) return ids
+  return {
+    ...ids,
+    alloc: (count) => afterCheck(ids.alloc(count)),
+    ensure: (count) => afterCheck(ids.ensure(count)),
+    takeUnsafe: () => (isVerified ? ids.takeUnsafe() : undefined)
+  }
+}
