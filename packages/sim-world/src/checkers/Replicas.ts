@@ -71,6 +71,7 @@ export class Replicas implements Checker {
       if (running.handle.incoming.replacesData(status.region.id)) continue
       // A snapshot of its target replaces the data of a merged source, which serves no requests.
       if (running.handle.peers.get(status.region.id)?.destroyOrder?.isByTarget) continue
+      if (store.disk.lostWrites.affects(status.region.startKey, status.region.endKey)) continue
       let progress = peers.byRegion.get(status.region.id)
       if (progress?.peerId !== status.peerId) {
         progress = { peerId: status.peerId, entry: 0, state: 0 }

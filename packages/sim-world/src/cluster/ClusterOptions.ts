@@ -39,7 +39,7 @@ export interface ClusterOptions {
   readonly scheduler: Partial<SchedulerConfig>
   /** Without it the scheduler is a single process. */
   readonly group?: GroupOptions | undefined
-  readonly disk: { readonly syncMaxMs: number; readonly writeMaxMs: number }
+  readonly disk: { readonly syncMaxMs: number; readonly writeMaxMs: number; readonly hasDigests?: boolean }
   /** Largest deviation of a clock's rate. */
   readonly clockDrift: number
   /** Default: V1. V1TTL stores an expiry behind each value. */

@@ -20,7 +20,7 @@ import { composeTimestamp, decode, encode, metapb, type StoreId, services as wir
 import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
 import { ObservedRegions } from "../checkers/ObservedRegions.ts"
-import { type OpenDisk, SimDisk } from "../disk/SimDisk.ts"
+import { type DiskTimes, type OpenDisk, SimDisk } from "../disk/SimDisk.ts"
 import { connectOver, detectHandlers } from "../network/deadlockStreams.ts"
 import { feedHandlers } from "../network/feedStreams.ts"
 import { connectToPd } from "../network/pdChannel.ts"
@@ -52,7 +52,7 @@ export interface StoreEnvironment {
   readonly config: StoreConfig
   readonly record: Partial<metapb.Store>
   readonly hasProductionTimes: boolean
-  readonly diskTimes: { readonly syncMaxMs: number; readonly writeMaxMs: number }
+  readonly diskTimes: DiskTimes
   readonly clockRate: number
   readonly apiVersion: "V1" | "V1TTL" | "DUAL"
   readonly expiryMarginSeconds: number

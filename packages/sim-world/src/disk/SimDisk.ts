@@ -5,13 +5,7 @@
  * After: it is written, but the store does not know. A power loss removes the latest unsynced writes; the seed draws how
  * many. `crashAt` crashes the store during its next write, which finds more bugs than crashes at random times.
  */
-import {
-  type ColumnFamily,
-  EngineError,
-  type EngineService,
-  type RaftLogService,
-  type WriteBatch
-} from "@reefkv/engine"
+import { type ColumnFamily, EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"
@@ -19,12 +13,15 @@ import type { Rng } from "../world/Rng.ts"
 import type { World } from "../world/World.ts"
 import { batchOf, type DiskCall } from "./DiskCall.ts"
 import { type DiskFlip, flipMemory } from "./flips.ts"
+import { LostWrites } from "./LostWrites.ts"
 
 export interface DiskTimes {
   /** Longest time of an append or synced write, in milliseconds. */
   readonly syncMaxMs: number
   /** Longest time of an unsynced write. */
   readonly writeMaxMs: number
+  /** If true, engine and log have digests, and the disk can lose writes. */
+  readonly hasDigests?: boolean
 }
 
 export type WritePoint = "append" | "write" | "sync" | "compact"
@@ -62,6 +59,10 @@ export class SimDisk {
   hasRotted = false
   /** If true, a power loss removes all unsynced writes. */
   losesAll = false
+  /** The writes that this device has lost. It matters only with `hasDigests`. */
+  lostWrites = new LostWrites()
+  /** The open engine, below its digests. */
+  private files: EngineService | undefined
   private readonly world: World
   private readonly rng: Rng
   private readonly times: DiskTimes
@@ -141,6 +142,7 @@ export class SimDisk {
     this.isLeft = false
     this.disk = new MemoryDisk({ nodeSize: this.nodeSize })
     this.hasRotted = false
+    this.lostWrites = new LostWrites()
     this.disarm()
   }
 
@@ -174,6 +176,19 @@ export class SimDisk {
     return true
   }
 
+  /** The last write of the row is lost: it has its `older` value again, or is missing. No read fails. The engine must be open. */
+  loseWrite(cf: ColumnFamily, key: Uint8Array, older?: Uint8Array): Effect.Effect<void, EngineError> {
+    return Effect.suspend(() => {
+      if (this.files === undefined || this.times.hasDigests !== true)
+        throw new Error("the disk has no open engine with digests")
+      const batch = older === undefined ? new WriteBatch().delete(cf, key) : new WriteBatch().put(cf, key, older)
+      this.isLeft = true
+      this.hasRotted = true
+      this.lostWrites.addRow(cf, key)
+      return this.files.write(batch, { sync: true })
+    })
+  }
+
   /** The engine and the Raft log for one incarnation of the host. They are closed with the scope. */
   open(host: Host): Effect.Effect<OpenDisk, never, Scope.Scope> {
     return Effect.map(
@@ -181,9 +196,13 @@ export class SimDisk {
         Effect.sync(() => {
           this.note({ type: "open" })
           this.mayHaveFailed = this.readsFailNow || this.failIn !== undefined
+          const engine = makeMemoryEngine({ disk: this.disk })
+          const raftLog = makeMemoryRaftLog({ disk: this.disk })
+          this.files = engine
+          if (this.times.hasDigests !== true) return { engine, raftLog }
           return {
-            engine: makeMemoryEngine({ disk: this.disk }),
-            raftLog: makeMemoryRaftLog({ disk: this.disk })
+            engine: { ...this.lostWrites.engineOn(engine), close: engine.close },
+            raftLog: { ...this.lostWrites.logOn(raftLog), close: raftLog.close }
           }
         }),
         ({ engine, raftLog }) =>

@@ -24,6 +24,7 @@ export {
   type Open,
   placeOf
 } from "../disk/flips.ts"
+export { LostWrites } from "../disk/LostWrites.ts"
 export type { WritePoint } from "../disk/SimDisk.ts"
 export {
   makeSimClient,

@@ -42,6 +42,45 @@ export const inRepair: MutantsByName = {
     from: "return raftLog.term(regionId, 0) === undefined",
     to: "return false"
   },
+  "snapshot-unverified": {
+    what: "a snapshot is sent without a check of its rows",
+    workload: "scenario/lost-write/snapshot",
+    in: "ChunkScan.next",
+    from: "if (this.verify !== undefined) yield* this.verify"
+  },
+  "snapshot-of-cleared-rows": {
+    what: "a snapshot passes its check because its rows were deleted meanwhile",
+    workload: "scenario/lost-write/snapshot-of-a-destroyed-peer",
+    in: "writeTombstone",
+    from: "store.outgoing.onClearing(region)"
+  },
+  "staged-snapshot-unverified": {
+    what: "a snapshot is applied without a check of its staged chunks",
+    workload: "scenario/lost-write/staged-snapshot",
+    in: "applySnapshot",
+    from: "mismatch !== undefined",
+    to: "false"
+  },
+  "no-boundaries": {
+    what: "the engine does not get the boundaries of regions, so one lost write halts all replicas of a store",
+    workload: "scenario/lost-write/two-stores",
+    in: "load",
+    from: "engine.digests?.setBoundaries(() => store.boundaries())"
+  },
+  "needed-voter-halts": {
+    what: "one of two voters halts for a lost write, and its region has no quorum",
+    workload: "scenario/lost-write/two-voters",
+    in: "mustKeepRunning",
+    from: "voters.length <= 2",
+    to: "false"
+  },
+  "outdated-log-votes": {
+    what: "a peer whose log has lost a write votes and acknowledges entries",
+    workload: "scenario/lost-write/log",
+    in: "logMismatchOf",
+    from: "groupId === regionId",
+    to: "false"
+  },
   "damaged-taken-for-lagging": {
     what: "a damaged replica on a live store is not replaced, because it only seems to lag",
     workload: "scenario/found/damaged-on-a-live-store-of-3",

@@ -3,6 +3,7 @@ import { Router, SchedulerClient, TransportError } from "@reefkv/core"
 import { Engine, RaftLog } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { type SchedulerServiceShape, schedulerError } from "@reefkv/scheduler"
+import { layerNotices } from "@reefkv/scheduler/internal"
 import {
   type GroupLinks,
   type GroupMember,
@@ -10,7 +11,7 @@ import {
   makeGroupMember,
   type Seat
 } from "@reefkv/scheduler-group"
-import { Host, Trace, World } from "@reefkv/sim-world/internal"
+import { Host, type LostWrites, Trace, World } from "@reefkv/sim-world/internal"
 import { decode, encode, raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, Logger, Stream } from "effect"
 
@@ -23,6 +24,8 @@ export interface Machine {
   /** Where it listens. */
   address: string
   disk: MemoryDisk
+  /** If set, the engine of its next start has digests. */
+  lostWrites?: LostWrites
   member: Member | undefined
   /** Why its last process ended by itself. */
   error: string | undefined
@@ -85,6 +88,7 @@ export class Group {
       this.kill(name)
     }
     const { tuning } = this
+    const engine = makeMemoryEngine({ disk })
     const links = this.linksOf(machine)
     const transport = this.transportOf(machine)
     const program = Effect.gen(function* () {
@@ -101,8 +105,9 @@ export class Group {
       yield* member.start
       yield* Effect.forkScoped(Effect.onError(member.failed, (cause) => Effect.sync(() => end(cause))))
     }).pipe(
-      Effect.provideService(Engine, makeMemoryEngine({ disk })),
+      Effect.provideService(Engine, machine.lostWrites?.engineOn(engine) ?? engine),
       Effect.provideService(RaftLog, makeMemoryRaftLog({ disk })),
+      Effect.provide(layerNotices()),
       Effect.provide(Logger.layer([Logger.make(({ message }) => void this.log.push(String(message)))]))
     )
     host.start(program, { onStarted: () => {}, onFailure: end })

@@ -3,6 +3,7 @@ import type { Workload } from "../../Workload.ts"
 import { weakOptions, workloadsOf } from "./calm.ts"
 import { damage } from "./damage/detection.ts"
 import { lostQuorum } from "./damage/lostQuorum.ts"
+import { lostWrites } from "./damage/lostWrites.ts"
 import { olderCopies } from "./damage/olderCopies.ts"
 import { replacement } from "./damage/replacement.ts"
 import { failover } from "./group/failover.ts"
@@ -87,6 +88,7 @@ const files = [
   serving,
   severalLeaders,
   damage,
+  lostWrites,
   olderCopies,
   balance,
   placement,

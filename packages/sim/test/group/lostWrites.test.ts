@@ -1,0 +1,57 @@
+/** The disk of a member has lost a write to the scheduler's records. */
+import { expect, test } from "bun:test"
+import { LostWrites } from "@reefkv/sim-world/internal"
+import { Group } from "./Group.ts"
+import { bootstrap, bytes } from "./requests.ts"
+
+const started = (names: ReadonlyArray<string>): Group => {
+  const group = new Group(1)
+  for (const name of names) {
+    group.at(name).lostWrites = new LostWrites()
+    group.start(name, names)
+  }
+  group.awaitMembers(names)
+  group.askLeader(bootstrap)
+  return group
+}
+const lose = (group: Group, name: string) => group.at(name).lostWrites!.addRow("default", bytes("scheduler/id-window"))
+
+test("a member finds a lost write after its start, and exits with the advice to empty its directory", () => {
+  const names = ["a", "b", "c"]
+  const group = started(names)
+  group.kill("a")
+  lose(group, "a")
+  group.awaitLeader()
+  group.start("a", names)
+  group.until("a has ended", () => group.at("a").error !== undefined, 2_000)
+  expect(group.at("a").error).toMatch(/do not match their digest.*empty data directory/)
+})
+
+test("a member that is elected with a lost write never serves a term", () => {
+  const group = started(["a", "b", "c"])
+  group.wait(2_000)
+  const { name: first } = group.awaitLeader()
+  const others = ["a", "b", "c"].filter((name) => name !== first)
+  for (const name of others) lose(group, name)
+  group.kill(first)
+  let hasServed = false
+  group.until("the new leader has ended", () => {
+    hasServed ||= group.leader() !== undefined
+    return others.some((name) => group.at(name).error?.includes("do not match their digest"))
+  })
+  expect(hasServed).toBe(false)
+})
+
+test("an only member reports a lost write, keeps serving, and skips the ids that it may have allocated", () => {
+  const group = started(["a"])
+  group.kill("a")
+  lose(group, "a")
+  group.start("a", ["a"])
+  group.awaitLeader()
+  expect(group.askLeader((scheduler) => scheduler.allocId(1))).toBeGreaterThan(1e12)
+  group.wait(3_000)
+  const problems = group.at("a").member!.health.problems()
+  expect(problems.filter(({ kind }) => kind === "damaged-replica")).toHaveLength(1)
+  expect(group.log.filter((line) => line.includes("the scheduler's records are damaged"))).toHaveLength(1)
+  expect(group.at("a").error).toBeUndefined()
+})
