@@ -1,4 +1,4 @@
-/** A program of 0.5 and one of today, which share the groups of a queue. */
+/** A program of a release and one of today, which share the groups of a queue. */
 import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -7,7 +7,10 @@ import * as today from "../../src/index.ts"
 import { advanceClock } from "../../src/testing.ts"
 import { checkoutOf, hasCommit } from "./checkout.ts"
 
-const release = "8e2259ae"
+const releases = [
+  ["0.5", "8e2259ae"],
+  ["0.6", "384ad4f6"]
+]
 const work = (code) => code.queue("work", { value: code.unchecked() })
 
 /** Returns the ids of the next jobs. */
@@ -23,9 +26,9 @@ const run = async (jobs, count: number, options = {}, handle = (): unknown => un
   return ids
 }
 
-test.skipIf(!hasCommit(release))(
-  "0.5 runs a group that today's consumer has held back, and the other way round",
-  async () => {
+test.skipIf(!releases.every(([, commit]) => hasCommit(commit))).each(releases)(
+  "%s runs a group that today's consumer has held back, and the other way round",
+  async (_name, release) => {
     const released = await import(join(await checkoutOf(release), "packages/reefkv/src/index.ts"))
     const directory = mkdtempSync(join(tmpdir(), "reefkv-groups-"))
     using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true, force: true }) }
