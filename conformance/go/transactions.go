@@ -43,6 +43,7 @@ func (s *txnSuite) groups() []group {
 		{"transactions: pessimistic locks", s.pessimistic},
 		{"transactions: deadlock", s.deadlock},
 		{"transactions: rollback", s.rollback},
+		{"transactions: failed async commit", s.failedAsyncCommit},
 		{"transactions: resource groups", s.resourceGroups},
 		{"transactions: bank", s.bank},
 		{"raw keys and transactions at once", s.together},
@@ -213,6 +214,28 @@ func (s *txnSuite) rollback(ctx context.Context) {
 	s.check(err == nil && bytes.Equal(got, s.txnValue(60)), "after a rollback: %q, %v", got, err)
 	s.noError(next.Set(s.key(60), []byte("next")), "set")
 	s.noError(next.Commit(ctx), "commit")
+}
+
+// A key that is inserted and deleted again is only checked, and gets no lock. If it is in another request than the other keys, they
+// all get their locks although the commit fails.
+func (s *txnSuite) failedAsyncCommit(ctx context.Context) {
+	// With this limit, each key has a request of its own.
+	defer kv.TxnCommitBatchSize.Store(kv.TxnCommitBatchSize.Swap(1))
+	for i := 70; i < 110; i += 2 {
+		taken := s.key(s.keys - 1)
+		txn := s.begin()
+		txn.SetEnableAsyncCommit(true)
+		s.noError(txn.Set(s.key(i), []byte("never")), "set")
+		s.noError(txn.Set(s.key(i+1), []byte("never")), "set")
+		s.noError(txn.GetMemBuffer().SetWithFlags(taken, []byte("never"), kv.SetPresumeKeyNotExists), "insert")
+		s.noError(txn.Delete(taken), "delete")
+		err := txn.Commit(ctx)
+		s.check(err != nil && !tikverr.IsErrorUndetermined(err), "a commit that inserts an existing key: %v", err)
+		for _, at := range []int{i, i + 1} {
+			got, err := valueOf(s.begin(), ctx, s.key(at))
+			s.check(err == nil && bytes.Equal(got, s.txnValue(at)), "after a failed commit: %q, %v", got, err)
+		}
+	}
 }
 
 // Each transfer keeps the sum. Every snapshot must show it, and so must the end.

@@ -1,4 +1,4 @@
-/** No request undoes a commit whose client has stopped before its last locks were gone. */
+/** No request undoes a commit whose client has stopped before its last locks were gone, and none commits a transaction that has failed. */
 import { expect, spyOn, test } from "bun:test"
 import { composeTimestamp, encodeMemcomparable, kvrpcpb, type Method, services } from "@reefkv/wire"
 import { type CommandRequest, commandOf } from "../src/index.ts"
@@ -37,6 +37,25 @@ const stage = async () => {
 }
 type Stage = Awaited<ReturnType<typeof stage>>
 
+/** Returns the commit timestamp. */
+const lockBoth = async (s: Stage) => {
+  await s.prewrite("a", true)
+  return (await s.prewrite("z", true)).minCommitTs
+}
+const putTaken = async (s: Stage, ts: bigint) => {
+  const key = bytes("taken")
+  const mutations = [kvrpcpb.Mutation.create({ key, value: key })]
+  await s.send("taken", KvPrewrite, { mutations, primaryLock: key, startVersion: ts })
+  await s.send("taken", KvCommit, { keys: [key], startVersion: ts, commitVersion: ts + 1n })
+}
+const checkTaken = (s: Stage) =>
+  s.send("taken", KvPrewrite, {
+    mutations: [kvrpcpb.Mutation.create({ op: kvrpcpb.Op.CheckNotExists, key: bytes("taken") })],
+    primaryLock: bytes("a"),
+    startVersion,
+    useAsyncCommit: true
+  })
+
 const status = (key: string) => ({ primaryKey: bytes(key), lockTs: startVersion, currentTs: later })
 const rollbacks = {
   Cleanup: (s, key) => s.send(key, KvCleanup, { key: bytes(key), startVersion }),
@@ -53,11 +72,37 @@ for (const [name, rollBack] of Object.entries(rollbacks)) {
     ["a", "z"],
     ["z", "a"]
   ] as const) {
-    test(`${name} at ${first} keeps an async commit`, async () => {
+    const isOwner = name === "BatchRollback"
+    test(`${name} at ${first} ${isOwner ? "ends an async commit that has all its locks" : "keeps an async commit"}`, async () => {
       await using s = await stage()
       for (const key of [first, second]) expect((await s.prewrite(key, true)).minCommitTs).toBeGreaterThan(0n)
       for (const key of [first, second]) await rollBack(s, key)
+      expect([await s.read("a"), await s.read("z")]).toEqual(isOwner ? ["", ""] : ["new", "new"])
+    })
+
+    test(`${name} at ${first} keeps an async commit whose key ${second} is committed`, async () => {
+      await using s = await stage()
+      await s.send(second, KvCommit, { keys: [bytes(second)], startVersion, commitVersion: await lockBoth(s) })
+      await rollBack(s, first)
       expect([await s.read("a"), await s.read("z")]).toEqual(["new", "new"])
+    })
+
+    test(`${name} at ${second} commits nothing after the client's rollback at ${first}`, async () => {
+      await using s = await stage()
+      await lockBoth(s)
+      expect(await rollbacks.BatchRollback(s, first)).toMatchObject({ error: undefined, regionError: undefined })
+      await rollBack(s, second)
+      expect([await s.read("a"), await s.read("z")]).toEqual(["", ""])
+    })
+
+    test(`${name} at ${first} commits nothing after a refused check, although the client sends no rollback`, async () => {
+      await using s = await stage()
+      await putTaken(s, startVersion - 5n)
+      await s.prewrite(first, true)
+      expect((await checkTaken(s)).errors[0]?.alreadyExist).toBeDefined()
+      await s.prewrite(second, true)
+      for (const key of [first, second]) await rollBack(s, key)
+      expect([await s.read("a"), await s.read("z")]).toEqual(["", ""])
     })
 
     test(`${name} at ${first} ends an async commit that lacks a lock`, async () => {
@@ -93,6 +138,24 @@ test("CheckTxnStatus answers with the commit timestamp once the lock of an async
   expect(await s.send("a", KvCheckTxnStatus, status("a"))).toMatchObject({ lockTtl: 0, commitVersion: minCommitTs })
 })
 
+test("a delayed copy of a check that has passed does not undo the commit", async () => {
+  await using s = await stage()
+  await lockBoth(s)
+  expect((await checkTaken(s)).errors).toEqual([])
+  await putTaken(s, startVersion + 50n)
+  expect((await checkTaken(s)).errors[0]?.conflict).toBeDefined()
+  for (const key of ["a", "z"]) await rollbacks.Cleanup(s, key)
+  expect([await s.read("a"), await s.read("z")]).toEqual(["new", "new"])
+})
+
+test("a check that arrives after its expired locks were committed does not report a definite failure", async () => {
+  await using s = await stage()
+  await putTaken(s, startVersion - 5n)
+  await lockBoth(s)
+  await s.send("a", KvCheckTxnStatus, status("a"))
+  expect((await checkTaken(s)).regionError?.undeterminedResult).toBeDefined()
+})
+
 test("while another region is unavailable, only the transaction's own client can roll it back", async () => {
   await using s = await stage()
   await s.prewrite("a", true)
@@ -113,4 +176,11 @@ test("a ResolveLock of several transactions keeps an async commit behind one tha
   for (const key of ["a", "z"]) await s.prewrite(key, true)
   await s.send("z", KvResolveLock, { txnInfos: [lost, startVersion].map((txn) => kvrpcpb.TxnInfo.create({ txn })) })
   expect([await s.read("n"), await s.read("z")]).toEqual(["", "new"])
+})
+
+test("a store commits the primary key first, so that a late rollback of the client cannot succeed there", async () => {
+  await using s = await stage()
+  await lockBoth(s)
+  await rollbacks.Cleanup(s, "z")
+  expect(await s.read("a")).toBe("new")
 })

@@ -27,8 +27,8 @@ export const inCollection: MutantsByName = {
     what: "a store decides about an abandoned async commit by its primary key alone",
     workload: "scenario/gc/async-commit-of-a-killed-client",
     in: "OldLocks.endOfAsyncCommit",
-    from: 'isInTwoPhases ? "twoPhases" : commitTs',
-    to: '"twoPhases" as const'
+    from: 'isInTwoPhases || ifLocked === "rollback"',
+    to: "true"
   },
   "live-locks-rolled-back": {
     what: "a store ends a transaction that is older than the life time although it sends heartbeats",

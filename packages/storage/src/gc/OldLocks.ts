@@ -33,6 +33,12 @@ export type FindRegion = (key: Uint8Array) => Effect.Effect<RegionWithLeader | u
 /** A commit timestamp, or 0n for a rollback. Undefined: the transaction is running, or its state is not known now. */
 type End = bigint | undefined
 
+/**
+ * How to end an async commit that has all its locks, and no committed key. Its client may have reported success, so it must commit,
+ * unless the commit is known to have failed.
+ */
+export type IfLocked = "commit" | "rollback"
+
 interface Reply {
   readonly regionError: unknown
 }
@@ -72,15 +78,20 @@ export class OldLocks {
     }
   )
 
+  /** Ends the transaction at its primary key, even if it is running. */
+  end(lock: LockSample, ifLocked: IfLocked, searchMsMax: number): Effect.Effect<End> {
+    const search = this.endOf(lock, TIMESTAMP_MAX, false, ifLocked)
+    return Effect.timeoutOrElse(search, { duration: searchMsMax, orElse: () => Effect.undefined })
+  }
+
   /**
-   * Ends the transaction even if it is running, and resolves its locks in the region of `key`. The rollback of a commit in two phases
-   * is left to the caller's request, because such a transaction can have very many locks.
+   * As `end`, and resolves the transaction's locks in the region of `key`. The rollback of a commit in two phases is left to the
+   * caller's request, because such a transaction can have very many locks.
    */
   readonly decide = Effect.fnUntraced(
     { self: this },
-    function* (key: Uint8Array, lock: LockRecord, searchMsMax: number): Effect.fn.Return<End> {
-      const search = this.endOf(lock, TIMESTAMP_MAX, false)
-      const end = yield* Effect.timeoutOrElse(search, { duration: searchMsMax, orElse: () => Effect.undefined })
+    function* (key: Uint8Array, lock: LockRecord, ifLocked: IfLocked, searchMsMax: number): Effect.fn.Return<End> {
+      const end = yield* this.end(lock, ifLocked, searchMsMax)
       if (end === undefined || (end === 0n && lock.secondaries === undefined)) return end
       yield* this.remove(yield* this.locate(key), lock, end)
       return end
@@ -99,8 +110,14 @@ export class OldLocks {
     }
   )
 
-  private readonly endOf: (lock: LockSample, currentTs: bigint, forceSyncCommit: boolean) => Effect.Effect<End> =
-    Effect.fnUntraced({ self: this }, function* (lock: LockSample, currentTs: bigint, forceSyncCommit: boolean) {
+  private readonly endOf: (
+    lock: LockSample,
+    currentTs: bigint,
+    forceSyncCommit: boolean,
+    ifLocked?: IfLocked
+  ) => Effect.Effect<End> = Effect.fnUntraced(
+    { self: this },
+    function* (lock: LockSample, currentTs: bigint, forceSyncCommit: boolean, ifLocked: IfLocked = "commit") {
       const { primary: primaryKey, startTs: lockTs } = lock
       const isExpired = (ttlMs: number) => physicalMsOf(lockTs) + ttlMs < physicalMsOf(currentTs)
       const isPessimistic = lock.type === "pessimistic"
@@ -120,14 +137,15 @@ export class OldLocks {
       const primary = status.lockInfo
       if (primary === undefined) return status.commitVersion
       if (!primary.useAsyncCommit || forceSyncCommit || !isExpired(status.lockTtl)) return undefined
-      const end = yield* this.endOfAsyncCommit(primary)
+      const end = yield* this.endOfAsyncCommit(primary, ifLocked)
       return end === "twoPhases" ? yield* this.endOf(lock, currentTs, true) : end
-    })
+    }
+  )
 
-  /** With async commit all keys decide: if each has its lock, the transaction has committed. */
+  /** With async commit all keys decide: if each has its lock, the transaction has committed. "twoPhases": the primary key decides. */
   private readonly endOfAsyncCommit = Effect.fnUntraced(
     { self: this },
-    function* (primary: kvrpcpb.LockInfo): Effect.fn.Return<End | "twoPhases"> {
+    function* (primary: kvrpcpb.LockInfo, ifLocked: IfLocked): Effect.fn.Return<End | "twoPhases"> {
       let commitTs = primary.minCommitTs
       let isInTwoPhases = false
       let left = primary.secondaries.toSorted(compareBytes)
@@ -145,7 +163,25 @@ export class OldLocks {
         }
         left = left.slice(keys.length)
       }
-      return isInTwoPhases ? "twoPhases" : commitTs
+      return isInTwoPhases || ifLocked === "rollback" ? "twoPhases" : yield* this.commitPrimary(primary, commitTs)
+    }
+  )
+
+  /**
+   * The client's rollback can arrive at any time, and begins at the primary key. So the commit begins there too, and the first of
+   * the two decides. Otherwise a secondary key could be committed while the primary key is rolled back.
+   */
+  private readonly commitPrimary = Effect.fnUntraced(
+    { self: this },
+    function* (
+      { key: primaryKey, lockVersion: lockTs }: kvrpcpb.LockInfo,
+      commitVersion: bigint
+    ): Effect.fn.Return<End> {
+      const place = yield* this.locate(primaryKey)
+      const reply = yield* this.send(place, kvResolveLock, { keys: [primaryKey], startVersion: lockTs, commitVersion })
+      if (reply === undefined) return undefined
+      const status = yield* this.send(place, kvCheckTxnStatus, { primaryKey, lockTs })
+      return (status?.error ?? status?.lockInfo) === undefined ? status?.commitVersion : undefined
     }
   )
 

@@ -5,6 +5,7 @@
 import type { ReadView } from "@reefkv/engine"
 import { decodeMemcomparable, equalBytes, type kvrpcpb } from "@reefkv/wire"
 import type { Command, CommandRequest, Outcome } from "../command/Command.ts"
+import type { IfLocked } from "../gc/OldLocks.ts"
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import { isLockExpired } from "../mvcc/rollback.ts"
@@ -18,6 +19,7 @@ export interface Doubt {
   readonly lock: LockRecord
   /** The request may run although the store could not find the end of the transaction. */
   readonly isOptional: boolean
+  readonly ifLocked: IfLocked
 }
 
 type Writes = Outcome<unknown>["writes"]
@@ -31,14 +33,19 @@ const prewrittenAt = (view: ReadView, stored: Uint8Array): LockRecord | undefine
   return lock?.type === "shared" || lock?.type === "pessimistic" ? undefined : lock
 }
 
-const removedWithoutProof = (view: ReadView, writes: Writes, isOptional = false): ReadonlyArray<Doubt> => {
+const removedWithoutProof = (view: ReadView, writes: Writes, isOwner = false): ReadonlyArray<Doubt> => {
   const removed = new Map<bigint, { readonly doubt: Doubt; readonly primary: Uint8Array; isDecided: boolean }>()
   for (const write of writes) {
     if (write.type !== "delete" || write.cf !== "lock") continue
     const lock = prewrittenAt(view, write.key)
     if (lock === undefined) continue
     const txn = removed.get(lock.startTs) ?? {
-      doubt: { key: decodeMemcomparable(write.key), lock, isOptional },
+      doubt: {
+        key: decodeMemcomparable(write.key),
+        lock,
+        isOptional: isOwner,
+        ifLocked: isOwner ? "rollback" : "commit"
+      },
       primary: mvccKey(lock.primary).stored,
       isDecided: false
     }
@@ -54,7 +61,9 @@ const ofStatusCheck: FindDoubts<kvrpcpb.CheckTxnStatusRequest> = ({ currentTs, l
   const lock = prewrittenAt(view, mvccKey(primaryKey).stored)
   const isAsyncPrimary =
     lock?.startTs === lockTs && lock.secondaries !== undefined && equalBytes(lock.primary, primaryKey)
-  return isAsyncPrimary && isLockExpired(lock, currentTs) ? [{ key: primaryKey, lock, isOptional: true }] : []
+  return isAsyncPrimary && isLockExpired(lock, currentTs)
+    ? [{ key: primaryKey, lock, isOptional: true, ifLocked: "commit" }]
+    : []
 }
 
 const ofResolve: FindDoubts<kvrpcpb.ResolveLockRequest> = (
@@ -69,7 +78,8 @@ const ofResolve: FindDoubts<kvrpcpb.ResolveLockRequest> = (
 
 const finders = new Map<object, FindDoubts<never>>([
   [kvCleanup, (_, view, writes) => removedWithoutProof(view, writes)],
-  // A client sends this for its own transaction, often because a region is unavailable. The other regions must not stay locked then.
+  // A client sends this only for its own transaction, after the commit has failed. That can happen although all keys have their locks.
+  // The cause is often a region that is unavailable, and the other regions must not stay locked then.
   [kvBatchRollback, (_, view, writes) => removedWithoutProof(view, writes, true)],
   [kvCheckTxnStatus, ofStatusCheck],
   [kvResolveLock, ofResolve]
