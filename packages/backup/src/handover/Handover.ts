@@ -5,7 +5,7 @@
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { CommitBarrier, type WritePolicy } from "@reefkv/client/internal/embedded"
-import { Cause, Clock, Deferred, Effect, Random, type Scope } from "effect"
+import { Cause, Clock, Deferred, Effect, Random, Result, type Scope } from "effect"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
@@ -18,11 +18,12 @@ import type { Takeover } from "../writer/TenureHooks.ts"
 import type { WriterOptions } from "../writer/WriterState.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
 import { hideOldHistory } from "./hideOldHistory.ts"
+import { LogEnd } from "./LogEnd.ts"
 import { readPlace } from "./Place.ts"
 import { rankOf } from "./requests.ts"
 import { type Claim, Standby } from "./Standby.ts"
 import { Tenure } from "./Tenure.ts"
-import { checkEveryMs } from "./timing.ts"
+import { awayMs, checkEveryMs } from "./timing.ts"
 
 export interface HandoverOptions extends Pick<HandoverParts, "gate" | "isDurable" | "openFolder"> {
   /** The process takes the directory over from its last owner, so it is no newer container, and inherits the rank. */
@@ -51,6 +52,9 @@ export class Handover implements WritePolicy {
   private role: Standby | Tenure | undefined
   private rank: string | undefined
   private hasHeld = false
+  private logEnd: LogEnd | undefined
+  /** `Standby.appliedNumber` at the beginning of the tenure. */
+  private claimedNumber: number | undefined
   /** See `Follower.writableAtMs`. The writer joins the archive meanwhile. */
   private writableAtMs = Number.NEGATIVE_INFINITY
   /** The archive cannot be this database's, and has no holder, so it has no say in its writes. The status reports that. */
@@ -88,6 +92,39 @@ export class Handover implements WritePolicy {
     return this.isUnguarded || !(this.role instanceof Tenure) || this.role.mayAcknowledge()
   }
 
+  /** True if the archive can have acknowledged writes that this database lacks, and the database follows the log. */
+  get mayBeBehind(): boolean {
+    const isDiverged = this.refusal !== undefined || (this.role instanceof Standby && this.role.isDiverged)
+    return this.options.isDurable === true && this.isStandby && !isDiverged && this.unusable === undefined
+  }
+
+  /**
+   * Waits until a durable database has all writes that were acknowledged before the call, or returns the reason why it cannot.
+   * It does not ask for the archive, so it does not depend on the holder.
+   */
+  readonly catchUp: Effect.Effect<string | undefined> = Effect.gen({ self: this }, function* () {
+    let end: number | undefined
+    for (let [pauseMs, failingMs] = [1, 0]; this.mayBeBehind; pauseMs = Math.min(2 * pauseMs, checkEveryMs)) {
+      const { logEnd, role } = this
+      const applied = role instanceof Tenure ? (role.timeline?.last.number ?? this.claimedNumber) : role?.appliedNumber
+      if (applied !== undefined && end === undefined && logEnd !== undefined) {
+        const found = yield* Effect.result(logEnd.find(applied))
+        if (Result.isFailure(found)) return found.failure.message
+        end = found.success
+        continue
+      }
+      if (applied !== undefined && end !== undefined && applied >= end) break
+      if (role instanceof Standby && end !== undefined) role.hurryTo(end)
+      this.options.gate.barrier?.onDemand()
+      const problem =
+        role instanceof Tenure ? role.writer?.status().problem : (role ?? { problem: this.problem }).problem
+      failingMs = problem === undefined ? 0 : failingMs + pauseMs
+      if (failingMs >= awayMs) return problem
+      yield* Effect.sleep(pauseMs)
+    }
+    return undefined
+  })
+
   /** Returns when a call of a durable database waits for the archive. */
   get awaitDemand(): Effect.Effect<void> {
     return this.options.gate.barrier?.awaitDemand ?? Effect.never
@@ -114,6 +151,7 @@ export class Handover implements WritePolicy {
       archive: Archive,
       options: WriterOptions
     ): Effect.fn.Return<Writer, never, Scope.Scope> {
+      this.logEnd = new LogEnd(archive)
       const clock = yield* Clock.Clock
       const wallMs = () => clock.currentTimeMillisUnsafe()
       const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -185,6 +223,7 @@ export class Handover implements WritePolicy {
     let wasHolder = this.isUnrelated || (!isNew && !this.hasHeld && place?.position === undefined)
     for (let release: Timeline | undefined; ; wasHolder = false) {
       let claim: Claim = { timeline: undefined }
+      this.claimedNumber = undefined
       if (!wasHolder) {
         this.role = new Standby(parts, place, {
           hasHeld: this.hasHeld,
@@ -193,6 +232,7 @@ export class Handover implements WritePolicy {
         })
         claim = yield* this.role.awaitClaim
         this.writableAtMs = Math.max(this.writableAtMs, this.role.writableAtMs)
+        this.claimedNumber = claim.takeover && this.role.appliedNumber
         this.unusable = claim.unusable
         if (claim.unusable !== undefined) return claim.unusable
         this.refusal = claim.refusal ?? this.refusal

@@ -55,6 +55,8 @@ export interface Claim {
 }
 
 export class Standby {
+  /** The database has the state of the log at this object. */
+  appliedNumber: number | undefined
   private readonly parts: HandoverParts
   private readonly place: Place | undefined
   private readonly release: Timeline | undefined
@@ -63,10 +65,13 @@ export class Standby {
   private timeline: Timeline | undefined
   /** The cluster id of the database that wrote the archive before this one was opened. */
   private predecessor: string | undefined
-  private problem: string | undefined
+  /** Why the last attempt to follow the log has failed. */
+  problem: string | undefined
   private sentRequest: string | undefined
   /** A user has restored the database to an earlier time, or has written to it since. Following would undo that. */
-  private isDiverged: boolean
+  isDiverged: boolean
+  /** A transaction waits for this object, which is known to exist. */
+  private neededNumber = 0
   private hasSentRank = false
   private isClosing = false
   private hasConditions: boolean
@@ -97,6 +102,7 @@ export class Standby {
     this.hasConditions = past.hasHeld
     this.release = past.release
     this.timeline = past.release
+    this.appliedNumber = past.release?.last.number
     this.polledAtMs = parts.nowMs()
     this.currentAtMs = parts.nowMs()
     if (past.hasHeld) this.predecessor = String(parts.endpoint.clusterId)
@@ -129,6 +135,13 @@ export class Standby {
     const { isWanted } = this
     this.backgroundAtMs = this.parts.nowMs()
     if (!isWanted) this.wanted.openUnsafe()
+  }
+
+  /** Follows the log up to this object without waiting for the next poll. It does not ask for the archive. */
+  hurryTo(number: number): void {
+    if (number <= Math.max(this.neededNumber, this.appliedNumber ?? 0)) return
+    this.neededNumber = number
+    this.wanted.openUnsafe()
   }
 
   get writableAtMs(): number {
@@ -254,7 +267,10 @@ export class Standby {
     }
     if (this.isDiverged && last.holder === undefined) return { timeline }
     const { follower } = this
-    if (follower !== undefined) yield* follower.catchUp(timeline)
+    if (follower !== undefined) {
+      yield* follower.catchUp(timeline)
+      this.appliedNumber = last.number
+    }
     this.currentAtMs = beganMs
     const isFree = last.holder?.isReleased === true && !this.isOutranked(last)
     if (follower?.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
@@ -301,7 +317,10 @@ export class Standby {
     const { archive, nowMs } = this.parts
     const before = this.timeline
     const isRecent = before !== undefined && !this.hasFailed && nowMs() - this.polledAtMs < pollGapMsMax
-    const timeline = yield* isRecent && !this.isLogBusy ? this.readAfter(before) : readTimeline(archive)
+    const { neededNumber } = this
+    const polled = isRecent && !this.isLogBusy ? yield* this.readAfter(before) : undefined
+    // A poll ends at an object that a merge has deleted.
+    const timeline = polled !== undefined && polled.last.number >= neededNumber ? polled : yield* readTimeline(archive)
     this.isLogBusy = isRecent && (timeline?.last.number ?? 0) - before.last.number > polledObjectsMax
     const isSame = timeline?.last.sha256 === before?.last.sha256
     const gapMs = nowMs() - this.polledAtMs

@@ -31,7 +31,7 @@ export const listNumbers = (archive: Archive, after: number): Stream.Stream<numb
   Stream.map(listSingles(archive, after), ({ number }) => number)
 
 /** The number of requests grows with the logarithm of the number of objects. */
-const findLastSingle = Effect.fnUntraced(function* (archive: Archive, known: number) {
+export const findLastSingle = Effect.fnUntraced(function* (archive: Archive, known: number) {
   let found = known
   /** The archive has no object after this number. */
   let bound: number | undefined

@@ -13,7 +13,7 @@ import {
   backupAsOf
 } from "@reefkv/wire/internal/backupReport"
 import { Clock, Deferred, Effect, FiberHandle, Scope } from "effect"
-import { answerDeadline } from "../endpoint/schedulerCalls.ts"
+import { answerDeadline, answerMs } from "../endpoint/schedulerCalls.ts"
 import { Handover, type HandoverOptions } from "../handover/Handover.ts"
 import { flushMsMax, type KeepOptions, type KeptBackup, keepBackup } from "./keepBackup.ts"
 import { ReportSaver } from "./ReportSaver.ts"
@@ -24,6 +24,8 @@ import { StayingGuests } from "./StayingGuests.ts"
 const checkEveryMs = 500
 /** If the owner is blocked for longer, a guest takes the saved report. */
 const statusMsMax = 1_000
+/** The owner answers a guest's catch-up within this time, also if the guest's transaction has ended. */
+const catchUpMsMax = answerMs - statusMsMax
 const closeCheckMs = 20
 /** An owner with the option reports within this time. If the report still says "closed", the owner lacks the option. */
 const ownerStartMs = 5_000
@@ -46,6 +48,10 @@ export interface DirectoryBackup {
   readonly isStandby: () => boolean
   /** The same for background work, which must wait then. While it calls this, the database takes an archive that has no living holder. */
   readonly defersWork: () => boolean
+  /** False if `catchUp` has nothing to do. A guest must always ask, because the owner can have changed since its last answer. */
+  readonly mayBeBehind: () => boolean
+  /** See `Handover.catchUp`. */
+  readonly catchUp: Effect.Effect<string | undefined>
   /** Waits until the archive has all commits so far, or returns the reason why it has not. */
   readonly flush: Effect.Effect<string | undefined>
   /** Soon after the start it waits until the writer has accepted or refused the archive. */
@@ -101,14 +107,24 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   }
   const writerScope = yield* Scope.fork(yield* Effect.scope)
 
+  const catchUpAsOwner = handover?.catchUp ?? Effect.undefined
+  const catchUpForGuest = Effect.timeoutOrElse(catchUpAsOwner, {
+    duration: catchUpMsMax,
+    orElse: () => Effect.succeed(`timed out after ${catchUpMsMax / 1_000} s`)
+  })
+  const workFor = (own: KeptBackup, request: BackupRequest): Effect.Effect<Partial<BackupAnswer>> => {
+    if (request === "flush") return Effect.map(own.flush, (unsentBecause) => ({ unsentBecause }))
+    if (request === "catch-up") return Effect.map(catchUpForGuest, (behindBecause) => ({ behindBecause }))
+    return Effect.succeed({})
+  }
   const answerOf = (own: KeptBackup, request: BackupRequest): Effect.Effect<BackupAnswer> =>
-    Effect.map(request === "flush" ? own.flush : Effect.undefined, (unsentBecause) => {
+    Effect.map(workFor(own, request), (outcome) => {
       if (request === "vacancy") handover?.askIfVacant()
       guests.onRequest(request)
       withFiles(() => saver.save(own.report(), { isUrgent: request === "flush" }))
       return {
         report: saver.continued(own.report()),
-        unsentBecause,
+        ...outcome,
         droppedBecause: handover?.droppedBecause,
         isDurable,
         isStandby: isStandby()
@@ -246,6 +262,16 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     const why = kept === undefined ? ofOwner : yield* kept.flush
     return handover?.droppedBecause ?? droppedByOwner ?? why
   })
+  const mayBeBehind = (): boolean => isDurable && (kept === undefined || handover?.mayBeBehind === true)
+  const catchUp = Effect.gen(function* () {
+    while (kept === undefined) {
+      const answer = yield* ask("catch-up", answerMs)
+      // An owner of an earlier release answers at once, without catching up.
+      if (typeof answer !== "string") return answer.behindBecause
+      yield* Effect.delay(startIfOwner, closeCheckMs)
+    }
+    return yield* catchUpAsOwner
+  })
   const finish = Effect.gen(function* () {
     isLeaving = true
     if (isDurable && kept === undefined) yield* ask(`leave ${id}`, statusMsMax)
@@ -269,5 +295,5 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       yield* Effect.sleep(closeCheckMs)
     }
   })
-  return { settledReport, finish, flush, isStandby, defersWork }
+  return { settledReport, finish, flush, isStandby, defersWork, mayBeBehind, catchUp }
 })

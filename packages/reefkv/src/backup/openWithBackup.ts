@@ -23,6 +23,7 @@ import { terminalLine } from "@reefkv/wire"
 import { Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
 import { Effect } from "effect"
 import type { BackupStatus } from "../common/BackupStatus.ts"
+import type { CatchUp } from "../common/catchUp.ts"
 import { codeOf } from "../common/codeOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
 import { guarded, type OnEvent } from "../common/events.ts"
@@ -70,6 +71,7 @@ export const openWithBackup = async (
   readonly flushBackup: () => Promise<void>
   readonly isStandby?: () => boolean
   readonly defersWork?: () => boolean
+  readonly catchUp?: CatchUp
 }> => {
   const {
     intervalMs,
@@ -167,11 +169,24 @@ export const openWithBackup = async (
       if (closing !== undefined) throw errorIn("flushBackup", "the database is closed", "closed")
       throw errorIn("flushBackup", `the backup to ${archive.name} may lack changes: ${why}`, "refused")
     }
+    const behind = (why: string, cause?: KvError): KvError => {
+      const message = `transaction: this standby could not catch up with the archive ${archive.name}: ${why}; nothing was written`
+      return new KvError({ reason: "unavailable", message: terminalLine(message), cause })
+    }
+    const catchUp: CatchUp = {
+      isNeeded: kept.mayBeBehind,
+      run: async (signal) => {
+        const why = await Effect.runPromise(kept.catchUp, { signal })
+        if (why !== undefined) throw behind(why)
+      },
+      timedOut: (cause) => behind("the transaction timed out while it waited for the archive", cause)
+    }
     return {
       store: { ...store, close, [Symbol.asyncDispose]: close },
       backupStatus,
       flushBackup,
-      ...(mayRestore && { isStandby: kept.isStandby, defersWork: kept.defersWork })
+      ...(mayRestore && { isStandby: kept.isStandby, defersWork: kept.defersWork }),
+      ...(isDurable && { catchUp })
     }
   } catch (error) {
     await closeStore()

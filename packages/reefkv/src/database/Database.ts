@@ -32,6 +32,7 @@ import type { BackupStatus } from "../common/BackupStatus.ts"
 import { attachMeter, type CallMeter, startingMeter } from "../common/CallMeter.ts"
 import { type Clock, type PeekTime, realClock } from "../common/Clock.ts"
 import { withCaller } from "../common/callerStack.ts"
+import { type CatchUp, catchingUp } from "../common/catchUp.ts"
 import { KvError } from "../common/errors.ts"
 import { guarded, type OnEvent } from "../common/events.ts"
 import { forceCommit, recheckingDuplicates, takeArchive } from "../common/forceCommit.ts"
@@ -161,6 +162,8 @@ export interface DatabaseOptions {
   readonly defersWork?: (() => boolean) | undefined
   /** With `restoreIfEmpty`: true if a write would ask another database for the archive. */
   readonly isStandby?: (() => boolean) | undefined
+  /** Set with `backup.durable`. */
+  readonly catchUp?: CatchUp | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
   readonly leaseMs: number
   /** The share of their usual size that the batches of `load` have. Default 1. */
@@ -186,6 +189,7 @@ export const makeDatabase = (
     backups = notInSimulation,
     backupStatus = async () => undefined,
     batchShare = 1,
+    catchUp,
     clock = realClock,
     defersWork,
     flushBackup = noBackup,
@@ -201,9 +205,12 @@ export const makeDatabase = (
   }: DatabaseOptions
 ): Database => {
   const onEvent = guarded(listener)
-  const named = withNamedKeys(isStandby === undefined ? raw : recheckingDuplicates(raw, isStandby))
+  const inRealTime = catchingUp(raw, catchUp, ({ isolation }) => isolation === "serializable")
+  const named = withNamedKeys(isStandby === undefined ? inRealTime : recheckingDuplicates(inRealTime, isStandby))
   const forApplication = reportingDropped(named, onEvent)
   const store = withSnapshotIsolation(forApplication)
+  /** For a program's writes, which can be refused or skipped because of what they read: an `update` that throws, or a lock. */
+  const forWrites = catchingUp(store, catchUp, () => isStandby?.() === true)
   const background = new Background(clock, defersWork)
   const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
   const rewritten = new RewrittenRows(store)
@@ -221,7 +228,7 @@ export const makeDatabase = (
   const reader = queries.outside("a read of db", () => store.snapshot())
   const getNow = queries.outside("a read of db", newestNow)
   const writeAsStandby: ByteStore["transaction"] = (body, options) =>
-    store.transaction((txn) => {
+    forWrites.transaction((txn) => {
       if (isStandby?.() === true) forceCommit(txn)
       return body(txn)
     }, options)
@@ -346,6 +353,7 @@ export const makeDatabase = (
       processName,
       transaction,
       write,
+      writeIfChanged: transactionIn(forWrites),
       snapshot: () => snapshotOf(store.snapshot())
     },
     writes
@@ -375,7 +383,7 @@ export const makeDatabase = (
       if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
       return write(applicationTransaction)
     })
-  const queued = throughQueue(raw, writes)
+  const queued = throughQueue(inRealTime, writes)
   const orderedRaw = { ...observed.table("raw", { ...queued }), [compoundWrite]: { run } }
   const embedded = embeddedOf.get(raw)
   if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
@@ -421,7 +429,7 @@ export const makeDatabase = (
     lock: async (key, options, body) => {
       queries.checkOutside("db.lock")
       const packed = storedKey(key, "lock")
-      const locking = withLock(store, packed, describeKey(partsOf(key)), options, background, body)
+      const locking = withLock(forWrites, packed, describeKey(partsOf(key)), options, background, body)
       // Closing waits a moment for the release. Otherwise the next process would wait until the lease has ended.
       background.run(async () => {
         await Promise.allSettled([locking])

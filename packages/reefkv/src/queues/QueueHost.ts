@@ -26,6 +26,8 @@ export interface QueueHost {
   readonly transaction: Transact
   /** For the changes that a program asks for. On a standby it takes the archive even if it finds nothing to change. */
   readonly write: Transact
+  /** For a program's change that often finds nothing to do. A durable standby catches up first, and takes the archive only to write. */
+  readonly writeIfChanged: Transact
   readonly snapshot: () => QueueSnapshot
 }
 

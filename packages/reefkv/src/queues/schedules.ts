@@ -110,7 +110,7 @@ export const makeSchedules = <Input, Output>(
     await inOrder(name, async () => {
       const stored = await storing
       const nextAfter = await parseCron(where, { cron, timeZone })
-      const nowMs = await host.transaction(async (tx) => {
+      const nowMs = await host.writeIfChanged(async (tx) => {
         const rows = new QueueRows(tx, queue.messages)
         let before = await rows.schedules.get(...queueKeys.schedule(name))
         const isSameTime = before?.cron === cron && before.timeZone === timeZone

@@ -157,9 +157,10 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
  * What a process can ask of the writer in a directory's owner. An earlier release answers an unknown request like `status`.
  * - `flush` is answered when the archive has all earlier commits.
  * - `vacancy`: background work waits for the archive.
+ * - `catch-up` is answered when a durable standby has all writes that were acknowledged before.
  * - `stay` and `leave`: the `open` with this id would continue a durable backup after the owner, or is closing.
  */
-export type BackupRequest = "status" | "flush" | "vacancy" | `${"stay" | "leave"} ${string}`
+export type BackupRequest = "status" | "flush" | "vacancy" | "catch-up" | `${"stay" | "leave"} ${string}`
 
 export interface BackupAnswer {
   readonly report: BackupReport
@@ -171,4 +172,6 @@ export interface BackupAnswer {
   readonly isDurable?: boolean
   /** Why a flush has failed. */
   readonly unsentBecause?: string | undefined
+  /** Why a catch-up has failed. */
+  readonly behindBecause?: string | undefined
 }

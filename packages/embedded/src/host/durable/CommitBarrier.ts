@@ -108,6 +108,11 @@ export class CommitBarrier implements FeedRules {
     while (this.demands === before) yield* Effect.sleep(demandCheckMs)
   })
 
+  /** A call waits for the archive before it has sent a request to the store. */
+  onDemand(): void {
+    this.demands++
+  }
+
   /** A writer runs until the scope closes. */
   attach(wake: () => void): Effect.Effect<void, never, Scope.Scope> {
     const set = (writer: CommitBarrier["writer"]) =>

@@ -1,0 +1,44 @@
+/** Lets the transactions of a durable standby see all writes that the holder of the archive has acknowledged. */
+import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { KvError } from "./errors.ts"
+
+export interface CatchUp {
+  /** False if the database holds its archive, and so has all writes. */
+  readonly isNeeded: () => boolean
+  /** Resolves when the database has all writes that were acknowledged before the call. It does not ask for the archive. */
+  readonly run: (signal: AbortSignal) => Promise<void>
+  /** The error for a transaction whose time ends during `run`. */
+  readonly timedOut: (cause: KvError) => KvError
+}
+
+/**
+ * The store, whose transactions catch up first if `isChosen`. A function that decides from old data to write nothing, or to throw,
+ * never reaches the gate of the store, which would have made it run again.
+ *
+ * The wait is a part of the first run, so the transaction's timeout and signal apply. A snapshot begins only with the first read.
+ */
+export const catchingUp = (
+  store: ByteStore,
+  catchUp: CatchUp | undefined,
+  isChosen: (txn: KvTransaction) => boolean
+): ByteStore => {
+  if (catchUp === undefined) return store
+  const transaction: ByteStore["transaction"] = (body, options) => {
+    if (typeof body !== "function" || !catchUp.isNeeded()) return store.transaction(body, options)
+    let state: "due" | "waiting" | "done" = "due"
+    const afterCatchUp = async (txn: KvTransaction) => {
+      if (state !== "done" && isChosen(txn)) {
+        state = "waiting"
+        await catchUp.run(txn.signal)
+        txn.signal.throwIfAborted()
+      }
+      state = "done"
+      return body(txn)
+    }
+    return store.transaction(afterCatchUp, options).catch((error: unknown) => {
+      const isLate = state === "waiting" && error instanceof KvError && error.reason === "deadline"
+      throw isLate ? catchUp.timedOut(error) : error
+    })
+  }
+  return { ...store, transaction }
+}
