@@ -9,7 +9,7 @@
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { syncDirectory } from "@reefkv/disk"
-import { damagedFile, type EngineError, type WriteOp } from "@reefkv/engine"
+import { damagedFile, EngineError, rejoinAdvice, type WriteOp } from "@reefkv/engine"
 import { hasJournalMark, setJournalMark } from "@reefkv/engine/internal"
 import type { MemTable } from "@reefkv/engine/table"
 import {
@@ -22,6 +22,7 @@ import {
   removeJournal
 } from "@reefkv/engine-sqlite/internal"
 import { Effect, Exit, Semaphore } from "effect"
+import { readDurableBatch, writeDurableBatch } from "./durableBatch.ts"
 import type { Rows, Stage } from "./Rows.ts"
 import { ownSpace } from "./spaces.ts"
 import { dataFolder } from "./storeDirectory.ts"
@@ -59,6 +60,12 @@ export const replayJournal = (directory: string, rows: Rows, memtable: MemTable)
   const lastBatch = readLastBatch(rows)
   const storeId = identityOf(path)
   const files = readJournal(path, storeId, lastBatch)
+  const found = files.reduce((sum, { batches }) => sum + batches.length, lastBatch)
+  const durable = readDurableBatch(directory)
+  if (found < durable) {
+    const message = `RocksDB's files and the journal end at batch ${found}, but batch ${durable} was durable, so the MANIFEST or the journal is outdated or incomplete; ${rejoinAdvice}`
+    throw new EngineError({ reason: "corrupt", message, path })
+  }
   for (const { batches } of files.toReversed()) for (const batch of batches) memtable.write(readOps(batch))
   return { lastBatch, storeId, files }
 }
@@ -93,6 +100,8 @@ export class RocksdbJournal {
   /** The other file, until RocksDB has flushed its batches. */
   private previous: Segment | undefined
   private fullBytes: number
+  /** The last batch that this process has recorded as durable. */
+  private durable = 0
   private isTrimming = false
   private isClosed = false
   private readonly turn = Semaphore.makeUnsafe(1)
@@ -165,6 +174,7 @@ export class RocksdbJournal {
       }
       return Effect.map(this.options.flush, () => {
         if (this.isClosed) return
+        this.noteDurable(lastBatch)
         this.journal.keepOnly([this.current])
         this.previous = undefined
         this.fullBytes = this.options.fullBytes()
@@ -173,7 +183,14 @@ export class RocksdbJournal {
   )
 
   sync(here: boolean): Effect.Effect<void, EngineError> {
-    return this.journal.sync(here)
+    const { lastBatch } = this.current
+    return Effect.map(this.journal.sync(here), () => {
+      if (!this.isClosed) this.noteDurable(lastBatch)
+    })
+  }
+
+  private noteDurable(batch: number): void {
+    if (batch > this.durable && writeDurableBatch(this.options.directory, batch)) this.durable = batch
   }
 
   /** Closes the files after all running syncs. */
@@ -184,6 +201,7 @@ export class RocksdbJournal {
 
   /** Call this after the close, if RocksDB's files have all batches. Every release can then open the directory. */
   remove(): void {
+    this.noteDurable(this.current.lastBatch)
     setJournalMark(this.options.directory, false)
     removeJournal(this.path)
   }

@@ -12,6 +12,7 @@
  * costs more than reading a row. Each result is copied out of them before the next call.
  */
 import type { Binding } from "./binding.ts"
+import { checkManifest } from "./checkManifest.ts"
 import { backgroundThreads, writeBuffersMax } from "./options.ts"
 import { toEngineError } from "./rocksdbError.ts"
 
@@ -99,6 +100,7 @@ export class Rows {
     this.binding = binding
     this.path = path
     try {
+      checkManifest(path)
       binding.RocksDatabase.config({ blockCacheSize: cacheBytes })
       this.db = binding.RocksDatabase.open(path, {
         encoding: "binary",

@@ -1,8 +1,10 @@
 /** What can still be read of a damaged RocksDB directory. RocksDB must be able to open it. */
 import { join } from "node:path"
 import { type ColumnFamily, EngineError } from "@reefkv/engine"
+import { hasJournalMark } from "@reefkv/engine/internal"
 import { batchesAfter, type Finding, type Remains } from "@reefkv/engine-sqlite/internal/salvage"
 import type { Binding } from "./binding.ts"
+import { readDurableBatch } from "./durableBatch.ts"
 import { defaults } from "./options.ts"
 import { readLastBatch } from "./RocksdbJournal.ts"
 import { Rows } from "./Rows.ts"
@@ -65,10 +67,14 @@ export const rocksdbRemains = (binding: Binding, directory: string): Remains => 
   const rows = new Rows(binding, { path, cacheBytes, writeBufferBytes: defaults.writeBufferBytes, readOnly: true })
   try {
     const tombstones = unlessDamaged(() => readTombstones(rows))
+    const lastBatch = unlessDamaged(() => readLastBatch(rows))
+    // After a crash, the Raft log shows whether batches are missing.
+    const isOutdated = lastBatch !== undefined && lastBatch < readDurableBatch(directory) && !hasJournalMark(directory)
+    const outdated = isOutdated ? "RocksDB's MANIFEST is outdated" : undefined
     return {
       read: (cf) => readFamily(rows, tombstones, cf),
-      batches: batchesAfter(path, unlessDamaged(() => readLastBatch(rows)) ?? 0),
-      doubt: tombstones === undefined ? "the list of deleted ranges is damaged" : undefined,
+      batches: batchesAfter(path, lastBatch ?? 0),
+      doubt: tombstones === undefined ? "the list of deleted ranges is damaged" : outdated,
       close: () => rows.close()
     }
   } catch (cause) {

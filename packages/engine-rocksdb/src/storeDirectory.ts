@@ -3,6 +3,7 @@
  *
  *    data/           RocksDB's files
  *    data.journal*   the newest writes, until the store is closed (RocksdbJournal.ts)
+ *    data.durable    how many batches the store must have (durableBatch.ts)
  *    raft/           the raft log, on SQLite
  *    engine          the marker: written when all parts exist
  *    store.lock      locked while a process has the store open
@@ -60,7 +61,7 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
   try {
     refuseForeignLinks(
       directory,
-      (name) => [raftFolder, lockName].includes(name) || /^data(\.journal[01])?$/.test(name)
+      (name) => [raftFolder, lockName].includes(name) || /^data(\.journal[01]|\.durable)?$/.test(name)
     )
     refuseForeignLinks(join(directory, dataFolder), () => true)
     checkDirectoryMarker(directory, kind)

@@ -1,0 +1,26 @@
+/**
+ * RocksDB never returns from opening a MANIFEST in which a damaged record has one of the types of a recycled log (its issue 13333). So
+ * the record headers are read first. Their format is in RocksDB's db/log_format.h, and RocksDB checks everything else.
+ */
+import { existsSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { damagedFile } from "@reefkv/engine"
+
+const blockBytes = 32_768
+/** A checksum, two bytes of length, and the type. */
+const headerBytes = 7
+const recycledTypes = new Set([5, 6, 7, 8, 11, 131])
+
+/** Throws EngineError. `folder` has RocksDB's files. */
+export const checkManifest = (folder: string): void => {
+  const current = join(folder, "CURRENT")
+  const name = existsSync(current) ? /^MANIFEST-\d+/.exec(readFileSync(current, "latin1"))?.[0] : undefined
+  if (name === undefined || !existsSync(join(folder, name))) return
+  const bytes = readFileSync(join(folder, name))
+  for (let block = 0; block < bytes.length; block += blockBytes) {
+    const end = Math.min(bytes.length, block + blockBytes)
+    for (let at = block; at + headerBytes <= end; at += headerBytes + bytes.readUInt16LE(at + 4)) {
+      if (recycledTypes.has(bytes[at + 6]!)) throw damagedFile(`a record of ${name}`, folder)
+    }
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * The file `data.durable` has the number of a batch that was durable, in RocksDB or in the journal. RocksDB accepts a MANIFEST that
+ * lacks its last records, and then opens with an older state. This number reveals that, and also a journal that was emptied.
+ *
+ * The number is only a lower bound, because every release counts batches upwards. So the file is not synced, and a file that is absent,
+ * torn or outdated causes no false alarm.
+ */
+import { closeSync, existsSync, openSync, readFileSync, writeSync } from "node:fs"
+import { join } from "node:path"
+import { codeOf, ensureFile } from "@reefkv/disk/internal"
+
+const durableName = "data.durable"
+
+/** The number stands twice, so that a changed byte is not taken for another number. */
+const textOf = (batch: number): string => `${String(batch).padStart(16, "0")}\n`.repeat(2)
+
+/** Returns 0 if the file is absent or invalid. */
+export const readDurableBatch = (directory: string): number => {
+  const path = join(directory, durableName)
+  const text = existsSync(path) ? readFileSync(path, "latin1") : ""
+  const batch = Number.parseInt(text, 10)
+  return batch > 0 && text === textOf(batch) ? batch : 0
+}
+
+/** Returns false if the file cannot be written, for example on a full disk. The batches are safe without it. */
+export const writeDurableBatch = (directory: string, batch: number): boolean => {
+  const path = join(directory, durableName)
+  try {
+    ensureFile(path)
+    const fd = openSync(path, "r+")
+    try {
+      writeSync(fd, textOf(batch), 0)
+    } finally {
+      closeSync(fd)
+    }
+    return true
+  } catch (cause) {
+    if (codeOf(cause) === "") throw cause
+    return false
+  }
+}
