@@ -5,7 +5,7 @@
  * The number is only a lower bound, because every release counts batches upwards. So the file is not synced, and a file that is absent,
  * torn or outdated causes no false alarm.
  */
-import { closeSync, existsSync, openSync, readFileSync, writeSync } from "node:fs"
+import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from "node:fs"
 import { join } from "node:path"
 import { codeOf, ensureFile } from "@reefkv/disk/internal"
 
@@ -21,6 +21,8 @@ export const readDurableBatch = (directory: string): number => {
   const batch = Number.parseInt(text, 10)
   return batch > 0 && text === textOf(batch) ? batch : 0
 }
+
+export const removeDurableBatch = (directory: string): void => rmSync(join(directory, durableName), { force: true })
 
 /** Returns false if the file cannot be written, for example on a full disk. The batches are safe without it. */
 export const writeDurableBatch = (directory: string, batch: number): boolean => {

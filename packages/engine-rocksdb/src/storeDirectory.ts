@@ -13,7 +13,7 @@
  */
 import { randomUUID } from "node:crypto"
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import {
   adoptFiles,
   ensureFile,
@@ -31,6 +31,7 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import type { Binding } from "./binding.ts"
+import { removeDurableBatch } from "./durableBatch.ts"
 import { kind } from "./kind.ts"
 import { toEngineError } from "./rocksdbError.ts"
 
@@ -108,6 +109,7 @@ const discardUnfinishedCreation = (folder: string): void => {
   const hasJournal = [0, 1].some((number) => existsSync(`${folder}.journal${number}`))
   if (hasJournal || !names.every((name) => creationFile.test(name))) return
   for (const name of names) rmSync(join(folder, name))
+  removeDurableBatch(dirname(folder))
 }
 
 const pairFile = (directory: string, folder: Folder): string => join(directory, folder, "pair")
