@@ -34,6 +34,8 @@ import { checkBackup } from "./checkBackup.ts"
 type Store = Awaited<ReturnType<typeof open>>
 
 const where = "open: backup"
+/** A transaction on a standby repeats a failed catch-up at this interval, so that it outlasts a short outage. */
+const catchUpPauseMs = 500
 
 const run = <A>(work: Effect.Effect<A, { readonly message: string; readonly reason?: unknown }>): Promise<A> =>
   runCall(
@@ -169,17 +171,19 @@ export const openWithBackup = async (
       if (closing !== undefined) throw errorIn("flushBackup", "the database is closed", "closed")
       throw errorIn("flushBackup", `the backup to ${archive.name} may lack changes: ${why}`, "refused")
     }
-    const behind = (why: string, cause?: KvError): KvError => {
-      const message = `transaction: this standby could not catch up with the archive ${archive.name}: ${why}; nothing was written`
-      return new KvError({ reason: "unavailable", message: terminalLine(message), cause })
-    }
+    const catchUpUntilDone = Effect.fnUntraced(function* (onProblem: (why: string) => void) {
+      for (let why = yield* kept.catchUp; why !== undefined; why = yield* kept.catchUp) {
+        onProblem(why)
+        yield* Effect.sleep(catchUpPauseMs)
+      }
+    })
     const catchUp: CatchUp = {
       isNeeded: kept.mayBeBehind,
-      run: async (signal) => {
-        const why = await Effect.runPromise(kept.catchUp, { signal })
-        if (why !== undefined) throw behind(why)
-      },
-      timedOut: (cause) => behind("the transaction timed out while it waited for the archive", cause)
+      run: (signal, onProblem) => Effect.runPromise(catchUpUntilDone(onProblem), { signal }),
+      timedOut: (why) => {
+        const message = `transaction: timed out while this standby was catching up with the archive ${archive.name}${why === undefined ? "" : `: ${why}`}; nothing was written`
+        return new KvError({ reason: "unavailable", message: terminalLine(message) })
+      }
     }
     return {
       store: { ...store, close, [Symbol.asyncDispose]: close },

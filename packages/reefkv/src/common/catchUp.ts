@@ -5,10 +5,13 @@ import { KvError } from "./errors.ts"
 export interface CatchUp {
   /** False if the database holds its archive, and so has all writes. */
   readonly isNeeded: () => boolean
-  /** Resolves when the database has all writes that were acknowledged before the call. It does not ask for the archive. */
-  readonly run: (signal: AbortSignal) => Promise<void>
+  /**
+   * Resolves when the database has all writes that were acknowledged before the call. It does not ask for the archive. After a
+   * failure it calls `onProblem` and tries again, until the signal aborts.
+   */
+  readonly run: (signal: AbortSignal, onProblem: (why: string) => void) => Promise<void>
   /** The error for a transaction whose time ends during `run`. */
-  readonly timedOut: (cause: KvError) => KvError
+  readonly timedOut: (lastProblem: string | undefined) => KvError
 }
 
 /**
@@ -26,10 +29,13 @@ export const catchingUp = (
   const transaction: ByteStore["transaction"] = (body, options) => {
     if (typeof body !== "function" || !catchUp.isNeeded()) return store.transaction(body, options)
     let state: "due" | "waiting" | "done" = "due"
+    let problem: string | undefined
     const afterCatchUp = async (txn: KvTransaction) => {
       if (state !== "done" && isChosen(txn)) {
         state = "waiting"
-        await catchUp.run(txn.signal)
+        await catchUp.run(txn.signal, (why) => {
+          problem = why
+        })
         txn.signal.throwIfAborted()
       }
       state = "done"
@@ -37,7 +43,7 @@ export const catchingUp = (
     }
     return store.transaction(afterCatchUp, options).catch((error: unknown) => {
       const isLate = state === "waiting" && error instanceof KvError && error.reason === "deadline"
-      throw isLate ? catchUp.timedOut(error) : error
+      throw isLate ? catchUp.timedOut(problem) : error
     })
   }
   return { ...store, transaction }

@@ -49,7 +49,7 @@ test("serializable transactions of an owner and of a guest see each acknowledged
   await other.exited
   await holder.in(rows).put("a", "after the owner's death")
   expect(await guest.transaction((tx) => tx.in(rows).get("a"), serializable)).toBe("after the owner's death")
-}, 60_000)
+}, 120_000)
 
 test("a write is not refused or skipped because of old data", async () => {
   const backup = { to: join(root, "writes-archive"), durable: true }
@@ -71,7 +71,7 @@ test("a write is not refused or skipped because of old data", async () => {
   expect((await calls).map(({ reason }) => reason)).toEqual([undefined, undefined])
   expect(await standby.in(rows).get("a")).toBe(2)
   expect(await standby.in(reports).repeating()).toMatchObject([{ cron: "0 1 1 1 *" }])
-}, 60_000)
+}, 120_000)
 
 test("a lock that the holder has released is free", async () => {
   const backup = { to: join(root, "lock-archive"), durable: true }
@@ -80,7 +80,28 @@ test("a lock that the holder has released is free", async () => {
   const locked = standby.lock(["job"], { ttl: "1m", wait: "1ms" }, () => "locked").catch(String)
   await holder.close()
   expect(await locked).toBe("locked")
-}, 60_000)
+}, 120_000)
+
+test("a serializable transaction outlasts a short outage of the archive", async () => {
+  await using bucket = startStandIn()
+  const { expiration: _, ...keys } = bucket.credentials()
+  let refusals = 0
+  await using proxy = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: (request) => {
+      const { pathname, search } = new URL(request.url)
+      if (search.includes("start-after") && refusals-- > 0) return new Response(null, { status: 403 })
+      return fetch(bucket.endpoint + pathname + search, request)
+    }
+  })
+  const backupAt = (endpoint) => ({ to: "s3://bucket/shop", durable: true, s3: { endpoint, ...keys } })
+  await using _holder = await startHolder(backupAt(bucket.endpoint))
+  await using standby = await open({ backup: backupAt(proxy.url.origin), onEvent })
+  refusals = 2
+  expect(await standby.transaction((tx) => tx.in(rows).get("a"), serializable)).toBe(0)
+  expect(refusals).toBeLessThan(0)
+}, 120_000)
 
 test("while the archive is silent, only serializable transactions fail, and they can be repeated", async () => {
   await using bucket = startStandIn()
@@ -114,4 +135,4 @@ test("while the archive is silent, only serializable transactions fail, and they
   expect([await read({ isolation: "snapshot" }), await standby.in(rows).get("a")]).toEqual([0, 0])
   silence.resolve()
   expect([await read(serializable), runs]).toEqual([0, 2])
-}, 60_000)
+}, 120_000)
