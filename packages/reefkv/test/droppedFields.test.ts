@@ -74,6 +74,8 @@ describe.each(libraries)("%s", (_, schema) => {
     expect(await after((row) => ({ first: rebuilt(row.first) }))).toEqual(["first.gift"])
     expect(await after((row) => ({ lines: row.lines.map(rebuilt) }))).toEqual(["lines[].gift"])
     expect(await after((row) => ({ lines: [row.lines[1], { sku: "x", count: 9 }] }))).toEqual(["lines[].gift"])
+    const oneRemoved = ({ lines: [b, c] }) => ({ lines: [{ ...b, gift: undefined }, rebuilt(c)] })
+    expect(await after(oneRemoved)).toEqual(["lines[].gift"])
   })
 
   test("keeping, moving, adding and removing are not reported", async () => {
@@ -234,6 +236,14 @@ test("a row that becomes another member of a union is reported, except for the f
   expect(await droppedBy(z.object({ task: schema }), { task: stored }, nested)).toEqual(["task.priority"])
 })
 
+test("an element that is rebuilt in another array is recognised by its id", async () => {
+  const task = z.object({ id: z.number() })
+  const schema = z.object({ open: z.array(task), done: z.array(task), tags: z.array(z.object({ id: z.number() })) })
+  const stored = { open: [{ id: 1, owner: "ada" }], done: [], tags: [] }
+  expect(await droppedBy(schema, stored, () => ({ open: [], done: [{ id: 1 }], tags: [] }))).toEqual(["done[].owner"])
+  expect(await droppedBy(schema, stored, () => ({ open: [], done: [{ id: 2 }], tags: [{ id: 1 }] }))).toEqual([])
+})
+
 test("a computed field is not unknown, and an element that a transform filters out is removed", async () => {
   const all = z.array(z.object({ n: z.number() })).transform((ones) => ones.filter(({ n }) => n > 0))
   const schema = z
@@ -250,6 +260,9 @@ test("an onWrite that rebuilds the value is reported", async () => {
   await raw().put([1], { ...ada, plan: "paid" })
   await tableOf(user, { onWrite: ({ address, name }) => ({ name, address }) }).patch([1], { name: "Eve" })
   expect(dropped()).toEqual(["plan"])
+  await raw().put([1], { ...ada, plan: "paid" })
+  await tableOf(user, { onWrite: (value) => ({ ...value, plan: undefined }) }).patch([1], { name: "Eve" })
+  expect(dropped()).toEqual([])
 })
 
 test("a migration removes fields on purpose, and the others are reported in their newest form", async () => {

@@ -10,8 +10,8 @@ import { eachElement, shownPath } from "@reefkv/format/internal"
 import { type Base, baseOf, type Source } from "./bases.ts"
 import { inputOutlineOf, outlineOfOutput } from "./inputOutlineOf.ts"
 import { childrenOf, hasParts, isContainer, type Leaf, leafOf, partAt, partsOf, printOf } from "./leaves.ts"
-import { byContent, byId, byLeaves, type Clue, haveOtherIds, matchElements } from "./matchElements.ts"
-import { isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { byContent, byId, byLeaves, type Clue, haveOtherIds, idOf, matchElements } from "./matchElements.ts"
+import { isOpen, type ObjectOption, type Outline, variantsOf } from "./Outline.ts"
 import { unknownsIn } from "./quickChecks.ts"
 import { outputOf } from "./runs.ts"
 import type { Steps } from "./steps.ts"
@@ -76,7 +76,10 @@ export function* droppedFields({ given, reads, result, source, stored }: Write):
     const found = written.places.get(place)
     for (const [name, all] of fields) {
       const sightings = all.filter(({ isRemoved }) => !isRemoved)
-      const kept = found?.fields.get(name)?.length ?? 0
+      const results = found?.fields.get(name) ?? []
+      // The result may repeat an undefined of the program. Any further one is a removal by `onWrite`, and counts as kept.
+      const repeated = Math.min(results.filter(({ isRemoved }) => isRemoved).length, all.length - sightings.length)
+      const kept = results.length - repeated
       // A transform or `onWrite` may have removed whole objects, which is no loss of a field.
       if (kept >= sightings.length || (found?.objects ?? 0) - kept <= objects - sightings.length) continue
       for (const sighting of sightings) {
@@ -136,9 +139,30 @@ interface Place {
 /** The unknown fields of a value and of the stored value that it replaces, by their places. */
 class Survey {
   readonly places = new Map<string, Place>()
+  /** The stored objects that have an `id`, by that id. */
+  private readonly byId = new Map<string, Array<readonly [Fields, ReadonlyArray<ObjectOption>]>>()
 
   constructor(outline: Outline, value: unknown, stored: unknown) {
+    this.noteIds(outline, stored)
     this.visit(outline, value, stored, [], undefined)
+  }
+
+  private noteIds(outline: Outline, stored: unknown): void {
+    if (isOpen(outline)) return
+    const id = idOf(stored)
+    if (id !== undefined && isFields(stored)) {
+      const same = this.byId.get(id) ?? []
+      same.push([stored, variantsOf(outline, stored)])
+      this.byId.set(id, same)
+    }
+    for (const [, part, inner] of childrenOf(outline, stored)) if (inner !== undefined) this.noteIds(inner, part)
+  }
+
+  /** The stored object of the same schema and `id`, which the program has rebuilt in another place of the row. */
+  private movedHere(value: Fields, variants: ReadonlyArray<ObjectOption>): Fields | undefined {
+    const id = idOf(value)
+    const isSameSchema = ({ fields }: ObjectOption) => variants.some((one) => one.fields === fields)
+    return id === undefined ? undefined : this.byId.get(id)?.find(([, others]) => others.some(isSameSchema))?.[0]
   }
 
   private visit(outline: Outline, value: unknown, stored: unknown, path: Array<string>, outer: Base | undefined): void {
@@ -166,7 +190,7 @@ class Survey {
     const variants = variantsOf(outline, value)
     const isOtherVariant = isFields(atPlace) && !variantsOf(outline, atPlace).some((one) => variants.includes(one))
     const isReplaced = isFields(atPlace) && (path.length === 0 || !(isOtherVariant || haveOtherIds(value, atPlace)))
-    const stored = isReplaced ? atPlace : {}
+    const stored = isReplaced ? atPlace : (this.movedHere(value, variants) ?? {})
     const id = JSON.stringify(path)
     const place: Place = this.places.get(id) ?? { objects: 0, fields: new Map() }
     this.places.set(id, place)
