@@ -188,7 +188,7 @@ export const storeKeys = {
     ),
     scrubIntervalMs: durationMs(
       d.scrubIntervalMs,
-      "How often the store reads one of its replicas completely to find corrupt data. 0ms turns this off."
+      "How often the store reads one of its replicas completely to find corrupt data and lost writes. 0ms turns this off, but not the check after each start."
     ),
     hibernateAfterTicks: integer(
       d.hibernateAfterTicks,

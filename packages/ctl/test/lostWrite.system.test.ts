@@ -1,0 +1,104 @@
+/** A page of a real SQLite file gets its older content back, as if the disk had lost the write. */
+import { afterAll, expect, test } from "bun:test"
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { connect, open } from "@reefkv/client"
+import { Engine, WriteBatch } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
+import { layerStoppedStore } from "@reefkv/process"
+import { awaitCondition, awaitReplicated, startCluster, storeEvents } from "@reefkv/process/testing"
+import { Effect } from "effect"
+
+const root = mkdtempSync(join(tmpdir(), "reefkv-lost-write-"))
+afterAll(() => rmSync(root, { recursive: true, force: true }))
+
+/** Replaces the page that contains `text` by its content in `earlier`. */
+const losePage = (path: string, earlier: Buffer, text: string): void => {
+  const bytes = readFileSync(path)
+  const pageBytes = bytes.readUInt16BE(16)
+  const start = Math.floor(bytes.indexOf(text) / pageBytes) * pageBytes
+  expect(start).toBeGreaterThan(0)
+  const older = earlier.subarray(start, start + pageBytes)
+  expect(older.equals(bytes.subarray(start, start + pageBytes))).toBe(false)
+  bytes.set(older, start)
+  writeFileSync(path, bytes)
+}
+
+/** Writes a raw value of a stopped store again, through its engine. */
+const replaceText = (directory: string, key: string, from: string, to: string) =>
+  Effect.gen(function* () {
+    const engine = yield* Engine
+    const value = Buffer.from(engine.latest.get("raw", Buffer.from(key))!)
+    value.write(to, value.indexOf(from))
+    yield* engine.write(new WriteBatch().put("raw", Buffer.from(key), value), { sync: true })
+  }).pipe(Effect.provide(layerStoppedStore(directory)), Effect.runPromise)
+
+const inspect = (directory: string, key: string) =>
+  Effect.gen(function* () {
+    const engine = yield* Engine
+    const value = Buffer.from(engine.latest.get("raw", Buffer.from(key)) ?? []).toString()
+    return { value, mismatches: (yield* verifyRows(engine)).length }
+  }).pipe(Effect.provide(layerStoppedStore(directory)), Effect.runPromise)
+
+test("a replica with an outdated page is halted after the start, and rebuilt on the same store", async () => {
+  await using cluster = await startCluster({
+    stores: 3,
+    engine: "sqlite",
+    storeFlags: { "raftstore.scrub-interval": "0ms" }
+  })
+  const pd = cluster.scheduler.address
+  const store = cluster.stores[2]!
+  const file = join(store.directory, "data.db")
+  {
+    await using kv = await connect(pd)
+    await kv.put("city/delft", "later value")
+  }
+  await awaitReplicated(cluster.stores)
+  await store.stop()
+  await replaceText(store.directory, "city/delft", "later", "first")
+  const earlier = readFileSync(file)
+  await replaceText(store.directory, "city/delft", "first", "later")
+  losePage(file, earlier, "later value")
+
+  await store.restart()
+  await awaitCondition(
+    "a new replica",
+    async () => (await storeEvents(store.statusAddress, "snapshotsApplied")) > 0 || undefined
+  )
+  await awaitReplicated(cluster.stores)
+  expect(await storeEvents(store.statusAddress, "peersDamaged")).toBe(1)
+  await store.stop()
+  expect(await inspect(store.directory, "city/delft")).toEqual({
+    value: expect.stringContaining("later value"),
+    mismatches: 0
+  })
+}, 240_000)
+
+test.each([
+  ["store", "later value", "do not match their digest"],
+  ["scheduler", "scheduler/tso-window", "in the scheduler's records"]
+])(
+  "an embedded database reports an outdated page of its %s without a call, and keeps serving",
+  async (part, text, report) => {
+    const directory = join(root, part)
+    const file = join(directory, part, "data.db")
+    const write = async (value: string) => {
+      await using kv = await open({ directory })
+      await kv.put("city/delft", value)
+    }
+    await write("first value")
+    const earlier = readFileSync(file)
+    await write("later value")
+    losePage(file, earlier, text)
+
+    const reports: Array<string> = []
+    await using kv = await open({ directory, onDamage: (message) => reports.push(message) })
+    await awaitCondition("the report", async () => reports[0])
+    expect(reports[0]).toContain(report)
+    expect(reports[0]).toContain("the store has no other replica, so restore a backup")
+    await kv.transaction((txn) => txn.put("city/gouda", "Gouda"))
+    expect(reports).toHaveLength(1)
+  },
+  120_000
+)
