@@ -61,6 +61,8 @@ const whyNotNow = (store: StoreState, peer: Peer, target: metapb.Region): string
 const changeUnderWay = (peer: Peer): string | undefined => {
   const { raft, regionId } = peer
   if (peer.damaged !== undefined) return `the replica of region ${regionId} is damaged`
+  // A mismatch of rows follows them into the target. That of a log would be forgotten with the source's log.
+  if (peer.mismatch?.error.groupId !== undefined) return `the Raft log of region ${regionId} has lost a write`
   if (peer.freeze !== undefined || peer.mergeRound !== undefined) return `region ${regionId} is in another merge`
   if (peer.pendingSplit !== undefined || peer.rangeChangeIndex > peer.appliedIndex) {
     return `region ${regionId} is changing its range`

@@ -2,7 +2,7 @@
 import type { StoreConfig } from "@reefkv/core"
 import { type ColumnFamily, WriteBatch } from "@reefkv/engine"
 import { damagedRange, verifyRows } from "@reefkv/engine/internal"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import { LostWrites, type SimStore } from "@reefkv/sim-world/internal"
 import { compareBytes, EMPTY, metapb, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { CalmChange, Scenarios } from "../calm.ts"
@@ -348,6 +348,24 @@ export const lostWrites: Scenarios = {
       heldBack.end()
       mustBeReplaced(s, "k", peer.id, "1")
       s.assert(sent.count === 0, `it has sent ${sent.count} Raft messages`)
+    }
+  },
+  "lost-write/log-of-a-merge-source": {
+    what: "an only voter whose log has lost a write does not merge, because that would end the report",
+    options: withDigests({}, 1),
+    plot: (s, { store }) => {
+      s.put("k", "1")
+      const [source] = s.splitInto("m")
+      victim(s, store)
+      s.kill(store, false)
+      store.disk.lostWrites.addGroup(source!.region.id)
+      s.start(store)
+      const answer = s.admin(store, s.region("k"), { type: "merge", target: s.region("z") })
+      s.assert(answer._tag === "Refused" && answer.message.includes("has lost a write"), `the merge got ${answer._tag}`)
+      // A new log stands for the restore that an operator would make.
+      s.kill(store, false)
+      store.disk.lostWrites = new LostWrites()
+      s.start(store)
     }
   },
   "lost-write/log-of-an-only-voter": {
