@@ -6,8 +6,9 @@
  * mark never has to be cleared, and it cannot be wrong after a crash, or after an older release that ignores it has opened the store.
  *
  * A new mark is written at the first sync of each journal file, so that the loss of either file is noticed. If the previous mark did not
- * count any more, a checkpoint follows, because people also copy a database without its write-ahead log. That takes four syncs.
+ * count any more, a checkpoint follows, because people also copy a database without its write-ahead log. After a start that takes three syncs.
  */
+import { syncFile } from "@reefkv/disk/internal"
 import Database from "better-sqlite3"
 import { deleteInfo, setInfo } from "../generated/statements.ts"
 import { busyTimeoutMs } from "../options.ts"
@@ -66,12 +67,23 @@ export class JournalMark {
   update(durable: DurableRecords): void {
     if (!this.isDue(durable)) return
     const db = this.file.connection()
+    const wal = `${this.file.path}-wal`
+    let isUnsynced = false
     db.pragma("busy_timeout = 0")
     try {
       this.marked = readInfo(db).progress.neededRecord
       if (this.isOutdated(durable)) {
-        db.prepare(setInfo()).run(markName, String(durable.last))
-        this.needsCheckpoint ||= this.marked <= this.file.contained()
+        const isFirst = this.marked <= this.file.contained()
+        // SQLite syncs the header of a new log on its own, so that a power loss cannot leave only the first frames of an older log.
+        // This commit writes just the first frame, so one sync of both is enough, and the checkpoint does it.
+        isUnsynced = isFirst && sizeOf(wal) === 0
+        if (isUnsynced) db.pragma("synchronous = OFF")
+        try {
+          db.prepare(setInfo()).run(markName, String(durable.last))
+        } finally {
+          if (isUnsynced) db.pragma("synchronous = NORMAL")
+        }
+        this.needsCheckpoint ||= isFirst
         this.marked = durable.last
       }
       if (this.needsCheckpoint) this.checkpoint(db)
@@ -80,6 +92,7 @@ export class JournalMark {
     } finally {
       db.pragma(`busy_timeout = ${busyTimeoutMs}`)
     }
+    if (isUnsynced && this.needsCheckpoint) syncFile(wal)
   }
 
   private checkpoint(db: Database.Database): void {
