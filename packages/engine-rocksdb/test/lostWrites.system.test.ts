@@ -5,7 +5,9 @@ import { join } from "node:path"
 import { EngineError, WriteBatch } from "@reefkv/engine"
 import { dumpView, runScoped } from "@reefkv/engine/testing"
 import { Cause, Effect, Exit } from "effect"
+import { loadBinding } from "../src/binding.ts"
 import { makeRocksdbEngine } from "../src/index.ts"
+import { rocksdbRemains } from "../src/remains.ts"
 import { newPath } from "./temporary.ts"
 
 const blockBytes = 4_096
@@ -98,3 +100,25 @@ test.each(["closed", "killed"])(
     ),
   300_000
 )
+
+test("a salvage doubts a closed store with an outdated MANIFEST", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const binding = yield* loadBinding()
+      const run = (round: number) =>
+        Effect.scoped(Effect.flatMap(makeRocksdbEngine({ directory }), (engine) => writeRound(engine, round)))
+      const manifest = () => [...filesOf(directory)].find(([name]) => name.includes("MANIFEST"))!
+      const doubt = () => {
+        const remains = rocksdbRemains(binding, directory)
+        remains.close()
+        return remains.doubt
+      }
+      yield* run(0)
+      const [, old] = manifest()
+      yield* run(1)
+      expect(doubt()).toBeUndefined()
+      writeFileSync(join(directory, manifest()[0]), old)
+      expect(doubt()).toBe("RocksDB's MANIFEST is outdated")
+    })
+  ))

@@ -74,6 +74,16 @@ test.each(["note-15-round-2", "raw-100-round-2"])(
   }
 )
 
+test("all keys are doubtful in a copy of only the SQLite files of a killed program", async () => {
+  const { differing, silent } = await salvageAfter(samples.killed, (directory) => {
+    for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
+      if (/journal|-wal|-shm/.test(name)) rmSync(join(directory, name))
+    }
+  })
+  expect(differing).not.toEqual([])
+  expect(silent).toEqual([])
+})
+
 test.each([
   ["an index entry", storedKey("orders", 1n, "reference", "R15/2"), 0],
   ["the key of the shape", storedKey("orders", 2n), 0],
