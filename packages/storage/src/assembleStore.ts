@@ -19,7 +19,7 @@ import {
   Transport,
   type TransportService
 } from "@reefkv/core"
-import { Engine, type RaftLog } from "@reefkv/engine"
+import { Engine, RaftLog } from "@reefkv/engine"
 import type { ApiVersion, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import type { DeadlockDetector } from "./command/LockWaits.ts"
@@ -84,6 +84,7 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
     router,
     timestampNow: parts.timestampNow,
     engine: yield* Engine,
+    raftLog: yield* RaftLog,
     scheduler: yield* SchedulerClient,
     ...(parts.deadlocks && { deadlocks: yield* parts.deadlocks }),
     ...(parts.others && { others: parts.others }),

@@ -9,6 +9,7 @@ import { existsSync, renameSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { ensureFolder, makeDirectory, syncDirectory } from "@reefkv/disk/internal"
 import { KvError, type RawClientService } from "@reefkv/network-client/internal"
+import { EMPTY, type KeyRange } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { replacedFolder } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
@@ -17,6 +18,8 @@ import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOfPart } from "../inProcess/StorePart.ts"
 
 const copiesAtOnce = 128
+/** Raw keys have no versions. A timestamp only makes the store check its pages too, as for a backup. */
+const copyTs = 1n
 
 const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
   const parts = yield* openHost({
@@ -39,6 +42,10 @@ const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
     yield* to.put(key, value, Number.isFinite(ttlSeconds) ? { ttlSeconds: Math.max(1, ttlSeconds) } : {})
   })
   yield* Stream.runDrain(Stream.mapEffect(from.scan(), copy, { concurrency: copiesAtOnce, unordered: true }))
+  // The original is deleted next. The store checks each block for lost writes, which also vouches for the scan before it.
+  for (let rest: KeyRange | undefined = { start: EMPTY, end: EMPTY }; rest !== undefined; ) {
+    rest = (yield* from.readBlock(rest, undefined, copyTs)).rest
+  }
   return true
 }, Effect.scoped)
 

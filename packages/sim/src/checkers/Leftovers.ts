@@ -43,7 +43,8 @@ const inRecords = ({ engine, handle }: RunningStore): string | undefined => {
       const records = byRegion.get(Number(id)) ?? new Map<string, Uint8Array>()
       records.set(tail, value.slice())
       byRegion.set(Number(id), records)
-    } else if (!/^store\/(ident$|deleted-ranges$|safe-points\/)/.test(text)) stray ??= `the record ${text}`
+    } else if (!/^store\/(ident$|deleted-ranges$|newest-commit$|safe-points\/)/.test(text))
+      stray ??= `the record ${text}`
   })
   if (stray !== undefined) return stray
   for (const [regionId, records] of byRegion) {

@@ -2,10 +2,11 @@
 
 import type { ReadView } from "@reefkv/engine"
 import { decodeRawValue, EMPTY, ItemsWriter, isExpired, type KeyRange, nextKey } from "@reefkv/wire"
-import { usualFamily } from "../raw/checks.ts"
+import { familyOf, usualFamily } from "../raw/checks.ts"
 import { fromStoredKey } from "../raw/entries.ts"
 import type { Walk } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
+import type { RowsRead } from "./RowChecks.ts"
 import type { BlockOptions } from "./VersionsWalk.ts"
 
 export class RawWalk implements Walk {
@@ -14,18 +15,22 @@ export class RawWalk implements Walk {
   readonly items: ItemsWriter
   /** The key with which the next block starts; empty if this one has the rest of the range. */
   next: Uint8Array = EMPTY
-  private readonly apiVersion: StorageConfig["apiVersion"]
+  private readonly config: StorageConfig
   private readonly nowSeconds: number
   private readonly options: BlockOptions
+  private readonly first: Uint8Array
   private start: Uint8Array
+  /** `next` in stored form. */
+  private cut: Uint8Array | undefined
   private readonly end: Uint8Array
   private isLate = false
 
-  constructor({ apiVersion }: StorageConfig, nowSeconds: number, { end, start }: KeyRange, options: BlockOptions) {
-    this.apiVersion = apiVersion
+  constructor(config: StorageConfig, nowSeconds: number, { end, start }: KeyRange, options: BlockOptions) {
+    this.config = config
     this.nowSeconds = nowSeconds
     this.options = options
     this.items = new ItemsWriter(options.bytes)
+    this.first = start
     this.start = start
     this.end = end
   }
@@ -34,13 +39,24 @@ export class RawWalk implements Walk {
     this.isLate = true
   }
 
+  /** A backup reads the further families of raw keys with plain scans, and relies on a later block to vouch for them. */
+  rowsRead(): ReadonlyArray<RowsRead> {
+    const range = { start: this.first, end: this.cut ?? this.end }
+    return ["", "lock", "write"].flatMap((name) => {
+      const cf = familyOf(this.config, name)
+      return cf === undefined ? [] : [{ cf, range }]
+    })
+  }
+
   step(view: ReadView, entries: number): number {
-    const { apiVersion, items, nowSeconds, options } = this
+    const { items, nowSeconds, options } = this
+    const { apiVersion } = this.config
     let seen = 0
     let last: Uint8Array | undefined
     view.scan(usualFamily(apiVersion), { start: this.start, end: this.end, limit: entries }, (key, stored) => {
       seen++
       if (items.bytes >= options.bytes || (this.isLate && last !== undefined)) {
+        this.cut = key
         this.next = fromStoredKey(apiVersion, key)
         return false
       }

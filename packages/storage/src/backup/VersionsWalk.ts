@@ -27,11 +27,14 @@ import { decodeStoredLock } from "../mvcc/SharedLocks.ts"
 import { decodeWrite, isChange, type WriteRecord } from "../mvcc/WriteRecord.ts"
 import type { Walk } from "../region/Walk.ts"
 import { LongValues } from "./LongValues.ts"
+import type { RowsRead } from "./RowChecks.ts"
 
 /** Locks in one reply. */
 const locksMax = 256
 /** After this many versions of a key that do not matter, the scan starts again behind them. */
 const skippedMax = 16
+/** A block ends after this many versions, also if it has room, so that the check of its range takes a short time. */
+const versionsMax = 131_072
 
 export interface BlockOptions {
   readonly bytes: number
@@ -52,7 +55,12 @@ export class VersionsWalk implements Walk {
   private readonly sinceTs: bigint | undefined
   private readonly options: BlockOptions
   private readonly values: LongValues
+  private readonly first: Uint8Array
   private start: Uint8Array
+  /** `next` in stored form. */
+  private cut: Uint8Array | undefined
+  private versions = 0
+  private hasLongValues = false
   private readonly end: Uint8Array
   /** Where to go on with the locks; undefined once all are read. */
   private locksFrom: Uint8Array | undefined
@@ -72,6 +80,7 @@ export class VersionsWalk implements Walk {
     this.options = options
     this.items = new ItemsWriter(options.bytes)
     this.values = new LongValues(end)
+    this.first = start
     this.start = start
     this.end = end
     this.locksFrom = start
@@ -85,6 +94,14 @@ export class VersionsWalk implements Walk {
 
   endSoon(): void {
     this.isLate = true
+  }
+
+  /** A block of changes that has needed no long value does not depend on their family. */
+  rowsRead(): ReadonlyArray<RowsRead> {
+    if (this.locked.length > 0) return []
+    const range = { start: this.first, end: this.cut ?? this.end }
+    const families = this.sinceTs === undefined || this.hasLongValues ? (["default"] as const) : []
+    return (["lock", "write", ...families] as const).map((cf) => ({ cf, range }))
   }
 
   private readLocks(view: ReadView, start: Uint8Array, entries: number): number {
@@ -116,6 +133,7 @@ export class VersionsWalk implements Walk {
       const stored = keyOfVersioned(versioned)
       if (this.key === undefined || !equalBytes(stored, this.key)) {
         if (this.items.bytes >= this.options.bytes || (this.isLate && this.key !== undefined)) {
+          this.cut = stored
           this.next = decodeMemcomparable(stored)
           return false
         }
@@ -136,6 +154,8 @@ export class VersionsWalk implements Walk {
       if (seen === entries) next = nextKey(versioned)
       return true
     })
+    this.versions += seen
+    if (this.versions >= versionsMax) this.endSoon()
     if (next === undefined) {
       this.over = true
       if (this.next.length === 0) this.addCommitted(view, undefined)
@@ -176,6 +196,7 @@ export class VersionsWalk implements Walk {
   }
 
   private valueOf(view: ReadView, stored: Uint8Array, { shortValue, startTs }: WriteRecord | LockRecord): Uint8Array {
+    this.hasLongValues ||= shortValue === undefined
     return shortValue ?? this.values.get(view, appendTimestamp(stored, startTs))
   }
 

@@ -126,12 +126,13 @@ const blockPlan = (
   const resumeKey = startKey.length > keyPrefixBytes ? startKey : nextKey(startKey)
   return {
     type: "walk",
-    pageCheck: backupTs === 0n ? undefined : { backupTs, onVerdict },
+    backup: { backupTs, onVerdict, rowsRead: () => walk?.rowsRead() ?? [] },
     ranges: [range],
     ...(readTs === undefined ? {} : { readTs }),
     reverse: false,
     isBackground: true,
     walk: (clipped, { id }): Walk => {
+      walk = undefined
       status = env.region(id)
       // Raw keys have no versions.
       since = sinceMark(mark, readTs === undefined ? 0n : sinceTs, status)

@@ -11,6 +11,7 @@ import type { ReadView } from "@reefkv/engine"
 import type { errorpb, KeyRange, kvrpcpb, Method, metapb, RegionId } from "@reefkv/wire"
 import type { Effect } from "effect"
 import type { PageVerdict } from "../backup/PageChecks.ts"
+import type { RowsRead } from "../backup/RowChecks.ts"
 import type { KnownExpiries } from "../gc/KnownExpiries.ts"
 import type { BlockSummary } from "../mvcc/summary/BlockSummary.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
@@ -114,10 +115,19 @@ export interface WalkPlan<Response> {
   readonly walk: (range: KeyRange, region: metapb.Region) => Walk
   /** A client that can wait: other requests go first. See SlicedReads.ts. */
   readonly isBackground?: true
-  /** For a backup: gets the result of its check of pages, before `walk` is called. */
-  readonly pageCheck?: { readonly backupTs: bigint; readonly onVerdict: (verdict: PageVerdict) => void } | undefined
+  readonly backup?: BackupRead
   /** Called once all walks are over and none of them refused. */
   readonly reply: () => Response
+}
+
+/** A walk whose rows are checked for damage, because a backup keeps them. See backup/BlockReads.ts. */
+export interface BackupRead {
+  /** 0n for a comparison with an earlier backup. */
+  readonly backupTs: bigint
+  /** Gets the result of the checks before the read. It is called before `walk`, and not for a comparison. */
+  readonly onVerdict: (verdict: PageVerdict) => void
+  /** Called once the walk is over. */
+  readonly rowsRead: () => ReadonlyArray<RowsRead>
 }
 
 /** Writes that do not depend on what is stored: one proposal, all or nothing. */

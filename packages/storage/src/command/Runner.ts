@@ -34,10 +34,12 @@ import {
   type WriteObserver,
   type WriteTrace
 } from "@reefkv/core"
-import type { EngineService, ReadView } from "@reefkv/engine"
+import type { EngineService, RaftLogService, ReadView } from "@reefkv/engine"
 import { EMPTY, epochOf, type errorpb, isRoundedId, type metapb, type RegionId, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
+import { BlockReads } from "../backup/BlockReads.ts"
 import { PageChecks } from "../backup/PageChecks.ts"
+import { RowChecks } from "../backup/RowChecks.ts"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
 import type { OtherStores } from "../gc/OtherStores.ts"
@@ -62,6 +64,8 @@ export interface RunnerParts {
   readonly router: RouterService
   /** For snapshots behind long reads. */
   readonly engine: EngineService
+  /** A backup refuses a region whose log has lost a write. */
+  readonly raftLog?: Pick<RaftLogService, "mismatches">
   readonly scheduler: StorageScheduler
   /** Without it only deadlocks between transactions that wait on this store are found. */
   readonly deadlocks?: DeadlockDetector
@@ -133,13 +137,13 @@ export class Runner {
   private readonly resolved: ResolvedTimestamps
   private readonly lockWaits: LockWaits
   private readonly slicedReads: SlicedReads
-  private readonly pageChecks: PageChecks
+  private readonly blockReads: BlockReads
   private requests = 0
   private readonly steps: TransactionSteps
   readonly feed: ChangeFeed
 
   constructor(
-    { clocks, config, deadlocks, engine, router, scheduler, steps, timestampNow }: RunnerParts,
+    { clocks, config, deadlocks, engine, raftLog, router, scheduler, steps, timestampNow }: RunnerParts,
     fork: Fork,
     onExpired: OnExpired
   ) {
@@ -167,7 +171,6 @@ export class Runner {
     this.router = router
     this.lockWaits = new LockWaits(fork, config.lockWaitersMax, monotonicMs, deadlocks)
     router.observe(this.commits)
-    this.pageChecks = new PageChecks(engine, fork)
     this.slicedReads = new SlicedReads(router, engine, fork, {
       sliceEntries: config.scanSliceEntries,
       max: config.slicedReadsMax,
@@ -183,6 +186,9 @@ export class Runner {
       sliceEntries: config.scanSliceEntries
     })
     this.reads = new Reads({ router, commits, txnMemory, slicedReads, sliceEntries: config.scanSliceEntries })
+    const pageChecks = new PageChecks(engine, fork)
+    const rowChecks = new RowChecks({ engine, raftLog, router })
+    this.blockReads = new BlockReads({ router, reads: this.reads, pageChecks, rowChecks, fork })
     const { latchWaitersMax } = config
     this.atomic = new AtomicWrites({
       router,
@@ -217,12 +223,15 @@ export class Runner {
       router,
       observeWrites,
       engine,
+      rowChecks,
       resolved,
       timestamp: scheduler.timestamp,
       monotonicMs,
       fork
     })
-    const always = bothObservers(summary, this.feed.deletedRanges)
+    const { deletedRanges, recentCommits } = this.feed
+    const ofFeed = recentCommits === undefined ? deletedRanges : bothObservers(deletedRanges, recentCommits)
+    const always = bothObservers(summary, ofFeed)
     observeWrites(undefined)
   }
 
@@ -298,15 +307,9 @@ export class Runner {
         const { readTs } = plan
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
         const checked = (reply: Response) => done(this.lateRefusal(command, request, readTs) ?? reply)
-        const walk = () => this.reads.walk({ header, keys: [], replicaRead, readTs, isLocal }, plan, refuse, checked)
-        const { pageCheck } = plan
-        if (pageCheck === undefined) walk()
-        else {
-          this.pageChecks.ask(pageCheck.backupTs, (verdict) => {
-            pageCheck.onVerdict(verdict)
-            walk()
-          })
-        }
+        const read = { header, keys: [], replicaRead, readTs, isLocal }
+        if (plan.backup === undefined) this.reads.walk(read, plan, refuse, checked)
+        else this.blockReads.run({ request: read, plan, backup: plan.backup, refuse, done: checked })
         return
       }
       case "write":

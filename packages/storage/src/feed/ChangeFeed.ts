@@ -35,10 +35,11 @@ import {
   regionError
 } from "@reefkv/wire"
 import { Effect, Option, Semaphore } from "effect"
+import type { RowChecks } from "../backup/RowChecks.ts"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { ResolvedTimestamps } from "../command/ResolvedTimestamps.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
-import { readFailure } from "../region/readFailure.ts"
+import { answerToFailure, readFailure } from "../region/readFailure.ts"
 import { type Fork, snapshotNow } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { ChangeScan } from "./ChangeScan.ts"
@@ -46,6 +47,7 @@ import { addChanges, type Change, rowOf } from "./changes.ts"
 import { DeletedRanges } from "./DeletedRanges.ts"
 import { FeedResolver } from "./FeedResolver.ts"
 import { type FeedOutput, FeedStream, feedErrorOf, type Registration } from "./FeedStream.ts"
+import { type CommitsSince, type CommitTally, RecentCommits } from "./RecentCommits.ts"
 
 /** Registrations of all clients; further ones get ServerIsBusy. */
 const registrationsMax = 65_536
@@ -61,6 +63,7 @@ export interface ChangeFeedParts {
   readonly router: RouterService
   readonly observeWrites: RouterService["observeWrites"]
   readonly engine: EngineService
+  readonly rowChecks: RowChecks
   readonly resolved: ResolvedTimestamps
   readonly timestamp: TakeTimestamp
   readonly monotonicMs: () => number
@@ -80,6 +83,8 @@ export interface FeedInput {
 interface Attached {
   readonly view: ReadView
   readonly region: metapb.Region
+  /** The commits that the view should have. */
+  readonly commitsSince: CommitsSince | undefined
 }
 
 interface WatchedRegion {
@@ -93,6 +98,8 @@ interface WatchedRegion {
 export class ChangeFeed implements RegionObserver, WriteObserver {
   /** It must observe all writes, also while no client watches. */
   readonly deletedRanges: DeletedRanges
+  /** It must observe all writes too. Only an engine with digests can report the mismatches for which it is needed. */
+  readonly recentCommits: RecentCommits | undefined
   private readonly parts: ChangeFeedParts
   private readonly regions = new Map<RegionId, WatchedRegion>()
   private readonly streams = new Set<FeedStream>()
@@ -124,6 +131,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     })
     parts.router.observe(this)
     parts.router.observe(this.deletedRanges)
+    this.recentCommits = parts.engine.digests && new RecentCommits(parts.engine, parts.router.storeId())
+    if (this.recentCommits !== undefined) parts.router.observe(this.recentCommits)
   }
 
   /** Registrations, and bytes that wait for slow clients. */
@@ -278,6 +287,11 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         )
         if (failure !== undefined) return failure
       }
+      // Only the writer of a backup reads on demand. It uses no row before the next resolved timestamp.
+      if (stream.isOnDemand && this.parts.rowChecks.canCheck) {
+        const failure = yield* this.checkScan(regionId, scan, () => attached.commitsSince?.(sinceTs, clipped))
+        if (failure !== undefined) return failure
+      }
       if (isOver(registration)) return undefined
       stream.initialized(registration)
       this.resolver.soon(regionId)
@@ -285,6 +299,21 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       return undefined
     }
   )
+
+  /** Returns an error if the scan may have missed a commit because of a mismatch. */
+  private checkScan(
+    regionId: RegionId,
+    scan: ChangeScan,
+    expected: () => CommitTally | undefined
+  ): Effect.Effect<errorpb.Error | undefined> {
+    const { router, rowChecks } = this.parts
+    return Effect.map(rowChecks.verify(regionId, scan.rowsRead()), (error) => {
+      if (error === undefined) return undefined
+      const isOfRows = error.range !== undefined && error.cf !== "raft"
+      if (isOfRows && router.isOnlyCopy?.(regionId) && expected()?.equals(scan.found)) return undefined
+      return answerToFailure(router, regionId, error)
+    })
+  }
 
   /** From now on the registration gets the region's writes. The snapshot has all before them. */
   private attach(registration: Registration): Attached | errorpb.Error {
@@ -309,7 +338,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       const { startKey: start } = status.region
       this.regions.set(regionId, { start, registrations: new Set([registration]), changes: [] })
     }
-    return { view: snapshot.view, region: status.region }
+    return { view: snapshot.view, region: status.region, commitsSince: this.recentCommits?.capture() }
   }
 
   private end(registration: Registration, error: () => cdcpb.Error): void {

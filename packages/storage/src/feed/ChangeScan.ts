@@ -3,21 +3,27 @@
  * commits only, and then all versions.
  */
 import type { ReadView } from "@reefkv/engine"
-import { type cdcpb, type KeyRange, keyOfVersioned, nextKey, timestampOf } from "@reefkv/wire"
+import { appendTimestamp, type cdcpb, type KeyRange, keyOfVersioned, nextKey, timestampOf } from "@reefkv/wire"
+import type { RowsRead } from "../backup/RowChecks.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { decodeWrite, isChange } from "../mvcc/WriteRecord.ts"
 import { bytesOf, type Change, prewriteIn, type RowForm, rowOf } from "./changes.ts"
+import { CommitTally } from "./RecentCommits.ts"
 
 /** A slice ends after so many bytes of rows. */
 const sliceBytesMax = 1_048_576
 
 export class ChangeScan {
   over = false
+  /** The commits that the scan has found. */
+  readonly found = new CommitTally()
   private readonly sinceTs: bigint
   private readonly form: RowForm
   private readonly range: KeyRange
   private start: Uint8Array
   private cf: "lock" | "write"
+  /** It covers the keys whose long values were read. */
+  private longValues: KeyRange | undefined
 
   /** `range` in stored form. */
   constructor(range: KeyRange, sinceTs: bigint, form: RowForm) {
@@ -26,6 +32,13 @@ export class ChangeScan {
     this.sinceTs = sinceTs
     this.form = form
     this.cf = form.commitsOnly ? "write" : "lock"
+  }
+
+  /** For a scan of commits only. It includes the locks, because resolved timestamps depend on them. */
+  rowsRead(): ReadonlyArray<RowsRead> {
+    const { longValues, range } = this
+    const ofValues = longValues === undefined ? [] : [{ cf: "default", range: longValues } as const]
+    return [{ cf: "lock", range }, { cf: "write", range }, ...ofValues]
   }
 
   /** Reads at most `entries` records. */
@@ -65,8 +78,11 @@ export class ChangeScan {
     const commitTs = timestampOf(versioned)
     const bytes = commitTs <= this.sinceTs ? undefined : view.get("write", versioned)
     const write = bytes && decodeWrite(bytes)
-    return write !== undefined && isChange(write)
-      ? { type: "commit", key: keyOfVersioned(versioned), write, commitTs, isWhole: true, value: undefined }
-      : undefined
+    if (write === undefined || !isChange(write)) return undefined
+    const key = keyOfVersioned(versioned)
+    this.found.add(versioned)
+    if (write.type === "put" && write.shortValue === undefined)
+      this.longValues = { start: this.longValues?.start ?? key, end: nextKey(appendTimestamp(key, 0n)) }
+    return { type: "commit", key, write, commitTs, isWhole: true, value: undefined }
   }
 }

@@ -29,6 +29,10 @@ const types: ReadonlyMap<string, WriteType> = new Map([
   ["R", "rollback"]
 ])
 
+const [putLetter, deleteLetter] = [letters.put.charCodeAt(0), letters.delete.charCodeAt(0)]
+/** `isChange` for a record that is not decoded. */
+export const isStoredChange = (bytes: Uint8Array): boolean => bytes[0] === putLetter || bytes[0] === deleteLetter
+
 const protectedMark = Uint8Array.of("p".charCodeAt(0))
 
 /** A protected rollback stays when a newer rollback replaces older ones. */

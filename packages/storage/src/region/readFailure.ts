@@ -7,21 +7,24 @@ import { type errorpb, type RegionId, regionError, WireError } from "@reefkv/wir
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
 
 /**
- * Runs a read of a region and returns why it failed, or undefined. A corrupt record is reported to the store, which halts
- * the region's peer; RegionNotFound sends the client to another replica. If there is none, only this read fails.
+ * Damage is reported to the store, which halts the region's peer; RegionNotFound sends the client to another replica. If there is
+ * none, only this read fails.
  */
+export const answerToFailure = (router: RouterService, regionId: RegionId, error: EngineError): errorpb.Error => {
+  if (error.reason !== "corrupt") return regionError.otherRegionError(`the store cannot read: ${error.message}`)
+  router.onDamage(error, regionId)
+  return router.isOnlyCopy?.(regionId)
+    ? regionError.otherRegionError(DATA_DAMAGED + withOnlyCopyAdvice(error.message))
+    : regionError.regionNotFound(regionId)
+}
+
+/** Runs a read of a region and returns why it failed, or undefined. */
 export const readFailure = (router: RouterService, regionId: RegionId, read: () => void): errorpb.Error | undefined => {
   try {
     read()
     return undefined
   } catch (error) {
-    if (error instanceof EngineError) {
-      if (error.reason !== "corrupt") return regionError.otherRegionError(`the store cannot read: ${error.message}`)
-      router.onDamage(error, regionId)
-      return router.isOnlyCopy?.(regionId)
-        ? regionError.otherRegionError(DATA_DAMAGED + withOnlyCopyAdvice(error.message))
-        : regionError.regionNotFound(regionId)
-    }
+    if (error instanceof EngineError) return answerToFailure(router, regionId, error)
     if (error instanceof WireError) {
       return regionError.otherRegionError(`a stored entry is not of this store's API version: ${error.message}`)
     }

@@ -1,4 +1,6 @@
 /** The raw commands of one store with a MemoryRouter, and clocks that tests set. */
+import type { RaftLogService } from "@reefkv/engine"
+import type { Digests } from "@reefkv/engine/internal"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import type { kvrpcpb, metapb } from "@reefkv/wire"
 import { kvrpcpb as kv, metapb as meta } from "@reefkv/wire"
@@ -46,11 +48,15 @@ export const wholeRegion = (): metapb.Region =>
 export const makeWorld = async (
   config: Partial<StorageConfig> = {},
   {
+    digests,
     logger,
+    raftLog,
     raftEntryMaxBytes = 8 << 20,
     steps,
     timers
   }: {
+    readonly digests?: Digests
+    readonly raftLog?: Pick<RaftLogService, "mismatches">
     readonly logger?: Logger.Logger<unknown, void>
     readonly raftEntryMaxBytes?: number
     readonly timers?: Clock.Clock
@@ -58,7 +64,7 @@ export const makeWorld = async (
   } = {}
 ): Promise<World> => {
   const disk = new MemoryDisk()
-  const engine = makeMemoryEngine({ disk })
+  const engine = Object.assign(makeMemoryEngine({ disk }), digests && { digests })
   const clock = { seconds: 1_000, ms: 0, outageMs: 0, gcSafePoint: 0n, timestamp: 0n }
   const router = new MemoryRouter(engine, [wholeRegion()], {
     storeId: 1,
@@ -73,6 +79,7 @@ export const makeWorld = async (
       clocks: { nowSeconds: () => clock.seconds, monotonicMs: () => clock.ms },
       router,
       engine,
+      ...(raftLog && { raftLog }),
       timestampNow: () => clock.timestamp || undefined,
       ...(steps === undefined ? {} : { steps }),
       scheduler: {

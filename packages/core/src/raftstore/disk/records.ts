@@ -10,6 +10,7 @@
  * | `store/time`                         | JSON: see StoreTime.ts of the scheduler package                |
  * | `store/safe-points/…`                | see AppliedSafePoints.ts                                       |
  * | `store/deleted-ranges`               | JSON: see DeletedRanges.ts of the storage package              |
+ * | `store/newest-commit`                | a timestamp: see RecentCommits.ts of the storage package       |
  * | `store/bootstrap`                    | metapb.Region: the first region, during its bootstrap          |
  * | `region/0000000000000042/apply`      | raft_serverpb.RaftApplyState                                   |
  * | `region/0000000000000042/state`      | raft_serverpb.RegionLocalState                                 |

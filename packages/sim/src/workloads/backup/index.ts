@@ -26,6 +26,8 @@ const draw = (seed: number): RunOptions => {
   const regionSplitBytes = rng.pick([1_200, 2_400])
   return {
     ...drawn,
+    // The checks of blocks and of the feed must raise no false alarm.
+    disk: { ...drawn.disk, hasDigests: seed % 2 === 0 },
     store: { ...small.store, splitCheckIntervalMs: 300, regionSplitBytes, regionMaxBytes: 1.5 * regionSplitBytes },
     troubleMs: rng.pick([5_000, 8_000]),
     thinkMs: rng.pick([60, 150, 600]),

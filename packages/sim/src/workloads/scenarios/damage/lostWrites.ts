@@ -2,8 +2,8 @@
 import type { StoreConfig } from "@reefkv/core"
 import { type ColumnFamily, WriteBatch } from "@reefkv/engine"
 import { damagedRange, verifyRows } from "@reefkv/engine/internal"
-import { LostWrites, type SimStore } from "@reefkv/sim-world/internal"
-import { compareBytes, EMPTY, metapb, nextKey } from "@reefkv/wire"
+import { LostWrites, makeSimClient, type SimStore } from "@reefkv/sim-world/internal"
+import { compareBytes, decodeItems, EMPTY, metapb, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { CalmChange, Scenarios } from "../calm.ts"
 import { Merging } from "../merge/merging.ts"
@@ -100,6 +100,29 @@ export const lostWrites: Scenarios = {
       s.until("the check returns", () => isAnswered, 11_000)
       s.forMs(300)
       s.assert(reportsOf(s) === 1, "the new peer was halted")
+    }
+  },
+  "lost-write/backup": {
+    what: "a leader that is asked for a backup's block finds its lost write and halts, and the next leader sends the block",
+    options: withDigests(),
+    plot: (s, { region, store }) => {
+      s.put("k", "1")
+      loseRow(s, victim(s, store), "k")
+      const { clients: host, rpc, scheduler } = s.cluster
+      const wires = { host, scheduler, rpc, hostOf: (storeId: number) => s.cluster.storeOf(storeId)?.host }
+      let values: string | undefined
+      const read = Effect.gen(function* () {
+        const { raw } = yield* makeSimClient(wires, { timeoutMs: 10_000 })
+        const { items } = yield* raw.readBlock({ start: bytesOf("k"), end: bytesOf("l") }, undefined, 1n)
+        values = decodeItems(items)[0]
+          .map(({ value = EMPTY }) => Buffer.from(value).toString())
+          .join()
+      })
+      s.world.after(0, host, () => host.fork(Effect.scoped(read)))
+      s.until("the block has arrived", () => values !== undefined, 10_000)
+      s.assert(values === "1", `the block has the value ${values}`)
+      s.assert(isDamaged(s, store, region.id), "the leader has not halted")
+      mustBeReplaced(s, "k", peerOn(region, store)!.id, "1")
     }
   },
   "lost-write/snapshot": {

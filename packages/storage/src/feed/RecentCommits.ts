@@ -1,0 +1,143 @@
+/**
+ * The keys of the newest commits that this store has applied. They let a continuous backup go on when the region's only copy has a
+ * mismatch. Its writer registers again after each start and each split, and needs the commits since its position. A scan of damaged
+ * rows can miss some, but it is complete if it has found exactly the commits that are noted here.
+ *
+ * That needs proof that no earlier commit is after the writer's position. So each batch with commits also stores the highest commit
+ * timestamp, in the record `store/newest-commit`. Releases up to 0.6 do not update it, but the scan then finds their commits.
+ */
+import type { RegionChange, RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
+import type { EngineService, WriteBatch } from "@reefkv/engine"
+import { hashOf, isCorruption } from "@reefkv/engine/internal"
+import {
+  type KeyRange,
+  keyInRange,
+  mapKey,
+  metapb,
+  type RegionId,
+  type StoreId,
+  TIMESTAMP_BYTES,
+  timestampOf
+} from "@reefkv/wire"
+import { isStoredChange } from "../mvcc/WriteRecord.ts"
+
+/** The store keeps the chunk that it fills, and the one before. A chunk holds about 25,000 keys of a usual length. */
+export const chunkBytes = 1_048_576
+const lengthBytes = 4
+const recordKey = new TextEncoder().encode("store/newest-commit")
+
+/** A set of versioned keys, which can be compared with another one. */
+export class CommitTally {
+  private count = 0
+  private sum = 0
+
+  add(versioned: Uint8Array): void {
+    this.count++
+    this.sum = (this.sum + hashOf(versioned, versioned.length)) | 0
+  }
+
+  equals({ count, sum }: CommitTally): boolean {
+    return count === this.count && sum === this.sum
+  }
+}
+
+/** Versioned keys, each after its length. Bytes are only appended. */
+interface Chunk {
+  readonly bytes: Buffer
+  used: number
+  newestTs: bigint
+}
+
+/** The commits in a range after a timestamp. Undefined if the store does not know all of them. */
+export type CommitsSince = (sinceTs: bigint, range: KeyRange) => CommitTally | undefined
+
+const load = (engine: EngineService): bigint | undefined => {
+  try {
+    const record = engine.latest.get("raft", recordKey)
+    return record?.length === TIMESTAMP_BYTES ? Buffer.from(record).readBigUInt64BE() : undefined
+  } catch (error) {
+    if (isCorruption(error)) return undefined
+    throw error
+  }
+}
+
+export class RecentCommits implements RegionObserver, WriteObserver {
+  private readonly storeId: StoreId
+  /** Oldest first. */
+  private chunks: ReadonlyArray<Chunk> = []
+  /** The chunks have every commit after this timestamp. It is undefined until the next commit if the store cannot know. */
+  private floorTs: bigint | undefined
+  private newestTs: bigint
+
+  constructor(engine: EngineService, storeId: StoreId) {
+    this.storeId = storeId
+    this.floorTs = load(engine)
+    this.newestTs = this.floorTs ?? 0n
+  }
+
+  /** What the store knows at this moment. Later commits do not change the result. */
+  capture(): CommitsSince {
+    const { floorTs } = this
+    const chunks = this.chunks.map(({ bytes, used }) => bytes.subarray(0, used))
+    return (sinceTs, { end, start }) => {
+      if (floorTs === undefined || sinceTs < floorTs) return undefined
+      const tally = new CommitTally()
+      // A commit record is written again if another transaction is rolled back at its timestamp.
+      const seen = new Set<string>()
+      for (const bytes of chunks) {
+        for (let at = 0; at < bytes.length; ) {
+          const key = bytes.subarray(at + lengthBytes, at + lengthBytes + bytes.readUInt32BE(at))
+          at += lengthBytes + key.length
+          if (timestampOf(key) <= sinceTs || !keyInRange(key, start, end) || seen.has(mapKey(key))) continue
+          seen.add(mapKey(key))
+          tally.add(key)
+        }
+      }
+      return tally
+    }
+  }
+
+  readonly onApply = (_: RegionId, writes: ReadonlyArray<WriteCommand>, batch?: WriteBatch): void => {
+    const before = this.newestTs
+    for (const write of writes) {
+      if (write.type !== "put" || write.cf !== "write") continue
+      if (write.key.length > TIMESTAMP_BYTES && isStoredChange(write.value)) this.add(write.key)
+    }
+    if (this.newestTs === before) return
+    this.floorTs ??= this.newestTs
+    const record = Buffer.allocUnsafe(TIMESTAMP_BYTES)
+    record.writeBigUInt64BE(this.newestTs)
+    batch?.put("raft", recordKey, record)
+  }
+
+  readonly onWritten = (): void => {}
+
+  /** A snapshot brings commits that this store has not applied. Only a region with another voter can have sent one. */
+  readonly onChange = (change: RegionChange): void => {
+    if (change.type !== "created" && change.type !== "replaced") return
+    const isOtherVoter = ({ role, storeId }: metapb.Peer) =>
+      storeId !== this.storeId && role !== metapb.PeerRole.Learner
+    if (change.type === "replaced" || change.region.peers.some(isOtherVoter)) this.floorTs = undefined
+  }
+
+  private add(key: Uint8Array): void {
+    const size = lengthBytes + key.length
+    const last = this.chunks.at(-1)
+    const chunk = last !== undefined && last.used + size <= last.bytes.length ? last : this.beginChunk(size)
+    chunk.bytes.writeUInt32BE(key.length, chunk.used)
+    chunk.bytes.set(key, chunk.used + lengthBytes)
+    chunk.used += size
+    const ts = timestampOf(key)
+    if (ts > chunk.newestTs) chunk.newestTs = ts
+    if (ts > this.newestTs) this.newestTs = ts
+  }
+
+  private beginChunk(bytesMin: number): Chunk {
+    const chunk = { bytes: Buffer.allocUnsafeSlow(Math.max(chunkBytes, bytesMin)), used: 0, newestTs: 0n }
+    const dropped = this.chunks.at(-2)
+    if (dropped !== undefined && this.floorTs !== undefined && dropped.newestTs > this.floorTs)
+      this.floorTs = dropped.newestTs
+    this.chunks = [...this.chunks.slice(-1), chunk]
+    return chunk
+  }
+}
