@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { Engine, EngineError, type EngineService } from "@reefkv/engine"
 import { damagedRange } from "@reefkv/engine/internal"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
-import { EMPTY } from "@reefkv/wire"
+import { EMPTY, pdpb } from "@reefkv/wire"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import { makeScheduler, makeSingleStoreScheduler } from "../src/index.ts"
@@ -71,4 +71,19 @@ test("the status shows a mismatch that a later check finds, but not a check that
       yield* TestClock.adjust(60_000)
       expect(yield* reports).toMatchObject([{ text: expect.stringContaining("expected 9 rows, found 8") }])
     }).pipe(Effect.provide([layerNotices(), Logger.layer([])]))
+  ))
+
+test("a backup learns of a mismatch from its own request, and other requests still work", () =>
+  run(
+    Effect.gen(function* () {
+      let outcome: EngineError | undefined
+      const engine = withDigests(makeMemoryEngine(), () => outcome)
+      const scheduler = yield* Effect.provideService(makeScheduler(), Engine, engine)
+      const ask = (verifiesRecords: boolean) =>
+        scheduler.updateBackupState!(pdpb.UpdateBackupStateRequest.create({ verifiesRecords }))
+      yield* ask(true)
+      outcome = mismatch
+      yield* ask(false)
+      expect((yield* Effect.flip(ask(true))).message).toStartWith("the data is damaged: ")
+    })
   ))

@@ -6,14 +6,15 @@
  *   key with a TTL survives, and the lock of a program that is gone does not last forever.
  * - Revisions belong to one cluster, and are not restored.
  */
-import type { KvError } from "@reefkv/client"
+import { KvError } from "@reefkv/client"
 import { isUnimplemented, type PdClient, pdRecordsPrefix } from "@reefkv/client/internal"
-import { etcdserverpb, type Item, type mvccpb, nextKey, services } from "@reefkv/wire"
+import { etcdserverpb, type Item, type mvccpb, nextKey, pdpb, services } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { Pages } from "../common/pages.ts"
 import { withRetries } from "../common/withRetries.ts"
 import type { KindData } from "./clusterData.ts"
-import { callEtcd } from "./schedulerCalls.ts"
+import { answerDeadline, callEtcd } from "./schedulerCalls.ts"
 
 const { KV, Lease } = services
 const { LeaseGrantRequest, LeaseTimeToLiveRequest, PutRequest, RangeRequest } = etcdserverpb
@@ -41,6 +42,19 @@ const readKeys = (pd: PdClient, request: Partial<etcdserverpb.RangeRequest>) =>
     // A scheduler without etcd's API has no such keys.
     Effect.catchIf(isUnimplemented, () => Effect.succeed(etcdserverpb.RangeResponse.create()))
   )
+
+/** Fails if the scheduler's disk has lost a write, so that the keys which it has returned may be outdated or incomplete. */
+const verifyRecords = Effect.fnUntraced(
+  function* (pd: PdClient) {
+    const request = pdpb.UpdateBackupStateRequest.create({ verifiesRecords: true })
+    const { header } = yield* pd.call(services.PD.methods.UpdateBackupState, request, yield* answerDeadline)
+    const message = header?.error?.message ?? ""
+    if (message !== "") return yield* new KvError({ reason: "refused", code: codeOfText(message), message })
+  },
+  // TiKV's PD and early releases have no such method, and no digests either.
+  Effect.catchIf(isUnimplemented, () => Effect.void),
+  (call) => withRetries(call)
+)
 
 /** `prefix` must be ASCII. */
 export const hasEtcdKeys = (pd: PdClient, prefix: string): Effect.Effect<boolean, KvError> =>
@@ -87,6 +101,7 @@ export const etcdData = (pd: PdClient, nowSeconds: () => number): KindData<"etcd
       revision ||= header?.revision ?? 0
       const last = kvs.at(-1)
       key = more && last !== undefined ? nextKey(last.key) : undefined
+      if (key === undefined) yield* verifyRecords(pd)
       const bytes = kvs.reduce((sum, one) => sum + one.key.length + one.value.length, 1)
       limit = Math.min(pageKeysMax, 4 * kvs.length, Math.ceil((kvs.length * pageBytesWanted) / bytes))
       return yield* itemsOf(kvs.filter((one) => !isOwnKey(one.key, pd.clusterId)))

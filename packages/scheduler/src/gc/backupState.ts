@@ -3,8 +3,9 @@
  * A cluster and an embedded store share these rules. The records are `backup/<name>`, and the hold is a global GC barrier.
  */
 import type { pdpb } from "@reefkv/wire"
+import { DATA_DAMAGED } from "@reefkv/wire/internal"
 import { Effect, Semaphore } from "effect"
-import type { SchedulerError } from "../common/SchedulerError.ts"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import type { Command, CommandLog, GcHold } from "../records/persist.ts"
 import { checkRecord } from "../records/Records.ts"
 
@@ -43,7 +44,10 @@ export const makeBackupState = (
     },
     (write) => changing.withPermit(write)
   )
-  return Effect.fnUntraced(function* ({ hold, listPrefixes, namesOnly, onlyIf, put, remove }) {
+  return Effect.fnUntraced(function* ({ hold, listPrefixes, namesOnly, onlyIf, put, remove, verifiesRecords }) {
+    const mismatch = verifiesRecords ? yield* log.findMismatch ?? Effect.undefined : undefined
+    if (mismatch !== undefined)
+      return yield* schedulerError("refused", `${DATA_DAMAGED}in the scheduler's records, ${mismatch}`)
     const commands: Array<Command> = remove.map((name) => ({ type: "recordGone", key: recordPrefix + name }))
     for (const { name, text } of put) {
       const record = { key: recordPrefix + name, value: new TextEncoder().encode(text) }

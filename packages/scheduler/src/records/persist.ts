@@ -10,6 +10,7 @@
  *   scheduler/record/<key>
  */
 import { columnFamilies, type EngineService, type KeyRange, type Peek, WriteBatch } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
 import {
   type ClusterId,
   decode,
@@ -250,6 +251,8 @@ export interface CommandLog {
   readonly sync: Effect.Effect<void, SchedulerError>
   /** Loads all records but those of other services. Fails if one cannot be read: the scheduler must not start without it. */
   readonly load: Effect.Effect<Persisted, SchedulerError>
+  /** Compares all records with the engine's digests, and returns the first mismatch. */
+  readonly findMismatch?: Effect.Effect<string | undefined, SchedulerError>
   readonly record: (recordKey: string) => Effect.Effect<Uint8Array | undefined, SchedulerError>
   /** In byte order of the keys, at most `limit`. */
   readonly records: (
@@ -396,6 +399,10 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
         etcd: { revisions, compactedRevision: getNumber("etcd/compacted") ?? 0, leases }
       }
     }),
+    findMismatch: verifyRows(engine, { families: ["default"] }).pipe(
+      Effect.map((found) => found.find(({ range }) => range !== undefined)?.message),
+      Effect.mapError((cause) => unavailable("verifying the records", cause))
+    ),
     record: (recordKey) => read("reading a record", () => engine.latest.get("default", key(`record/${recordKey}`))),
     records: (recordPrefix, limit) =>
       read("reading records", () => {

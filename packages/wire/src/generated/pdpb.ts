@@ -8076,6 +8076,8 @@ export interface UpdateBackupStateRequest {
   onlyIf: BackupRecord | undefined
   /** The listed records are returned without their texts. */
   namesOnly: boolean
+  /** The request fails if any record of the scheduler differs from its digest. A backup sends it after it has read etcd's keys. */
+  verifiesRecords: boolean
 }
 
 function makeUpdateBackupStateRequest(partial: Partial<UpdateBackupStateRequest> = {}): UpdateBackupStateRequest {
@@ -8086,11 +8088,16 @@ function makeUpdateBackupStateRequest(partial: Partial<UpdateBackupStateRequest>
     hold: partial.hold,
     listPrefixes: partial.listPrefixes ?? [],
     onlyIf: partial.onlyIf,
-    namesOnly: partial.namesOnly ?? false
+    namesOnly: partial.namesOnly ?? false,
+    verifiesRecords: partial.verifiesRecords ?? false
   }
 }
 
 export function writeUpdateBackupStateRequest(m: UpdateBackupStateRequest, w: Writer): void {
+  if (m.verifiesRecords) {
+    w.bool(m.verifiesRecords)
+    w.tag(64)
+  }
   if (m.namesOnly) {
     w.bool(m.namesOnly)
     w.tag(56)
@@ -8137,7 +8144,8 @@ export function readUpdateBackupStateRequest(r: Reader, end: number): UpdateBack
     hold: undefined,
     listPrefixes: [],
     onlyIf: undefined,
-    namesOnly: false
+    namesOnly: false,
+    verifiesRecords: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -8175,8 +8183,11 @@ export function readUpdateBackupStateRequest(r: Reader, end: number): UpdateBack
       case 56:
         m.namesOnly = r.bool()
         break
+      case 64:
+        m.verifiesRecords = r.bool()
+        break
       default:
-        r.unknown(tag, "pdpb.UpdateBackupStateRequest", [1, 2, 3, 4, 5, 6, 7])
+        r.unknown(tag, "pdpb.UpdateBackupStateRequest", [1, 2, 3, 4, 5, 6, 7, 8])
     }
   }
   return m
