@@ -8,12 +8,13 @@
 import type { Archive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
-import { type DataKind, isRaw } from "../common/Kind.ts"
-import { changes } from "../common/pages.ts"
+import { DataKind, isRaw } from "../common/Kind.ts"
+import { changes, everything, firstItem } from "../common/pages.ts"
 import { bytesText, plural } from "../common/units.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
 import { type BaseError, withArchiveRetries } from "./BaseError.ts"
+import { withChecks } from "./checkRange.ts"
 import { type Chunks, checkDataFile, decoded, describeDataFile, encoded, writeDataFile } from "./dataFile.ts"
 import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
 import { dateOfBackup, type FileEntry, type Layer, readManifest, writeManifest } from "./Manifest.ts"
@@ -177,7 +178,7 @@ export const writeBase = Effect.fnUntraced(function* (
   if (complete !== undefined) return yield* Effect.as(removePlan(archive), summaryOf(complete))
   const { parts, ...head } = begun?.plan ?? (yield* beginPlan(endpoint, archive, options))
 
-  const all = [...endpoint.data.kinds, ...otherDataOf(endpoint)]
+  const all = [...endpoint.data.kinds, ...otherDataOf(endpoint).map((data) => withChecks(endpoint.data, data))]
   const total = parts.reduce((sum, { keys }) => sum + keys + 1, 0)
   let [read, finished, bytes] = [0, 0, 0]
   const show = () =>
@@ -208,8 +209,19 @@ export const writeBase = Effect.fnUntraced(function* (
     show()
     return file
   })
-  const files = yield* Effect.forEach(parts, backUpPart, { concurrency: jobs }).pipe(
-    Effect.ensuring(Effect.sync(() => progress?.end()))
+  const backUpAll = Effect.gen(function* () {
+    const files = yield* Effect.forEach(parts, backUpPart, { concurrency: jobs })
+    // A family may have looked empty on a damaged replica, which the check of the raw keys has halted since.
+    for (const { kind, pages } of otherDataOf(endpoint)) {
+      if (!isRaw(kind) || parts.some((part) => part.kind === kind)) continue
+      if ((yield* firstItem(pages(everything, timestamp))) === undefined) continue
+      files.push(yield* backUpPart({ kind, start: "", end: "", keys: 0 }, parts.length))
+    }
+    return files.sort((a, b) => DataKind.literals.indexOf(a.kind) - DataKind.literals.indexOf(b.kind))
+  })
+  const files = yield* Effect.ensuring(
+    backUpAll,
+    Effect.sync(() => progress?.end())
   )
   const layer = yield* withArchiveRetries(writeManifest(archive, { ...head, files }))
   yield* removePlan(archive)

@@ -82,6 +82,8 @@ export interface ClusterData {
   readonly heldTimestamp: (range: KeyRange) => Effect.Effect<bigint, KvError, Scope.Scope>
   /** For a continuous backup. Undefined if the client is not one of ours. */
   readonly openCommitFeed: OpenCommitFeed | undefined
+  /** The commit timestamp of the value that a key has at a timestamp, if it has one. */
+  readonly commitTsAt?: TxnClientService["commitTsAt"]
   /** The time of the cluster, by which keys expire. The clock of this machine may differ. */
   readonly nowSeconds: () => number
 }
@@ -257,6 +259,7 @@ export const dataOf = Effect.fnUntraced(function* (
     kinds: form.apiVersion === "V2" || form.apiVersion === "DUAL" ? [ofTxn, ofRaw] : [isRaw ? ofRaw : ofTxn],
     kindsFor: (wanted) => [ofTxn, ofRaw].filter(({ kind }) => wanted.includes(kind)),
     openCommitFeed: openCommitFeedOf(txn),
+    commitTsAt: txn.commitTsAt,
     families: (hasFamilies ? (["lock", "write"] as const) : []).map((columnFamily) => ({
       kind: `raw-${columnFamily}` as const,
       ...rawData(raw, hasTtl, nowSeconds, { columnFamily })

@@ -9,6 +9,7 @@ import { Cause, Clock, Deferred, Effect, Random, Result, type Scope } from "effe
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { isDamageProblem } from "../endpoint/storeDamage.ts"
 import { readTimeline, type Timeline } from "../log/Timeline.ts"
 import { abandonable } from "../writer/abandonable.ts"
 import type { BackupStatus } from "../writer/BackupStatus.ts"
@@ -206,10 +207,18 @@ export class Handover implements WritePolicy {
     return this.role instanceof Tenure && this.role.timeline !== undefined
   }
 
-  private tryFlush(): Effect.Effect<boolean> {
+  /** Fails if the database is damaged, because another attempt would meet the same damage. */
+  private tryFlush(): Effect.Effect<boolean, BackupError> {
     const { role } = this
-    if (role instanceof Standby) return Effect.succeed(role.tryFlush(this.isClosing))
-    return role?.writer === undefined ? Effect.succeed(false) : Effect.isSuccess(role.writer.flush)
+    if (role instanceof Standby) {
+      if (role.tryFlush(this.isClosing)) return Effect.succeed(true)
+      const { problem = "" } = role.status()
+      return isDamageProblem(problem) ? Effect.fail(new BackupError({ message: problem })) : Effect.succeed(false)
+    }
+    if (role?.writer === undefined) return Effect.succeed(false)
+    return Effect.catch(Effect.as(role.writer.flush, true), (error) =>
+      isDamageProblem(error.message) ? Effect.fail(error) : Effect.succeed(false)
+    )
   }
 
   /** Returns the reason if the writer has stopped although no other database has continued its log. */
@@ -254,6 +263,11 @@ export class Handover implements WritePolicy {
       })
       this.role = tenure
       const problem = yield* tenure.run
+      // The store lacks commits of the archive. As a standby, the database would take the difference for writes of its own.
+      if (problem !== undefined && isDamageProblem(problem)) {
+        this.refusal = problem
+        return problem
+      }
       this.isUnrelated = this.isUnguarded
       this.hasHeld ||= this.isHolding
       if (this.isHolding) this.refusal = undefined

@@ -3,6 +3,7 @@ import { checkConditions } from "@reefkv/archive/internal"
 import type { Obstacle } from "@reefkv/client/internal/embedded"
 import { Effect, Latch, Result } from "effect"
 import { isDamage } from "../common/BackupError.ts"
+import { damageProblem, isDamageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { holdsDurably } from "../log/Holder.ts"
 import type { LogHead, LogObject } from "../log/LogObject.ts"
 import { checkSuccessor, readSingleObject } from "../log/readLog.ts"
@@ -12,6 +13,7 @@ import { forgetLog, readMarks } from "../writer/marks.ts"
 import type { Takeover } from "../writer/TenureHooks.ts"
 import { contentOf } from "../writer/takeover.ts"
 import type { WriterError } from "../writer/WriterError.ts"
+import { damagePauseMs } from "../writer/WriterState.ts"
 import { Follower, isLostObject, newestTsOf } from "./Follower.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
 import type { Place, Position } from "./Place.ts"
@@ -114,6 +116,7 @@ export class Standby {
     const { hasDemand } = this
     this.demandAtMs = nowMs()
     if (!hasDemand) this.wanted.openUnsafe()
+    if (this.problem !== undefined && isDamageProblem(this.problem)) return { isFinal: true, message: this.problem }
     const refusal = nowMs() - this.polledAtMs <= freshMs ? this.refusal(aliveMs) : undefined
     if (refusal !== undefined) {
       this.refusedAtMs = nowMs()
@@ -190,7 +193,14 @@ export class Standby {
       }
       this.problem = Result.isFailure(result) ? result.failure.message : undefined
       this.hasFailed = Result.isFailure(result)
-      yield* Effect.timeoutOption(this.wanted.await, this.hasDemand ? urgentPollMs : pollEveryMs)
+      const damage = Result.isFailure(result) ? storeDamageIn(result.failure) : undefined
+      if (damage !== undefined) {
+        this.problem = damageProblem(
+          `this database cannot follow or take the archive ${this.parts.archive.name}`,
+          damage
+        )
+        yield* Effect.sleep(damagePauseMs)
+      } else yield* Effect.timeoutOption(this.wanted.await, this.hasDemand ? urgentPollMs : pollEveryMs)
     }
   })
 

@@ -2,6 +2,7 @@
 import type { Item } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BaseError } from "../base/BaseError.ts"
+import { checkRange } from "../base/checkRange.ts"
 import { changes, everything, join } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { writeAll } from "../endpoint/clusterData.ts"
@@ -27,6 +28,8 @@ export const countOwnKeys = Effect.fnUntraced(function* (
     )
     for (let page = yield* own; page !== undefined; page = yield* own) count += page.length
   }
+  // A write that the disk has lost is a difference too, and must not pass for a write of this database.
+  if (count > 0) for (const kind of kinds) yield* checkRange(kind, everything, ts)
   return count
 }, Effect.scoped)
 

@@ -8,6 +8,7 @@ import type { Archive } from "@reefkv/archive/internal"
 import { type BackupReport, backupIntervalMs, backupIntervalsMax } from "@reefkv/wire/internal/backupReport"
 import { Cause, Clock, Effect, Latch, type Scope } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { isDamageProblem } from "../endpoint/storeDamage.ts"
 import type { Handover } from "../handover/Handover.ts"
 import type { WriterEvent } from "../writer/BackupStatus.ts"
 import { runWriter, type Writer } from "../writer/runWriter.ts"
@@ -39,14 +40,14 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
 
 /** Something that the writer has done. A warning means that some times cannot be restored. */
 export interface BackupNotice {
-  readonly type?: "base" | "gap" | "superseded" | "taken"
+  readonly type?: "base" | "gap" | "superseded" | "taken" | "damaged"
   readonly isWarning: boolean
   readonly message: string
 }
 
 export interface KeptBackup {
   report(): BackupReport
-  /** Sends all that has committed. If the archive is refused, or after `flushMsMax`, it returns the reason. */
+  /** Sends all that has committed. If the archive is refused or the database is damaged, or after `flushMsMax`, it returns the reason. */
   readonly flush: Effect.Effect<string | undefined>
   /** The same, with the raw keys of a cluster. */
   readonly flushAll: Effect.Effect<string | undefined>
@@ -99,7 +100,13 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     }
   }
 
-  const onEvent = ({ message, type }: WriterEvent): void => {
+  /** Each new writer finds the same loss. */
+  let reportedLoss: string | undefined
+  const onEvent = ({ hasLostCommits, message, type }: WriterEvent): void => {
+    if (hasLostCommits && message !== reportedLoss) {
+      reportedLoss = message
+      options.onNotice({ type: "damaged", isWarning: true, message })
+    }
     // The other events are changes of the state, which the report shows.
     if (type === "base" || type === "gap" || type === "superseded" || type === "taken")
       options.onNotice({ type, isWarning: type === "gap", message })
@@ -144,13 +151,16 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     // No client can commit before the restore has finished.
     if (restore !== undefined) return undefined
     const earlier = attempts
-    while (running === undefined || !(yield* Effect.isSuccess(running[part] ?? running.flush))) {
+    for (;;) {
+      const writer = running
+      const result = writer && (yield* Effect.result(writer[part] ?? writer.flush))
+      if (result?._tag === "Success") return undefined
+      if (result !== undefined && isDamageProblem(result.failure.message)) return result.failure.message
       // A writer that has begun since this call was refused too, so waiting cannot help.
       if (stoppedAttempt > earlier) return problem
       if (attempts === earlier) yield* endOfPause.release
       yield* Effect.sleep(flushCheckMs)
     }
-    return undefined
   })
   const whyNot = Effect.sync(() => {
     const { problem, state } = report()

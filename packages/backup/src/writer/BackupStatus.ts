@@ -27,4 +27,6 @@ export interface WriterEvent {
   readonly message: string
   /** Another writer has continued the archive, so this one has stopped. */
   readonly isSuperseded?: true
+  /** The writer has stopped because the store lacks commits that it has sent. The store itself cannot notice that. */
+  readonly hasLostCommits?: true
 }

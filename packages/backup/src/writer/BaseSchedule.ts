@@ -16,6 +16,7 @@ import { rawCopyPrefix } from "../base/rawCopies.ts"
 import { type WriteBaseOptions, writeBase } from "../base/writeBase.ts"
 import { BackupError, messageOf } from "../common/BackupError.ts"
 import { bytesText, plural } from "../common/units.ts"
+import { damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { basePrefix } from "../log/Timeline.ts"
@@ -27,7 +28,7 @@ import { damagedBaseName } from "./marks.ts"
 import { RawKeys } from "./RawKeys.ts"
 import { deleteBase } from "./retention.ts"
 import { isFinal, type WriterError } from "./WriterError.ts"
-import type { Flush } from "./WriterState.ts"
+import { damagePauseMs, type Flush } from "./WriterState.ts"
 
 const dayMs = 86_400_000
 /** These two bound the number of bases of a small database with many writes. */
@@ -72,6 +73,8 @@ export class BaseSchedule {
   private isForced = false
   private finished: Finished | undefined
   private notBeforeMs = 0
+  /** The problem of the last base or raw copy, if it has met damage of the database. */
+  private damage: string | undefined
   private compareAtMs: number
   /** Undefined unless the log has a current base whose manifest can be read. */
   private rawKeys: RawKeys | undefined
@@ -144,6 +147,14 @@ export class BaseSchedule {
     return this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)
   }
 
+  /** Fails the flushes that need a base or a raw copy while the database is too damaged for one. */
+  failIfDamaged(flushes: ReadonlyArray<Flush>): void {
+    const { damage, rawKeys } = this
+    if (damage === undefined || this.log.runningBaseTs !== undefined || rawKeys?.hasChanged === false) return
+    const waiting = flushes.filter((flush) => !this.hasBaseFor(flush))
+    this.parts.state.failFlushes(waiting, damage)
+  }
+
   private rawTsOf({ ts = 0n, withRawKeys }: Flush): bigint {
     return withRawKeys ? ts : 0n
   }
@@ -169,6 +180,7 @@ export class BaseSchedule {
     const need = log.runningBaseTs === undefined ? this.needAt(physicalMsOf(ts)) : undefined
     if (need === undefined) return this.maybeCompare(ts)
     log.runningBaseTs = ts
+    this.damage = undefined
     const { logBytes, number } = log.last
     const work = this.take(ts, { firstLog: number + 1, logBytes, ...need })
     return Effect.andThen(Effect.forkScoped(abandonable(work)), this.maybeCompare(ts))
@@ -268,8 +280,7 @@ export class BaseSchedule {
     return Effect.catchCause(work, (cause) => {
       if (Cause.hasInterruptsOnly(cause)) return Effect.void
       this.log.runningBaseTs = undefined
-      this.notBeforeMs = state.nowMs() + failedPauseMs
-      state.onFailure("base", `the base could not be written: ${messageOf(Cause.squash(cause))}`)
+      this.onFailure(Cause.squash(cause))
       // Repeated attempts would otherwise fill the archive. If this fails too, the sweep after the next base deletes the files.
       const cleanUp = Effect.catch(deleteBase(archive, prefix), ({ message }) =>
         Effect.logDebug(`the files of an unfinished base were not deleted: ${message}`)
@@ -278,11 +289,24 @@ export class BaseSchedule {
     })
   }
 
+  private onFailure(error: unknown): void {
+    const { archive, state } = this.parts
+    const cause = storeDamageIn(error)
+    const kept = this.log.bases.length > 0 ? ", and keeps its older ones" : ""
+    this.damage = cause && damageProblem(`the backup to ${archive.name} gets no new base or raw copy${kept}`, cause)
+    this.notBeforeMs = state.nowMs() + (cause === undefined ? failedPauseMs : damagePauseMs)
+    state.onFailure("base", this.damage ?? `the base could not be written: ${messageOf(error)}`)
+    if (cause === undefined) return
+    // The next round fails the flushes that wait.
+    this.hasNews = true
+    state.wake()
+  }
+
   /** A durable database accepts no write until it has a base. */
   private readonly endPauseOnDemand = Effect.fnUntraced({ self: this }, function* () {
     const { state } = this.parts
     const { barrier } = state.options
-    if (barrier === undefined || this.hasBase) return
+    if (barrier === undefined || this.hasBase || this.damage !== undefined) return
     const demand = yield* Effect.timeoutOption(barrier.awaitDemand, Math.max(0, this.notBeforeMs - state.nowMs()))
     if (Option.isNone(demand)) return
     this.notBeforeMs = 0

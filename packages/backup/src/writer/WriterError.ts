@@ -9,7 +9,7 @@ import type { BackupError } from "../common/BackupError.ts"
  * It does so after `damaged` too, which means that objects are missing.
  */
 export class Fenced extends Schema.TaggedError<Fenced>()("Fenced", {
-  reason: Schema.Literals(["overtaken", "damaged", "replaced", "refused"]),
+  reason: Schema.Literals(["overtaken", "damaged", "replaced", "refused", "lost-commits"]),
   message: Schema.String
 }) {}
 

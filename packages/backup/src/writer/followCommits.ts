@@ -105,6 +105,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     const complete = due.filter((flush) => schedule.hasBaseFor(flush))
     if (complete.length > 0 || log.verifyInMs <= 0) yield* log.verify({ isThorough: complete.length > 0 })
     for (const { done } of complete) yield* Deferred.succeed(done, undefined)
+    schedule.failIfDamaged(due)
 
     if (catchUp.isHopeless) {
       return yield* new KvError({ reason: "too-old", message: "the backup could not catch up with the writes" })

@@ -11,6 +11,7 @@ import { findLastNumber, readLogObject } from "../log/readLog.ts"
 import { basesPrefix, readTimeline, type Timeline } from "../log/Timeline.ts"
 import { LogAppender, type WriterParts } from "./LogAppender.ts"
 import { checkTimeline, hasPrefix, lossReason, remainingBases } from "./losses.ts"
+import { checkSentCommits } from "./lostCommits.ts"
 import { type Marks, readMarks } from "./marks.ts"
 import { planTakeover } from "./takeover.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
@@ -169,6 +170,7 @@ const continueLog = Effect.fnUntraced(function* (
   // A database that has released the archive holds no old versions, but knows that it has not written since.
   const start = takeover ?? parts.state.options.tenure?.takeover?.(timeline)
   const untilTs = start?.type === "continue" ? start.untilTs : hasClaim ? marks.untilTsAfter(last) : last.to
+  if (hasClaim && start === undefined && !isRestored) yield* checkSentCommits(parts, marks, timeline, untilTs)
   const log = new LogAppender(parts, run, timeline, untilTs)
   const interrupted = log.currentBase === undefined ? "a base was interrupted" : undefined
   return { log, gap: takeover?.type === "gap" ? takeover.reason : interrupted, isRestored }

@@ -4,6 +4,7 @@
  *   log/<id>/run/<run>    the number of the last object that this run of a writer has begun to create
  *   log/<id>/position     an object, and the timestamp up to which the log is complete with it, because nothing changed afterwards
  *   log/<id>/restored     the database was restored from this archive, and has not written to it yet (takeover.ts)
+ *   log/<id>/lost-commits what the store lacks although the database has sent it (lostCommits.ts)
  *
  * A run claims a number after it has read the object's changes, and before it creates the object. So a database has all data of
  * the archive exactly if it has a claim for the last object. An empty or foreign database has no claim of that run, and an older
@@ -36,6 +37,7 @@ export type Position = typeof Position.Type
 const runsPrefix = (log: string): string => `log/${log}/run/`
 const positionName = (log: string): string => `log/${log}/position`
 export const restoredName = (log: string): string => `log/${log}/restored`
+export const lostCommitsName = (log: string): string => `log/${log}/lost-commits`
 /** The timestamp of the newest base, if a restore has found damage in it or in its log. The writer then takes a new base. */
 export const damagedBaseName = (log: string): string => `log/${log}/damaged-base`
 const idOf = ({ name }: Pick<Archive, "name">): string => createHash("sha256").update(name).digest("hex").slice(0, 16)
@@ -72,6 +74,7 @@ export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) 
     highestClaim: (log: string): number => Math.max(0, ...claimsIn(log).map(({ text }) => Number(text))),
     claimNames: (log: string): ReadonlyArray<string> => claimsIn(log).map(({ name }) => name),
     restoredText: (log: string): string | undefined => textOf(restoredName(log)),
+    lostCommits: (log: string): string | undefined => textOf(lostCommitsName(log)),
     knows: (log: string): boolean => claimsIn(log).length > 0,
     /** The timestamp up to which the log is complete with this object. */
     untilTsAfter: (head: LogHead): bigint => positions.find(({ sha256 }) => sha256 === head.sha256)?.untilTs ?? head.to,

@@ -11,6 +11,7 @@ import type { KvError } from "@reefkv/client"
 import { Cause, Clock, Effect, Fiber, type Scope } from "effect"
 import { type BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { abandonable } from "./abandonable.ts"
 import type { BackupStatus } from "./BackupStatus.ts"
 import { followCommits } from "./followCommits.ts"
@@ -32,7 +33,8 @@ export interface Writer {
   readonly stopped: Effect.Effect<void>
   /**
    * Returns when the archive can restore all that had committed before the call. So it waits for a first base, and through an outage.
-   * For an embedded database it also waits for a raw copy if raw keys have changed. It fails only if the writer has stopped.
+   * For an embedded database it also waits for a raw copy if raw keys have changed. It fails only if the writer has stopped,
+   * or if it would have to read damaged data.
    */
   readonly flush: Effect.Effect<void, BackupError>
   /** The same, but it waits for the raw keys of a cluster too. */
@@ -116,7 +118,11 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
       const hasNewBase = log.bases.at(-1)?.timestamp !== joinedBaseTs
       const error = yield* Effect.flip(followCommits(parts, log, isRestored && !hasNewBase))
       if (isFinal(error)) return yield* error
-      if (error._tag === "KvError" && error.reason === "too-old") {
+      const damage = storeDamageIn(error)
+      if (damage !== undefined) {
+        const consequence = `the backup to ${parts.archive.name} cannot read the commits that it has not sent yet`
+        yield* state.onFeedDamage(damageProblem(consequence, damage))
+      } else if (error._tag === "KvError" && error.reason === "too-old") {
         yield* beginAfterGap(parts, log, reasonOf(error))
         yield* hold
         yield* Effect.sleep(gapPauseMs)
@@ -174,7 +180,13 @@ export const runWriter = Effect.fnUntraced(function* (
       const message = messageOf(error)
       const isSuperseded = error instanceof Fenced && (error.reason === "overtaken" || error.reason === "replaced")
       state.stop(message)
-      options.onEvent?.({ type: "stopped", message, ...(isSuperseded && { isSuperseded }) })
+      const hasLostCommits = error instanceof Fenced && error.reason === "lost-commits"
+      options.onEvent?.({
+        type: "stopped",
+        message,
+        ...(isSuperseded && { isSuperseded }),
+        ...(hasLostCommits && { hasLostCommits })
+      })
     })
   const fiber = yield* Effect.forkScoped(
     Effect.catchCause(abandonable(keepWriting({ endpoint, archive, state })), onEnd)

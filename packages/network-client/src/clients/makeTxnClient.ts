@@ -261,6 +261,12 @@ export const makeTxnClient = Effect.fnUntraced(function* (
         const ts = new ReadTimestamp(parts, deadlineMs, timestamp)
         return ifServed(routing, new SnapshotReads(parts, clearLocks, ts, deadlineMs).block(range, since))
       }),
+    commitTsAt: (key, timestamp) =>
+      runner.started(() => {
+        const deadlineMs = () => runner.nowMs() + settings.timeoutMs
+        const ts = new ReadTimestamp(parts, deadlineMs, timestamp)
+        return new SnapshotReads(parts, clearLocks, ts, deadlineMs).commitTsOf(key)
+      }),
     watch,
     collectGarbage: (options) =>
       runner.started(() => {

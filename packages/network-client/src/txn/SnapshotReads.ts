@@ -14,7 +14,15 @@ import { firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
-import { batchGetCommand, getCommand, type ReadPoint, reading, scanCommand, type TxnPageOptions } from "./commands.ts"
+import {
+  batchGetCommand,
+  commitTsCommand,
+  getCommand,
+  type ReadPoint,
+  reading,
+  scanCommand,
+  type TxnPageOptions
+} from "./commands.ts"
 import { type Hold, someKey } from "./Holds.ts"
 import { firstKeyOf, type LookedUp, type Lookup, lookedUpIn, lookUpNow, lookupCommand } from "./Lookup.ts"
 import type { Absence, CountRead } from "./ReadSet.ts"
@@ -113,6 +121,17 @@ export class SnapshotReads {
         const { error, notFound, value } = reply.value
         if (error !== undefined) return { errors: [error] }
         return { errors: [], result: notFound ? undefined : own(value) }
+      })
+    )
+  }
+
+  /** Undefined if the key has no value. */
+  commitTsOf(key: Uint8Array): Effect.Effect<bigint | undefined, KvError> {
+    const { codec, runner } = this.parts.routing
+    return this.reading((at, deadlineMs) =>
+      Effect.map(runner.runUntil(commitTsCommand(codec, key, at), deadlineMs), ({ reply }) => {
+        const { commitTs, error, notFound } = reply.value
+        return error === undefined ? { errors: [], result: notFound ? undefined : commitTs } : { errors: [error] }
       })
     )
   }

@@ -113,6 +113,8 @@ export interface TxnClientService {
   readonly collectGarbage: (options: GarbageOptions) => Effect.Effect<bigint, KvError>
   /** For backups: the first part of the range as of the timestamp. */
   readonly readBlock: (range: Range, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
+  /** For backups: the commit timestamp of the value that the key has as of the timestamp. Undefined if it has no value. */
+  readonly commitTsAt?: (key: Uint8Array, timestamp: bigint) => Effect.Effect<bigint | undefined, KvError>
 }
 
 /** The service; `layerClient` in networkClient.ts provides it for a cluster. */

@@ -137,6 +137,10 @@ export const getRequest = (codec: KeyCodec, key: Uint8Array, at: ReadPoint, regi
 export const getCommand = (codec: KeyCodec, key: Uint8Array, at: ReadPoint) =>
   commandFor("get", key, (region) => getRequest(codec, key, at, region), kindOf(at))
 
+/** The store then reads no value from a lock, because a lock has no commit timestamp. */
+export const commitTsCommand = (codec: KeyCodec, key: Uint8Array, at: ReadPoint) =>
+  commandFor("get", key, (region) => ({ ...getRequest(codec, key, at, region), needCommitTs: true }), kindOf(at))
+
 export const batchGetRequest = (
   codec: KeyCodec,
   items: ReadonlyArray<KeyItem>,

@@ -20,6 +20,7 @@ import { openClients } from "@reefkv/client/internal"
 import { type EngineChoice, gateOf } from "@reefkv/client/internal/embedded"
 import { runCall } from "@reefkv/client/parts"
 import { terminalLine } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 import { Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
 import { Effect } from "effect"
 import type { BackupStatus } from "../common/BackupStatus.ts"
@@ -133,7 +134,7 @@ export const openWithBackup = async (
         embedded: store.embedded,
         onReport: (report) => alarm.check(statusOf(report, "directory"), performance.now()),
         onNotice: ({ message, type = "base" }: BackupNotice) =>
-          tell({ type: `backup-${type}`, message: terminalLine(message) }),
+          tell({ type: type === "damaged" ? type : `backup-${type}`, message: terminalLine(message) }),
         onFailure: (error) => tell({ type: "failed", work: "saving the status of the backup", error })
       }).pipe(withPlan)
     )
@@ -169,7 +170,7 @@ export const openWithBackup = async (
       const why = await runCall(kept.flush)
       if (why === undefined) return
       if (closing !== undefined) throw errorIn("flushBackup", "the database is closed", "closed")
-      throw errorIn("flushBackup", `the backup to ${archive.name} may lack changes: ${why}`, "refused")
+      throw errorIn("flushBackup", `the backup to ${archive.name} may lack changes: ${why}`, "refused", codeOfText(why))
     }
     const catchUpUntilDone = Effect.fnUntraced(function* (onProblem: (why: string) => void) {
       for (let why = yield* kept.catchUp; why !== undefined; why = yield* kept.catchUp) {

@@ -16,7 +16,7 @@ import {
   type Storage
 } from "@reefkv/storage"
 import { type cdcpb, errorpb, type kvrpcpb, mapKey, services, TIMESTAMP_MAX } from "@reefkv/wire"
-import { asksForOnePhase, CHECK_SOURCE, droppedText } from "@reefkv/wire/internal"
+import { asksForOnePhase, CHECK_SOURCE, codeOfText, droppedText } from "@reefkv/wire/internal"
 import { Effect, type Scope } from "effect"
 import { type Reply, regionError, replyTo } from "../gateReplies.ts"
 import { type FeedRules, HeldFeed } from "./HeldFeed.ts"
@@ -42,7 +42,9 @@ const locking = pathsOf("KvPessimisticLock", "KvCheckSecondaryLocks", "KvTxnHear
 const demandCheckMs = 500
 
 const waitText = (problem: string): string => `with backup.durable the call waits for the archive: ${problem}`
-const notYet = (problem: string): Reply => replyTo({ isFinal: false, message: waitText(problem) })
+/** Damage of the database does not end by waiting. */
+const notYet = (problem: string): Reply =>
+  codeOfText(problem) === "damaged" ? never(problem) : replyTo({ isFinal: false, message: waitText(problem) })
 const undetermined = (problem: string): Reply =>
   regionError({ message: waitText(problem), undeterminedResult: errorpb.UndeterminedResult.create() })
 /** As a region error it leaves a call `undetermined` that has sent the request before. */

@@ -1,0 +1,188 @@
+/**
+ * Checks that a database which has written the archive's last object still has the commits that it has sent. The marks cannot show
+ * that, because they are in the scheduler's files, and the store's files can be an older copy or can have lost their journals.
+ *
+ * The invariant: if the log is complete up to a timestamp, then a read at that timestamp finds each key as the log's last change
+ * has left it. A store syncs a commit before the writer sees it, and GC changes no read that it still allows. So this holds after
+ * any crash, and it needs no record that an earlier release would not keep.
+ *
+ * A store that is set back loses its newest commits. So the check goes back through the log until it has found a put that must still
+ * be there. It compares commit timestamps, because a put can repeat an older value. If the log has no change, it compares the base.
+ */
+import { type Archive, within } from "@reefkv/archive/internal"
+import type { KvError } from "@reefkv/client"
+import { type KeyRange, keyText, mapKey, nextKey } from "@reefkv/wire"
+import { Effect, type Scope } from "effect"
+import { checkRange } from "../base/checkRange.ts"
+import { encoded, writeDataFile } from "../base/dataFile.ts"
+import { rangeOf } from "../base/layerPages.ts"
+import { type FileEntry, readManifest } from "../base/Manifest.ts"
+import type { ClusterData, KindData } from "../endpoint/clusterData.ts"
+import { damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
+import { dateOf } from "../log/calendar.ts"
+import { isDamage } from "../log/findTimeline.ts"
+import type { LogChange, LogObject } from "../log/LogObject.ts"
+import { readLogObject } from "../log/readLog.ts"
+import { basePrefix, type Timeline, timeText } from "../log/Timeline.ts"
+import type { WriterParts } from "./LogAppender.ts"
+import { makeSink } from "./makeSink.ts"
+import { lostCommitsName, type Marks } from "./marks.ts"
+import { Fenced, type WriterError } from "./WriterError.ts"
+
+/** These three bound the work at the start of a writer if the log ends with deletes, or has no change. */
+const objectsMax = 8
+const keysMax = 1_024
+const baseBytesMax = 16 * 1_048_576
+const readsAtOnce = 16
+const feedCheckMs = 10
+
+/** A part of the archive that the store must have. */
+interface Witness {
+  readonly range: KeyRange
+  readonly isInStore: Effect.Effect<boolean, WriterError>
+  readonly text: string
+}
+
+/** The newest object from `first` to `newest` that has changes. An idle database can have written many objects without any. */
+const findChanges = Effect.fnUntraced(function* (
+  read: (number: number) => Effect.Effect<LogObject, WriterError>,
+  first: number,
+  newest: number
+): Effect.fn.Return<LogObject | undefined, WriterError> {
+  if (newest < first) return undefined
+  // No object after `high` has changes, and `low` is before the one that is sought.
+  let high = yield* read(newest)
+  let low = first - 1
+  for (let step = 1; high.changes.length === 0; step *= 2) {
+    if (high.number === low + 1) return undefined
+    const probe = yield* read(Math.max(high.number - step, Math.ceil((low + high.number) / 2)))
+    if (probe.logBytes === high.logBytes) high = probe
+    else low = probe.number
+  }
+  return high
+})
+
+/** The last change of the newest keys, back to a put. Undefined if the log has no change since its last gap. */
+const newestChanges = Effect.fnUntraced(function* (
+  archive: Archive,
+  { known = [], last }: Timeline,
+  firstLog: number
+): Effect.fn.Return<ReadonlyArray<LogChange> | undefined, WriterError> {
+  const read = (number: number) => {
+    const object = known.find((one) => one.number === number)
+    return object === undefined ? readLogObject(archive, number) : Effect.succeed(object)
+  }
+  const found = new Map<string, LogChange>()
+  for (let [objects, newest] = [0, last.number]; objects < objectsMax; objects++) {
+    const object: LogObject | undefined = yield* findChanges(read, firstLog, newest)
+    if (object === undefined && objects === 0) return undefined
+    // A restored database and a standby have the changes of their predecessor at other timestamps.
+    if (object === undefined || object.cluster !== last.cluster) break
+    for (const change of object.changes.toReversed()) {
+      // The log can end inside a large transaction.
+      if (change.commitTs > last.to || found.has(mapKey(change.key))) continue
+      found.set(mapKey(change.key), change)
+      if (change.value !== undefined || found.size === keysMax) return [...found.values()]
+    }
+    newest = object.number - 1
+  }
+  return [...found.values()]
+})
+
+const witnessesOf = Effect.fnUntraced(function* (
+  { archive, endpoint }: WriterParts,
+  timeline: Timeline,
+  txn: KindData,
+  untilTs: bigint
+): Effect.fn.Return<ReadonlyArray<Witness>, WriterError> {
+  const { commitTsAt } = endpoint.data
+  const { bases, last } = timeline
+  const base = bases.find(({ end }) => end === undefined)
+  if (base === undefined || commitTsAt === undefined) return []
+  const ofChange = ({ commitTs, key, value }: LogChange): Witness => ({
+    range: { start: key, end: nextKey(key) },
+    isInStore: Effect.map(commitTsAt(key, untilTs), (ts) =>
+      value === undefined ? ts === undefined : ts !== undefined && ts >= commitTs
+    ),
+    text: `the commit of ${keyText(key)} at ${timeText(dateOf(last, commitTs))}`
+  })
+  const changes = yield* newestChanges(archive, timeline, base.firstLog)
+  if (changes !== undefined) return changes.map(ofChange)
+
+  const ofFile = (file: FileEntry): Witness => ({
+    range: rangeOf(file),
+    isInStore: Effect.suspend(() =>
+      Effect.map(
+        writeDataFile(makeSink(file.name), file.name, encoded(txn.pages(rangeOf(file), untilTs))),
+        (found) => found?.crc32 === file.crc32 && found.bytes === file.bytes
+      )
+    ),
+    text: `keys of the base of ${timeText(dateOf(last, base.timestamp))}`
+  })
+  if (base.bytes > baseBytesMax) return []
+  const manifest = (yield* readManifest(within(archive, basePrefix(base.timestamp))))?.manifest
+  return manifest?.cluster === last.cluster ? manifest.files.filter(({ kind }) => kind === "txn").map(ofFile) : []
+})
+
+/** Fails with `too-old` if a range deletion has removed keys after `untilTs`, which reads at that timestamp then lack too. */
+const checkHistory = Effect.fnUntraced(function* (
+  { openCommitFeed, timestamp }: ClusterData,
+  untilTs: bigint
+): Effect.fn.Return<void, KvError, Scope.Scope> {
+  if (openCommitFeed === undefined) return
+  const feed = yield* openCommitFeed(untilTs, () => {})
+  const ts = yield* timestamp
+  feed.demand(ts)
+  while (!feed.hasReached(ts)) yield* Effect.sleep(feedCheckMs)
+  yield* feed.take
+}, Effect.scoped)
+
+/** What the store lacks, if anything. */
+const findLost = Effect.fnUntraced(function* (
+  parts: WriterParts,
+  timeline: Timeline,
+  txn: KindData,
+  untilTs: bigint
+): Effect.fn.Return<string | undefined, WriterError> {
+  const witnesses = yield* witnessesOf(parts, timeline, txn, untilTs)
+  const areInStore = yield* Effect.forEach(witnesses, ({ isInStore }) => isInStore, { concurrency: readsAtOnce })
+  const lost = witnesses[areInStore.indexOf(false)]
+  if (lost === undefined) return undefined
+  // One damaged replica may have answered. This check halts it, and the second read goes to the next leader.
+  yield* checkRange(txn, lost.range, untilTs)
+  if (yield* lost.isInStore) return undefined
+  yield* checkHistory(parts.endpoint.data, untilTs)
+  return lost.text
+})
+
+/** The log is complete up to `untilTs`. Fails with Fenced if the store lacks commits that the archive has. */
+export const checkSentCommits = Effect.fnUntraced(function* (
+  parts: WriterParts,
+  marks: Marks,
+  timeline: Timeline,
+  untilTs: bigint
+): Effect.fn.Return<void, WriterError> {
+  const { archive, endpoint } = parts
+  const { data, noun, records } = endpoint
+  const txn = data.kinds.find(({ kind }) => kind === "txn")
+  if (txn === undefined || data.isTikv === true) return
+  const { log } = timeline.last
+  const recorded = marks.lostCommits(log)
+  const lost = yield* Effect.catchIf(
+    findLost(parts, timeline, txn, untilTs),
+    // A store that knows its damage copies none of it, so its log may go on. After GC or a range deletion, the log gets a gap.
+    (error) =>
+      error._tag === "KvError"
+        ? error.reason === "too-old" || error.code === "history-collected" || storeDamageIn(error) !== undefined
+        : error._tag !== "Fenced" && isDamage(error),
+    // The hold on old versions ends a day after a refusal, so an earlier result decides if there is no new one.
+    () => Effect.succeed(recorded)
+  )
+  if (lost !== recorded) yield* records.set(lostCommitsName(log), lost)
+  if (lost === undefined) return
+  const message = damageProblem(
+    `the backup to ${archive.name} is not continued`,
+    `this ${noun} has sent ${lost}, but its store lacks that. The store's files are an older copy, or have lost writes. Put the right files back, or restore the archive into an empty ${noun}. To keep this state, name another archive`
+  )
+  return yield* new Fenced({ reason: "lost-commits", message })
+})

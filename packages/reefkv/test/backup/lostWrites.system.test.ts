@@ -1,0 +1,175 @@
+/** Backups of a directory whose disk has lost writes: one page of data.db, or everything since an older copy of the store. */
+import { expect, test } from "bun:test"
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { collection, open, unchecked } from "../../src/index.ts"
+
+const orders = collection("orders", { key: [Number], value: unchecked<string>() })
+const pageBytes = 4_096
+const timeoutMs = 60_000
+const damaged = { code: "damaged" }
+const failureOf = (call: Promise<unknown>) =>
+  call.then(
+    () => "no failure",
+    (error) => error
+  )
+
+const makeWorld = (options: { durable?: true; restoreIfEmpty?: true } = {}) => {
+  const root = mkdtempSync(join(tmpdir(), "reefkv-test-"))
+  const [directory, to, saved] = [join(root, "app.db"), join(root, "archive"), join(root, "saved")]
+  const store = join(directory, "store")
+  const file = join(store, "data.db")
+  const events: Array<string> = []
+  const onEvent = ({ type }: { type: string }) => void events.push(type)
+  const start = (hasBackup = true) => open(directory, { onEvent, ...(hasBackup && { backup: { to, ...options } }) })
+  const session = async (work: (db: Awaited<ReturnType<typeof start>>) => Promise<unknown>, hasBackup = true) => {
+    await using db = await start(hasBackup)
+    await work(db)
+  }
+  const objects = () => readdirSync(to, { recursive: true, encoding: "utf8" }).sort()
+  const copy = (from: string, target: string) => {
+    rmSync(target, { recursive: true, force: true })
+    cpSync(from, target, { recursive: true })
+  }
+  return {
+    root,
+    events,
+    session,
+    fill: (hasBackup = true) =>
+      session((db) => db.in(orders).putMany(Array.from({ length: 600 }, (_, id) => [[id], `open-${id}-`])), hasBackup),
+    /** Writes order 101, and gives its page the earlier content. */
+    loseOneWrite: async (hasBackup = true) => {
+      const before = readFileSync(file)
+      await session((db) => db.in(orders).put([101], "paid-101-"), hasBackup)
+      const after = readFileSync(file)
+      const at = after.indexOf("paid-101-") & -pageBytes
+      expect(at).toBeWithin(0, before.length)
+      before.copy(after, at, at, at + pageBytes)
+      writeFileSync(file, after)
+    },
+    /** Copies the folder of the store without that of the scheduler. */
+    saveStore: (name = saved) => copy(store, name),
+    putStoreBack: (name = saved) => copy(name, store),
+    objects,
+    /** One for each complete base or raw copy. */
+    manifests: () => objects().filter((name) => name.endsWith("manifest.json")),
+    restored: async (...ids: ReadonlyArray<number>) => {
+      await using db = await open()
+      await db.restore(to)
+      return await Promise.all(ids.map((id) => db.in(orders).get(id)))
+    },
+    [Symbol.dispose]: () => rmSync(root, { recursive: true, force: true })
+  }
+}
+
+test(
+  "a manual backup refuses a lost write, and so do a first base and the durable write that needs it",
+  async () => {
+    using world = makeWorld({ durable: true })
+    await world.fill(false)
+    await world.loseOneWrite(false)
+    await world.session(async (db) => {
+      expect(await failureOf(db.backup(join(world.root, "manual")))).toMatchObject(damaged)
+      expect(world.events).toContain("damaged")
+    }, false)
+    await world.session(async (db) => {
+      expect(await failureOf(db.in(orders).put([1], "new"))).toMatchObject(damaged)
+      expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
+    })
+    expect(world.manifests()).toEqual([])
+  },
+  timeoutMs
+)
+
+test.each([[{}], [{ durable: true }]] as const)(
+  "after a restart the new commits of a damaged database reach the log, but its raw keys are not copied: %j",
+  async (options) => {
+    using world = makeWorld(options)
+    await world.fill()
+    await world.loseOneWrite()
+    const bases = world.manifests()
+    for (const id of [100, 102]) {
+      await world.session(async (db) => {
+        await db.in(orders).put([id], "new".repeat(200))
+        await db.flushBackup()
+      })
+    }
+    expect(world.events).toContain("damaged")
+    expect(world.events).not.toContain("backup-incomplete")
+    if (!("durable" in options)) {
+      await world.session(async (db) => {
+        await db.raw.put("raw", "key")
+        expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
+        expect(await db.backupStatus()).toMatchObject({ state: "failing" })
+      })
+      expect(world.events).toContain("backup-incomplete")
+    }
+    expect(world.manifests()).toEqual(bases)
+    expect(await world.restored(100, 101, 102)).toEqual(["new".repeat(200), "paid-101-", "new".repeat(200)])
+  },
+  timeoutMs
+)
+
+test.each([[{}], [{ durable: true }]] as const)(
+  "a writer does not catch up from damaged rows: %j",
+  async (options) => {
+    using world = makeWorld(options)
+    await world.fill()
+    await world.loseOneWrite(false)
+    await world.session(async (db) => {
+      const write = failureOf(db.in(orders).put([1], "new"))
+      if ("durable" in options) expect(await write).toMatchObject(damaged)
+      else expect(await write).toBe("no failure")
+      expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
+    })
+    // With order 1 and without the payment, the archive would have a state that the database never had.
+    expect(await world.restored(1, 101)).toEqual(["open-1-", "open-101-"])
+  },
+  timeoutMs
+)
+
+test.each([[{}], [{ restoreIfEmpty: true }], [{ durable: true }]] as const)(
+  "an older copy of the store does not continue the archive, and the right one does: %j",
+  async (options) => {
+    using world = makeWorld(options)
+    await world.fill()
+    world.saveStore()
+    await world.session((db) => db.in(orders).put([101], "paid-101-"))
+    const right = join(world.root, "right")
+    world.saveStore(right)
+    world.putStoreBack()
+    const objects = world.objects()
+    await world.session(async (db) => {
+      expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
+      if (Object.keys(options).length > 0) expect(await failureOf(db.in(orders).put([1], "new"))).toMatchObject(damaged)
+    })
+    expect(world.events.filter((type) => type === "damaged")).toHaveLength(1)
+    expect(world.objects()).toEqual(objects)
+
+    world.putStoreBack(right)
+    await world.session((db) => db.in(orders).put([1], "new"))
+    expect(await world.restored(1, 101)).toEqual(["new", "paid-101-"])
+  },
+  timeoutMs
+)
+
+test(
+  "a damaged database that another one has replaced neither takes the archive back nor saves its rows",
+  async () => {
+    using world = makeWorld({ restoreIfEmpty: true })
+    await world.fill()
+    await world.loseOneWrite()
+    const backup = { to: join(world.root, "archive"), restoreIfEmpty: true }
+    const successor = await open(join(world.root, "next.db"), { backup, onEvent: () => {} })
+    await successor.in(orders).put([2], "next")
+    await successor.close()
+    const objects = world.objects()
+    await world.session(async (db) => {
+      expect(await failureOf(db.in(orders).put([1], "new"))).toMatchObject(damaged)
+      expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
+    })
+    expect(world.objects()).toEqual(objects)
+  },
+  timeoutMs
+)
