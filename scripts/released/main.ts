@@ -32,10 +32,15 @@ const problems: Array<string> = []
 
 const shortName = ({ file }: ReleasedTest): string => file.replace(`${testFolder}/`, "")
 
+/** An accepted difference in these files waits until its timeout. Their other tests are short, so they get a shorter one. */
+const waitingFiles: ReadonlyArray<string> = ["counters.test.ts"]
+const waitingTimeoutMs = 20_000
+
 const run = async (
   { folder }: ReleaseTree,
   tests: ReadonlyArray<ReleasedTest>,
-  { system, verbose }: Options
+  { system, verbose }: Options,
+  timeoutMs: number
 ): Promise<ReadonlyArray<TestCase>> => {
   if (tests.length === 0) return []
   for (const file of new Set(tests.flatMap(({ sources }) => sources))) {
@@ -43,7 +48,7 @@ const run = async (
     if (file.endsWith(".ts")) writeFileSync(path, await relinked(file, readFileSync(path, "utf8")))
   }
   const report = join(folder, "released.xml")
-  const flags = ["--only-failures", `--timeout=${testTimeoutMs}`, "--reporter=junit", `--reporter-outfile=${report}`]
+  const flags = ["--only-failures", `--timeout=${timeoutMs}`, "--reporter=junit", `--reporter-outfile=${report}`]
   const child = Bun.spawn([process.execPath, "test", ...flags, ...exactly(tests.map(({ file }) => file))], {
     cwd: folder,
     env: {
@@ -102,11 +107,13 @@ const check = async (
       ? filters.some((filter) => `./${test.file}`.includes(filter))
       : test.accepted.length > 0 || tierOf(test.file) === "hunt" || test.print !== fingerprint(root, test)
   )
-  const cases = await run(
-    tree,
-    chosen.filter(({ print }) => !results.has(print)),
-    options
-  )
+  const left = chosen.filter(({ print }) => !results.has(print))
+  const waiting = left.filter((test) => waitingFiles.includes(shortName(test)))
+  const usual = left.filter((test) => !waiting.includes(test))
+  const cases = [
+    ...(await run(tree, usual, options, testTimeoutMs)),
+    ...(await run(tree, waiting, options, waitingTimeoutMs))
+  ]
   for (const test of chosen) {
     const own = results.get(test.print) ?? cases.filter(({ file }) => file === test.file)
     results.set(test.print, own)
