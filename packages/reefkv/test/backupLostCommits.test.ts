@@ -4,7 +4,7 @@ import { readTimeline } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
-import { dayMs, inWorld, keysAt, namesIn, openStore, problemOf, type Store, startWriter } from "./writerWorld.ts"
+import { dayMs, inWorld, keysAt, namesIn, openStore, problemOf, type Store, startWriter, until } from "./writerWorld.ts"
 
 /** The store as it was at a timestamp, with the current records of the scheduler. */
 const setBack = (store: Store, ts: bigint): Store => {
@@ -141,5 +141,34 @@ test(
     expect(yield* keysAt(archive)).toEqual(yield* store.all)
     yield* store.raw.put("raw", "key")
     expect(Exit.isFailure(yield* Effect.exit(writer.flush))).toBe(true)
+  })
+)
+
+test(
+  "a further family of raw keys is checked around its scan, and is copied although it looked empty at first",
+  inWorld(function* ({ archive, store }) {
+    const { data } = store.endpoint
+    const steps: Array<string> = []
+    const kinds = data.kinds.map((kind) => ({
+      ...kind,
+      block: (range, ts, since) => {
+        if (kind.kind === "raw") steps.push("check")
+        return kind.block!(range, ts, since)
+      }
+    }))
+    // The first check moves the reads to an intact replica.
+    const pages = () => {
+      const left = steps.includes("check") ? [[{ key: Buffer.from("k"), value: Buffer.from("v"), expiresAt: 0 }]] : []
+      return Effect.sync(() => {
+        steps.push("scan")
+        return left.pop()
+      })
+    }
+    const families = [{ kind: "raw-lock" as const, pages, write: () => Effect.succeed(0) }]
+    const endpoint = { ...store.endpoint, data: { ...data, kinds, families } }
+    const writer = yield* startWriter({ ...store, endpoint }, archive)
+    yield* until("a base", () => writer.status().state === "following")
+    expect(namesIn(archive, "base/").filter((name) => name.endsWith(".raw-lock"))).toHaveLength(1)
+    expect(steps.slice(-4)).toEqual(["check", "scan", "scan", "check"])
   })
 )
