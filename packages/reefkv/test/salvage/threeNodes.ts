@@ -17,6 +17,7 @@ const { jsonAt, runAt }: typeof import("../../../ctl/test/support/runCtl.ts") = 
 )
 
 const stepMsMax = 120_000
+const timeoutMs = 30_000
 const reportOfDamage = /corrupt|damage/i
 /** The leaders stay where a trial has put them. */
 const flags = { "raftstore.region-heartbeat-interval": "500ms", "raftstore.store-heartbeat-interval": "500ms" }
@@ -78,7 +79,7 @@ export const makeClusterSample = async (
     const store = await cluster.storeOf(0)
     await cluster.until("all replicas", async () => (await cluster.regions()).every(cluster.isWhole))
     {
-      await using db = await connect(cluster.pd, { onEvent() {}, timeoutMs: stepMsMax })
+      await using db = await connect(cluster.pd, { onEvent() {}, timeoutMs })
       for (const round of some) await writeRound(db, workload, round)
       // A leader that answers a read has applied all writes.
       await cluster.leadOn(store)
@@ -108,7 +109,7 @@ export const tryOnThreeNodes = async (
   await using cluster = startNodes(root, sample.hosts)
   const first = cluster.nodes[0]!
   const third = await cluster.storeOf(2)
-  await using db = await connect(cluster.pd, { onEvent() {}, timeoutMs: stepMsMax })
+  await using db = await connect(cluster.pd, { onEvent() {}, timeoutMs })
   const hasReport = () => first.lines.some(({ text }) => reportOfDamage.test(text))
   const hasStarted = () => first.lines.some(({ text }) => text.includes("node of cluster"))
   await cluster.until("the first node starts or ends", async () => hasStarted() || !first.isRunning())
