@@ -50,12 +50,13 @@ const runAll = async (group: string, trials: ReadonlyArray<Trial>, atOnce: numbe
   const counts = { trials: left.length, error: 0, correct: 0, reported: 0, silent: 0, failed: 0 }
   const work = async () => {
     for (let trial = left.shift(); trial !== undefined; trial = left.shift()) {
-      const { faults, outcome } = await trial.run().catch((error) => ({ outcome: undefined, faults: [String(error)] }))
+      const failed = (error: unknown) => ({ outcome: undefined, faults: [String(error)], message: undefined })
+      const { faults, message, outcome } = await trial.run().catch(failed)
       if (outcome !== undefined) counts[outcome]++
       counts.failed += Math.sign(faults.length)
-      console.log(
-        `${group}, ${trial.title}: ${outcome ?? "no result"}${faults.length > 0 ? `; FAILED: ${faults.join("; ")}` : ""}`
-      )
+      const failure = faults.length > 0 ? `; FAILED: ${faults.join("; ")}` : ""
+      console.log(`${group}, ${trial.title}: ${outcome ?? "no result"}${failure}`)
+      if (message !== undefined) console.log(`  ${message}`)
     }
   }
   await Promise.all(Array.from({ length: atOnce }, work))

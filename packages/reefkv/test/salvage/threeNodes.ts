@@ -19,7 +19,7 @@ const { jsonAt, runAt }: typeof import("../../../ctl/test/support/runCtl.ts") = 
 const stepMsMax = 120_000
 const timeoutMs = 30_000
 const reportOfDamage = /corrupt|damage/i
-/** The leaders stay where a trial has put them. */
+/** A replica is replaced after two heartbeats. */
 const flags = { "raftstore.region-heartbeat-interval": "500ms", "raftstore.store-heartbeat-interval": "500ms" }
 
 /** `hosts` are three addresses, which the nodes keep in all trials. */
@@ -152,11 +152,7 @@ export const tryOnThreeNodes = async (
     if ((await checkReads(db, model)).wrong > 0) spread.push("a snapshot has wrong rows")
   }
   const failed = reads.failed + Number(hasReport() && !isReported) + Number(!first.isRunning())
-  return judge({
-    changesRows,
-    isRefused: isReported && !first.isRunning(),
-    isReported,
-    reads: { ...reads, failed },
-    spread
-  })
+  const isRefused = isReported && !first.isRunning()
+  const said = first.isRunning() ? first.lines.find(({ text }) => reportOfDamage.test(text)) : first.lines.at(-1)
+  return { ...judge({ changesRows, isRefused, isReported, reads: { ...reads, failed }, spread }), message: said?.text }
 }

@@ -20,6 +20,8 @@ export interface Verdict {
   readonly outcome: (typeof outcomes)[number]
   /** The violations of the invariant. A silent trial has at least one. */
   readonly faults: ReadonlyArray<string>
+  /** What the store has said. */
+  readonly message?: string | undefined
 }
 
 export interface Observed {
@@ -46,10 +48,8 @@ export const judge = ({ changesRows, isRefused, isReported, reads, spread }: Obs
 }
 
 /** Without damage, any report or error is a false alarm. */
-export const judgeControl = ({ faults, outcome }: Verdict): Verdict => ({
-  outcome,
-  faults: outcome === "correct" ? faults : [...faults, "a false alarm"]
-})
+export const judgeControl = (verdict: Verdict): Verdict =>
+  verdict.outcome === "correct" ? verdict : { ...verdict, faults: [...verdict.faults, "a false alarm"] }
 
 /** The rows of the engine's and the log's tables as SQLite reads them, or undefined if it finds the file corrupt. */
 const rowsIn = (path: string): ReadonlyArray<unknown> | undefined => {
