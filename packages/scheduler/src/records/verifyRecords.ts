@@ -9,7 +9,6 @@ import type { EngineError, EngineService } from "@reefkv/engine"
 import { type VerifyOptions, verifyRows } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import type { SchedulerError } from "../common/SchedulerError.ts"
-import type { Notice } from "../health/Notices.ts"
 import type { IdAllocator } from "./IdAllocator.ts"
 import { idWindowRange } from "./persist.ts"
 
@@ -34,13 +33,6 @@ export const untilRecordsDamaged = Effect.fnUntraced(function* (engine: EngineSe
     const damage = yield* findDamage(engine, { inBackground: true })
     if (damage !== undefined) return damage
   }
-})
-
-export const damageNotice = ({ message }: EngineError): Notice => ({
-  kind: "damaged-replica",
-  text: `the scheduler's records are damaged: ${message}`,
-  advice:
-    'Recent changes to settings, keyspaces, safe points and etcd keys may be lost. Check the disk, and see docs/guide/recovery.md, "Lost writes".'
 })
 
 /**
