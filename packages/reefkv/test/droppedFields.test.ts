@@ -185,6 +185,21 @@ test("a spread into another collection or key is reported, and surplus input is 
   expect(dropped()).toEqual([])
 })
 
+test("a spread of an earlier read is reported after many other rows have been read", async () => {
+  const schema = z.object({ name: z.string() })
+  const trash = tableOf(schema, {}, "trash")
+  await raw().putMany([
+    [[1], { name: "Ada", plan: "paid" }],
+    [[2], { name: "Bob", photo: "x".repeat(300_000) }]
+  ])
+  // These reads exceed the remembered bytes, so the oldest ones are forgotten.
+  for (let i = 0; i < 5; i++) await tableOf(schema).get(2)
+  const row = await tableOf(schema).get(1)
+  await tableOf(schema).get(2)
+  await trash.put([1], { ...row })
+  expect(dropped()).toEqual(["plan"])
+})
+
 test("a path has no keys of records or maps, and tells sets and tuples as arrays", async () => {
   const holder = z.object({ address })
   const schema = z.object({

@@ -1,5 +1,6 @@
 /** A function that returns an Effect or a generator has not done its work, so it must fail. Any other value is a result. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { runInNewContext } from "node:vm"
 import * as v4 from "effect"
 import * as v3 from "effect3"
 import { collection, type Database, queue, unchecked } from "../../src/index.ts"
@@ -81,6 +82,8 @@ const values = [
     config: v4.Config.String("HOST"),
     service: v4.Context.Service("Mailer")
   }),
+  // Under jest, an error can come from another realm.
+  ...named("another realm", { error: Object.assign(runInNewContext("new Error()"), { "~effect/Effect": {} }) }),
   ...named("JavaScript", {
     null: null,
     array: [v4.Effect.sync(() => 1)],

@@ -106,6 +106,20 @@ test("a file that a spreadsheet or a formatter has saved is not edited", async (
   expect(printing).not.toHaveBeenCalled()
 })
 
+test("the order of fields within an array's elements is no edit, but the order of the elements is", async () => {
+  const table = files.db.in(anyProducts)
+  await table.put([Uint8Array.of(1)], { sizes: [{ w: 1, h: 2 }, { w: 3 }] })
+  const line = JSON.parse(await files.exported(anyProducts.name, jsonl))
+  // This `onWrite` wraps its value in an array.
+  const storedAfter = async (sizes: unknown) => {
+    await files.imported(anyProducts.name, JSON.stringify({ ...line, value: [{ sizes }] }), jsonl)
+    return table.get([Uint8Array.of(1)])
+  }
+  const sizes = [{ h: 2, w: 1 }, { w: 3 }]
+  expect(await storedAfter(sizes)).toEqual([{ sizes }])
+  expect(await storedAfter(sizes.toReversed())).toEqual([[{ sizes: sizes.toReversed() }]])
+})
+
 test("to a reader that knows only the digests of fields, the row's digest is an unchanged absent field", async () => {
   await fill()
   const [line = ""] = (await files.exported("products", jsonl)).split("\n")

@@ -1,0 +1,20 @@
+/** The error of a transaction that times out on a standby depends on whether it has caught up. */
+import { expect, test } from "bun:test"
+import { catchingUp } from "../../src/common/catchUp.ts"
+import { KvError } from "../../src/index.ts"
+import { virtualStore } from "../virtualStore.ts"
+
+test.each([
+  ["during", 2_000, "unavailable"],
+  ["after", 100, "deadline"]
+])("a timeout %s a catch-up of %i ms has the reason %s", async (_, catchUpMs, reason) => {
+  await using world = await virtualStore()
+  const catchUp = {
+    isNeeded: () => true,
+    run: (signal: AbortSignal) => world.clock.pause(catchUpMs, signal),
+    timedOut: () => new KvError({ reason: "unavailable", message: "the standby is behind" })
+  }
+  const store = catchingUp(world.store, catchUp, () => true)
+  const transaction = store.transaction((txn) => world.clock.pause(2_000, txn.signal), { timeoutMs: 1_000 })
+  expect(await transaction.catch((error: unknown) => error)).toMatchObject({ reason })
+})
