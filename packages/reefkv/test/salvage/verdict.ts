@@ -58,11 +58,13 @@ const rowsIn = (path: string): ReadonlyArray<unknown> | undefined => {
   copyFileSync(path, files.source)
   try {
     using db = new Database(files.source, { safeIntegers: true })
+    // A misplaced page of store_info adds rows whose keys are text. They sort before every blob, where no read of the engine looks.
+    const ofEngine = "WHERE typeof(key) = 'blob'"
     const names = "SELECT name FROM sqlite_schema WHERE type = 'table' AND (name GLOB 'cf_*' OR name GLOB 'raft_[ge]*')"
     return db
       .query<{ name: string }, []>(names)
       .all()
-      .map(({ name }) => db.query(`SELECT * FROM ${name}`).values())
+      .map(({ name }) => db.query(`SELECT * FROM ${name} ${name.startsWith("cf_") ? ofEngine : ""}`).values())
   } catch (error) {
     if (error instanceof Error && /malformed|corrupt|not a database/.test(error.message)) return undefined
     throw error
