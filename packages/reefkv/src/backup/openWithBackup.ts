@@ -30,13 +30,12 @@ import { errorIn, KvError } from "../common/errors.ts"
 import { guarded, type OnEvent } from "../common/events.ts"
 import { BackupAlarm, statusOf } from "./BackupAlarm.ts"
 import type { BackupOptions } from "./BackupOptions.ts"
+import { catchUpUntilDone } from "./catchUpRuns.ts"
 import { checkBackup } from "./checkBackup.ts"
 
 type Store = Awaited<ReturnType<typeof open>>
 
 const where = "open: backup"
-/** A transaction on a standby repeats a failed catch-up at this interval, so that it outlasts a short outage. */
-const catchUpPauseMs = 500
 
 const run = <A>(work: Effect.Effect<A, { readonly message: string; readonly reason?: unknown }>): Promise<A> =>
   runCall(
@@ -172,19 +171,10 @@ export const openWithBackup = async (
       if (closing !== undefined) throw errorIn("flushBackup", "the database is closed", "closed")
       throw errorIn("flushBackup", `the backup to ${archive.name} may lack changes: ${why}`, "refused", codeOfText(why))
     }
-    const catchUpUntilDone = Effect.fnUntraced(function* (onProblem: (why: string) => void) {
-      for (let why = yield* kept.catchUp; why !== undefined; why = yield* kept.catchUp) {
-        onProblem(why)
-        yield* Effect.sleep(catchUpPauseMs)
-      }
-    })
     const catchUp: CatchUp = {
       isNeeded: kept.mayBeBehind,
-      run: (signal, onProblem) => Effect.runPromise(catchUpUntilDone(onProblem), { signal }),
-      timedOut: (why) => {
-        const message = `transaction: timed out while this standby was catching up with the archive ${archive.name}${why === undefined ? "" : `: ${why}`}; nothing was written`
-        return new KvError({ reason: "unavailable", message: terminalLine(message) })
-      }
+      run: catchUpUntilDone(kept.catchUp),
+      archive: `the archive ${archive.name}`
     }
     return {
       store: { ...store, close, [Symbol.asyncDispose]: close },

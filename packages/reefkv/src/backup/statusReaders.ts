@@ -5,6 +5,7 @@ import type { NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import type { PdClient } from "@reefkv/client/internal"
 import type { BackupStatus } from "../common/BackupStatus.ts"
+import type { CatchUp } from "../common/catchUp.ts"
 import type { OnEvent } from "../common/events.ts"
 
 export type ReadBackupStatus = () => Promise<BackupStatus | undefined>
@@ -47,7 +48,7 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
   store: Store,
   directory: string | undefined,
   onEvent: OnEvent
-): Promise<{ readonly store: Store; readonly backupStatus?: ReadBackupStatus }> => {
+): Promise<{ readonly store: Store; readonly backupStatus?: ReadBackupStatus; readonly catchUp?: CatchUp }> => {
   if (directory === undefined) return { store }
   const read = async (isClosing: boolean) =>
     hasBackupReports(directory)
@@ -65,5 +66,14 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
     closing ??= Promise.all([watched.close(), read(true).catch(tellFailure)]).then(() => {})
     return closing
   }
-  return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus }
+  // The owner of the directory may be a durable standby.
+  const catchUp: CatchUp = {
+    isNeeded: () => store.embedded.backupSlot?.() === undefined && hasBackupReports(directory),
+    run: async (signal, onProblem) => {
+      const { askOwnerToCatchUp, catchUpUntilDone } = await import("./catchUpRuns.ts")
+      return catchUpUntilDone(askOwnerToCatchUp(store.embedded))(signal, onProblem)
+    },
+    archive: "the archive of the directory's owner"
+  }
+  return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus, catchUp }
 }

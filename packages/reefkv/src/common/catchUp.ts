@@ -1,5 +1,6 @@
 /** Lets the transactions of a durable standby see all writes that the holder of the archive has acknowledged. */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { terminalLine } from "@reefkv/wire"
 import { KvError } from "./errors.ts"
 
 export interface CatchUp {
@@ -10,8 +11,14 @@ export interface CatchUp {
    * failure it calls `onProblem` and tries again, until the signal aborts.
    */
   readonly run: (signal: AbortSignal, onProblem: (why: string) => void) => Promise<void>
-  /** The error for a transaction whose time ends during `run`. */
-  readonly timedOut: (lastProblem: string | undefined) => KvError
+  /** Names the archive in errors. */
+  readonly archive: string
+}
+
+const timedOut = ({ archive }: CatchUp, lastProblem: string | undefined): KvError => {
+  const cause = lastProblem === undefined ? "" : `: ${lastProblem}`
+  const message = `transaction: timed out while this standby was catching up with ${archive}${cause}; nothing was written`
+  return new KvError({ reason: "unavailable", message: terminalLine(message) })
 }
 
 /**
@@ -43,7 +50,7 @@ export const catchingUp = (
     }
     return store.transaction(afterCatchUp, options).catch((error: unknown) => {
       const isLate = state === "waiting" && error instanceof KvError && error.reason === "deadline"
-      throw isLate ? catchUp.timedOut(problem) : error
+      throw isLate ? timedOut(catchUp, problem) : error
     })
   }
   return { ...store, transaction }

@@ -162,7 +162,7 @@ export interface DatabaseOptions {
   readonly defersWork?: (() => boolean) | undefined
   /** With `restoreIfEmpty`: true if a write would ask another database for the archive. */
   readonly isStandby?: (() => boolean) | undefined
-  /** Set with `backup.durable`. */
+  /** Set if the directory can be a standby of a durable database. */
   readonly catchUp?: CatchUp | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
   readonly leaseMs: number

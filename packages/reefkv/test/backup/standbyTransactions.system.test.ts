@@ -33,10 +33,12 @@ test("serializable transactions of an owner and of a guest see each acknowledged
   await using other = Bun.spawn([process.execPath, "-e", program], { stdin: "pipe", killSignal: "SIGKILL" })
   await other.stdout.getReader().read()
   await using guest = await open(join(root, "shared"), { backup, onEvent })
+  await using guestWithoutOption = await open(join(root, "shared"), { onEvent })
   let count = 0
   for (const [db, options] of [
     [owner, undefined],
-    [guest, serializable]
+    [guest, serializable],
+    [guestWithoutOption, serializable]
   ]) {
     for (let i = 0; i < 3; i++) {
       await holder.in(rows).put("a", ++count)
@@ -45,6 +47,7 @@ test("serializable transactions of an owner and of a guest see each acknowledged
       expect(await db.raw.transaction((tx) => tx.getString("raw"), options)).toBe(String(count))
     }
   }
+  await guestWithoutOption.close()
   other.kill("SIGKILL")
   await other.exited
   await holder.in(rows).put("a", "after the owner's death")

@@ -1,7 +1,6 @@
 /** The error of a transaction that times out on a standby depends on whether it has caught up. */
 import { expect, test } from "bun:test"
 import { catchingUp } from "../../src/common/catchUp.ts"
-import { KvError } from "../../src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 
 test.each([
@@ -12,7 +11,7 @@ test.each([
   const catchUp = {
     isNeeded: () => true,
     run: (signal: AbortSignal) => world.clock.pause(catchUpMs, signal),
-    timedOut: () => new KvError({ reason: "unavailable", message: "the standby is behind" })
+    archive: "the archive"
   }
   const store = catchingUp(world.store, catchUp, () => true)
   const transaction = store.transaction((txn) => world.clock.pause(2_000, txn.signal), { timeoutMs: 1_000 })
