@@ -236,6 +236,24 @@ test(
 )
 
 test(
+  "more mismatches than the engine remembers are reported as one range that covers them all",
+  run(function* (directory) {
+    const starts = Array.from({ length: 258 }, (_, i) => keyOf(i + 1))
+    yield* withEngine(directory, function* (engine) {
+      engine.digests.setBoundaries(() => starts)
+      yield* putRows(engine, "write", 0, 260, "open")
+    })
+    withSql(directory, (db) => db.prepare("DELETE FROM cf_write WHERE key >= ? AND key < ?").run(keyOf(1), keyOf(258)))
+    yield* withEngine(directory, function* (engine) {
+      // The last mismatch to be found is neither the first nor the last in the file.
+      yield* check(engine, { range: { start: keyOf(101), end: keyOf(258) } })
+      yield* check(engine, { range: { start: keyOf(1), end: keyOf(101) } })
+      expect(rangesOf(engine.digests.mismatches())).toEqual(["write key000001..key000258"])
+    })
+  })
+)
+
+test(
   "a large range is split, so that a check takes several steps and a mismatch covers few rows",
   run(function* (directory) {
     yield* withEngine(directory, (engine) => putRows(engine, "write", 0, 20_000, "open"))

@@ -1,6 +1,6 @@
 /** Lost and misplaced page writes in `raft.db`. */
 import { expect, test } from "bun:test"
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { EngineError, groupSum } from "@reefkv/engine"
 import { dumpLog, entriesFrom, runScoped } from "@reefkv/engine/testing"
@@ -139,6 +139,23 @@ test("a mismatch outlasts writes, restarts and a VACUUM, and ends when its group
       for (const one of [directory, killed, killed]) {
         expect(yield* withLog(one, (log) => [mismatchesOf(log), log.groups()])).toEqual([[3], [1, 2, 3]])
       }
+    })
+  ))
+
+test("a log with a mismatch is not shrunk until the group is destroyed", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* logThatLost("raft_group")
+      withSql(directory, (db) => db.exec("CREATE TABLE filler AS SELECT zeroblob(1500000); DROP TABLE filler"))
+      const { size } = statSync(fileOf(directory))
+      const reclaimAll = Effect.fnUntraced(function* (log) {
+        while ((yield* log.reclaim) === "worked");
+      })
+      yield* withLog(directory, reclaimAll)
+      expect(statSync(fileOf(directory)).size).toBe(size)
+      yield* withLog(directory, (log) => log.destroy([1, 3, 4]))
+      yield* withLog(directory, reclaimAll)
+      expect(statSync(fileOf(directory)).size).toBeLessThan(size / 4)
     })
   ))
 

@@ -1,10 +1,21 @@
 /** A writer whose store is damaged, or lacks commits that the scheduler's records say were sent. */
 import { expect, test } from "bun:test"
-import { readTimeline } from "@reefkv/backup/internal"
+import { readLogObject, readTimeline } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
-import { dayMs, inWorld, keysAt, namesIn, openStore, problemOf, type Store, startWriter, until } from "./writerWorld.ts"
+import {
+  dayMs,
+  gated,
+  inWorld,
+  keysAt,
+  namesIn,
+  openStore,
+  problemOf,
+  type Store,
+  startWriter,
+  until
+} from "./writerWorld.ts"
 
 /** The store as it was at a timestamp, with the current records of the scheduler. */
 const setBack = (store: Store, ts: bigint): Store => {
@@ -100,6 +111,25 @@ test(
     expect(yield* store.all).toEqual({ b: "2" })
     yield* send(store, archive, [])
     expect(yield* keysAt(archive)).toEqual({ b: "2" })
+  })
+)
+
+test(
+  "a log that ends inside a large transaction is no loss",
+  inWorld(function* ({ archive, store }) {
+    let objectsLeft = Number.POSITIVE_INFINITY
+    const stalling = gated(archive, (name) => name.startsWith("log/") && objectsLeft-- <= 0)
+    const writer = yield* startWriter(store, stalling)
+    yield* store.write({ a: "1" })
+    yield* writer.flush
+    objectsLeft = 1
+    yield* store.write(Object.fromEntries(Array.from({ length: 9 }, (_, i) => [`large ${i}`, "x".repeat(2 ** 19)])))
+    yield* until("the second object of the transaction", () => stalling.waiting.length > 0)
+    yield* writer.close
+    const last = yield* readLogObject(archive, (yield* readTimeline(archive))!.last.number)
+    expect(last.changes.at(-1)!.commitTs).toBeGreaterThan(last.to)
+    yield* send(store, archive, [])
+    expect(Object.keys(yield* keysAt(archive))).toHaveLength(10)
   })
 )
 

@@ -1,6 +1,6 @@
 /** The reads of a backup in a store whose rows differ from their digests. */
 import { expect, test } from "bun:test"
-import { type ColumnFamily, damagedGroup, damagedRow, type EngineError, WriteBatch } from "@reefkv/engine"
+import { type ColumnFamily, damagedGroup, damagedRow, EngineError, WriteBatch } from "@reefkv/engine"
 import { type Digests, damagedRange } from "@reefkv/engine/internal"
 import {
   appendTimestamp,
@@ -92,6 +92,15 @@ test.each(["write", "default", "lock", "raft"] as const)("a block is refused for
   store.damage(cf)
   expect(await store.block()).toBe(refused)
   expect(store.world.router.damages[0]?.cf).toBe(cf)
+})
+
+test("a block is refused if its check fails", async () => {
+  await using store = await makeDamaged()
+  await store.write(10, { a: "1" })
+  const { digests } = store.world.engine
+  const failure = new EngineError({ reason: "io", message: "a test" })
+  Object.assign(digests!, { verify: () => Effect.fail(failure) })
+  expect(await store.block()).toBe("the store cannot read")
 })
 
 test("a block is checked also if it looks empty, and only in its own range", async () => {
