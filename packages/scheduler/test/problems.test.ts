@@ -100,6 +100,16 @@ describe("problems", () => {
     expect(texts(world)[0]).toBe("1 region has no quorum: reads and writes of these keys wait")
   })
 
+  test("if two of three replicas are damaged, the advice also names the recovery from the third", () => {
+    const stats = { ...roomy, damagedRegionsId: [1] }
+    const world = three().store(2, { stats }).store(3, { stats })
+    world.region({ stores: [1, 2, 3] })
+    expect(problemsOf(world)[0]).toMatchObject({
+      kind: "no-quorum",
+      advice: expect.stringContaining("Go on without a quorum")
+    })
+  })
+
   test("a damaged only voter keeps its quorum, and the advice is to keep its directory", () => {
     const world = three().store(1, { stats: { ...roomy, damagedRegionsId: [1] } })
     world.region({ stores: [1] })

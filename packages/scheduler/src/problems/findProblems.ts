@@ -93,7 +93,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
         ? `Start ${listOf(silent.map(addressOf))} again, with the same data directory. If they are lost for good: docs/guide/recovery.md, "Go on without a quorum".`
         : noQuorum.stores.some(isOutOfService)
           ? `Repair ${listOf(noQuorum.stores.filter(isOutOfService).map(addressOf))}: see the next lines.`
-          : "Too many of their replicas are damaged or on removed stores. Restore them from a backup.",
+          : 'Too many of their replicas are damaged or on removed stores. Restore them from a backup. If one replica is intact, you can continue with it instead: docs/guide/recovery.md, "Go on without a quorum".',
       { count: noQuorum.total, storeIds: noQuorum.stores, regionIds: noQuorum.regionIds }
     )
   }
