@@ -1,6 +1,6 @@
 /** A page of a real SQLite file gets its older content back, as if the disk had lost the write. */
 import { afterAll, expect, test } from "bun:test"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect, open } from "@reefkv/client"
@@ -71,6 +71,45 @@ test("a replica with an outdated page is halted after the start, and rebuilt on 
   await store.stop()
   expect(await inspect(store.directory, "city/delft")).toEqual({
     value: expect.stringContaining("later value"),
+    mismatches: 0
+  })
+}, 240_000)
+
+test("a read that meets a misplaced page halts only its replica, and the store repairs its file", async () => {
+  await using cluster = await startCluster({
+    stores: 3,
+    engine: "sqlite",
+    storeFlags: { "raftstore.scrub-interval": "50ms" }
+  })
+  const store = cluster.stores[2]!
+  const file = join(store.directory, "data.db")
+  const keys = Array.from({ length: 1_000 }, (_, i) => `city/${String(i).padStart(4, "0")}`)
+  await awaitReplicated(cluster.stores)
+  {
+    await using kv = await connect(cluster.scheduler.address)
+    await kv.putMany(keys.map((key) => [key, "a value"]))
+  }
+  await awaitReplicated(cluster.stores)
+  await store.stop()
+  const bytes = readFileSync(file)
+  const pages = Array.from({ length: bytes.length / 4_096 }, (_, i) => bytes.subarray(i * 4_096, (i + 1) * 4_096))
+  // The first byte is the type of a leaf of an index.
+  const leafWith = (key: string) => pages.find((page) => page[0] === 10 && page.includes(key))!
+  leafWith("city/0500").set(leafWith("city/0010"))
+  writeFileSync(file, bytes)
+  const { ino } = statSync(file)
+
+  await store.restart()
+  await awaitCondition(
+    "a new replica",
+    async () => (await storeEvents(store.statusAddress, "snapshotsApplied")) > 0 || undefined
+  )
+  await awaitReplicated(cluster.stores)
+  await awaitCondition("the new file", () => statSync(file).ino !== ino || undefined)
+  expect(await storeEvents(store.statusAddress, "peersDamaged")).toBe(1)
+  await store.stop()
+  expect(await inspect(store.directory, "city/0500")).toEqual({
+    value: expect.stringContaining("a value"),
     mismatches: 0
   })
 }, 240_000)

@@ -47,6 +47,7 @@ import { readInfo } from "./readInfo.ts"
 import { DataReclaimer } from "./space/DataReclaimer.ts"
 import { draftPath } from "./space/Draft.ts"
 import { capacityOf, sizeOf, spaceOf } from "./space/fileSpace.ts"
+import { Rebuild } from "./space/Rebuild.ts"
 import { replaceByDraft } from "./space/replaceByDraft.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { dataRole, filePath } from "./storeFile.ts"
@@ -101,6 +102,7 @@ class SqliteEngineState {
   private readonly syncHere: boolean
   private readonly digests: DataDigests
   private readonly reclaimer: DataReclaimer
+  private readonly rebuild: Rebuild
   /** Held by a step of the reclaimer or of a check, and by the close. */
   private readonly turn = Semaphore.makeUnsafe(1)
   /** Why the file cannot be written any more. */
@@ -111,6 +113,8 @@ class SqliteEngineState {
   private survivesDamage: Parameters<NonNullable<EngineService["onDamage"]>>[0] = () => false
   /** No space of a damaged file is given back: that would overwrite rows which a salvage can save. */
   private isDamaged = false
+  /** The result of a failed check of pages. It stays until the file is rebuilt, because later writes can make a page look intact. */
+  private pageDamage: EngineError | undefined
   private closed = false
 
   constructor(path: string, options: SqliteOptions, recovered: ReadonlyArray<JournalMemTable>) {
@@ -150,7 +154,7 @@ class SqliteEngineState {
         onWritten: (ops) => {
           this.cached.onWrite(ops)
           this.sizes.note(ops)
-          this.digests.onWrite(ops)
+          if (this.digests.onWrite(ops)) this.rebuild.start()
         },
         onFlushed: () => this.onFlushed(),
         mayCommitPart: (memtable) => this.copies === 0 && this.journal.syncMemTable(memtable),
@@ -193,6 +197,20 @@ class SqliteEngineState {
       replaceFile: () => this.replaceFile(),
       toError: (cause) => this.onWorkFailed(cause, { canFlush: true })
     })
+    this.rebuild = new Rebuild({
+      memtables: this.memtables,
+      reclaimer: this.reclaimer,
+      syncJournal: Effect.suspend(() => this.sync()),
+      checkPages: Effect.suspend(() => this.checkPages()),
+      onRebuilt: () => {
+        this.isDamaged = false
+        this.pageDamage = undefined
+      },
+      onFailed: (damage) => {
+        // Mismatches that the copy has found lead to further deletions, and then to another attempt.
+        if (this.digests.mismatches.length === 0) this.onWorkFailed(damage, { canFlush: true })
+      }
+    })
   }
 
   private openFile(): DataFile {
@@ -222,6 +240,7 @@ class SqliteEngineState {
 
   /** One step, if the engine can write. */
   private reclaim(): Reclaim {
+    if (this.rebuild.isDue) return this.rebuild.step
     const canWrite = !this.isDamaged && (this.journal.failed ?? this.fileFailure) === undefined
     if (!canWrite) return Effect.succeed("idle")
     const step = this.digests.mismatches.length === 0 ? this.reclaimer.step : Effect.succeed("idle" as const)
@@ -348,9 +367,11 @@ class SqliteEngineState {
     const toError = (cause: unknown): EngineError => {
       const error = toEngineError(cause, "checking data.db", path)
       this.isDamaged ||= error.reason === "corrupt"
+      if (error.reason === "corrupt") this.pageDamage = error
       return error
     }
     if (!this.file.opened.db.open) return Effect.fail(closedError("engine", path))
+    if (this.pageDamage !== undefined) return Effect.fail(this.pageDamage)
     if (this.isSmall()) return Effect.try({ try: () => checkPages(path), catch: toError })
     return Effect.callback((resume) => {
       this.pageChecks++
@@ -363,7 +384,21 @@ class SqliteEngineState {
 
   private flush(): Effect.Effect<void, EngineError> {
     const refusal = this.writeRefusal()
-    return refusal === undefined ? this.memtables.flush() : Effect.fail(refusal)
+    if (refusal !== undefined) return Effect.fail(refusal)
+    return this.rebuild.isDue
+      ? Effect.andThen(
+          this.inTurn(() => this.finishRebuild()),
+          () => this.flush()
+        )
+      : this.memtables.flush()
+  }
+
+  /** For a caller that waits for a flush. A rebuild that would have to wait is given up. */
+  private finishRebuild(): Effect.Effect<void, EngineError> {
+    return Effect.gen({ self: this }, function* () {
+      while ((yield* this.rebuild.step) === "worked");
+      this.rebuild.stop()
+    })
   }
 
   private estimate<A>(call: () => A): A {
@@ -442,6 +477,7 @@ class SqliteEngineState {
     this.memtables.close()
     return this.inTurn(() =>
       Effect.gen({ self: this }, function* () {
+        this.rebuild.stop()
         this.file.worker.startNoThread()
         const isWritten = refusal === undefined && (yield* Effect.isSuccess(this.memtables.flush()))
         this.file.readers.close()

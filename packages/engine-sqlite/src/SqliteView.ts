@@ -18,7 +18,7 @@ import {
   rowSum,
   type ScanOptions
 } from "@reefkv/engine"
-import type { FileRow, FileValue, FileView, VisitRow } from "@reefkv/engine/internal"
+import { disorderedRows, type FileRow, type FileValue, type FileView, type VisitRow } from "@reefkv/engine/internal"
 import { compareBytes } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { getRow } from "./generated/statements.ts"
@@ -146,7 +146,7 @@ export class SqliteView implements FileView {
       if (direction * compareBytes(before[0], row[0]) < 0) continue
       // A corrupt key fails the scan only if that goes so far.
       if (isSumOfKey(before[1], before[0]) && isSumOfKey(row[1], row[0])) {
-        throw damagedFile(`the order of the keys of ${cf}`, this.path)
+        throw disorderedRows(cf, this.path)
       }
     }
   }

@@ -41,7 +41,8 @@ export type Work =
   | { readonly type: "clear"; readonly ops: Uint8Array; readonly partOf: number }
   /** See space/fileSpace.ts and space/Draft.ts. Not between the first `write` of a memtable and its `commit`. */
   | { readonly type: "shrink"; readonly bytes: number }
-  | { readonly type: "vacuum" | "truncateLog" | "copyNext" | "dropDraft" }
+  | { readonly type: "vacuum" | "truncateLog" | "dropDraft" }
+  | { readonly type: "copyNext"; readonly deleted?: ReadonlyArray<FamilyRange> }
   /** Commits the transaction and makes it durable. */
   | { readonly type: "commit"; readonly lastBatch: number }
 
@@ -99,7 +100,7 @@ export class FileServant {
       if (request.type === "verify") return { type: "done", next: this.verify(request.range) }
       if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
       if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
-      if (request.type === "copyNext") return { type: "done", hasMore: !this.copyNext() }
+      if (request.type === "copyNext") return { type: "done", hasMore: !this.copyNext(request.deleted ?? []) }
       if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests() }
       this.perform(request)
       return { type: "done" }
@@ -188,11 +189,11 @@ export class FileServant {
     }
   }
 
-  private copyNext(): boolean {
+  private copyNext(deleted: ReadonlyArray<FamilyRange>): boolean {
     try {
       this.draft ??= Draft.open(this.db, this.path, this.statements(), true)
       if (this.draft === undefined) return false
-      return this.withDraft(this.draft, (draft) => draft.copyNext((copied) => this.vouchFor(copied)))
+      return this.withDraft(this.draft, (draft) => draft.copyNext(deleted, (copied) => this.vouchFor(copied)))
     } catch (cause) {
       this.dropDraft()
       // Under another code: a failed sync of the draft, or a corrupt key that it has met, must not stop the engine.

@@ -16,6 +16,7 @@ import {
   putRows,
   rowSums,
   rowsFrom,
+  rowsOfRange,
   rowTotals,
   setInfo,
   unknownFrom
@@ -35,6 +36,7 @@ export const writerStatements = (): WriterStatements => ({
     sumsOfRange: rowSums(cf, true),
     sumsFrom: rowSums(cf, false),
     rowsFrom: rowsFrom(cf),
+    rowsOfRange: rowsOfRange(cf),
     keyAfter: keyAfter(cf),
     totalsOfRange: rowTotals(cf, true, false),
     totalsFrom: rowTotals(cf, false, false),

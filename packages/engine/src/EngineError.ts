@@ -10,7 +10,8 @@ import type { ColumnFamily } from "./ColumnFamily.ts"
 export const EngineErrorReason = /* @__PURE__ */ Schema.Literals([
   /**
    * Stored data does not match its checksum. With `cf` and `key` one value is lost; with `cf` and `range` any row in that
-   * range; with `groupId` the log or state of one group; with none of these, no data in the file can be trusted.
+   * range; with `cf` alone some of the rows that the read has met; with `groupId` the log or state of one group;
+   * with none of these, no data in the file can be trusted.
    */
   "corrupt",
   /** The file was written by a newer version of this software. */

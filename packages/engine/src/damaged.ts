@@ -26,6 +26,14 @@ export const damagedRange = (cf: ColumnFamily, range: KeyRange, cause: string, p
     ...(path === undefined ? {} : { path })
   })
 }
+/** A scan has met intact rows in the wrong order. Only the region that it read is known to be affected. */
+export const disorderedRows = (cf: ColumnFamily, path: string): EngineError =>
+  new EngineError({
+    reason: "corrupt",
+    message: `the disk has lost or misplaced a write: the order of the keys of ${cf} is corrupt`,
+    cf,
+    path
+  })
 /** Log or state of one group is corrupt. */
 export const damagedGroup = (groupId: number, what: string, path?: string): EngineError =>
   new EngineError({

@@ -106,14 +106,16 @@ export class DataDigests {
     return visible.map((finding) => this.errorOf(finding))
   }
 
-  onWrite(ops: ReadonlyArray<WriteOp>): void {
-    if (this.known.length === 0) return
+  /** True if these operations delete the last mismatching rows, and digests vouch for all others. */
+  onWrite(ops: ReadonlyArray<WriteOp>): boolean {
+    if (this.known.length === 0) return false
     for (const op of ops) {
       if (op.type !== "deleteRange" && op.type !== "deleteFrom") continue
       const deleted = { start: op.start, end: op.type === "deleteRange" ? op.end : undefined }
       if (!isBelow(deleted.start, deleted.end)) continue
       this.setKnown(this.known.flatMap((finding) => (finding.cf === op.cf ? without(finding, deleted) : [finding])))
     }
+    return this.known.length === 0 && this.isComplete
   }
 
   private visiblePartsOf(finding: Finding): ReadonlyArray<Finding> {

@@ -176,11 +176,13 @@ export const deleteRange = statement(
   flag("hasEnd")
 )
 
-export const rowsFrom = statement((cf: ColumnFamily) => {
+const rowsIn = (cf: ColumnFamily, hasEnd: boolean) => {
   const table = tableOf[cf]
   const { key, sum, value } = table
-  return build.select({ key, sum, value }).from(table).where(inRange(table, false)).orderBy(key)
-}, family)
+  return build.select({ key, sum, value }).from(table).where(inRange(table, hasEnd)).orderBy(key)
+}
+export const rowsFrom = statement((cf: ColumnFamily) => rowsIn(cf, false), family)
+export const rowsOfRange = statement((cf: ColumnFamily) => rowsIn(cf, true), family)
 
 /** Parameter: the path of the copy. */
 export const copyFile = statement(() => sql`VACUUM INTO ${param}`)

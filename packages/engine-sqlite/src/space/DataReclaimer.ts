@@ -18,6 +18,7 @@ import { dirname } from "node:path"
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../DataFile.ts"
+import type { FamilyRange } from "../digest/RangeDigest.ts"
 import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { createFile, dataRole } from "../storeFile.ts"
@@ -67,6 +68,7 @@ export class DataReclaimer {
   private readonly parts: DataReclaimerParts
   reserveBytes = 0
   reclaimedBytes = 0
+  awaitsFlush = false
   /** The active memtable at the last step: its first batch, the steps since it has writes, and `deletedBytes` before them. */
   private memtable: { readonly firstBatch: number; steps: number; readonly deletedBefore: number }
   private deletedAtStep = 0
@@ -98,12 +100,20 @@ export class DataReclaimer {
     const isShort = roomBytes < this.reserveBytes
     if (this.isMemTableDue(space, isShort)) {
       // Otherwise steady deletes would leave no step for the file.
-      return Effect.flatMap(memtables.flushEarly(), () =>
-        Effect.as(this.shrinkFile(roomBytes, isShort), "worked" as const)
-      )
+      return Effect.flatMap(this.flushEarly(), () => Effect.as(this.shrinkFile(roomBytes, isShort), "worked" as const))
     }
     return this.shrinkFile(roomBytes, isShort)
   }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "giving space back", this.parts.path))))
+
+  private flushEarly(): Effect.Effect<void, EngineError> {
+    this.awaitsFlush = true
+    return Effect.ensuring(
+      this.parts.memtables.flushEarly(),
+      Effect.sync(() => {
+        this.awaitsFlush = false
+      })
+    )
+  }
 
   private isMemTableDue({ usedBytes }: FileSpace, isShort: boolean): boolean {
     const { deletedBytes, journal, memtables } = this.parts
@@ -162,27 +172,42 @@ export class DataReclaimer {
     return isIncremental ? { type: "shrink", bytes: shrinkStepBytes } : undefined
   }
 
-  /** No memtable is written meanwhile, so a draft that is whole at the start is whole at the end. */
   private copyNext(): Reclaim {
-    const { file, isCopied, pairId, path, replaceFile, memtables } = this.parts
+    const { memtables } = this.parts
+    memtables.pause()
+    return this.copyStep([]).pipe(
+      Effect.map((result) => (result === "in-use" ? "idle" : "worked")),
+      Effect.ensuring(Effect.sync(() => memtables.resume()))
+    )
+  }
+
+  /**
+   * Copies the next rows that are not in `deleted`, and replaces the file once the copy is whole. Flushes must be paused, so that a
+   * draft that is whole at the start is whole at the end.
+   */
+  copyStep(deleted: ReadonlyArray<FamilyRange>): Effect.Effect<"copied" | "in-use" | "replaced", EngineError> {
+    const { file, isCopied, pairId, path, replaceFile } = this.parts
     const isInUse = () => file().readers.openSnapshots > 0 || isCopied()
     return Effect.gen({ self: this }, function* () {
-      memtables.pause()
       if (!existsSync(draftPath(path))) {
         removeDraft(path)
         createFile(draftPath(path), dataRole, pairId)
       }
-      if (!(yield* this.request({ type: "copyNext" }))) return "worked" as const
-      if (isInUse()) return "idle" as const
+      if (!(yield* this.request({ type: "copyNext", deleted }))) return "copied" as const
+      if (isInUse()) return "in-use" as const
       yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
       const before = this.bytesOfFile()
       // The draft must not overwrite a file that a user has put there meanwhile.
-      if (isInUse() || file().isLost()) return "idle" as const
+      if (isInUse() || file().isLost()) return "in-use" as const
       replaceFile()
       this.reclaimedBytes += Math.max(0, before - this.bytesOfFile())
-      return "worked" as const
-    }).pipe(Effect.ensuring(Effect.sync(() => memtables.resume())))
+      return "replaced" as const
+    }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "copying data.db", path))))
   }
+
+  readonly dropDraft: Effect.Effect<void, EngineError> = Effect.suspend(() =>
+    Effect.asVoid(this.request({ type: "dropDraft" }))
+  )
 
   private bytesOfFile(): number {
     return sizeOf(this.parts.path) + sizeOf(`${this.parts.path}-wal`)

@@ -34,6 +34,21 @@ type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array]
 const infoOf = (db: Database, { allInfo }: WriterStatements) =>
   new Map(db.prepare<[], [string, string]>(allInfo).raw().all())
 
+/** The keys of a family from `from` on, without the `deleted` ranges, which may overlap. */
+function* partsWithout(
+  cf: ColumnFamily,
+  from: Uint8Array,
+  deleted: ReadonlyArray<FamilyRange>
+): Generator<FamilyRange> {
+  let start = from
+  for (const hole of deleted.filter((range) => range.cf === cf).sort((a, b) => Buffer.compare(a.start, b.start))) {
+    if (Buffer.compare(start, hole.start) < 0) yield { cf, start, end: hole.start }
+    if (hole.end === undefined) return
+    if (Buffer.compare(start, hole.end) < 0) start = hole.end
+  }
+  yield { cf, start, end: undefined }
+}
+
 export class Draft {
   readonly writer: MemTableWriter
   private readonly db: Database
@@ -65,10 +80,11 @@ export class Draft {
   }
 
   /**
-   * Copies the next rows durably. True if the draft has all. `vouchFor` must throw if the source's rows in a range differ from their
+   * Copies the next rows durably, except those in `deleted`. True if the draft has all.
+   * `vouchFor` must throw if the source's rows in a range differ from their
    * digests, because the draft computes its own digests from the rows that it gets. If this throws, the draft must be dropped.
    */
-  copyNext(vouchFor: (copied: FamilyRange) => void): boolean {
+  copyNext(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void): boolean {
     const { db, source, statements } = this
     const families = Object.keys(statements.families) as Array<ColumnFamily>
     const [first = families[0], hex = ""] = infoOf(db, statements).get(positionName)?.split(":") ?? []
@@ -77,12 +93,13 @@ export class Draft {
       for (const row of infoOf(source, statements)) if (row[0] !== positionName) setInfo.run(...row)
       const left = { bytes: stepBytes }
       for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
-        const start = Buffer.from(cf === first ? hex : "", "hex")
-        const next = this.copyRows(cf, start, left)
-        vouchFor({ cf, start, end: next })
-        if (next === undefined) continue
-        setInfo.run(positionName, `${cf}:${Buffer.from(next).toString("hex")}`)
-        return false
+        for (const part of partsWithout(cf, Buffer.from(cf === first ? hex : "", "hex"), deleted)) {
+          const next = this.copyRows(part, left)
+          vouchFor({ ...part, end: next ?? part.end })
+          if (next === undefined) continue
+          setInfo.run(positionName, `${cf}:${Buffer.from(next).toString("hex")}`)
+          return false
+        }
       }
       return true
     }
@@ -97,9 +114,12 @@ export class Draft {
   }
 
   /** Returns the first key that was not copied. A corrupt value keeps its wrong sum. */
-  private copyRows(cf: ColumnFamily, start: Uint8Array, left: { bytes: number }): Uint8Array | undefined {
+  private copyRows({ cf, end, start }: FamilyRange, left: { bytes: number }): Uint8Array | undefined {
     const texts = this.statements.families[cf]
-    for (const [key, sum, value] of this.source.prepare<[Uint8Array], Row>(texts.rowsFrom).raw().iterate(start)) {
+    const rows = this.source
+      .prepare<Array<Uint8Array>, Row>(end === undefined ? texts.rowsFrom : texts.rowsOfRange)
+      .raw()
+    for (const [key, sum, value] of end === undefined ? rows.iterate(start) : rows.iterate(start, end)) {
       // In the copy a corrupt key would stand at another place, where reads of the true key do not notice it.
       if (!(key instanceof Uint8Array && isSumOfKey(sum, key)))
         throw Object.assign(new Error("a key is corrupt: its checksum does not match"), { code: "SQLITE_CORRUPT" })

@@ -21,7 +21,7 @@ interface KeyRow {
 }
 
 /** Prepared when they are needed. */
-type RareStatement = "sumsOfRange" | "sumsFrom" | "rowsFrom"
+type RareStatement = "sumsOfRange" | "sumsFrom" | "rowsFrom" | "rowsOfRange"
 type Sums = readonly [rows: number, bytes: number | null, last: unknown]
 
 /** Deleted ranges with more than this go in steps, so that the write-ahead log stays small. Long values are not written to it. */

@@ -58,6 +58,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   /** The share of the frozen memtable that the worker has written. */
   private progress = 0
   private isUnlimited = false
+  private pauses = 0
   /** Those of the last flush, if it has succeeded. After a failure the worker may still read them. */
   private spareBuffers: ReadonlyArray<SharedArrayBuffer> | undefined
 
@@ -81,12 +82,13 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
     return this.flush()
   }
 
-  /** No flush starts until `resume`. Call it while no flush runs. */
+  /** No further flush starts until each call has had its `resume`. */
   pause(): void {
+    this.pauses++
     this.isPaused = true
   }
   resume(): void {
-    this.isPaused = false
+    this.isPaused = --this.pauses > 0
     this.advance()
     this.gate.letIn()
   }

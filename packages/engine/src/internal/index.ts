@@ -1,5 +1,5 @@
 export { hashOf } from "../cache/hashOf.ts"
-export { damagedRange } from "../damaged.ts"
+export { damagedRange, disorderedRows } from "../damaged.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
 export type { Digests, VerifiedStep } from "../Engine.ts"
 export { closedError, isCorruption, onlyCopyAdvice, withOnlyCopyAdvice } from "../EngineError.ts"

@@ -158,7 +158,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     add(
       "damaged-replica",
       `${count(damaged, "region has", "regions have")} a damaged replica on ${listOf(damaged.stores.map((id) => `store ${id}`))}`,
-      "The scheduler replaces them from the other replicas. Check the disk: damage is often the first sign of a failure.",
+      "The scheduler replaces them from the other replicas, if their region still has a quorum. Check the disk: damage is often the first sign of a failure.",
       { count: damaged.total, storeIds: damaged.stores, regionIds: damaged.regionIds }
     )
   }

@@ -14,15 +14,18 @@ const waitMsMax = 500
 const backupsMax = 64
 
 export class PageChecks {
-  private readonly engine: Pick<EngineService, "checkPages">
+  private readonly engine: Pick<EngineService, "checkPages" | "digests">
   private readonly fork: Fork
   /** The timestamps of the backups whose check has passed. */
   private passed: ReadonlyArray<bigint> = []
-  /** Damage stays here, because later writes can make the page look intact without its rows. */
+  /**
+   * Damage stays here, because later writes can make the page look intact without its rows. An engine with digests remembers it by
+   * itself, until it has repaired its file.
+   */
   private failure: EngineError | undefined
   private running: Latch.Latch | undefined
 
-  constructor(engine: Pick<EngineService, "checkPages">, fork: Fork) {
+  constructor(engine: Pick<EngineService, "checkPages" | "digests">, fork: Fork) {
     this.engine = engine
     this.fork = fork
   }
@@ -55,7 +58,7 @@ export class PageChecks {
 
   private takeVerdict(backupTs: bigint): PageVerdict {
     const { failure } = this
-    if (failure?.reason !== "corrupt") this.failure = undefined
+    if (failure?.reason !== "corrupt" || this.engine.digests !== undefined) this.failure = undefined
     return failure ?? (this.passed.includes(backupTs) ? "intact" : "pending")
   }
 }

@@ -100,10 +100,22 @@ export const containReadDamage = (store: StoreState, error: unknown, regionId: R
     return true
   }
   if (containDamage(store, error)) return true
+  if (cf !== undefined && cf !== "raft" && regionId !== undefined) {
+    if (peer !== undefined && peer.damaged === undefined) haltForPage(store, peer, error)
+    return true
+  }
   // A stop would take away the regions that no other store can serve.
   if (![...store.peers.values()].some((one) => isOnlyCopy(store, one))) return false
   if (peer !== undefined) markDamaged(store, peer, error.message)
   return true
+}
+
+/** For an outdated or misplaced page that a read has met. */
+const haltForPage = (store: StoreState, peer: Peer, error: EngineError): void => {
+  markDamaged(store, peer, error.message)
+  // The engine must learn the range of the mismatch, so that it repairs its file and the loop halts any other replica in that range.
+  // The answer is not needed: it repeats the error that the peer is halted for.
+  store.offLoop(store.services.workers.scrub, { region: peer.region, allRecords: false, verifies: true }, () => {})
 }
 
 const haltFor = (store: StoreState, regionId: RegionId, error: EngineError): boolean => {

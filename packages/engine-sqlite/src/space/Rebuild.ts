@@ -1,0 +1,118 @@
+/**
+ * Repairs the structure of `data.db` after its mismatching rows were deleted, as when a damaged replica is replaced.
+ *
+ * An outdated page often breaks its B-tree too. Deleting a range from such a tree can fail, or leave rows behind, so that the new
+ * replica would be damaged again. So the deletion first stays in its memtable. If SQLite's own check then fails, all other rows are
+ * verified and copied to a new file (Draft.ts). No memtable is flushed meanwhile, so writes wait once the active one is full.
+ */
+import { allFamilies, type EngineError, type Reclaim } from "@reefkv/engine"
+import { Effect } from "effect"
+import type { FamilyRange } from "../digest/RangeDigest.ts"
+import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
+import type { DataReclaimer } from "./DataReclaimer.ts"
+
+/** Steps of the copy that follow each other without a pause, about 128 MiB. */
+const copiesPerStep = 64
+/** The finished copy waits for open snapshots during so many steps, about a minute. */
+const waitStepsMax = 60
+
+export interface RebuildParts {
+  readonly memtables: SqliteMemTables
+  readonly reclaimer: Pick<DataReclaimer, "awaitsFlush" | "copyStep" | "dropDraft">
+  readonly syncJournal: Effect.Effect<void, EngineError>
+  readonly checkPages: Effect.Effect<void, EngineError>
+  readonly onRebuilt: () => void
+  /** The file's structure is corrupt, and stays so. */
+  readonly onFailed: (damage: EngineError) => void
+}
+
+interface Copy {
+  /** The error of SQLite's check. */
+  readonly damage: EngineError
+  readonly deleted: ReadonlyArray<FamilyRange>
+  waitSteps: number
+}
+
+export class Rebuild {
+  /** While this is true, the owner must call `step`, because flushes are paused. */
+  isDue = false
+  private readonly parts: RebuildParts
+  private copy: Copy | undefined
+
+  constructor(parts: RebuildParts) {
+    this.parts = parts
+  }
+
+  /** Call it when a write has deleted the last mismatching rows, before its memtable can be flushed. */
+  start(): void {
+    // A step of the reclaimer that waits for a flush would never end, and the steps of the rebuild wait for that step.
+    if (this.isDue || this.parts.reclaimer.awaitsFlush) return
+    this.isDue = true
+    this.parts.memtables.pause()
+  }
+
+  /** Lets flushes go on with the file as it is. */
+  stop(): void {
+    if (!this.isDue) return
+    this.isDue = false
+    this.copy = undefined
+    this.parts.memtables.resume()
+  }
+
+  /** Must not be interrupted, nor run twice at a time. */
+  readonly step: Reclaim = Effect.suspend(() => {
+    const { copy, parts } = this
+    if (!this.isDue || parts.memtables.isFlushing) return Effect.succeed("idle" as const)
+    return Effect.onError(copy === undefined ? this.begin() : this.copySome(copy), () =>
+      Effect.sync(() => this.giveUp())
+    )
+  })
+
+  private giveUp(): void {
+    if (this.copy !== undefined) this.parts.onFailed(this.copy.damage)
+    this.stop()
+  }
+
+  private begin(): Reclaim {
+    const { checkPages, memtables, reclaimer, syncJournal } = this.parts
+    return Effect.gen({ self: this }, function* () {
+      const checked = yield* Effect.result(checkPages)
+      if (checked._tag === "Success") this.stop()
+      else if (checked.failure.reason !== "corrupt") return yield* checked.failure
+      else {
+        // The keys are copied, because a message to the worker would contain the whole buffers that they are views of.
+        const deleted = memtables.states.flatMap((state) =>
+          allFamilies.flatMap((cf) =>
+            state[cf].ranges.ranges.map(({ end, start }) => ({
+              cf,
+              start: new Uint8Array(start),
+              end: end && new Uint8Array(end)
+            }))
+          )
+        )
+        this.copy = { damage: checked.failure, deleted, waitSteps: 0 }
+        // The new file lacks the deleted rows, so their deletion must survive a crash.
+        yield* syncJournal
+        yield* reclaimer.dropDraft
+      }
+      return "worked" as const
+    })
+  }
+
+  private copySome(copy: Copy): Reclaim {
+    return Effect.gen({ self: this }, function* () {
+      for (let i = 0; i < copiesPerStep; i++) {
+        const result = yield* this.parts.reclaimer.copyStep(copy.deleted)
+        if (result === "copied") continue
+        if (result === "replaced") {
+          this.parts.onRebuilt()
+          this.stop()
+          break
+        }
+        if (++copy.waitSteps > waitStepsMax) this.giveUp()
+        return "idle" as const
+      }
+      return "worked" as const
+    })
+  }
+}
