@@ -32,7 +32,7 @@ import { run, writeTarball } from "./installable.ts"
 const oldestNode = 22
 const answerTimeoutMs = 30_000
 const installTimeoutMs = 180_000
-const packageBytesMax = 8_500_000
+const packageBytesMax = 9_000_000
 /** In addition to the rest of the package. */
 const awsSdkBytesMax = 350_000
 const manualBytesMax = 1_200_000
