@@ -166,6 +166,7 @@ class SqliteEngineState {
     this.mark = new DataMark({
       path,
       file: () => this.file,
+      isDeferred: options.defersMark ?? false,
       mayWrite: () => this.writeRefusal() === undefined,
       journal: this.journal,
       memtables: this.memtables,
@@ -298,7 +299,9 @@ class SqliteEngineState {
         this.survivesDamage = survives
       },
       lostFile: () => (this.file.isLost() ? this.path : undefined),
-      reclaim: this.inTurn(() => (this.closed ? Effect.succeed("idle") : this.reclaim())),
+      reclaim: this.inTurn(() =>
+        this.closed ? Effect.succeed("idle") : Effect.andThen(this.mark.start, () => this.reclaim())
+      ),
       syncFailure: () => this.journal.failed ?? (isSyncFailure(this.fileFailure?.cause) ? this.fileFailure : undefined),
       close: Effect.suspend(() => this.close())
     }

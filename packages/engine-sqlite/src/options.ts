@@ -47,6 +47,11 @@ export interface SqliteOptions {
   readonly syncThread?: boolean
   /** A close gives disk space back for about this long, if any is due. Default 0; the layers have `layerOptions`. */
   readonly reclaimAtCloseMs?: number
+  /**
+   * `data.db` records that it needs its journal only from the first step of `reclaim` on, which saves the first write three syncs.
+   * Until then, the mark of a store's Raft log reveals missing journals. Default false; the layers have `layerOptions`.
+   */
+  readonly defersMark?: boolean
   /** Memory for recent log entries, which are read again for replication and apply. Default 4.5 MiB. */
   readonly entryCacheBytes?: number
   /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */
@@ -92,8 +97,11 @@ export const defaults = {
 export const walBytesOf = (capacityBytes: number): number =>
   Math.ceil(Math.min(256 * mib, capacityBytes / 32 || 256 * mib))
 
-/** Long enough for a program that only ever runs for a moment to get its space back in a few runs. */
-export const layerOptions = { reclaimAtCloseMs: 250 } as const
+export const layerOptions = {
+  /** Long enough for a program that only ever runs for a moment to get its space back in a few runs. */
+  reclaimAtCloseMs: 250,
+  defersMark: true
+} as const
 
 /** A write waits this long for a write of another process, such as a SQLite tool, before it fails with "locked". */
 export const busyTimeoutMs = 1000

@@ -1,4 +1,5 @@
 import { perFamily } from "@reefkv/engine"
+import type { TableStatements } from "./digest/DigestTable.ts"
 import {
   allInfo,
   copyFile,
@@ -23,6 +24,20 @@ import {
 } from "./generated/statements.ts"
 import type { WriterStatements } from "./table/MemTableWriter.ts"
 
+/** The statements on the table of digests alone. Opening a file needs no others. */
+export const tableStatements = (): TableStatements => ({
+  digests: {
+    create: createDigests(),
+    exists: hasDigests(),
+    before: digestBefore(),
+    after: positionAfter(),
+    unknownFrom: unknownFrom(),
+    put: putDigest(),
+    delete: deleteDigests()
+  },
+  allInfo: allInfo()
+})
+
 /** A worker thread gets these texts at its start, so that it does not load those of all other statements. */
 export const writerStatements = (): WriterStatements => ({
   families: perFamily((cf) => ({
@@ -43,16 +58,7 @@ export const writerStatements = (): WriterStatements => ({
     checkedTotalsOfRange: rowTotals(cf, true, true),
     checkedTotalsFrom: rowTotals(cf, false, true)
   })),
-  digests: {
-    create: createDigests(),
-    exists: hasDigests(),
-    before: digestBefore(),
-    after: positionAfter(),
-    unknownFrom: unknownFrom(),
-    put: putDigest(),
-    delete: deleteDigests()
-  },
-  allInfo: allInfo(),
+  ...tableStatements(),
   setInfo: setInfo(),
   copyFile: copyFile()
 })

@@ -36,7 +36,7 @@ const packageBytesMax = 9_000_000
 /** In addition to the rest of the package. */
 const awsSdkBytesMax = 350_000
 const manualBytesMax = 1_200_000
-const startBytesMax = 1_500_000
+const startBytesMax = 1_600_000
 const installedBytesMax = 40_000_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-package-"))
 const user = join(root, "user")

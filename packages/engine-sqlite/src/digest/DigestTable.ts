@@ -14,14 +14,16 @@ import {
 } from "./RangeDigest.ts"
 
 /** The SQL of queries/digests.ts. */
-export interface DigestStatements {
-  readonly families: Readonly<
-    Record<ColumnFamily, Readonly<Record<`${"totals" | "checkedTotals"}${"OfRange" | "From"}` | "keyAfter", string>>>
-  >
+export interface TableStatements {
   readonly digests: Readonly<
     Record<"create" | "exists" | "before" | "after" | "unknownFrom" | "put" | "delete", string>
   >
   readonly allInfo: string
+}
+export interface DigestStatements extends TableStatements {
+  readonly families: Readonly<
+    Record<ColumnFamily, Readonly<Record<`${"totals" | "checkedTotals"}${"OfRange" | "From"}` | "keyAfter", string>>>
+  >
 }
 
 /** The row with the empty position. The digests count only while it exists. */
@@ -53,12 +55,12 @@ const totalsOf = ([, rows, bytes, sum]: DigestRow): Totals => {
   return { rows: Number(rows), bytes: Number(bytes), sum: Number(sum) }
 }
 
-export class DigestTable {
+export class DigestTable<Texts extends TableStatements = DigestStatements> {
   private readonly db: Database
-  private readonly texts: DigestStatements
+  private readonly texts: Texts
   private readonly prepared = new Map<string, Statement<Parameters>>()
 
-  constructor(db: Database, texts: DigestStatements) {
+  constructor(db: Database, texts: Texts) {
     this.db = db
     this.texts = texts
   }
@@ -155,7 +157,7 @@ export class DigestTable {
   }
 
   /** Reads the rows of a range. For `checkedTotals` the connection needs the function `check_row`. */
-  measure({ cf, end, start }: FamilyRange, kind: "totals" | "checkedTotals" = "totals"): Totals {
+  measure(this: DigestTable, { cf, end, start }: FamilyRange, kind: "totals" | "checkedTotals" = "totals"): Totals {
     const texts = this.texts.families[cf]
     const [rows, bytes, sum] =
       end === undefined
@@ -165,7 +167,7 @@ export class DigestTable {
   }
 
   /** The key that is `count` rows after `start`, or undefined if the family ends before. */
-  keyAfter(cf: ColumnFamily, start: Uint8Array, count: number): Uint8Array | undefined {
+  keyAfter(this: DigestTable, cf: ColumnFamily, start: Uint8Array, count: number): Uint8Array | undefined {
     const row = this.row<[unknown]>(this.texts.families[cf].keyAfter, start, count)
     if (row === undefined) return undefined
     const [key] = row

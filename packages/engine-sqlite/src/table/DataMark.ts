@@ -12,6 +12,8 @@ export interface DataMarkOptions {
   readonly path: string
   readonly file: () => DataFile
   readonly mayWrite: () => boolean
+  /** No mark is written before the first call of `start`. */
+  readonly isDeferred: boolean
   readonly journal: Journal
   readonly memtables: Pick<SqliteMemTables, "active" | "frozen">
   /** Called for a failed sync. */
@@ -24,10 +26,12 @@ export class DataMark {
   private durable: DurableRecords = { last: 0, firstOfFile: 0 }
   /** The last mark that was sent to the worker. */
   private sent = 0
+  private isDeferred: boolean
 
   constructor(options: DataMarkOptions) {
     const { file, memtables, path } = options
     this.options = options
+    this.isDeferred = options.isDeferred
     this.mark = new JournalMark({
       path,
       connection: () => {
@@ -50,6 +54,13 @@ export class DataMark {
     return Effect.andThen(journal.sync(here), Effect.try({ try: update, catch: toError }))
   }
 
+  /** Writes the mark that was deferred. Later calls do nothing. */
+  readonly start: Effect.Effect<void, EngineError> = Effect.suspend(() => {
+    if (!this.isDeferred) return Effect.void
+    this.isDeferred = false
+    return Effect.try({ try: () => this.update(), catch: this.options.toError })
+  })
+
   /** A draft that has replaced the file can have an older mark. Throws if a sync fails. */
   onNewFile(): void {
     this.mark.forget()
@@ -58,7 +69,7 @@ export class DataMark {
 
   private update(): void {
     const { durable, mark, options } = this
-    if (!mark.isDue(durable) || !options.mayWrite()) return
+    if (this.isDeferred || !mark.isDue(durable) || !options.mayWrite()) return
     if (!options.file().worker.busy) mark.update(durable)
     else if (this.sent < durable.firstOfFile) {
       // A flush holds the write lock until it ends, so the mark joins its transaction.
