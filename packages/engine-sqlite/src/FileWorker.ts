@@ -62,14 +62,17 @@ export class FileWorker {
   get threaded(): boolean {
     return this.enabled
   }
+  get hasThread(): boolean {
+    return this.worker !== undefined
+  }
   get busy(): boolean {
     return this.underWay.size > 0
   }
 
-  /** Calls `done` once: later, or before `request` returns if there is no thread. Short work need not start one. */
-  request(work: Work & Pick<WorkerRequest, "digests">, done: Done, { startsThread } = { startsThread: true }): void {
+  /** Calls `done` once: later, or before `request` returns if there is no thread. */
+  request(work: Work & Pick<WorkerRequest, "digests">, done: Done): void {
     const request = { ...work, id: this.nextId++ }
-    const worker = startsThread ? this.start() : this.worker
+    const worker = this.start()
     if (worker === undefined) {
       done(this.answerHere(request))
       return
@@ -78,6 +81,12 @@ export class FileWorker {
     // Keep the process alive for work that a caller may wait for, but not for a checkpoint.
     if (work.type !== "checkpoint") worker.ref()
     worker.postMessage(request)
+  }
+
+  /** Like `request`, for short work that is not worth the start of a thread. */
+  requestWithoutStart(work: Work & Pick<WorkerRequest, "digests">, done: Done): void {
+    if (this.hasThread) this.request(work, done)
+    else done(this.answerHere({ ...work, id: this.nextId++ }))
   }
 
   /** Starts the thread, if there is none, because requests will follow soon. */

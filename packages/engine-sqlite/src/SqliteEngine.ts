@@ -135,7 +135,6 @@ class SqliteEngineState {
     this.digests = new DataDigests({
       path,
       worker: () => this.file.worker,
-      isSmall: () => this.isSmall(),
       memtables: () => this.memtables.states,
       isComplete: readDigestHeader(this.file.opened.db)?.isComplete ?? false
     })

@@ -28,9 +28,9 @@ export type Work =
   | { readonly type: "mark"; readonly record: number }
   | { readonly type: "checkPages" }
   /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
-  | { readonly type: "verify"; readonly range: FamilyRange }
+  | { readonly type: "verify"; readonly range: FamilyRange; readonly stepRanges: number }
   /** `RunningDigest.buildNext`. Not between the first `write` of a memtable and its `commit`. Repeated while the answer `hasMore`. */
-  | { readonly type: "buildDigests" }
+  | { readonly type: "buildDigests"; readonly stepRanges: number }
   | { readonly type: "copy"; readonly to: string }
   /**
    * Operations of a memtable, see opsCodec.ts. `isFirst` begins a transaction. With `partOf`, the number of the memtable's last batch, they end
@@ -97,11 +97,11 @@ export class FileServant {
 
   private outcomeOf(request: WorkerRequest): Outcome {
     try {
-      if (request.type === "verify") return { type: "done", next: this.verify(request.range) }
+      if (request.type === "verify") return { type: "done", next: this.verify(request.range, request.stepRanges) }
       if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
       if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
       if (request.type === "copyNext") return { type: "done", hasMore: !this.copyNext(request.deleted ?? []) }
-      if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests() }
+      if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests(request.stepRanges) }
       this.perform(request)
       return { type: "done" }
     } catch (cause) {
@@ -128,14 +128,14 @@ export class FileServant {
   }
 
   /** Has its own connection and empties its cache, because a cached page could hide what the disk has. */
-  private verify(range: FamilyRange): Uint8Array | undefined {
+  private verify(range: FamilyRange, stepRanges: number): Uint8Array | undefined {
     if (this.checking === undefined) {
       const db = connect(this.path, { cacheBytes: checkCacheBytes, readonly: true })
       this.checking = { db, checker: new RangeChecker(db, this.statements()) }
     }
     const { checker, db } = this.checking
     try {
-      const { found, next } = checker.step(range)
+      const { found, next } = checker.step(range, stepRanges)
       this.found.push(...found)
       return next
     } finally {
@@ -152,11 +152,11 @@ export class FileServant {
     throw new Error(`rows in ${range.cf} do not match their digest, so the file is not rewritten`)
   }
 
-  private buildDigests(): boolean {
+  private buildDigests(stepRanges: number): boolean {
     const { digest } = this.writer().rows
     this.wal.open()
     try {
-      return digest.buildNext()
+      return digest.buildNext(stepRanges)
     } finally {
       digest.rollback()
     }

@@ -259,7 +259,7 @@ test(
     yield* withEngine(directory, (engine) => putRows(engine, "write", 0, 20_000, "open"))
     yield* lose(directory, "write", 10_000)
     yield* withEngine(directory, function* (engine) {
-      expect((yield* engine.digests.verify("write", allKeys)).next).toEqual(new Uint8Array(keyOf(8_192)))
+      expect((yield* engine.digests.verify("write", allKeys)).next).toEqual(new Uint8Array(keyOf(512)))
       expect(yield* check(engine)).toEqual(["write key009728..key010240"])
     })
   })

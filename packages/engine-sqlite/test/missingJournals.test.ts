@@ -203,3 +203,15 @@ test("a write that is synced during a flush is marked when the flush ends", () =
       expect(yield* opening(yield* copyOf(directory, /journal1/, truncateSync), "data")).toBe("corrupt")
     })
   ))
+
+test("a deferred mark of data.db is written by the first step of reclaim, without another write", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* makeSqliteEngine({ directory, defersMark: true })
+      yield* parts.data.write(engine, 1)
+      expect(wasLeftOpen(yield* copyOf(directory, allButDb))).toBe(false)
+      yield* engine.reclaim
+      expect(yield* opening(yield* copyOf(directory, allButDb), "data")).toBe("corrupt")
+    })
+  ))

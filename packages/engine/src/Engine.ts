@@ -127,8 +127,8 @@ export interface VerifiedStep {
  */
 export interface Digests {
   /**
-   * Compares the first rows of `range` in the files with their digests. A step reads a bounded amount of data, and does so on another
-   * thread unless the files are small. It fails only if it cannot tell, for example after an I/O error.
+   * Compares the first rows of `range` in the files with their digests. A step reads a bounded amount of data, so that it
+   * does not hold up the calling thread. It fails only if it cannot tell, for example after an I/O error.
    *
    * Overwriting or deleting single keys does not hide a mismatch. So a check that starts *after* a read and finds nothing also
    * vouches for that read. Only a range delete clears a mismatch, for the keys that it covers.

@@ -10,12 +10,20 @@ import type { TableState } from "@reefkv/engine/table"
 import { compareBytes } from "@reefkv/engine/tree"
 import { Effect } from "effect"
 import type { FileWorker } from "../FileWorker.ts"
+import { sizeOf } from "../space/fileSpace.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { failureOf, type Work, type WorkerAnswer } from "../workerProtocol.ts"
 import { packBoundaries } from "./Boundaries.ts"
 import { type FamilyRange, type Finding, firstKey } from "./RangeDigest.ts"
 
 type Bounds = Pick<FamilyRange, "start" | "end">
+
+/**
+ * A thread takes tens of megabytes, so a check starts one only for a file of this size, which is less likely to be in the system's
+ * cache. Without a thread, a step is as short as one of the scrub.
+ */
+const threadFileBytesMin = 256 * 1024 * 1024
+const stepRanges = { onThread: 16, here: 1 }
 
 /** More mismatches in a family are remembered as one range that covers them all. */
 const mismatchesPerFamilyMax = 256
@@ -38,9 +46,7 @@ const beginsTransaction = (work: Work): boolean =>
 
 export interface DataDigestsParts {
   readonly path: string
-  readonly worker: () => Pick<FileWorker, "request">
-  /** True if a step takes less of the calling thread's time than the start of another thread. */
-  readonly isSmall: () => boolean
+  readonly worker: () => Pick<FileWorker, "hasThread" | "prepare" | "request" | "requestWithoutStart">
   readonly memtables: () => ReadonlyArray<TableState>
   /** True if all rows of the file have a digest. */
   readonly isComplete: boolean
@@ -60,22 +66,24 @@ export class DataDigests {
   }
 
   /** Sends work to the file's worker, and remembers the mismatches that it has come upon. */
-  request(
-    work: Work,
-    done: (answer: WorkerAnswer, found: VerifiedStep["found"]) => void,
-    options?: { readonly startsThread: boolean }
-  ): void {
+  request(work: Work, done: (answer: WorkerAnswer, found: VerifiedStep["found"]) => void): void {
     const context = beginsTransaction(work) && {
       digests: { boundaries: packBoundaries(this.boundaries()), mismatches: this.known }
     }
+    const send = "stepRanges" in work ? "requestWithoutStart" : "request"
     // Answers arrive in order, so every memtable that the worker has written since the check is still in memory.
-    this.parts
-      .worker()
-      .request({ ...work, ...context }, (answer) => done(answer, this.onFound(answer.found ?? [])), options)
+    this.parts.worker()[send]({ ...work, ...context }, (answer) => done(answer, this.onFound(answer.found ?? [])))
+  }
+
+  /** Starts the thread if the file is large, and returns the size of the next step. */
+  private prepareStep(): number {
+    const worker = this.parts.worker()
+    if (!worker.hasThread && sizeOf(this.parts.path) >= threadFileBytesMin) worker.prepare()
+    return worker.hasThread ? stepRanges.onThread : stepRanges.here
   }
 
   verify(cf: ColumnFamily, { end, start }: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
-    const { isSmall, path } = this.parts
+    const { path } = this.parts
     const range = { cf, start: new Uint8Array(start), end: end.length === 0 ? undefined : new Uint8Array(end) }
     return Effect.callback((resume) => {
       const onAnswer = (answer: WorkerAnswer, found: VerifiedStep["found"]): void =>
@@ -84,7 +92,7 @@ export class DataDigests {
             ? Effect.succeed({ next: answer.next, found })
             : Effect.fail(toEngineError(failureOf(answer), "checking data.db", path))
         )
-      this.request({ type: "verify", range }, onAnswer, { startsThread: !isSmall() })
+      this.request({ type: "verify", range, stepRanges: this.prepareStep() }, onAnswer)
     })
   }
 
@@ -96,7 +104,7 @@ export class DataDigests {
         if (answer.type === "done") this.isComplete = answer.hasMore !== true
         resume(answer.type === "done" ? Effect.succeed("worked") : Effect.fail(failureOf(answer)!))
       }
-      this.request({ type: "buildDigests" }, onAnswer, { startsThread: !this.parts.isSmall() })
+      this.request({ type: "buildDigests", stepRanges: this.prepareStep() }, onAnswer)
     })
   }
 

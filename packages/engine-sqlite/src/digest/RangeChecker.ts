@@ -22,9 +22,7 @@ export interface CheckedStep {
   readonly found: ReadonlyArray<Finding>
 }
 
-/** A step reads about so many ranges of the usual size. */
-const stepRanges = 16
-/** What an empty range costs, in the same unit. */
+/** What an empty range costs, as a multiple of a range of the usual size. */
 const emptyRangeSize = 1 / 16
 
 export class RangeChecker {
@@ -45,8 +43,11 @@ export class RangeChecker {
     })
   }
 
-  /** Checks the first digests that overlap `range`. It sees the last commit, so it may run between the parts of a flush. */
-  step(range: FamilyRange): CheckedStep {
+  /**
+   * Checks the first digests that overlap `range`, with as many rows as `stepRanges` ranges of the usual size have. It sees the last
+   * commit, so it may run between the parts of a flush.
+   */
+  step(range: FamilyRange, stepRanges: number): CheckedStep {
     const found: Array<Finding> = []
     let start = range.start
     this.db.exec("BEGIN")
@@ -73,15 +74,9 @@ export class RangeChecker {
     }
   }
 
-  /** All steps of a range. Returns its mismatches. */
+  /** Checks a whole range in one step. */
   mismatchesIn(range: FamilyRange): ReadonlyArray<Finding> {
-    const mismatches: Array<Finding> = []
-    for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
-      const { found, next } = this.step({ ...range, start })
-      mismatches.push(...found.filter(({ isValue }) => !isValue))
-      start = next
-    }
-    return mismatches
+    return this.step(range, Infinity).found.filter(({ isValue }) => !isValue)
   }
 
   private check(digest: RangeDigest): ReadonlyArray<Finding> {

@@ -33,9 +33,6 @@ export interface DigestContext {
   readonly mismatches: ReadonlyArray<FamilyRange>
 }
 
-/** One step of computing first digests reads about so many ranges of the usual size. */
-const buildStepRanges = 16
-
 export const isCorruptPage = (cause: unknown): cause is Error => codeOf(cause).startsWith("SQLITE_CORRUPT")
 
 const contains = ({ cf, end, start }: FamilyRange, family: ColumnFamily, key: Uint8Array): boolean =>
@@ -217,8 +214,8 @@ export class RunningDigest {
     }
   }
 
-  /** Computes the first digests of some more rows. True if rows remain without one. */
-  buildNext(): boolean {
+  /** Computes the first digests of about `stepRanges` ranges of the usual size. True if rows remain without one. */
+  buildNext(stepRanges: number): boolean {
     this.begin()
     this.commit()
     if (this.isComplete) return false
@@ -231,7 +228,7 @@ export class RunningDigest {
         return
       }
       built = digest
-      let left = buildStepRanges
+      let left = stepRanges
       for (const piece of this.sizes.piecesOf(read(digest))) {
         this.table.put(piece)
         if (piece.end === digest.end || piece.end === undefined) return
