@@ -5,7 +5,7 @@ import { episodeNames } from "./plan.ts"
 
 const lives = [
   { seed: 1, origin: "306224a8/embedded-killed", episodes: ["collect", "killGuest", "expire", "backup", "restart"] },
-  { seed: 2, origin: "646aee5a/embedded-killed", episodes: ["copy", "audit", "poison"] },
+  { seed: 2, origin: "646aee5a/embedded-killed", episodes: ["copy", "audit", "killOwner", "poison"] },
   { seed: 3, origin: "4f46eaab/aged-killed", episodes: ["deploys", "jobs", "closeOwner", "timeout"] },
   { seed: 4, origin: "8d504068/aged-killed", episodes: ["backup"] },
   { seed: 5, origin: "8e2259ae/aged-killed", episodes: ["closeOwner"] },
