@@ -9,9 +9,7 @@
  * acknowledged data, so the engine refuses further writes with reason "io".
  */
 
-import { mkdirSync, rmSync, statfsSync } from "node:fs"
-import { dirname, join } from "node:path"
-import { createEmptyFile, makeDirectory, syncDirectory, syncFile } from "@reefkv/disk/internal"
+import { statfsSync } from "node:fs"
 import {
   type ColumnFamily,
   type EngineError,
@@ -21,26 +19,18 @@ import {
   SizeEstimate,
   type SizeSource,
   type WriteBatch,
-  type WriteOp,
-  writeDirectoryMarker
+  type WriteOp
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import {
-  closedError,
-  fittingVolume,
-  LayeredView,
-  type Syncing,
-  type VerifiedStep,
-  verifyRows
-} from "@reefkv/engine/internal"
+import { closedError, fittingVolume, LayeredView, type Syncing, type VerifiedStep } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
 import { checkPages } from "./checkPages.ts"
+import { copyDataFile } from "./copyDataFile.ts"
 import { DataFile } from "./DataFile.ts"
 import { DataDigests } from "./digest/DataDigests.ts"
 import { readDigestHeader } from "./digest/digestHeader.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
-import { removeJournalMark } from "./journal/JournalMark.ts"
 import { kind } from "./kind.ts"
 import { defaults, type SqliteOptions } from "./options.ts"
 import { readInfo } from "./readInfo.ts"
@@ -415,38 +405,9 @@ class SqliteEngineState {
   private copyTo(target: string): Effect.Effect<void, EngineError> {
     const refusal = this.closedRefusal()
     if (refusal !== undefined) return Effect.fail(refusal)
-    const file = join(target, dataRole.name)
-    try {
-      makeDirectory(dirname(target))
-      mkdirSync(target, { mode: 0o700 })
-      // SQLite copies into an empty file too.
-      createEmptyFile(file)
-    } catch (cause) {
-      return Effect.fail(toEngineError(cause, "making the directory of the copy", target))
-    }
-    const toError = (cause: unknown): EngineError => toEngineError(cause, "copying data.db", file)
-    const copy = Effect.callback<void, EngineError>((resume) => {
-      this.file.copier.request({ type: "copy", to: file }, (answer) =>
-        resume(answer.type === "failed" ? Effect.fail(toError(failureOf(answer))) : Effect.void)
-      )
-    })
-    const verify = Effect.flatMap(verifyRows(this.service()), (found) => {
-      const mismatch = found.find(({ range }) => range !== undefined)
-      if (mismatch === undefined) return Effect.void
-      rmSync(target, { recursive: true })
-      return Effect.fail(mismatch)
-    })
-    const publish = (): void => {
-      removeJournalMark(file)
-      syncFile(file)
-      // First the name of the data, then the marker.
-      syncDirectory(target)
-      writeDirectoryMarker(target, kind)
-      syncDirectory(dirname(target))
-    }
     this.copies++
     return Effect.ensuring(
-      Effect.all([this.flush(), copy, verify, Effect.try({ try: publish, catch: toError })], { discard: true }),
+      copyDataFile({ ...this.service(), copier: () => this.file.copier }, target),
       Effect.sync(() => this.copies--)
     )
   }
