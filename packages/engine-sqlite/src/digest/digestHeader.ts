@@ -2,7 +2,6 @@
 import type { Database } from "better-sqlite3"
 import { tableStatements } from "../writerStatements.ts"
 import { type DigestHeader, DigestTable } from "./DigestTable.ts"
-import { isCorruptPage } from "./RunningDigest.ts"
 
 /** For a new `data.db`, which has no rows. */
 export const addDataDigests = (db: Database): void => {
@@ -11,12 +10,6 @@ export const addDataDigests = (db: Database): void => {
   table.putHeader(true)
 }
 
-/** Undefined also if its page is corrupt. That must not prevent a start, and the first check reports it. */
-export const readDigestHeader = (db: Database): DigestHeader | undefined => {
-  try {
-    return new DigestTable(db, tableStatements()).header()
-  } catch (cause) {
-    if (isCorruptPage(cause)) return undefined
-    throw cause
-  }
-}
+/** Throws if its page is corrupt. Like `store_info`, it says where the journal continues, and no flush can commit without it. */
+export const readDigestHeader = (db: Database): DigestHeader | undefined =>
+  new DigestTable(db, tableStatements()).header()
