@@ -1,14 +1,19 @@
 /** strace fails the syncs that SQLite and RocksDB make themselves when their files close. */
 import { expect } from "bun:test"
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
 
 const reefkv = join(import.meta.dir, "../../packages/reefkv/src/cli/reefkv.ts")
 
+/** A running store syncs each SQLite file once, when it writes this row to it. That sync must succeed, and precede the stop. */
+export const openMark = "journal_record"
+const isSqlite = (path: string): boolean => path.endsWith(".db")
+
 /** With -D the child is the program itself, so it receives the signals. */
 export const start = (failing: ReadonlyArray<string>, args: ReadonlyArray<string>) => {
-  const strace =
-    "strace -D -f --seccomp-bpf -qq -o /dev/null --trace=fsync,fdatasync --inject=fsync,fdatasync:error=EIO"
+  const inject = `--inject=fsync,fdatasync:error=EIO:when=${failing.some(isSqlite) ? 2 : 1}+`
+  const strace = `strace -D -f --seccomp-bpf -qq -o /dev/null --trace=fsync,fdatasync ${inject}`
   const command = [...strace.split(" "), ...failing.flatMap((path) => ["-P", path]), process.execPath, ...args]
   return Bun.spawn(command, { cwd: import.meta.dir, stderr: "pipe" })
 }
@@ -25,6 +30,8 @@ export const expectFailedStop = async (
     for await (const chunk of stream) output += Buffer.from(chunk)
   })
   await awaitCondition("the start", () => expect(output).toMatch(serves) ?? true, 120_000)
+  for (const path of failing.filter(isSqlite))
+    await awaitCondition("the mark of the open store", () => readFileSync(path).includes(openMark) || undefined)
   child.kill("SIGTERM")
   await Promise.all(reading)
   expect(output).toMatch(error)

@@ -2,7 +2,7 @@
 import { expect } from "bun:test"
 import { join } from "node:path"
 import { freeAddresses, makeWorkplace } from "@reefkv/process/testing"
-import { expectFailedStop, start } from "./failingSyncs.ts"
+import { expectFailedStop, openMark, start } from "./failingSyncs.ts"
 import { tracedTest } from "./tracedTest.ts"
 
 tracedTest("a store on RocksDB exits with 1 if a sync of its stop fails", async () => {
@@ -23,9 +23,11 @@ tracedTest("a store on RocksDB exits with 1 if a sync of its stop fails", async 
 tracedTest("close() of a node in a program rejects if a sync fails", async () => {
   await using place = makeWorkplace()
   const [host] = freeAddresses(1)
+  const file = join(place.directory, "store/data.db")
   const program = `import { open } from "reefkv"
     const db = await open(${JSON.stringify({ directory: place.directory, cluster: { host, peers: host } })})
+    while (!(await Bun.file(${JSON.stringify(file)}).text()).includes("${openMark}")) await Bun.sleep(50)
     await db.close().catch(({ reason, message }) => console.log(reason, message))`
-  await using child = start([join(place.directory, "store/data.db")], ["--eval", program])
+  await using child = start([file], ["--eval", program])
   expect(await child.stdout.text()).toMatch(/^refused the node .*data.db.*FSYNC.*\n$/)
 })
