@@ -7,6 +7,8 @@ export interface Micro {
   readonly items: number
   /** The name of an item: "put", "entry", "node". */
   readonly unit: string
+  /** Writes data that only this benchmark needs. */
+  readonly prepare?: () => Promise<void>
   /** Returns a promise only if the operation may wait for a disk. */
   readonly run: () => void | Promise<void>
   /** Throws if the last call had a wrong result. It gets what that call gave to `keep`, and is not measured. */

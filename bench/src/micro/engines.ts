@@ -1,5 +1,6 @@
 /** Benchmarks of one engine with the operations of a store: 256-byte values, keys of equal length, in random order. */
 import assert from "node:assert/strict"
+import { join } from "node:path"
 import {
   Engine,
   type EngineFactory,
@@ -183,7 +184,7 @@ const logBenches = (raftLog: RaftLogService): ReadonlyArray<Micro> => {
   ]
 }
 
-/** The split check, on a separate store because its region is large. */
+/** The split check and the check of the digests, each on a separate store because they need much data. */
 export const splitCheckSuite = async (factory: EngineFactory, directory: string): Promise<Suite> => {
   const { close, engine } = await openStore(factory, directory)
   const task = { regionId: 1, range: everything, epoch: { confVer: 1, version: 1 }, policy: "size" } as const
@@ -202,25 +203,33 @@ export const splitCheckSuite = async (factory: EngineFactory, directory: string)
     run: async () => keep((await Effect.runPromise(splitCheck(engine, task, limits))).splitKeys.length),
     check: assertPositive
   }
-  return { benches: [bench], prepare: () => fill(engine, regionKeys), close }
+  const digests = engine.digests === undefined ? undefined : digestCheck(factory, join(directory, "digests"))
+  return {
+    benches: [{ ...bench, prepare: () => fill(engine, regionKeys) }, ...(digests?.benches ?? [])],
+    close: async () => {
+      await digests?.close()
+      await close()
+    }
+  }
 }
 
 /**
- * The comparison of all rows with their digests, for an engine that has them. The data is like that of a collection with three indexes:
+ * The comparison of all rows with their digests. The data is like that of a collection with three indexes:
  * each value has four short rows beside it, and the keys are written in scattered order. The item is a megabyte of keys and values.
  */
-export const digestSuite = async (factory: EngineFactory, directory: string): Promise<Suite> => {
-  let store = await openStore(factory, directory)
+const digestCheck = (factory: EngineFactory, directory: string): Suite => {
+  let store: Awaited<ReturnType<typeof openStore>> | undefined
   const [values, shortRows, shortValue] = [sized(150_000, 1_000), 4, filledValue.subarray(0, 48)]
   const bytesPerValue = keyOf(0).length * (1 + shortRows) + valueBytes + shortRows * shortValue.length
   const bench: Micro = {
     name: "check of the digests",
     items: (values * bytesPerValue) / 1e6,
     unit: "MB",
-    run: async () => keep(await Effect.runPromise(verifyRows(store.engine))),
+    run: async () => keep(await Effect.runPromise(verifyRows(store!.engine))),
     check: (found) => assert.deepEqual(found, [])
   }
   const prepare = async (): Promise<void> => {
+    store = await openStore(factory, directory)
     for (let start = 0; start < values; start += 1_000) {
       const batch = new WriteBatch()
       for (let i = start; i < start + 1_000; i++) {
@@ -235,5 +244,5 @@ export const digestSuite = async (factory: EngineFactory, directory: string): Pr
     await store.close()
     store = await openStore(factory, directory)
   }
-  return { benches: store.engine.digests === undefined ? [] : [bench], prepare, close: () => store.close() }
+  return { benches: [{ ...bench, prepare }], close: async () => store?.close() }
 }

@@ -11,7 +11,7 @@ import { Bench } from "tinybench"
 import { seedDefault } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
 import { codecSuite } from "./codecs.ts"
-import { digestSuite, engineSuite, splitCheckSuite } from "./engines.ts"
+import { engineSuite, splitCheckSuite } from "./engines.ts"
 import { lookupSuite } from "./lookups.ts"
 import { raftSuite } from "./raft.ts"
 import { type Micro, type Suite, sink } from "./Suite.ts"
@@ -47,8 +47,7 @@ export const benchMicro = async (options: MicroOptions): Promise<void> => {
   const parts: Array<Part> = []
   for (const variant of new Set(options.engines)) {
     const factory = await Effect.runPromise(loadEngine(variant))
-    for (const suite of [engineSuite, splitCheckSuite, digestSuite])
-      parts.push({ variant, open: (at) => suite(factory, at) })
+    for (const suite of [engineSuite, splitCheckSuite]) parts.push({ variant, open: (at) => suite(factory, at) })
   }
   for (const open of [raftSuite, codecSuite, lookupSuite]) parts.push({ variant: "", open })
   const env = environment(undefined)
@@ -77,6 +76,7 @@ const runPart = async (
     process.stderr.write(`  ${position} ${title}\n`)
     try {
       if (results.length === 0) await suite.prepare?.()
+      await micro.prepare?.()
       results.push(await measure(micro, variant, options.timeMs))
       micro.check(sink)
     } catch (cause) {
