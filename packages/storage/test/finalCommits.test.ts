@@ -95,16 +95,6 @@ for (const [name, rollBack] of Object.entries(rollbacks)) {
       expect([await s.read("a"), await s.read("z")]).toEqual(["", ""])
     })
 
-    test(`${name} at ${first} commits nothing after a refused check, although the client sends no rollback`, async () => {
-      await using s = await stage()
-      await putTaken(s, startVersion - 5n)
-      await s.prewrite(first, true)
-      expect((await checkTaken(s)).errors[0]?.alreadyExist).toBeDefined()
-      await s.prewrite(second, true)
-      for (const key of [first, second]) await rollBack(s, key)
-      expect([await s.read("a"), await s.read("z")]).toEqual(["", ""])
-    })
-
     test(`${name} at ${first} ends an async commit that lacks a lock`, async () => {
       await using s = await stage()
       await s.prewrite(first, true)
@@ -146,14 +136,6 @@ test("a delayed copy of a check that has passed does not undo the commit", async
   expect((await checkTaken(s)).errors[0]?.conflict).toBeDefined()
   for (const key of ["a", "z"]) await rollbacks.Cleanup(s, key)
   expect([await s.read("a"), await s.read("z")]).toEqual(["new", "new"])
-})
-
-test("a check that arrives after its expired locks were committed does not report a definite failure", async () => {
-  await using s = await stage()
-  await putTaken(s, startVersion - 5n)
-  await lockBoth(s)
-  await s.send("a", KvCheckTxnStatus, status("a"))
-  expect((await checkTaken(s)).regionError?.undeterminedResult).toBeDefined()
 })
 
 test("while another region is unavailable, only the transaction's own client can roll it back", async () => {

@@ -79,7 +79,7 @@ export class OldLocks {
   )
 
   /** Ends the transaction at its primary key, even if it is running. */
-  end(lock: LockSample, ifLocked: IfLocked, searchMsMax: number): Effect.Effect<End> {
+  private end(lock: LockSample, ifLocked: IfLocked, searchMsMax: number): Effect.Effect<End> {
     const search = this.endOf(lock, TIMESTAMP_MAX, false, ifLocked)
     return Effect.timeoutOrElse(search, { duration: searchMsMax, orElse: () => Effect.undefined })
   }

@@ -9,11 +9,11 @@
  * arises under the request's latches, so no prewrite can arrive between the check and the rollback.
  *
  * The opposite must not happen either: a commit that has failed stays invisible. So A's own BatchRollback succeeds unless a key is
- * already committed, and the store itself rolls back a transaction whose locks do not show its failure (endRefused.ts).
+ * already committed.
  */
 import type { WriteTrace } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
-import { type errorpb, type kvrpcpb, regionError } from "@reefkv/wire"
+import { regionError } from "@reefkv/wire"
 import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { Effect, Exit } from "effect"
 import type { Command, CommandRequest, Outcome, Plan } from "../command/Command.ts"
@@ -21,9 +21,7 @@ import type { Runner } from "../command/Runner.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
 import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
-import { kvPrewrite } from "../txn/prewrite.ts"
 import { type Doubt, doubtsOf, type FindDoubts } from "./doubts.ts"
-import { endRefused, foundKey, onlyChecks } from "./endRefused.ts"
 
 /** Requests that wait for the ends of transactions; further ones get ServerIsBusy. */
 const waitingMax = 4_096
@@ -34,33 +32,6 @@ const decideMsMax = 1_500
 /** As `runner.run`, for the requests of clients. */
 export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Runner["run"] => {
   let waiting = 0
-
-  /** Calls `onValue` after `work`, which asks other regions. */
-  const after = <A>(work: Effect.Effect<A>, onValue: (value: A) => void, onError: (error: errorpb.Error) => void) => {
-    if (waiting >= waitingMax)
-      return onError(regionError.serverIsBusy(`${waitingMax} rollbacks wait for other regions`))
-    waiting++
-    const onExit = (exit: Exit.Exit<A>) =>
-      Effect.sync(() => {
-        waiting--
-        if (Exit.isSuccess(exit)) onValue(exit.value)
-        else onError(fiberFailure(exit.cause))
-      })
-    fork(Effect.asVoid(Effect.onExit(work, onExit)))
-  }
-
-  const runChecks = (
-    request: kvrpcpb.PrewriteRequest,
-    deadlineMs: number,
-    done: (response: kvrpcpb.PrewriteResponse) => void,
-    trace: WriteTrace | undefined
-  ): void => {
-    const onReply = (reply: kvrpcpb.PrewriteResponse): void => {
-      if (!foundKey(reply)) done(reply)
-      else after(endRefused(locks, request, reply, decideMsMax), done, (error) => done(kvPrewrite.regionError(error)))
-    }
-    runner.run(kvPrewrite, request, deadlineMs, onReply, trace)
-  }
 
   const runChecked = <Request extends CommandRequest, Response>(
     command: Command<Request, Response>,
@@ -93,11 +64,24 @@ export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Run
     }
     const decide = ({ ifLocked, key, lock }: Doubt): Effect.Effect<void> =>
       Effect.map(locks.decide(key, lock, ifLocked, decideMsMax), (commitTs) => void ends.set(lock.startTs, commitTs))
+    const afterDecisions = (exit: Exit.Exit<void>) =>
+      Effect.sync(() => {
+        waiting--
+        if (Exit.isSuccess(exit)) attempt()
+        else done(command.regionError(fiberFailure(exit.cause)))
+      })
     const onReply = (reply: Response): void => {
       if (reply !== undecided || doubts.some(({ lock }) => ends.has(lock.startTs))) done(reply)
-      else {
-        const decisions = Effect.forEach(doubts, decide, { concurrency: transactionsAtOnce, discard: true })
-        after(decisions, attempt, (error) => done(command.regionError(error)))
+      else if (waiting >= waitingMax) {
+        done(command.regionError(regionError.serverIsBusy(`${waitingMax} rollbacks wait for other regions`)))
+      } else {
+        waiting++
+        fork(
+          Effect.onExit(
+            Effect.forEach(doubts, decide, { concurrency: transactionsAtOnce, discard: true }),
+            afterDecisions
+          )
+        )
       }
     }
     const attempt = (): void =>
@@ -112,14 +96,6 @@ export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Run
   }
 
   return (command, request, deadlineMs, done, trace) => {
-    if (command.method.path === kvPrewrite.method.path) {
-      // The request and the response have the types of their command.
-      const [prewrite, onReply] = [
-        request as CommandRequest as kvrpcpb.PrewriteRequest,
-        done as (reply: unknown) => void
-      ]
-      if (onlyChecks(prewrite)) return runChecks(prewrite, deadlineMs, onReply, trace)
-    }
     const findDoubts = doubtsOf(command)
     if (findDoubts === undefined || request.context?.requestSource === RESOLVER_SOURCE) {
       runner.run(command, request, deadlineMs, done, trace)
