@@ -20,7 +20,7 @@ export const damagedRange = (cf: ColumnFamily, range: KeyRange, cause: string, p
   const to = range.end.length === 0 ? "the last key" : hex(range.end)
   return new EngineError({
     reason: "corrupt",
-    message: `the disk has lost or damaged a write: the rows from ${from} to ${to} in ${cf} do not match their digest (${cause})`,
+    message: `the disk has lost or damaged a write: the rows from ${from} to ${to} in ${cf} do not match their digest (${cause}), so rows may be missing or outdated`,
     cf,
     range,
     ...(path === undefined ? {} : { path })
