@@ -1,5 +1,5 @@
 /** Reads and writes the table `row_digest` on one connection, and computes the totals of rows to compare with it. */
-import type { ColumnFamily } from "@reefkv/engine"
+import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database, Statement } from "better-sqlite3"
 import {
@@ -45,7 +45,7 @@ const corruptTable = (): Error =>
 
 /** A corrupt page can return any type, and positions out of order. A walk over the ranges would then never end. */
 const checkedPosition = (position: unknown, side: "before" | "after", sought: Uint8Array): Uint8Array => {
-  if (!(position instanceof Uint8Array)) throw corruptTable()
+  if (!isBytes(position)) throw corruptTable()
   if (Math.sign(compareBytes(position, sought)) !== (side === "before" ? -1 : 1)) throw corruptTable()
   return position
 }
@@ -141,7 +141,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     const sought = from === undefined ? successor(firstKey) : positionOf(from.cf, from.start)
     const [position] = this.row<[unknown]>(this.texts.digests.unknownFrom, sought) ?? []
     if (position === undefined) return undefined
-    const cf = position instanceof Uint8Array && taggedFamilies.find((one) => familyTags[one] === position[0])
+    const cf = isBytes(position) && taggedFamilies.find((one) => familyTags[one] === position[0])
     if (!cf) throw corruptTable()
     return this.at(cf, position.subarray(1))
   }
@@ -171,7 +171,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     const row = this.row<[unknown]>(this.texts.families[cf].keyAfter, start, count)
     if (row === undefined) return undefined
     const [key] = row
-    if (key instanceof Uint8Array && Math.sign(compareBytes(key, start)) >= Math.sign(count)) return key
+    if (isBytes(key) && Math.sign(compareBytes(key, start)) >= Math.sign(count)) return key
     throw Object.assign(new Error("the keys are out of order"), { code: "SQLITE_CORRUPT" })
   }
 

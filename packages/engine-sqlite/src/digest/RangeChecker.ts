@@ -1,5 +1,5 @@
 /** Compares the rows of `data.db` with their digests, in bounded steps. */
-import type { ColumnFamily } from "@reefkv/engine"
+import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
 import { type DigestStatements, DigestTable } from "./DigestTable.ts"
@@ -37,8 +37,8 @@ export class RangeChecker {
     this.db = db
     this.table = new DigestTable(db, statements)
     db.function("check_row", { directOnly: true }, (key: unknown, sum: unknown, value: unknown) => {
-      if (!(key instanceof Uint8Array && typeof sum === "number" && isSumOfKey(sum, key))) this.hasCorruptKey = true
-      else if (!(value instanceof Uint8Array && rowSum(key, value) === sum)) this.corruptKeys.push(key)
+      if (!(isBytes(key) && typeof sum === "number" && isSumOfKey(sum, key))) this.hasCorruptKey = true
+      else if (!(isBytes(value) && rowSum(key, value) === sum)) this.corruptKeys.push(key)
       return null
     })
   }
