@@ -10,11 +10,13 @@ for (let byte = 0; byte < 256; byte++) {
 for (let at = 256; at < table.length; at++) table[at] = table[table[at - 256]! & 0xff]! ^ (table[at - 256]! >>> 8)
 
 /** CRC-32 (zlib's) of `bytes`, continuing from `previous` when the data comes in pieces. */
-export const crc32 = (bytes: Uint8Array, previous = 0): number => {
-  const { length } = bytes
+export const crc32 = (bytes: Uint8Array, previous = 0): number => crc32Between(bytes, 0, bytes.length, previous)
+
+/** `crc32` of `bytes[start..end)`. */
+export const crc32Between = (bytes: Uint8Array, start: number, end: number, previous: number): number => {
   let sum = ~previous
-  let at = 0
-  for (; at + 8 <= length; at += 8) {
+  let at = start
+  for (; at + 8 <= end; at += 8) {
     sum =
       table[0x700 + ((sum ^ bytes[at]!) & 0xff)]! ^
       table[0x600 + (((sum >>> 8) ^ bytes[at + 1]!) & 0xff)]! ^
@@ -25,6 +27,6 @@ export const crc32 = (bytes: Uint8Array, previous = 0): number => {
       table[0x100 + bytes[at + 6]!]! ^
       table[bytes[at + 7]!]!
   }
-  for (; at < length; at++) sum = table[(sum ^ bytes[at]!) & 0xff]! ^ (sum >>> 8)
+  for (; at < end; at++) sum = table[(sum ^ bytes[at]!) & 0xff]! ^ (sum >>> 8)
   return ~sum >>> 0
 }

@@ -1,4 +1,4 @@
-import { crc32 as crc32ByTable } from "./browser.ts"
+import { crc32Between as crc32BetweenByTable, crc32 as crc32ByTable } from "./browser.ts"
 
 type Crc32 = typeof import("node:zlib").crc32
 
@@ -23,3 +23,9 @@ export const crc32 = (bytes: Uint8Array, previous = 0): number => {
   }
   return runtimeCrc32(bytes, previous)
 }
+
+/** `crc32` of `bytes[start..end)`. */
+export const crc32Between = (bytes: Uint8Array, start: number, end: number, previous: number): number =>
+  end - start <= shortBytesMax
+    ? crc32BetweenByTable(bytes, start, end, previous)
+    : crc32(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start), previous)

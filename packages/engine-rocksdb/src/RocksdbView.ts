@@ -4,7 +4,7 @@
  */
 
 import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
-import { type FileView, restOfScan, type VisitRow } from "@reefkv/engine/internal"
+import { type FileView, restOfScan, type VisitCursor, visitAsCursor } from "@reefkv/engine/internal"
 import { compare, jumpOver } from "./RangeTombstones.ts"
 import type { Cursor, Pin, Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
@@ -37,7 +37,8 @@ export class RocksdbView implements FileView {
     return range !== undefined && this.rows.stamp < range.number ? undefined : value
   }
 
-  scan(cf: ColumnFamily, options: ScanOptions, visit: VisitRow<Uint8Array>): void {
+  cursor(cf: ColumnFamily, options: ScanOptions, visitRow: VisitCursor): void {
+    const visit = visitAsCursor(visitRow)
     if (options.end.length > 0 && compare(options.start, options.end) >= 0) return
     const state = this.state()
     // After a jump the scan goes on between narrower bounds.
@@ -50,7 +51,7 @@ export class RocksdbView implements FileView {
     state: State,
     cf: ColumnFamily,
     options: ScanOptions,
-    visit: VisitRow<Uint8Array>
+    visit: (key: Uint8Array, value: Uint8Array) => boolean
   ): ScanOptions | undefined {
     const { end, keyOnly = false, reverse = false, start } = options
     const ranges = state.tombstones.families[cf]
@@ -71,7 +72,7 @@ export class RocksdbView implements FileView {
           continue
         }
         deadRows = 0
-        if (!visit(key, value, false)) return undefined
+        if (!visit(key, value)) return undefined
       }
       return undefined
     } finally {

@@ -2,7 +2,7 @@
 
 import type { ColumnFamily, KeyRange, Measured, SizeSource, Skipped } from "@reefkv/engine"
 import { isBytes } from "@reefkv/engine"
-import { mergeScan } from "@reefkv/engine/internal"
+import { mergeScan, RowCursor } from "@reefkv/engine/internal"
 import type { TableState } from "@reefkv/engine/table"
 import { deleted, Overlay } from "@reefkv/engine/table"
 import { compareBytes, successor } from "@reefkv/engine/tree"
@@ -80,17 +80,24 @@ export class RowCounter implements SizeSource {
       return ++count < limit
     }
     const sizes = this.prepared<SizeRow>(rowSizes(cf, hasEnd))
-    mergeScan<number>(
+    const row = new RowCursor()
+    let rowBytes = 0
+    mergeScan(
       overlay,
       { start, end: end ?? noEnd, limit },
       (rest, visit) =>
-        scanInPieces(
-          rest,
-          (piece) => sizes.all(piece.start, ...ends, piece.limit),
-          (row, hasReadAhead) => visit(row[0], row[1], hasReadAhead)
-        ),
-      add,
-      (key, value) => add(key, key.length + value.length)
+        scanInPieces(rest, (piece) => {
+          const rows = sizes.all(piece.start, ...ends, piece.limit)
+          for (let i = 0; i < rows.length; i++) {
+            row.setKey(rows[i]![0])
+            row.hasReadAhead = i + 1 < piece.limit
+            rowBytes = rows[i]![1]
+            if (!visit(row)) return undefined
+          }
+          return rows.length < piece.limit ? undefined : row.key()
+        }),
+      () => add(row.key(), rowBytes),
+      (key) => add(key, key.length + overlay.value().length)
     )
     return measured(count, bytes, last, limit)
   }

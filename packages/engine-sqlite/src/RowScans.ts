@@ -8,12 +8,19 @@ import { restOfScan } from "@reefkv/engine/internal"
 import { successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { joinedRows } from "./generated/statements.ts"
-import { PackedRows, type UncheckedRow } from "./PackedRows.ts"
+import { PackedRows } from "./PackedRows.ts"
 import { prepareRows, type RowStatement } from "./prepareRows.ts"
 
 /** The first rows of a range, and the two rows beyond its ends; see `joinedRows` in queries/data.ts. */
 export interface Piece {
-  readonly rows: Array<UncheckedRow>
+  /** The keys of the rows, one after the other. The same goes for the values. */
+  readonly keys: Uint8Array
+  readonly values: Uint8Array
+  /** -1 for a key that is corrupt and no blob. */
+  readonly keyLengths: ReadonlyArray<number>
+  /** -1 for a value that is long, or corrupt and no blob. Empty if the values were not asked for. */
+  readonly valueLengths: ReadonlyArray<number>
+  readonly sums: ReadonlyArray<number>
   readonly neighbours: PackedRows
 }
 
@@ -21,9 +28,9 @@ export interface Piece {
 type Joined = readonly [
   neighbours: Uint8Array,
   sums: string | null,
-  keyLengths: string,
+  keyLengths: string | null,
   keys: Uint8Array | null,
-  valueLengths?: string,
+  valueLengths?: string | null,
   values?: Uint8Array | null
 ]
 
@@ -31,24 +38,11 @@ const nothing = new Uint8Array(0)
 const comma = 0x2c
 const zero = 0x30
 
-/** Reads a list of whole numbers. `JSON.parse` would allocate a number for each sum. */
-class NumberList {
-  private readonly list: string
-  private at = 0
-
-  constructor(list: string) {
-    this.list = list
-  }
-
-  get isOver(): boolean {
-    return this.at >= this.list.length
-  }
-
-  /** -1 for each negative number, and after the end. */
-  next(): number {
-    const { list } = this
-    let { at } = this
-    if (at >= list.length) return -1
+/** Reads a list of whole numbers, faster than `JSON.parse`. Each negative number becomes -1. */
+const numbersIn = (list: string | null | undefined): Array<number> => {
+  const numbers: Array<number> = []
+  if (list === null || list === undefined) return numbers
+  for (let at = 0; at < list.length; at++) {
     const isNegative = list.charCodeAt(at) < zero
     let number = 0
     for (; at < list.length; at++) {
@@ -56,43 +50,21 @@ class NumberList {
       if (code === comma) break
       number = number * 10 + (code - zero)
     }
-    this.at = at + 1
-    return isNegative ? -1 : number
+    numbers.push(isNegative ? -1 : number)
   }
+  return numbers
 }
 
-/** Cuts joined bytes into their parts. */
-class Parts {
-  private readonly lengths: NumberList
-  private readonly buffer: ArrayBufferLike
-  private at: number
-
-  constructor(joined: Uint8Array | null | undefined, lengths: string) {
-    this.lengths = new NumberList(lengths)
-    this.buffer = (joined ?? nothing).buffer
-    this.at = (joined ?? nothing).byteOffset
-  }
-
-  /** Undefined for a negative length. */
-  next(): Uint8Array | undefined {
-    const length = this.lengths.next()
-    if (length < 0) return undefined
-    this.at += length
-    // `subarray` of a Buffer takes several times as long.
-    return new Uint8Array(this.buffer, this.at - length, length)
-  }
-}
+/** Loops that read both Buffers and plain arrays are slower than those that read one kind. */
+const plain = (bytes: Uint8Array | null | undefined): Uint8Array =>
+  bytes === null || bytes === undefined ? nothing : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
 
 /** Rows that are read from the file at once: at first, because many scans stop early, and later. */
 const firstRowsMax = 128
 const pieceRowsMax = 512
 
-/** Reads a range in growing pieces, until `visit` returns false. `read` returns fewer rows than `limit` only at the end of the range. */
-export const scanInPieces = <R extends readonly [key: Uint8Array, ...rest: ReadonlyArray<unknown>]>(
-  options: ScanOptions,
-  read: (piece: ScanOptions) => ReadonlyArray<R>,
-  visit: (row: R, hasReadAhead: boolean) => boolean
-): void => {
+/** Reads a range in growing pieces. `read` returns the last key of its piece, or undefined if the scan has stopped or the range has ended. */
+export const scanInPieces = (options: ScanOptions, read: (piece: ScanOptions) => Uint8Array | undefined): void => {
   let rest: ScanOptions | undefined = options
   // Of the expected rows. A scan needs more if a memtable hides some.
   let left = options.limit
@@ -101,11 +73,9 @@ export const scanInPieces = <R extends readonly [key: Uint8Array, ...rest: Reado
     rest !== undefined;
     limit = Math.min(limit * 4, left > 0 ? left : firstRowsMax, pieceRowsMax)
   ) {
-    const rows: ReadonlyArray<R> = read({ ...rest, limit })
-    for (let i = 0; i < rows.length; i++) if (!visit(rows[i]!, i + 1 < limit)) return
-    if (rows.length < limit) return
+    const last: Uint8Array | undefined = read({ ...rest, limit })
+    if (last === undefined) return
     left -= limit
-    const last = rows[rows.length - 1]![0]
     rest = restOfScan(rest, options.reverse === true ? last : successor(last))
   }
 }
@@ -124,17 +94,15 @@ export class RowScans {
     const ends = end.length > 0 ? [end] : []
     const bounds = reverse === true ? [...ends, limit, start] : [start, limit, ...ends]
     const joined = this.statement(cf, options).get(...bounds, start, ...ends, limit)!
-    const [neighbours, sumList, keyList, keys, valueList = "", values] = joined
-    const rows: Array<UncheckedRow> = []
-    if (sumList !== null) {
-      const [sums, rowKeys, rowValues] = [
-        new NumberList(sumList),
-        new Parts(keys, keyList),
-        new Parts(values, valueList)
-      ]
-      while (!sums.isOver) rows.push([rowKeys.next(), sums.next(), rowValues.next()])
+    const [neighbours, sums, keyLengths, keys, valueLengths, values] = joined
+    return {
+      keys: plain(keys),
+      values: plain(values),
+      keyLengths: numbersIn(keyLengths),
+      valueLengths: numbersIn(valueLengths),
+      sums: numbersIn(sums),
+      neighbours: new PackedRows(neighbours)
     }
-    return { rows, neighbours: new PackedRows(neighbours) }
   }
 
   private statement(cf: ColumnFamily, options: ScanOptions) {

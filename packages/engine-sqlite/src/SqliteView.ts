@@ -18,13 +18,22 @@ import {
   rowSum,
   type ScanOptions
 } from "@reefkv/engine"
-import { disorderedRows, type FileRow, type FileValue, type FileView, type VisitRow } from "@reefkv/engine/internal"
+import {
+  disorderedRows,
+  type FileRow,
+  type FileValue,
+  type FileView,
+  isSumOfKeyAt,
+  RowCursor,
+  rowSumAt,
+  type VisitCursor
+} from "@reefkv/engine/internal"
 import { compareBytes } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { getRow } from "./generated/statements.ts"
 import type { PackedRows, UncheckedRow } from "./PackedRows.ts"
 import { prepareRows, type RowStatement } from "./prepareRows.ts"
-import { RowScans, scanInPieces } from "./RowScans.ts"
+import { type Piece, RowScans, scanInPieces } from "./RowScans.ts"
 import { RowSeeks, seeksMax } from "./RowSeeks.ts"
 import { toEngineError } from "./sqliteError.ts"
 
@@ -35,6 +44,21 @@ const noValue = new Uint8Array(0)
 
 /** If the header of a row is corrupt, a column can have any type. */
 const hasKey = (row: UncheckedRow): row is Row => row[0] !== undefined
+
+/** Compares `bytes[start..middle)` with `bytes[middle..end)`. */
+const compareAdjacent = (bytes: Uint8Array, start: number, middle: number, end: number): number => {
+  const common = Math.min(middle - start, end - middle)
+  for (let i = 0; i < common; i++) {
+    const difference = bytes[start + i]! - bytes[middle + i]!
+    if (difference !== 0) return difference
+  }
+  return middle - start - (end - middle)
+}
+
+const setFileValue = (row: RowCursor, value: FileValue): void => {
+  row.readValue = typeof value === "function" ? value : undefined
+  row.setValue(typeof value === "function" ? noValue : value)
+}
 
 export class SqliteView implements FileView {
   private readonly path: string
@@ -84,13 +108,53 @@ export class SqliteView implements FileView {
     })
   }
 
-  scan(cf: ColumnFamily, options: ScanOptions, visit: VisitRow<FileValue>): void {
+  cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
+    const row = new RowCursor()
+    scanInPieces(options, (part) => {
+      this.check()
+      if (this.empty.has(cf)) return undefined
+      const isSeek = part.limit === 1 && part.reverse !== true && part.keyOnly !== true
+      const goesOn = isSeek ? this.visitFirst(cf, part, row, visit) : this.visitPiece(cf, part, row, visit)
+      return goesOn ? row.key() : undefined
+    })
+  }
+
+  /** Visits the first row of a range. Returns false if there is none, or if the scan has stopped. */
+  private visitFirst(cf: ColumnFamily, options: ScanOptions, row: RowCursor, visit: VisitCursor): boolean {
+    const first = this.firstInRange(cf, options)
+    if (first === undefined) return false
+    row.setKey(first[0])
+    row.hasReadAhead = false
+    setFileValue(row, this.checkedValue(cf, first, false))
+    return visit(row)
+  }
+
+  /** Visits the first `limit` rows of a range. Returns false if it has fewer, or if the scan has stopped. */
+  private visitPiece(cf: ColumnFamily, options: ScanOptions, row: RowCursor, visit: VisitCursor): boolean {
+    const { keyLengths, keys, sums, valueLengths, values } = this.piece(cf, options)
     const keyOnly = options.keyOnly === true
-    scanInPieces(
-      options,
-      (piece) => this.rows(cf, piece),
-      (row, hasReadAhead) => visit(row[0], this.checkedValue(cf, row, keyOnly), hasReadAhead)
-    )
+    let keyEnd = 0
+    let valueEnd = 0
+    for (let i = 0; i < sums.length; i++) {
+      const valueLength = keyOnly ? -1 : valueLengths[i]!
+      row.keys = keys
+      row.keyStart = keyEnd
+      keyEnd += keyLengths[i]!
+      row.keyEnd = keyEnd
+      row.values = values
+      row.valueStart = valueEnd
+      if (valueLength > 0) valueEnd += valueLength
+      row.valueEnd = valueEnd
+      row.readValue = undefined
+      row.hasReadAhead = i + 1 < options.limit
+      if (keyOnly ? !isSumOfKeyAt(sums[i]!, row) : valueLength < 0 || rowSumAt(row) !== sums[i])
+        setFileValue(
+          row,
+          this.checkedValue(cf, [row.key(), sums[i]!, valueLength < 0 ? undefined : row.value()], keyOnly)
+        )
+      if (!visit(row)) return false
+    }
+    return sums.length >= options.limit
   }
 
   private seekEach<A>(
@@ -114,40 +178,46 @@ export class SqliteView implements FileView {
     }
   }
 
-  /** The first rows of a range. Its ends and their order are checked, but not their checksums. */
-  private rows(cf: ColumnFamily, options: ScanOptions): Array<Row> {
-    const { end, keyOnly, limit, reverse, start } = options
-    this.check()
-    if (this.empty.has(cf)) return []
+  private firstInRange(cf: ColumnFamily, { end, start }: ScanOptions): Row | undefined {
     try {
-      if (limit === 1 && reverse !== true && keyOnly !== true) {
-        const row = this.firstRow(cf, this.from.one(cf, start))
-        if (row === undefined || end.length === 0 || compareBytes(row[0], end) < 0) return row ? [row] : []
-        this.checkKey(cf, row)
-        return []
-      }
-      const { neighbours, rows } = this.scans.read(cf, options)
-      this.checkKey(cf, neighbours.next())
-      this.checkKey(cf, neighbours.next())
-      if (!rows.every(hasKey)) throw damagedFile(`a key of ${cf}`, this.path)
-      this.checkOrder(cf, rows, options)
-      return rows
+      const row = this.firstRow(cf, this.from.one(cf, start))
+      if (row === undefined || end.length === 0 || compareBytes(row[0], end) < 0) return row
+      this.checkKey(cf, row)
+      return undefined
+    } catch (cause) {
+      throw toEngineError(cause, "scanning", this.path)
+    }
+  }
+
+  /** The first rows of a range. Its ends and their order are checked, but not their checksums. */
+  private piece(cf: ColumnFamily, options: ScanOptions): Piece {
+    try {
+      const piece = this.scans.read(cf, options)
+      this.checkKey(cf, piece.neighbours.next())
+      this.checkKey(cf, piece.neighbours.next())
+      if (piece.keyLengths.includes(-1)) throw damagedFile(`a key of ${cf}`, this.path)
+      this.checkOrder(cf, piece, options)
+      return piece
     } catch (cause) {
       throw toEngineError(cause, "scanning", this.path)
     }
   }
 
   /** The rows of a page at a wrong place pass their checksums. Without this check a scan would repeat them. */
-  private checkOrder(cf: ColumnFamily, rows: ReadonlyArray<Row>, { reverse }: ScanOptions): void {
+  private checkOrder(cf: ColumnFamily, { keyLengths, keys, sums }: Piece, { reverse }: ScanOptions): void {
     const direction = reverse === true ? -1 : 1
-    for (let i = 1; i < rows.length; i++) {
-      const before = rows[i - 1]!
-      const row = rows[i]!
-      if (direction * compareBytes(before[0], row[0]) < 0) continue
+    for (let i = 1, before = 0; i < keyLengths.length; i++) {
+      const start = before + keyLengths[i - 1]!
+      const end = start + keyLengths[i]!
       // A corrupt key fails the scan only if that goes so far.
-      if (isSumOfKey(before[1], before[0]) && isSumOfKey(row[1], row[0])) {
+      if (
+        direction * compareAdjacent(keys, before, start, end) >= 0 &&
+        isSumOfKey(sums[i - 1]!, keys.subarray(before, start)) &&
+        isSumOfKey(sums[i]!, keys.subarray(start, end))
+      ) {
         throw disorderedRows(cf, this.path)
       }
+      before = start
     }
   }
 

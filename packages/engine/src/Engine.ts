@@ -8,6 +8,7 @@
 import { Context, type Effect, type Scope } from "effect"
 import type { ColumnFamily } from "./ColumnFamily.ts"
 import type { EngineError } from "./EngineError.ts"
+import type { VisitCursor } from "./RowCursor.ts"
 import type { WriteBatch } from "./WriteBatch.ts"
 
 /** `[start, end)`; an empty `end` is +∞. If `start` is not below a non-empty `end`, the range is empty; no error. */
@@ -49,6 +50,11 @@ export interface ReadView {
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined>
   /** Visits `[start, end)` in byte order (or its reverse), at most `limit` entries. Throws EngineError. */
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void
+  /**
+   * Visits the same rows as `scan`, and throws the same errors at the same rows, but allocates nothing per row. An engine needs it only
+   * if its `scan` does. Callers use `scanWithCursor`, which works for every view.
+   */
+  readonly cursor?: (cf: ColumnFamily, options: ScanOptions, visit: VisitCursor) => void
   /**
    * What `derive` makes of the first row of a key's versions (`ScanOptions.versions`), if the engine has that row in memory.
    * `key` is their common part. The result is kept with the row and returned again until the row changes, whatever

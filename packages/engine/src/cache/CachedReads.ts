@@ -16,6 +16,8 @@ import {
   versionBytes
 } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
+import type { VisitCursor } from "../RowCursor.ts"
+import { visitAsCursor } from "../scanWithCursor.ts"
 import { newBytes } from "../slab.ts"
 import { compareBytes, successor, type TreeEntry } from "../tree/index.ts"
 import type { WriteOp } from "../WriteBatch.ts"
@@ -142,6 +144,12 @@ export class CachedReads implements ReadView {
     const locks = cf === "lock" ? this.locks.in(this.view) : undefined
     if (locks === undefined) this.view.scan(cf, options, visit)
     else this.scanLocks(locks, options, visit)
+  }
+
+  cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
+    const mayBeCached = cf === "lock" || options.versions === true
+    if (mayBeCached || this.view.cursor === undefined) this.scan(cf, options, visitAsCursor(visit))
+    else this.view.cursor(cf, options, visit)
   }
 
   /** The engine would pass the remains of all locks that were deleted lately. */

@@ -1,4 +1,5 @@
 export { hashOf } from "../cache/hashOf.ts"
+export { isSumOfKeyAt, rowSumAt } from "../checksum/checksum.ts"
 export { damagedRange, disorderedRows } from "../damaged.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
 export type { Digests, VerifiedStep } from "../Engine.ts"
@@ -7,7 +8,9 @@ export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"
 export { peekOfView } from "../Peek.ts"
 export { openPlainEngine } from "../plain/openPlainEngine.ts"
+export { RowCursor, type VisitCursor } from "../RowCursor.ts"
 export { reportFailedSync, type Syncing } from "../reportFailedSync.ts"
+export { scanWithCursor, visitAsCursor } from "../scanWithCursor.ts"
 export { sizeSource } from "../sizeSource.ts"
 export { newBytes } from "../slab.ts"
 export {
@@ -16,8 +19,7 @@ export {
   type FileView,
   LayeredView,
   mergeScan,
-  restOfScan,
-  type VisitRow
+  restOfScan
 } from "../table/LayeredView.ts"
 export { type FlushFailure, MemTableStack } from "../table/MemTableStack.ts"
 export { type VerifyOptions, verifyRows } from "../verifyRows.ts"

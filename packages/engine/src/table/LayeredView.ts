@@ -1,15 +1,13 @@
 /** Reads of an engine's whole state: the memtables from the newest to the oldest, and then the files. */
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import { type ReadView, type ScanOptions, type VersionRow, type Visit, versionBytes } from "../Engine.ts"
+import { RowCursor, type VisitCursor } from "../RowCursor.ts"
 import { newBytes } from "../slab.ts"
 import { compareBytes } from "../tree/index.ts"
 import type { FamilyTable } from "./FamilyTable.ts"
 import type { TableState } from "./MemTable.ts"
 import { Overlay } from "./Overlay.ts"
 import { deleted } from "./Writes.ts"
-
-/** Returns false to stop the scan. `hasReadAhead` is true if the next row costs no further read, so that a seek would gain nothing. */
-export type VisitRow<V> = (key: Uint8Array, value: V, hasReadAhead: boolean) => boolean
 
 /** A value that is expensive or corrupt can be passed as a function, which is called only if the value is needed. */
 export type FileValue = Uint8Array | (() => Uint8Array)
@@ -24,8 +22,11 @@ export interface FileView {
   getMany?(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined>
   /** The first row at or after each start. */
   firstRows?(cf: ColumnFamily, starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined>
-  /** Visits rows until `visit` returns false. `limit` is only the expected number of rows, because a memtable may hide some. */
-  scan(cf: ColumnFamily, options: ScanOptions, visit: VisitRow<FileValue>): void
+  /**
+   * Visits rows until `visit` returns false. `limit` is only the expected number of rows, because a memtable may hide some. The bytes
+   * of keys and values must never be overwritten, because `scan` hands out views of them. With `keyOnly` the value is ignored.
+   */
+  cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void
 }
 
 const noBytes = new Uint8Array(0)
@@ -51,33 +52,38 @@ export const restOfScan = (options: ScanOptions, bound: Uint8Array): ScanOptions
   return rest.end.length > 0 && compareBytes(rest.start, rest.end) >= 0 ? undefined : rest
 }
 
-/** Merges the rows that `scanFile` visits with the entries of the memtables, until `onRow` or `onEntry` returns false. */
-export const mergeScan = <V>(
+/**
+ * Merges the rows that `scanFile` visits with the entries of the memtables, until `onRow` or `onEntry` returns false. `onEntry` is called
+ * while the overlay is at an entry that is not deleted.
+ */
+export const mergeScan = (
   overlay: Overlay,
   options: ScanOptions,
-  scanFile: (rest: ScanOptions, visit: VisitRow<V>) => void,
-  onRow: (key: Uint8Array, value: V) => boolean,
-  onEntry: (key: Uint8Array, value: Uint8Array) => boolean
+  scanFile: (rest: ScanOptions, visit: VisitCursor) => void,
+  onRow: VisitCursor,
+  onEntry: (key: Uint8Array) => boolean
 ): void => {
+  const direction = options.reverse === true ? -1 : 1
   let goesOn = true
   let rest: ScanOptions | undefined = options
   const visitEntry = (): void => {
-    const key = overlay.key!
-    const value = overlay.value()
+    goesOn = overlay.isDeleted || onEntry(overlay.key!)
     overlay.next()
-    goesOn = value === deleted || onEntry(key, value)
   }
-  const visitRow: VisitRow<V> = (key, value, hasReadAhead) => {
-    while (goesOn && overlay.isBefore(key)) visitEntry()
+  /** Positive if the overlay's entry comes before the row. */
+  const orderOf = (row: RowCursor): number => (overlay.key === undefined ? -1 : direction * row.compareKey(overlay.key))
+  const visitRow: VisitCursor = (row) => {
+    let order = orderOf(row)
+    for (; goesOn && order > 0; order = orderOf(row)) visitEntry()
     if (!goesOn) return false
-    const hidden = overlay.rangeAt(key)
+    const hidden = overlay.hasDeletedRanges ? overlay.rangeAt(row.key()) : undefined
     if (hidden !== undefined) {
       // The files keep the rows of a deleted range until its memtable is flushed. The scan seeks past them.
-      if (!hasReadAhead) rest = restOfScan(options, options.reverse === true ? hidden.start : (hidden.end ?? noBytes))
-      return hasReadAhead
+      if (!row.hasReadAhead) rest = restOfScan(options, direction < 0 ? hidden.start : (hidden.end ?? noBytes))
+      return row.hasReadAhead
     }
-    if (overlay.key !== undefined && compareBytes(overlay.key, key) === 0) visitEntry()
-    else goesOn = onRow(key, value)
+    if (order === 0) visitEntry()
+    else goesOn = onRow(row)
     return goesOn
   }
   while (rest !== undefined) {
@@ -140,18 +146,40 @@ export class LayeredView implements ReadView {
   }
 
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void {
+    this.merge(cf, options, "copy", (row) => visit(row.key(), row.value()) !== false)
+  }
+
+  cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
+    this.merge(cf, options, "view", visit)
+  }
+
+  /** A later memtable reuses the memory of a value, so a visitor that may keep the value needs a copy. */
+  private merge(cf: ColumnFamily, options: ScanOptions, memtableValues: "copy" | "view", visit: VisitCursor): void {
     const { end, keyOnly = false, limit, reverse = false, start } = options
     if (!(limit >= 0)) throw new Error(`scan: limit ${limit}`)
     const families = familiesIn(this.memtables(), cf)
     if (limit === 0) return
     let left = limit
-    const emit = (key: Uint8Array, value: FileValue): boolean =>
-      visit(key, keyOnly ? noBytes : typeof value === "function" ? value() : value) !== false && --left > 0
+    const onRow: VisitCursor = (row) => {
+      if (keyOnly) row.setValue(noBytes)
+      else if (row.readValue !== undefined) row.setValue(row.readValue())
+      return visit(row) && --left > 0
+    }
     const overlay = Overlay.of(families, start, end.length === 0 ? undefined : end, reverse)
     this.scanning++
     try {
-      if (overlay === undefined) this.file.scan(cf, options, emit)
-      else mergeScan(overlay, options, (rest, visitRow) => this.file.scan(cf, rest, visitRow), emit, emit)
+      if (overlay === undefined) this.file.cursor(cf, options, onRow)
+      else {
+        const entry = new RowCursor()
+        const onEntry = (key: Uint8Array): boolean => {
+          entry.setKey(key)
+          if (keyOnly) return onRow(entry)
+          if (memtableValues === "copy") entry.setValue(overlay.value())
+          else overlay.pointAtValue(entry)
+          return onRow(entry)
+        }
+        mergeScan(overlay, options, (rest, visitRow) => this.file.cursor(cf, rest, visitRow), onRow, onEntry)
+      }
     } finally {
       this.scanning--
     }

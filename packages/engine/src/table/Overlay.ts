@@ -2,6 +2,7 @@
  * What the memtables say about a key range: their entries, merged in key order, and whether they hide a row of the
  * engine's files. A newer memtable hides what older ones have for the same key or in a range that it has deleted.
  */
+import type { RowCursor } from "../RowCursor.ts"
 import { compareBytes } from "../tree/index.ts"
 import type { DeletedRange } from "./DeletedRanges.ts"
 import type { FamilyTable } from "./FamilyTable.ts"
@@ -10,6 +11,8 @@ import type { WriteCursor } from "./SortedWrites.ts"
 export class Overlay {
   /** The key of the current entry; undefined after the last one. */
   key: Uint8Array | undefined
+  /** False if `rangeAt` finds nothing for any key. */
+  readonly hasDeletedRanges: boolean
   private current: WriteCursor | undefined
   private readonly memtables: ReadonlyArray<FamilyTable>
   private readonly cursors: ReadonlyArray<WriteCursor>
@@ -31,6 +34,7 @@ export class Overlay {
   constructor(memtables: ReadonlyArray<FamilyTable>, start: Uint8Array, end: Uint8Array | undefined, reverse: boolean) {
     this.memtables = memtables
     this.reverse = reverse
+    this.hasDeletedRanges = memtables.some(({ ranges }) => ranges.count > 0)
     this.cursors = memtables.map((memtable) => memtable.cursor({ start, end, reverse }))
     this.settle()
   }
@@ -40,6 +44,16 @@ export class Overlay {
     return this.current!.value()
   }
 
+  /** True if the current entry is that of a deleted key. */
+  get isDeleted(): boolean {
+    return this.current!.isDeleted
+  }
+
+  /** Makes the value of the current entry that of `row`, without a copy. The entry must not be deleted. */
+  pointAtValue(row: RowCursor): void {
+    this.current!.pointAtValue(row)
+  }
+
   /** Moves to the next entry. */
   next(): void {
     const { key } = this
@@ -47,13 +61,6 @@ export class Overlay {
     for (const cursor of this.cursors)
       if (cursor.key === key || (cursor.key !== undefined && compareBytes(cursor.key, key) === 0)) cursor.next()
     this.settle()
-  }
-
-  /** True if the current entry comes before `key` in the direction of the scan. */
-  isBefore(key: Uint8Array): boolean {
-    if (this.key === undefined) return false
-    const order = compareBytes(this.key, key)
-    return this.reverse ? order > 0 : order < 0
   }
 
   /** True if a range that includes `key` was deleted from the file. */

@@ -2,6 +2,7 @@
  * The newest write of each key of one column family, in key order: a list of sorted leaves. Two levels are enough, because a memtable
  * has at most a few million keys. Keys are never removed, so reads of earlier states use the same leaves.
  */
+import type { RowCursor } from "../RowCursor.ts"
 import { compareBytes } from "../tree/index.ts"
 import { noWrite, type Write, type Writes } from "./Writes.ts"
 
@@ -123,6 +124,12 @@ export class WriteCursor {
   /** For a caller that copies the value at once. */
   valueView(): Uint8Array {
     return this.sorted.writes.valueView(this.write)
+  }
+  get isDeleted(): boolean {
+    return this.sorted.writes.isDeleted(this.write)
+  }
+  pointAtValue(row: RowCursor): void {
+    this.sorted.writes.pointAtValue(this.write, row)
   }
 
   next(): void {

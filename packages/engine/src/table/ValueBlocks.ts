@@ -1,5 +1,6 @@
 /** The values of a memtable, copied one after the other into large blocks. Later memtables use the blocks again. */
 import { owned } from "../cache/index.ts"
+import type { RowCursor } from "../RowCursor.ts"
 
 const blockBytes = 256 * 1024
 /** A longer value stays an array of its own: it would leave much of a block unused, and each read would copy it. */
@@ -63,6 +64,16 @@ export class ValueBlocks {
     if (length > copiedBytesMax) return this.long[place]!
     const from = place % blockBytes
     return length === 0 ? new Uint8Array(0) : this.blockAt(place).subarray(from, from + length)
+  }
+
+  /** As `view`, but sets the value of `row`. */
+  pointAt(place: number, length: number, row: RowCursor): void {
+    if (length === 0 || length > copiedBytesMax) row.setValue(this.view(place, length))
+    else {
+      row.values = this.blockAt(place)
+      row.valueStart = place % blockBytes
+      row.valueEnd = row.valueStart + length
+    }
   }
 
   /** Forgets all values, and returns the blocks to the pool. */

@@ -7,6 +7,7 @@
  * The key is stored in words of four bytes, padded with zeros, which compare as the bytes do. A write never changes. So the state
  * of the memtable at one moment is just the `end` of the array at that moment.
  */
+import type { RowCursor } from "../RowCursor.ts"
 import { newBytes } from "../slab.ts"
 import { BlockPool, ValueBlocks } from "./ValueBlocks.ts"
 
@@ -111,6 +112,15 @@ export class Writes {
   valueView(write: Write): Uint8Array {
     const length = this.words[write + lengthAt]!
     return length === deletedLength ? deleted : this.values.view(this.words[write + placeAt]!, length)
+  }
+
+  isDeleted(write: Write): boolean {
+    return this.words[write + lengthAt] === deletedLength
+  }
+
+  /** As `valueView`, for a write that is not a delete. */
+  pointAtValue(write: Write, row: RowCursor): void {
+    this.values.pointAt(this.words[write + placeAt]!, this.words[write + lengthAt]!, row)
   }
 
   /** Forgets all writes, so that another memtable can use the memory. Keys and values that were read stay valid. */

@@ -9,6 +9,7 @@ import { allFamilies, type ColumnFamily, columnFamilies, rawFamilies } from "../
 import type { EngineService, ReadView, ScanOptions } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
 import { engineLimits } from "../plain/PlainEngine.ts"
+import { scanWithCursor } from "../scanWithCursor.ts"
 import { WriteBatch } from "../WriteBatch.ts"
 import { batchArbitrary, batchOf, keyArbitrary, rangeArbitrary, scanArbitrary } from "./arbitraries.ts"
 import { cachedReads } from "./cachedReads.ts"
@@ -51,11 +52,19 @@ export const reasonOf = (call: () => unknown): string => {
 export const failureReason = <A>(effect: Effect.Effect<A, EngineError>): Effect.Effect<string> =>
   Effect.match(effect, { onFailure: (error) => error.reason, onSuccess: () => "did not fail" })
 
+/** The rows of a scan, after checking that the cursor visits the same ones. */
 const collect = (view: ReadView, cf: ColumnFamily, options: Partial<ScanOptions> = {}): Array<string> => {
   const entries: Array<string> = []
   view.scan(cf, { ...everything, limit: 1000, ...options }, (k, v) => {
     entries.push(`${hex(k)}=${hex(v)}`)
   })
+  const atCursor: Array<string> = []
+  scanWithCursor(view, cf, { ...everything, limit: 1000, ...options }, (row) => {
+    const value = row.values.subarray(row.valueStart, row.valueEnd)
+    atCursor.push(`${hex(row.keys.subarray(row.keyStart, row.keyEnd))}=${hex(value)}`)
+    return true
+  })
+  expect(atCursor).toEqual(entries)
   return entries
 }
 const printEntries = (entries: ReadonlyArray<Entry>): Array<string> => entries.map(([k, v]) => `${hex(k)}=${hex(v)}`)
@@ -418,6 +427,30 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         { seed, numRuns: numRuns(60) }
       )
     })
+
+    it("a cursor visits the rows of a long scan, stops on request, and leaves the bytes of its keys unchanged", (engine) =>
+      Effect.gen(function* () {
+        const batch = new WriteBatch()
+        for (let i = 0; i < 700; i++)
+          batch.put("default", bytes(i >> 8, i & 255), new Uint8Array(i % 350 === 9 ? 9_000 : i % 7).fill(i))
+        yield* engine.write(batch, { sync: true })
+        yield* engine.write(
+          new WriteBatch().delete("default", bytes(0, 5)).put("default", bytes(1, 0, 0), bytes(1)),
+          noSync
+        )
+        for (const reverse of [false, true]) {
+          const expected = collect(engine.latest, "default", { reverse, keyOnly: true }).slice(0, 650)
+          expect(collect(engine.latest, "default", { reverse })).toHaveLength(700)
+          const keys: Array<Uint8Array> = []
+          scanWithCursor(
+            engine.latest,
+            "default",
+            { ...everything, limit: 1000, reverse },
+            (row) => keys.push(row.key()) < 650
+          )
+          expect(keys.map((one) => `${hex(one)}=`)).toEqual(expected)
+        }
+      }))
 
     cachedReads(runScoped, harness.make, numRuns(60))
 
