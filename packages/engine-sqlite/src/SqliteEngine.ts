@@ -32,7 +32,7 @@ import { DataDigests } from "./digest/DataDigests.ts"
 import { readDigestHeader } from "./digest/digestHeader.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
 import { kind } from "./kind.ts"
-import { defaults, type SqliteOptions } from "./options.ts"
+import { defaults, mayBlock, type SqliteOptions } from "./options.ts"
 import { readInfo } from "./readInfo.ts"
 import { DataReclaimer } from "./space/DataReclaimer.ts"
 import { draftPath } from "./space/Draft.ts"
@@ -90,6 +90,7 @@ class SqliteEngineState {
   private readonly mark: DataMark
   private readonly sizes: SizeEstimate
   private readonly syncHere: boolean
+  private readonly mayBlock: boolean
   private readonly digests: DataDigests
   private readonly reclaimer: DataReclaimer
   private readonly rebuild: Rebuild
@@ -122,7 +123,9 @@ class SqliteEngineState {
     }
     this.journal = found.journal
     this.syncHere = !(options.syncThread ?? defaults.syncThread)
+    this.mayBlock = mayBlock(options)
     this.digests = new DataDigests({
+      mayBlock: this.mayBlock,
       path,
       worker: () => this.file.worker,
       memtables: () => this.memtables.states,
@@ -146,7 +149,10 @@ class SqliteEngineState {
           if (this.digests.onWrite(ops)) this.rebuild.start()
         },
         onFlushed: () => this.onFlushed(),
-        mayCommitPart: (memtable) => this.copies === 0 && this.journal.syncMemTable(memtable),
+        beforeFlush: (memtable, start) => (this.mayBlock ? start() : this.journal.syncMemTableLater(memtable, start)),
+        mayCommitPart: (memtable) =>
+          this.copies === 0 &&
+          (this.mayBlock ? this.journal.syncMemTable(memtable) : this.journal.failed === undefined),
         // The log can only be used again from its beginning if no transaction reads from it.
         onCheckpointed: () => this.file.endRead()
       },
@@ -155,7 +161,8 @@ class SqliteEngineState {
     this.mark = new DataMark({
       path,
       file: () => this.file,
-      isDeferred: options.defersMark ?? false,
+      isDeferred: this.mayBlock && (options.defersMark ?? false),
+      mayBlock: this.mayBlock,
       mayWrite: () => this.writeRefusal() === undefined,
       journal: this.journal,
       memtables: this.memtables,
@@ -328,7 +335,7 @@ class SqliteEngineState {
       return Effect.fail(toEngineError(cause, "writing", this.path))
     }
     this.memtables.write(ops)
-    if (sync) return this.mark.sync(true)
+    if (sync) return this.mark.sync(this.mayBlock)
     if (!this.syncHere) this.journal.syncAhead()
     return Effect.void
   }

@@ -5,10 +5,24 @@
 import { closeSync } from "node:fs"
 import { dirname } from "node:path"
 import { codeOf, isSyncError, openForSync, syncData, syncDirectory } from "@reefkv/disk"
+import type { Database } from "better-sqlite3"
 
 /** True for a failed sync, by SQLite or by the store. The disk may have lost acknowledged data, whatever later syncs say. */
 export const isSyncFailure = (cause: unknown): boolean =>
   isSyncError(cause) || ["SQLITE_IOERR_FSYNC", "SQLITE_IOERR_DIR_FSYNC"].includes(codeOf(cause))
+
+/**
+ * Commits a page that does not change. The first commit after a checkpoint starts the write-ahead log again, and SQLite syncs the new
+ * header in that commit. So after this one, no commit syncs until the next checkpoint. Throws only if a sync fails: on a full disk
+ * or beside another writer, the next commit restarts the log.
+ */
+export const restartWal = (db: Database): void => {
+  try {
+    db.pragma(`user_version = ${Number(db.pragma("user_version", { simple: true }))}`)
+  } catch (cause) {
+    if (isSyncFailure(cause) || !/^SQLITE_(FULL|BUSY|IOERR)/.test(codeOf(cause))) throw cause
+  }
+}
 
 export class WriteAheadLog {
   private readonly path: string

@@ -45,6 +45,11 @@ export interface SqliteOptions {
    * which must wait for the result in the same turn. Default true.
    */
   readonly syncThread?: boolean
+  /**
+   * Small writes and rare steps may sync on the calling thread, which is cheaper than waking another one. If false, that happens only
+   * while the store opens or closes, and when a copy replaces `data.db`. Default true, and false in a server.
+   */
+  readonly blockingSyncs?: boolean
   /** A close gives disk space back for about this long, if any is due. Default 0; the layers have `layerOptions`. */
   readonly reclaimAtCloseMs?: number
   /**
@@ -96,6 +101,10 @@ export const defaults = {
 /** A write-ahead log that has grown is cut back to this size when it is used again from its beginning. */
 export const walBytesOf = (capacityBytes: number): number =>
   Math.ceil(Math.min(256 * mib, capacityBytes / 32 || 256 * mib))
+
+/** Callers on simulated time cannot wait for another thread, whatever `blockingSyncs` says. */
+export const mayBlock = ({ blockingSyncs = true, syncThread = defaults.syncThread }: SqliteOptions): boolean =>
+  blockingSyncs || !syncThread
 
 export const layerOptions = {
   /** Long enough for a program that only ever runs for a moment to get its space back in a few runs. */

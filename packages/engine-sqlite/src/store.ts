@@ -3,7 +3,7 @@
  * it opens the file, and releases the lock last.
  */
 import { Engine, type EngineError, type EngineFactory, RaftLog, type Reclaim, reclaimSpace } from "@reefkv/engine"
-import { reportFailedSync, type Syncing } from "@reefkv/engine/internal"
+import { BlockingSyncs, reportFailedSync, type Syncing } from "@reefkv/engine/internal"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { kind } from "./kind.ts"
 import { openSqliteRaftLog, type SqliteRaftLogHandle } from "./log/SqliteRaftLog.ts"
@@ -25,17 +25,22 @@ const directory = (options: SqliteOptions, roles: ReadonlyArray<FileRole>) =>
     (opened: OpenedDirectory) => Effect.sync(opened.release)
   )
 
-const attempt = <A>(options: SqliteOptions, open: () => A): Effect.Effect<A, EngineError> =>
-  Effect.try({ try: open, catch: (cause) => toEngineError(cause, "opening the store", options.directory) })
+const attempt = <A>(options: SqliteOptions, open: (options: SqliteOptions) => A): Effect.Effect<A, EngineError> =>
+  BlockingSyncs.use((blockingSyncs) =>
+    Effect.try({
+      try: () => open({ blockingSyncs, ...options }),
+      catch: (cause) => toEngineError(cause, "opening the store", options.directory)
+    })
+  )
 
 const engine = (options: SqliteOptions, { memtables }: OpenedDirectory) =>
   Effect.acquireRelease(
-    attempt(options, () => openSqliteEngine(options, memtables.splice(0))),
+    attempt(options, (all) => openSqliteEngine(all, memtables.splice(0))),
     (handle) => handle.close
   )
 const raftLog = (options: SqliteOptions, { records }: OpenedDirectory) =>
   Effect.acquireRelease(
-    attempt(options, () => openSqliteRaftLog(options, records.splice(0))),
+    attempt(options, (all) => openSqliteRaftLog(all, records.splice(0))),
     (handle) => handle.close
   )
 

@@ -12,7 +12,7 @@ import { Draft, removeDraft } from "./space/Draft.ts"
 import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts"
 import { readOps } from "./table/opsCodec.ts"
-import { isSyncFailure, WriteAheadLog } from "./WriteAheadLog.ts"
+import { isSyncFailure, restartWal, WriteAheadLog } from "./WriteAheadLog.ts"
 
 /** What a thread gets at its start. */
 export interface WorkerFile {
@@ -23,7 +23,12 @@ export interface WorkerFile {
 
 export type Work =
   /** Copies the write-ahead log into the file. With `syncsFirst` its commits are durable also if a reader prevents that. */
-  | { readonly type: "checkpoint"; readonly syncsFirst?: boolean }
+  | {
+      readonly type: "checkpoint"
+      readonly syncsFirst?: boolean
+      readonly truncates?: boolean
+      readonly restartsWal?: boolean
+    }
   /** Writes the mark of journal/JournalMark.ts, in the transaction of a memtable if one is open. */
   | { readonly type: "mark"; readonly record: number }
   | { readonly type: "checkPages" }
@@ -226,6 +231,8 @@ export class FileServant {
       case "checkpoint":
         if (request.syncsFirst === true) this.wal.sync()
         this.db.pragma("wal_checkpoint(PASSIVE)")
+        if (request.truncates === true) truncateLog(this.db)
+        if (request.restartsWal === true) restartWal(this.db)
         return
       case "mark":
         this.db.prepare(this.statements().setInfo).run(markName, String(request.record))

@@ -73,7 +73,10 @@ test("after a crash at any time the log has all appends (seed 20261224)", async 
             const openLog = Effect.gen(function* () {
               const scope = yield* Scope.fork(outer)
               const options = { directory, entryCacheBytes: 4_000, logJournalBytes: size, checkpointWorker: false }
-              const log = yield* Scope.provide(makeSqliteRaftLog(options), scope)
+              const log = yield* Scope.provide(
+                makeSqliteRaftLog({ ...options, blockingSyncs: steps.length % 2 === 0 }),
+                scope
+              )
               expect(log.mismatches!()).toEqual([])
               return { log, close: Scope.close(scope, Exit.void) }
             })

@@ -2,6 +2,7 @@
  * One member of a group of schedulers as a process: the member on its engine and log, and the PD port, on which members also
  * speak Raft. The port is open before the member is in a group. Closing the scope first hands the leadership over.
  */
+
 import { type Engine, type EngineFactory, emptyPeek, type RaftLog, type StoreFiles } from "@reefkv/engine"
 import { type ListenError, Security } from "@reefkv/grpc"
 import { SchedulerEvents, type SchedulerOptions, type SchedulerServiceShape } from "@reefkv/scheduler"
@@ -38,6 +39,7 @@ import {
 } from "./PdServer.ts"
 import { type HttpHandler, type HttpRequest, json } from "./port/HttpServer.ts"
 import { listen, type OnePort } from "./port/OnePort.ts"
+import { layerServerFiles } from "./serverFiles.ts"
 import { GrpcTransport } from "./store/transport/index.ts"
 
 export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard" | "startBackup"> {
@@ -167,6 +169,6 @@ export const layerInDirectory = (
       const asking = { ...options, storeClusterId: options.node?.storeClusterId, links: yield* makePeers }
       const checks = [admitRestart(peek, asking), ...(options.node === undefined ? [] : [admitNode(peek, asking)])]
       yield* Effect.all(checks, { concurrency: "unbounded" })
-      return Layer.provide(layer(options), factory.layer(files))
+      return Layer.provide(layer(options), layerServerFiles(factory, files))
     }).pipe(Effect.scoped)
   )

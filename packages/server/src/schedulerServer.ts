@@ -2,6 +2,7 @@
  * The layers of one scheduler process: the scheduler on the provided Engine, and its PD port. Closing the scope closes
  * the port first, then the scheduler, which saves its pending changes, and the engine last.
  */
+
 import { type Engine, type EngineError, type EngineFactory, emptyPeek, type StoreFiles } from "@reefkv/engine"
 import type { ListenError } from "@reefkv/grpc"
 import {
@@ -17,6 +18,7 @@ import { Clock, Context, Effect, Layer } from "effect"
 import { makeProcessEvents, type ProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { makePdServer, type PdServer, type PdServerOptions } from "./PdServer.ts"
 import { listen } from "./port/OnePort.ts"
+import { layerServerFiles } from "./serverFiles.ts"
 
 export interface SchedulerServerOptions extends PdServerOptions {
   readonly scheduler?: SchedulerOptions
@@ -61,6 +63,6 @@ export const layerInDirectory = (
       )
       // The server binds its port only when the scheduler runs, so this checks that the port is free.
       yield* listen({ host: options.host, port: options.port })
-      return Layer.provide(layer(options), factory.layer(files))
+      return Layer.provide(layer(options), layerServerFiles(factory, files))
     }).pipe(Effect.scoped)
   )

@@ -57,6 +57,7 @@ import { makeGate } from "./port/gate.ts"
 import type { HttpHandler } from "./port/HttpServer.ts"
 import { formatAddress, isWildcard, listen, type OnePort, parseAddress, reachable } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
+import { layerServerFiles } from "./serverFiles.ts"
 import { apiVersionOf } from "./store/chooseApiVersion.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
 import { handOverReplicas } from "./store/handOverReplicas.ts"
@@ -149,7 +150,7 @@ export const layerInDirectory = (
     makeStoreServer(options, (admit) =>
       Effect.andThen(
         Effect.scoped(Effect.flatMap(factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek), admit)),
-        Layer.build(factory.layer(files))
+        Layer.build(layerServerFiles(factory, files))
       )
     )
   )

@@ -46,6 +46,8 @@ const beginsTransaction = (work: Work): boolean =>
 
 export interface DataDigestsParts {
   readonly path: string
+  /** If false, the worker does all steps that write, because a commit can sync. */
+  readonly mayBlock?: boolean
   readonly worker: () => Pick<FileWorker, "hasThread" | "prepare" | "request" | "requestWithoutStart">
   readonly memtables: () => ReadonlyArray<TableState>
   /** True if all rows of the file have a digest. */
@@ -99,6 +101,7 @@ export class DataDigests {
   /** One step of computing the first digests. No flush may be under way. */
   buildNext(): Effect.Effect<"worked" | "idle", Error> {
     if (this.isComplete) return Effect.succeed("idle")
+    if (this.parts.mayBlock === false) this.parts.worker().prepare()
     return Effect.callback((resume) => {
       const onAnswer = (answer: WorkerAnswer): void => {
         if (answer.type === "done") this.isComplete = answer.hasMore !== true

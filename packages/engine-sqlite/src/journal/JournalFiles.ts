@@ -4,8 +4,8 @@
  */
 import { close, existsSync, openSync, readFileSync, rmSync, statSync } from "node:fs"
 import { basename, dirname } from "node:path"
-import { syncDirectory } from "@reefkv/disk"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
+import { FileNames } from "./FileNames.ts"
 import { RecordFile, type RecordFileOptions } from "./RecordFile.ts"
 import type { JournalHead, RecordFormat, StoredRecord } from "./RecordFormat.ts"
 
@@ -18,16 +18,17 @@ export class JournalFiles {
   private readonly path: string
   private readonly options: RecordFileOptions
   private readonly files: Array<RecordFile> = []
-  private areNamesSynced = false
+  private readonly names: FileNames
 
   constructor(path: string, options: RecordFileOptions) {
     this.path = path
     this.options = options
+    this.names = new FileNames(dirname(path))
   }
 
   /** Opens or creates a file, and lets `prepare` start or resume it. If that throws, the file is closed again. */
   open(side: Side, prepare: (file: RecordFile) => void): RecordFile {
-    const file = new RecordFile(journalPath(this.path, side), this.options)
+    const file = new RecordFile(journalPath(this.path, side), this.options, this.names)
     try {
       prepare(file)
     } catch (cause) {
@@ -35,7 +36,7 @@ export class JournalFiles {
       throw cause
     }
     this.files.push(file)
-    this.areNamesSynced = false
+    this.names.onOpened()
     return file
   }
 
@@ -47,12 +48,11 @@ export class JournalFiles {
     return this.files.reduce((sum, { length }) => sum + length, 0)
   }
 
-  /** Makes the names of the open files durable; call it before each sync of one. Returns `failed`. */
+  /** Makes the names of the open files durable; call it before each sync of one on the calling thread. Returns `failed`. */
   syncNames(): EngineError | undefined {
-    if (this.areNamesSynced || this.failed !== undefined) return this.failed
+    if (this.names.areDurable || this.failed !== undefined) return this.failed
     try {
-      syncDirectory(dirname(this.path))
-      this.areNamesSynced = true
+      this.names.sync()
       return undefined
     } catch (cause) {
       return this.files[0]!.log.fail(cause)

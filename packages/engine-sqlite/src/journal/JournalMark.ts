@@ -31,6 +31,7 @@ export interface MarkedFile {
   readonly connection: () => Database.Database
   /** The last record that the file contains. */
   readonly contained: () => number
+  readonly mayCheckpointHere: () => boolean
   /** Starts a checkpoint on the worker thread. */
   readonly checkpointLater: () => void
 }
@@ -48,6 +49,17 @@ export class JournalMark {
   /** The next `update` reads the mark from the file. */
   forget(): void {
     this.marked = 0
+  }
+
+  /** Reads the mark, which another connection may have written. */
+  refresh(): void {
+    this.needsCheckpoint = false
+    try {
+      this.marked = readInfo(this.file.connection()).progress.neededRecord
+    } catch (cause) {
+      // The mark stays due, as in `update`.
+      if (!isSqliteOrFileError(cause)) throw cause
+    }
   }
 
   /** True if `update` has anything to do. */
@@ -96,7 +108,7 @@ export class JournalMark {
   }
 
   private checkpoint(db: Database.Database): void {
-    if (sizeOf(`${this.file.path}-wal`) > worthBytes) {
+    if (!this.file.mayCheckpointHere() || sizeOf(`${this.file.path}-wal`) > worthBytes) {
       this.needsCheckpoint = false
       this.file.checkpointLater()
       return

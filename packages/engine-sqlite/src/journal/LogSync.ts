@@ -11,6 +11,7 @@ import { openForSync, syncData, syncDataLater } from "@reefkv/disk"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import { toEngineError } from "../sqliteError.ts"
+import type { FileNames } from "./FileNames.ts"
 
 /** A disk that syncs in less time on average may block the calling thread. */
 const quickMs = 2
@@ -24,7 +25,10 @@ export class LogSync {
   private readonly hereFd: number
   private readonly poolFd: number
   private readonly what: string
+  private readonly names: FileNames | undefined
   private isRunning = false
+  /** Work that runs at the end of the running sync, before its callers continue. */
+  private readonly afterRunning: Array<() => void> = []
   /** The callers that the next sync on the pool covers. */
   private waiting: Array<Done> = []
   private onIdle: (() => void) | undefined
@@ -35,8 +39,9 @@ export class LogSync {
   written = 0
   synced = 0
 
-  /** The file must exist; `what` is the first part of the error message. */
-  constructor(path: string, what: string) {
+  /** The file must exist; `what` is the first part of the error message. A sync on the pool also makes `names` durable. */
+  constructor(path: string, what: string, names?: FileNames) {
+    this.names = names
     this.path = path
     this.what = what
     this.hereFd = openForSync(path)
@@ -66,20 +71,29 @@ export class LogSync {
     if (!this.isRunning) this.runOnPool()
   }
 
+  /** Runs `work` when the running sync has ended, and before any of its callers can write again. Without a sync, it runs at once. */
+  afterSync(work: () => void): void {
+    if (this.isRunning) this.afterRunning.push(work)
+    else work()
+  }
+
   private runOnPool(): void {
     const { waiting, written } = this
     this.waiting = []
     this.isRunning = true
     const startedMs = performance.now()
-    syncDataLater(this.poolFd, (cause) => {
+    const end = (cause: unknown): void => {
       this.note(startedMs)
       const error = cause === undefined ? this.failedWith : this.fail(cause)
       if (error === undefined && written > this.synced) this.synced = written
       this.isRunning = false
       if (this.waiting.length > 0) this.runOnPool()
+      if (this.afterRunning.length > 0) for (const work of this.afterRunning.splice(0)) work()
       for (const done of waiting) done(error)
       if (!this.isRunning) this.onIdle?.()
-    })
+    }
+    if (this.names?.areDurable ?? true) syncDataLater(this.poolFd, end)
+    else this.names?.syncLater((cause) => (cause === undefined ? syncDataLater(this.poolFd, end) : end(cause)))
   }
 
   /** Syncs on the calling thread. */
@@ -89,7 +103,7 @@ export class LogSync {
   })
 
   /**
-   * For a small write. Waking a thread and being woken by it takes longer than a quick disk, and costs more CPU time
+   * For a small write of an embedded database. Waking a thread and being woken by it takes longer than a quick disk, and costs more CPU time
    * than the rest of the write. So such a disk blocks the calling thread; a slow one does not.
    */
   readonly syncSmall: Effect.Effect<void, EngineError> = Effect.suspend(() =>

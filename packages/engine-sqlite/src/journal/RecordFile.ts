@@ -4,6 +4,7 @@ import { closeSync, constants, ftruncateSync, openSync, readSync, writeSync } fr
 import { ensureFile } from "@reefkv/disk/internal"
 import { damagedFile } from "@reefkv/engine"
 import type { ByteWriter } from "./ByteWriter.ts"
+import type { FileNames } from "./FileNames.ts"
 import { LogSync } from "./LogSync.ts"
 import type { JournalHead, RecordFormat, StoredRecord } from "./RecordFormat.ts"
 
@@ -36,13 +37,13 @@ export class RecordFile {
   private allocated = 0
 
   /** Creates the file if it is absent. Call `start` or `resume` next. */
-  constructor(path: string, options: RecordFileOptions) {
+  constructor(path: string, options: RecordFileOptions, names?: FileNames) {
     this.path = path
     this.options = options
     ensureFile(path)
     this.fd = openSync(path, constants.O_RDWR)
     try {
-      this.log = new LogSync(path, options.syncing)
+      this.log = new LogSync(path, options.syncing, names)
     } catch (cause) {
       closeSync(this.fd)
       throw cause

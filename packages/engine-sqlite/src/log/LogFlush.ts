@@ -73,6 +73,7 @@ export class LogFlush {
     this.journal = journal
     this.worker = worker
     this.fileBytes = fileBytes
+    worker.onCheckpointed = () => this.gate.letIn()
   }
 
   /** Runs `append` now, or when the journal has space for it. */
@@ -85,7 +86,7 @@ export class LogFlush {
     this.gate.letIn()
   }
   private mustWait(): boolean {
-    return !this.isClosed && this.older?.state === "syncing" && this.isFull
+    return !this.isClosed && (this.older?.state === "syncing" || this.worker.holdsFile) && this.isFull
   }
   private get isFull(): boolean {
     return this.journal.length >= this.fileBytes * fileGrowthMax
@@ -106,6 +107,7 @@ export class LogFlush {
 
   /** After an append of this size. A failure is reported when the journal has no more space. */
   step(appendedBytes: number): void {
+    if (this.worker.holdsFile) return
     this.failure = undefined
     try {
       this.file.deleteDead(deadRowsPerStep)
@@ -151,12 +153,14 @@ export class LogFlush {
     if (older?.state === "written") this.makeDurable(older)
   }
 
-  /** Copies the write-ahead log of `raft.db` into the file, unless both are small. */
-  readonly checkpoint = Effect.callback<void, EngineError>((resume) => {
-    this.worker.checkpoint((failure) => {
-      resume(failure === undefined ? Effect.void : Effect.fail(this.errorOf(failure, "syncing raft.db")))
+  /** Copies the write-ahead log of `raft.db` into the file, unless both are small. With `truncates` it also empties that log. */
+  checkpoint(truncates: boolean): Effect.Effect<void, EngineError> {
+    return Effect.callback<void, EngineError>((resume) => {
+      this.worker.checkpoint((failure) => {
+        resume(failure === undefined ? Effect.void : Effect.fail(this.errorOf(failure, "syncing raft.db")))
+      }, truncates)
     })
-  })
+  }
 
   /** The older file must be free. If it throws, the current file goes on. */
   startNext(): void {

@@ -149,13 +149,18 @@ export class LogJournal {
 
   /** Makes all records durable. `how` is a sync of `LogSync`. */
   sync(how: "sync" | "syncHere" | "syncSmall"): Effect.Effect<void, EngineError> {
-    const error = this.files.syncNames()
+    const error = how === "sync" ? this.files.failed : this.files.syncNames()
     return error === undefined ? this.current.file.log[how] : Effect.fail(error)
   }
-  /** The same on the calling thread. Throws EngineError. */
+  /** The same on the calling thread, unless all records are durable already. Throws EngineError. */
   syncNow(): void {
-    const error = this.files.syncNames() ?? this.current.file.log.syncNow()
+    const { log } = this.current.file
+    const error = log.synced === log.written ? this.files.failed : (this.files.syncNames() ?? log.syncNow())
     if (error !== undefined) throw error
+  }
+  /** Runs `work` between two appends. If these do not overlap, all records are durable then, so `syncNow` does not block. */
+  afterSync(work: () => void): void {
+    this.current.file.log.afterSync(work)
   }
 
   /** The current file. */

@@ -2,6 +2,9 @@
  * The checkpoints of `raft.db`. Most entries are compacted before they reach the file, so it often stays tiny, and a
  * worker thread would take more memory than all caches of the log. While the file and its write-ahead log are small, the
  * pages stay in that log, and a thread of the runtime's pool syncs it. From then on a `FileWorker` does the work.
+ *
+ * The calling thread commits to `raft.db`, and SQLite syncs in the first commit after a checkpoint (`restartWal`). If that thread must
+ * not block, the worker makes this commit itself. The calling thread does not write meanwhile, because it would wait for the lock.
  */
 import { closeSync } from "node:fs"
 import { openForSync, syncDataLater } from "@reefkv/disk"
@@ -14,6 +17,7 @@ type Done = (failure: unknown) => void
 export class LogWorker {
   private readonly path: string
   private readonly worker: FileWorker
+  private readonly mayBlock: boolean
   private usesPool: boolean
   private fd: number | undefined
   private isSyncing = false
@@ -21,8 +25,11 @@ export class LogWorker {
   /** A second sync would succeed and prove nothing. */
   private syncFailure: unknown
 
+  onCheckpointed: () => void = () => undefined
+
   /** Without `usesPool` all requests go to `worker`. */
-  constructor(path: string, worker: FileWorker, usesPool: boolean) {
+  constructor(path: string, worker: FileWorker, usesPool: boolean, mayBlock = true) {
+    this.mayBlock = mayBlock
     this.path = path
     this.worker = worker
     this.usesPool = usesPool
@@ -32,17 +39,29 @@ export class LogWorker {
     return this.isSyncing || this.worker.busy
   }
 
-  /** Keeps the write-ahead log short. Calls `done` once, possibly within the call. */
-  checkpoint(done: Done): void {
+  /** True while the calling thread must not write to `raft.db`. */
+  get holdsFile(): boolean {
+    return !this.mayBlock && this.worker.busy
+  }
+
+  /** Keeps the write-ahead log short, and with `truncates` its file too. Calls `done` once, possibly within the call. */
+  checkpoint(done: Done, truncates = false): void {
     if (this.isSmall()) done(undefined)
-    else this.worker.request({ type: "checkpoint" }, (answer) => done(failureOf(answer)))
+    else this.request({ truncates }, done)
+  }
+
+  private request(options: { readonly syncsFirst?: boolean; readonly truncates?: boolean }, done: Done): void {
+    this.worker.request({ type: "checkpoint", ...options, restartsWal: !this.mayBlock }, (answer) => {
+      done(failureOf(answer))
+      this.onCheckpointed()
+    })
   }
 
   /** The same, and all commits are durable afterwards. Call it again only after `done`. */
   makeDurable(done: Done): void {
     if (this.syncFailure !== undefined) done(this.syncFailure)
     else if (this.isSmall()) this.syncOnPool(done)
-    else this.worker.request({ type: "checkpoint", syncsFirst: true }, (answer) => done(failureOf(answer)))
+    else this.request({ syncsFirst: true }, done)
   }
 
   /** Calls `done` after the work that is under way. */

@@ -10,6 +10,7 @@
  *   them, once these are compacted.
  * - Other rows after it, a few at a time: by its group's mark a row is recognised as compacted.
  */
+
 import {
   damagedFile,
   damagedGroup,
@@ -27,6 +28,7 @@ import { defaults, type SqliteOptions } from "../options.ts"
 import { prepareRows, type RowStatement } from "../prepareRows.ts"
 import { readInfo } from "../readInfo.ts"
 import { raftRole } from "../storeFile.ts"
+import { restartWal } from "../WriteAheadLog.ts"
 import type { DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 import { LogDigests } from "./LogDigests.ts"
@@ -239,6 +241,12 @@ export class RaftFile {
       index++
     }
     return index
+  }
+
+  /** Does the syncs that the next commit would otherwise do. */
+  restartWal(): void {
+    this.opened.wal.open()
+    restartWal(this.db)
   }
 
   /** Makes all commits durable, on the calling thread. */

@@ -29,7 +29,7 @@ import { FileWorker } from "../FileWorker.ts"
 import { removeJournal } from "../journal/JournalFiles.ts"
 import { JournalMark } from "../journal/JournalMark.ts"
 import { kind } from "../kind.ts"
-import { defaults, type SqliteOptions } from "../options.ts"
+import { defaults, mayBlock, type SqliteOptions } from "../options.ts"
 import { capacityOf, sizeOf } from "../space/fileSpace.ts"
 import { LogReclaimer } from "../space/LogReclaimer.ts"
 import { toEngineError } from "../sqliteError.ts"
@@ -86,11 +86,16 @@ class SqliteRaftLogState {
   private readonly cache: EntryCache
   private closed = false
   private readonly syncsOnThread: boolean
+  private readonly mayBlock: boolean
+  private isMarked = false
+  /** Appended since the last step of `flush`. */
+  private unsteppedBytes = 0
 
   constructor(path: string, options: SqliteOptions, records: ReadonlyArray<JournalRecord>) {
     this.path = path
     this.cache = new EntryCache(options.entryCacheBytes ?? defaults.entryCacheBytes)
     this.syncsOnThread = options.syncThread ?? defaults.syncThread
+    this.mayBlock = mayBlock(options)
     const journalBytes = options.logJournalBytes ?? onVolume(capacityOf(path), defaults.logJournalBytes)
     const file = new RaftFile(path, options)
     this.file = file
@@ -103,6 +108,8 @@ class SqliteRaftLogState {
         path,
         connection: () => file.db,
         contained: () => file.lastMoved,
+        // A store writes the first mark while it starts.
+        mayCheckpointHere: () => this.mayBlock || !this.isMarked,
         checkpointLater: () =>
           this.worker.checkpoint((failure) => failure && this.flush.errorOf(failure, "syncing raft.db"))
       })
@@ -118,9 +125,16 @@ class SqliteRaftLogState {
       throw cause
     }
     const hasWorker = options.checkpointWorker ?? defaults.checkpointWorker
-    this.worker = new LogWorker(path, new FileWorker(path, file.db, hasWorker), hasWorker && this.syncsOnThread)
+    const worker = new FileWorker(path, file.db, hasWorker)
+    this.worker = new LogWorker(path, worker, hasWorker && this.syncsOnThread, this.mayBlock)
     this.flush = new LogFlush(this, file, this.journal, this.worker, journalBytes)
-    this.reclaimer = new LogReclaimer({ file, journal: this.journal, flush: this.flush, worker: this.worker })
+    this.reclaimer = new LogReclaimer({
+      file,
+      journal: this.journal,
+      flush: this.flush,
+      worker: this.worker,
+      mayBlock: this.mayBlock
+    })
     this.reclaimAtCloseMs = options.reclaimAtCloseMs ?? 0
   }
 
@@ -185,7 +199,7 @@ class SqliteRaftLogState {
     let entries = 0
     for (let i = 0; i < appends.length; i++) entries += appends[i]!.entries.length
     if (!this.syncsOnThread) return this.sync("syncHere")
-    return this.sync(entries <= smallAppendEntries ? "syncSmall" : "sync")
+    return this.sync(this.mayBlock && entries <= smallAppendEntries ? "syncSmall" : "sync")
   }
 
   private destroy(groupIds: ReadonlyArray<number>): Effect.Effect<void, EngineError> {
@@ -204,15 +218,24 @@ class SqliteRaftLogState {
 
   private sync(how: Parameters<LogJournal["sync"]>[0]): Effect.Effect<void, EngineError> {
     const { appended } = this.journal
-    const synced = this.journal.sync(how)
+    const synced = this.mayBlock ? this.journal.sync(how) : Effect.map(this.journal.sync(how), this.stepAfterSync)
     if (!this.mark.isDue(appended)) return synced
     const mark = Effect.try({
       try: () => {
-        if (!this.closed && this.flush.syncFailure === undefined) this.mark.update(appended)
+        if (this.closed || this.flush.syncFailure !== undefined || this.worker.holdsFile) return
+        this.mark.update(appended)
+        if (!this.mayBlock && !this.isMarked) this.file.restartWal()
+        this.isMarked = true
       },
       catch: (cause) => this.flush.errorOf(cause, "syncing raft.db")
     })
     return Effect.andThen(synced, mark)
+  }
+
+  /** A step can need a durable journal, so before the sync it would have to sync on this thread. */
+  private readonly stepAfterSync = (): void => {
+    if (!this.closed) this.flush.step(this.unsteppedBytes)
+    this.unsteppedBytes = 0
   }
 
   private compact(
@@ -245,7 +268,8 @@ class SqliteRaftLogState {
     this.note(change, (groupId) => this.flush.onChange(groupId))
     for (const { entries, groupId } of change.appends)
       if (entries.length > 0) this.cache.add(this.groups.get(groupId)!, entries)
-    this.flush.step(bytes)
+    if (this.mayBlock) this.flush.step(bytes)
+    else this.unsteppedBytes += bytes
     return undefined
   }
 

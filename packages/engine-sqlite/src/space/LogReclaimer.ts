@@ -41,6 +41,7 @@ export interface LogReclaimerParts {
   readonly journal: LogJournal
   readonly flush: LogFlush
   readonly worker: Pick<LogWorker, "busy">
+  readonly mayBlock: boolean
 }
 
 export class LogReclaimer {
@@ -61,8 +62,15 @@ export class LogReclaimer {
     return spaceOf(file.db).freeBytes + (flush.neededOfOlder() === undefined ? journal.diskBytesOfFiles.other : 0)
   }
 
-  readonly step: Reclaim = Effect.suspend(() => {
+  readonly step: Reclaim = Effect.callback((resume) => {
+    const step = (): void => resume(this.stepNow())
+    if (this.parts.mayBlock) step()
+    else this.parts.journal.afterSync(step)
+  })
+
+  private stepNow(): Reclaim {
     const { flush, journal, worker } = this.parts
+    if (this.isClosed || journal.failed !== undefined) return Effect.succeed("idle")
     try {
       const before = this.diskBytes()
       const hasWorked = !worker.busy && (this.stepJournal() || this.stepFile())
@@ -78,7 +86,7 @@ export class LogReclaimer {
     } catch (cause) {
       return Effect.fail(flush.errorOf(cause, "giving space back"))
     }
-  })
+  }
 
   /** A step that waits for the worker ends without touching the file. */
   close(): void {
@@ -140,9 +148,10 @@ export class LogReclaimer {
 
   /** The worker has copied and synced the pages then, so little is left for this thread. */
   private checkpoint(): Effect.Effect<void, EngineError> {
-    const { file, flush } = this.parts
+    const { file, flush, mayBlock } = this.parts
+    if (!mayBlock) return flush.checkpoint(this.isLogOversized())
     return Effect.andThen(
-      flush.checkpoint,
+      flush.checkpoint(false),
       Effect.try({
         try: () => {
           if (!this.isClosed && this.isLogOversized()) truncateLog(file.db)

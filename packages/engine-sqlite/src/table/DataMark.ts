@@ -14,6 +14,8 @@ export interface DataMarkOptions {
   readonly mayWrite: () => boolean
   /** No mark is written before the first call of `start`. */
   readonly isDeferred: boolean
+  /** If false, the worker writes every mark after the first call of `start`. */
+  readonly mayBlock: boolean
   readonly journal: Journal
   readonly memtables: Pick<SqliteMemTables, "active" | "frozen">
   /** Called for a failed sync. */
@@ -27,6 +29,7 @@ export class DataMark {
   /** The last mark that was sent to the worker. */
   private sent = 0
   private isDeferred: boolean
+  private isStarted = false
 
   constructor(options: DataMarkOptions) {
     const { file, memtables, path } = options
@@ -39,6 +42,7 @@ export class DataMark {
         return file().opened.db
       },
       contained: () => (memtables.frozen ?? memtables.active).firstBatch - 1,
+      mayCheckpointHere: () => true,
       checkpointLater: () => this.request({ type: "checkpoint" })
     })
   }
@@ -56,6 +60,7 @@ export class DataMark {
 
   /** Writes the mark that was deferred. Later calls do nothing. */
   readonly start: Effect.Effect<void, EngineError> = Effect.suspend(() => {
+    this.isStarted = true
     if (!this.isDeferred) return Effect.void
     this.isDeferred = false
     return Effect.try({ try: () => this.update(), catch: this.options.toError })
@@ -70,12 +75,19 @@ export class DataMark {
   private update(): void {
     const { durable, mark, options } = this
     if (this.isDeferred || !mark.isDue(durable) || !options.mayWrite()) return
-    if (!options.file().worker.busy) mark.update(durable)
-    else if (this.sent < durable.firstOfFile) {
+    if (options.file().worker.busy) {
       // A flush holds the write lock until it ends, so the mark joins its transaction.
-      this.sent = durable.last
-      this.request({ type: "mark", record: durable.last })
+      if (this.sent < durable.firstOfFile) this.send()
+    } else if (options.mayBlock || !this.isStarted) mark.update(durable)
+    else {
+      mark.refresh()
+      if (mark.isDue(durable)) this.send()
     }
+  }
+
+  private send(): void {
+    this.sent = this.durable.last
+    this.request({ type: "mark", record: this.sent })
   }
 
   private request(work: Work): void {

@@ -132,13 +132,19 @@ export class Journal {
   }
   /** Makes everything that was appended durable; with `here` on the calling thread. */
   sync(here: boolean): Effect.Effect<void, EngineError> {
-    const error = this.files.syncNames()
+    const error = here ? this.files.syncNames() : this.files.failed
     return error === undefined ? Effect.andThen(sync(this.even, here), sync(this.odd, here)) : Effect.fail(error)
   }
   /** Makes the batches of one memtable durable, on the calling thread. After false, `failed` has the reason. */
   syncMemTable({ isOdd }: JournalSegment): boolean {
     if (this.files.syncNames() !== undefined) return false
     return Effect.runSync(Effect.isSuccess(sync(isOdd ? this.odd : this.even, true)))
+  }
+  /** The same on a thread of the runtime's pool. Afterwards `failed` tells whether it has succeeded. */
+  syncMemTableLater({ isOdd }: JournalSegment, done: () => void): void {
+    const own = isOdd ? this.odd : this.even
+    own.unsyncedBytes = 0
+    own.file.log.start(done)
   }
   /** Closes the files after all running syncs, then calls `last`. */
   close(last: () => void): void {

@@ -45,6 +45,8 @@ export interface SqliteMemTablesOptions {
   readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
   /** Called when the frozen memtable is in the file, before it is dropped. */
   readonly onFlushed: () => void
+  /** Lets a flush wait. It must call `start` once. */
+  readonly beforeFlush?: (memtable: NumberedMemTable, start: () => void) => void
   /** True if the file may have a part of this memtable without the rest. Default: never. */
   readonly mayCommitPart?: (memtable: NumberedMemTable) => boolean
   /** Called after each request that may have run a checkpoint. */
@@ -125,8 +127,14 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   }
 
   protected startFlush(memtable: NumberedMemTable, onEnd: (failure: FlushFailure | undefined) => void): void {
-    const { mayCommitPart, onCheckpointed, onFlushed, toError, worker } = this.options
+    const { beforeFlush } = this.options
     this.progress = 0
+    if (beforeFlush === undefined) this.flushNow(memtable, onEnd)
+    else beforeFlush(memtable, () => this.flushNow(memtable, onEnd))
+  }
+
+  private flushNow(memtable: NumberedMemTable, onEnd: (failure: FlushFailure | undefined) => void): void {
+    const { mayCommitPart, onCheckpointed, onFlushed, toError, worker } = this.options
     const buffers = this.spareBuffers ?? makePieceBuffers()
     this.spareBuffers = undefined
     flushMemTable({

@@ -1,3 +1,4 @@
+export { BlockingSyncs } from "../BlockingSyncs.ts"
 export { hashOf } from "../cache/hashOf.ts"
 export { isSumOfKeyAt, rowSumAt } from "../checksum/checksum.ts"
 export { damagedRange, disorderedRows } from "../damaged.ts"
