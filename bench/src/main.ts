@@ -15,6 +15,7 @@ import { benchFailover, failoverDefaults } from "./failover/failover.ts"
 import { benchFaults, faultSystems, faultsDefaults } from "./failover/faults/faults.ts"
 import { faultNames } from "./failover/faults/inject.ts"
 import { roleNames } from "./failover/faults/Subject.ts"
+import { benchSteady, setupNames, steadyDefaults } from "./failover/steady.ts"
 import { benchFill, fillDefaults } from "./fill/fill.ts"
 import { benchGrowth, growthDefaults } from "./growth/growth.ts"
 import { benchIdle, idleDefaults } from "./idle/idle.ts"
@@ -74,6 +75,7 @@ const flags = {
     stops: { type: "string" },
     freezes: { type: "string" },
     faults: { type: "string" },
+    rate: { type: "string" },
     leads: { type: "string" },
     megabytes: { type: "string" },
     suites: { type: "string" },
@@ -161,6 +163,17 @@ const appSizeMax = 1_000_000_000
 
 /** The servers of `app` also use the next two ports. */
 const firstPortMax = 65_533
+
+const steady = async (rate: string, json: string | undefined): Promise<void> =>
+  benchSteady({
+    engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
+    rate: positive("rate", rate),
+    seconds: ifGiven(values.seconds, (text) => positive("seconds", text)) ?? steadyDefaults.seconds,
+    setups: listOf("only", values.only, setupNames),
+    against: values.against,
+    directory: values.directory,
+    json
+  })
 
 const benches = {
   app: (json: string | undefined) =>
@@ -369,29 +382,31 @@ const benches = {
       json
     }),
   failover: async (json: string | undefined) =>
-    values.faults !== undefined
-      ? benchFaults({
-          faults: listOf("faults", values.faults, faultNames),
-          systems: listOf("systems", values.systems, faultSystems),
-          role: oneOf("leads", values.leads ?? "all", roleNames),
-          engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
-          regions: number("regions", values.regions, faultsDefaults.regions),
-          seconds: number("seconds", values.seconds, faultsDefaults.seconds),
-          directory: values.directory,
-          json
-        })
-      : benchFailover({
-          engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
-          kills: number("kills", values.kills, failoverDefaults.kills),
-          stops: number("stops", values.stops, failoverDefaults.stops),
-          freezes: number("freezes", values.freezes, failoverDefaults.freezes),
-          starts: number("starts", values.starts, failoverDefaults.starts),
-          concurrency: number("concurrency", values.concurrency, failoverDefaults.concurrency),
-          rounds: number("rounds", values.rounds, failoverDefaults.rounds),
-          seconds: number("seconds", values.seconds, failoverDefaults.seconds),
-          directory: values.directory,
-          json
-        }),
+    values.rate !== undefined
+      ? steady(values.rate, json)
+      : values.faults !== undefined
+        ? benchFaults({
+            faults: listOf("faults", values.faults, faultNames),
+            systems: listOf("systems", values.systems, faultSystems),
+            role: oneOf("leads", values.leads ?? "all", roleNames),
+            engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
+            regions: number("regions", values.regions, faultsDefaults.regions),
+            seconds: number("seconds", values.seconds, faultsDefaults.seconds),
+            directory: values.directory,
+            json
+          })
+        : benchFailover({
+            engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
+            kills: number("kills", values.kills, failoverDefaults.kills),
+            stops: number("stops", values.stops, failoverDefaults.stops),
+            freezes: number("freezes", values.freezes, failoverDefaults.freezes),
+            starts: number("starts", values.starts, failoverDefaults.starts),
+            concurrency: number("concurrency", values.concurrency, failoverDefaults.concurrency),
+            rounds: number("rounds", values.rounds, failoverDefaults.rounds),
+            seconds: number("seconds", values.seconds, failoverDefaults.seconds),
+            directory: values.directory,
+            json
+          }),
   aging: async (json: string | undefined) =>
     benchAging({
       engines: await enginesOf("engine", agingEngines, durable),

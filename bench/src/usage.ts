@@ -11,6 +11,7 @@ import { failoverDefaults } from "./failover/failover.ts"
 import { faultSystems, faultsDefaults } from "./failover/faults/faults.ts"
 import { faultNames } from "./failover/faults/inject.ts"
 import { roleNames } from "./failover/faults/Subject.ts"
+import { setupNames, steadyDefaults } from "./failover/steady.ts"
 import { fillDefaults } from "./fill/fill.ts"
 import { readsPreparationSeconds } from "./fill/reads.ts"
 import { growthDefaults } from "./growth/growth.ts"
@@ -180,6 +181,10 @@ failover --faults LIST   half-broken machines instead of signals; needs root on 
   --seconds N            duration of each fault (default ${faultsDefaults.seconds})
   --regions N            (default ${faultsDefaults.regions})
 
+failover --rate N        latencies of N gets and N inserts a second on a fixed schedule, instead of signals
+  --only LIST            of ${setupNames.join(", ")}: one node, three, or three whose regions keep splitting (default all)
+  --seconds N            (default ${steadyDefaults.seconds})
+  --against DIR          also measures the nodes of that checkout
 aging
   --engine LIST          of ${agingEngines.join(", ")} (default both)
   --systems LIST         of ${agingSystems.join(", ")} (default all)

@@ -115,3 +115,13 @@ describe("micro with a module", () => {
     timeoutMs
   )
 })
+
+test.skipIf(process.platform !== "linux")(
+  "failover --rate counts each planned call",
+  async () => {
+    const { json } = await runTiny(["failover"], "--rate", "20", "--seconds", "1", "--only", "one")
+    expect(json.failover.results.map(({ call }) => call)).toEqual(["get", "insert"])
+    expectRows(json.failover.results, 2, (row) => row.calls === 20 && row.p50Ms > 0 && row.p50Ms <= row.p999Ms)
+  },
+  timeoutMs
+)
