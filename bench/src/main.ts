@@ -161,6 +161,8 @@ const operations: ReadonlyArray<OperationKind> = ["put", "get", "batchPut", "bat
 /** Orders are drawn from 32-bit numbers, and the rows that write need further ones. */
 const appSizeMax = 1_000_000_000
 
+const appRoundsMax = 100
+
 /** The servers of `app` also use the next two ports. */
 const firstPortMax = 65_533
 
@@ -186,8 +188,9 @@ const benches = {
       scale: ifGiven(values.scale, (text) => positive("scale", text)) ?? appDefaults.scale,
       seconds: ifGiven(values.seconds, (text) => positive("seconds", text)) ?? appDefaults.seconds,
       firstPort: ifGiven(values.port, (text) => whole("port", text, firstPortMax)),
+      rounds: ifGiven(values.rounds, (text) => whole("rounds", text, appRoundsMax)) ?? appDefaults.rounds,
       node: values.node,
-      against: values.against,
+      against: values.against?.split(",") ?? [],
       profile: values.profile,
       directory: values.directory,
       json

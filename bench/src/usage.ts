@@ -1,7 +1,7 @@
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems } from "./aging/aging.ts"
 import { appDefaults } from "./app/app.ts"
-import { appRows, appSystems, clearSizeMax, defaultSizeOf, suiteNames } from "./app/suites.ts"
+import { appRows, appSystems, clearSizeMax, defaultSizeOf, onRequest, suiteNames } from "./app/suites.ts"
 import { backupDefaults } from "./backup/backup.ts"
 import { burstDefaults, burstNames } from "./burst/burst.ts"
 import { clusterDefaults } from "./cluster/cluster.ts"
@@ -49,11 +49,13 @@ Where an option takes an engine's name, it also takes the path or package of you
 app
   --suites LIST          of ${suiteNames.join(", ")} (default all)
   --systems LIST         of ${appSystems.join(", ")}
-                         (default: all but sqlite-unprepared)
+                         (default: all but ${onRequest.join(", ")})
   --rows LIST            of ${appRowLines} (default all)
   --sizes LIST           orders or waiting jobs (default: embedded ${defaultSizeOf("embedded")}, server ${defaultSizeOf("server")}, jobs ${defaultSizeOf("jobs")}, order-entry ${defaultSizeOf("order-entry")})
   --clear-size N         orders for clear and count-cleared (default: the size, but at most ${clearSizeMax})
   --scale N              multiplies the operations of a row (default ${appDefaults.scale})
+  --against LIST         one or more other checkouts, separated by commas
+  --rounds N             measures all systems in turn N times, and reports each row's median (default ${appDefaults.rounds})
   --seconds N            duration of the suite hot-row (default ${appDefaults.seconds})
   --profile DIR          writes a CPU profile of ReefKV's calling process for each row
   --port N               the first of three loopback ports for servers (default: free ones)

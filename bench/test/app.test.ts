@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { failuresOfOther, problemsOf } from "../src/app/problems.ts"
-import type { PlanRun, SystemRun } from "../src/app/runPlan.ts"
+import { medianRun, type PlanRun, type SystemRun } from "../src/app/runPlan.ts"
 import { type Choice, plansOf, suiteNames } from "../src/app/suites.ts"
 import type { Result } from "../src/app/Task.ts"
 import { tablesOf } from "../src/app/tables.ts"
@@ -54,4 +54,18 @@ test("a quarter of the other checkout's cost is 4 times faster, and 0.25 of its 
   const tables = tablesOf(runOf(counted(7, 2), counted(7, 8)))
   expect(tables).toMatch(/times faster\n.*\ncount .* 4\n/)
   expect(tables).toMatch(/new ÷ the other\n.*\ncount .* 0\.25\n/)
+})
+
+test("each of several checkouts gets its own ratio", () => {
+  const run = runOf(counted(7, 2), counted(7, 8))
+  const [own, other] = run.systems
+  const systems = [own, { ...other, label: "a" }, { ...other, label: "b", results: [counted(7, 6)] }]
+  expect(tablesOf({ ...run, systems })).toMatch(/times faster than a +times faster than b\n.*\ncount .* 4 +3\n/)
+})
+
+test("several rounds report the median CPU time, or a failure in any of them", () => {
+  const rounds = (...results: Array<Result>) => results.map((result) => runOf(result, result).systems[0])
+  const [subject] = rounds(failed)
+  expect(medianRun(subject, rounds(counted(7, 9), counted(7, 1), counted(7, 4))).results).toEqual([counted(7, 4)])
+  expect(medianRun(subject, rounds(counted(7, 9), counted(7, 1), failed)).results).toEqual([failed])
 })

@@ -14,16 +14,17 @@ import { isRoot } from "./servers.ts"
 import { type Choice, isReefkv, type Plan, plansOf } from "./suites.ts"
 import { tablesOf } from "./tables.ts"
 
-export const appDefaults = { scale: 1, seconds: 5 } as const
+export const appDefaults = { scale: 1, seconds: 5, rounds: 1 } as const
 
 export interface AppOptions extends Choice {
   readonly scale: number
   readonly seconds: number
+  readonly rounds: number
   readonly firstPort: number | undefined
   /** Default: the Node on PATH. */
   readonly node: string | undefined
-  /** The directory of another checkout, whose package is measured as a further system. */
-  readonly against: string | undefined
+  /** The directories of other checkouts, whose packages are measured as further systems. */
+  readonly against: ReadonlyArray<string>
   /** The directory for CPU profiles. */
   readonly profile: string | undefined
   readonly directory: string | undefined
@@ -32,6 +33,14 @@ export interface AppOptions extends Choice {
 
 const buildAppProgram = (directory: string): Promise<string> =>
   buildProgram("runPhase", directory, join(import.meta.dir, "program"))
+
+const buildOthers = (roots: ReadonlyArray<string>, directory: string): Promise<Setup["others"]> =>
+  Promise.all(
+    roots.map(async (root, i) => ({
+      label: roots.length === 1 ? undefined : root,
+      reefkvModule: await buildPackage(join(directory, `other-${i}`), resolve(root))
+    }))
+  )
 
 const withoutMissing = (plans: ReadonlyArray<Plan>): ReadonlyArray<Plan> => {
   for (const system of new Set(plans.flatMap(({ systems }) => systems))) {
@@ -61,12 +70,12 @@ const prepare = async (
   if (isRoot()) await chmod(directory, 0o711)
   const profileDirectory = options.profile === undefined ? undefined : resolve(options.profile)
   if (profileDirectory !== undefined) await mkdir(profileDirectory, { recursive: true })
-  const { against, firstPort, scale, seconds } = options
+  const { against, firstPort, rounds, scale, seconds } = options
   const hasReefkv = systems.some(isReefkv)
-  const [reefkvModule, otherModule, program] = await Promise.all([
+  const [reefkvModule, others, program] = await Promise.all([
     // A run of the other systems alone never imports the package.
     hasReefkv ? buildPackage(join(directory, "package")) : "",
-    hasReefkv && against !== undefined ? buildPackage(join(directory, "other"), resolve(against)) : undefined,
+    hasReefkv ? buildOthers(against, directory) : [],
     buildAppProgram(directory)
   ])
   const onProgress = (line: string) => console.error(line)
@@ -75,9 +84,10 @@ const prepare = async (
     program,
     firstPort,
     reefkvModule,
-    otherModule,
+    others,
     directory,
     profileDirectory,
+    rounds,
     scale,
     seconds,
     onProgress
@@ -86,8 +96,9 @@ const prepare = async (
 
 export const benchApp = async (options: AppOptions): Promise<void> => {
   if (process.platform !== "linux") throw new Error("app needs Linux, because it reads its figures from /proc")
-  if (options.against !== undefined && !existsSync(join(options.against, "packages/reefkv/node_modules"))) {
-    throw new Error(`--against: ${options.against} is no checkout in which \`bun install\` has run`)
+  for (const root of options.against) {
+    if (!existsSync(join(root, "packages/reefkv/node_modules")))
+      throw new Error(`--against: ${root} is no checkout in which \`bun install\` has run`)
   }
   const node = findNode(options.node)
   const plans = withoutMissing(plansOf(options))

@@ -7,6 +7,6 @@ export const importReefkv = async (task: Task) => {
   const openDatabase = (options: { readonly isolation?: Reefkv.Isolation } = {}): Promise<Reefkv.Database> =>
     task.system === "reefkv-node"
       ? reefkv.connect(`127.0.0.1:${portOf(task)}`, options)
-      : reefkv.open(task.dataDirectory, options)
+      : reefkv.open(task.dataDirectory, task.system === "reefkv-rocksdb" ? { ...options, engine: "rocksdb" } : options)
   return { collection: reefkv.collection, queue: reefkv.queue, unchecked: reefkv.unchecked, openDatabase }
 }

@@ -10,8 +10,9 @@ import { isAboutClear, isAboutStream, isAged, isReefkv, type Plan, type RowName,
 import type { Phase, Result, Task } from "./Task.ts"
 
 export interface Setup extends Launcher, Pick<Task, "profileDirectory" | "reefkvModule" | "scale" | "seconds"> {
-  /** The package of the other checkout. */
-  readonly otherModule: string | undefined
+  /** The packages of the other checkouts. */
+  readonly others: ReadonlyArray<Pick<Subject, "label"> & Pick<Task, "reefkvModule">>
+  readonly rounds: number
   readonly directory: string
   readonly onProgress: (line: string) => void
 }
@@ -19,8 +20,10 @@ export interface Setup extends Launcher, Pick<Task, "profileDirectory" | "reefkv
 interface Subject {
   readonly system: SystemName
   readonly name: string
-  /** Whether it is ReefKV of the other checkout. */
+  /** Whether it is ReefKV of another checkout. */
   readonly isOther: boolean
+  /** Names that checkout, if there are several. */
+  readonly label?: string | undefined
 }
 
 export interface SystemRun extends Subject {
@@ -101,18 +104,46 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
   return { ...subject, results: lines.map((line) => JSON.parse(line) as Result), crashes }
 }
 
+/** A failure in any round is the row's result. Timings are ordered by CPU time. */
+const medianOf = (results: ReadonlyArray<Result>): Result | undefined => {
+  const cost = (result: Result) =>
+    result.kind === "size" ? result.bytes : result.kind === "failure" ? 0 : result.cpuMs
+  return (
+    results.find(({ kind }) => kind === "failure") ??
+    results.toSorted((a, b) => cost(a) - cost(b))[Math.floor(results.length / 2)]
+  )
+}
+
+/** Combines the rounds of one system. */
+export const medianRun = (subject: Subject, rounds: ReadonlyArray<SystemRun>): SystemRun => {
+  const byRow = Map.groupBy(
+    rounds.flatMap(({ results }) => results),
+    ({ row }) => row
+  )
+  const results = [...byRow.values()].flatMap((ofRow) => medianOf(ofRow) ?? [])
+  return { ...subject, results, crashes: rounds.flatMap(({ crashes }) => crashes) }
+}
+
+const subjectsOf = (system: SystemName, setup: Setup): ReadonlyArray<readonly [Subject, reefkvModule: string]> => [
+  [{ system, name: system, isOther: false }, setup.reefkvModule],
+  ...(isReefkv(system) ? setup.others : []).map(({ label, reefkvModule }) => {
+    const name = label === undefined ? otherName(system) : `${system}, ${label}`
+    return [{ system, name, isOther: true, label }, reefkvModule] as const
+  })
+]
+
 export const runPlan = async (plan: Plan, setup: Setup): Promise<PlanRun> => {
-  const systems: Array<SystemRun> = []
-  const run = async (subject: Subject, reefkvModule: string) => {
-    const startMs = performance.now()
-    systems.push(await runSystem(plan, subject, reefkvModule, setup))
-    setup.onProgress(`${plan.suite}, ${subject.name}: ${Math.round((performance.now() - startMs) / 1000)} s`)
-  }
-  for (const system of plan.systems) {
-    await run({ system, name: system, isOther: false }, setup.reefkvModule)
-    if (setup.otherModule !== undefined && isReefkv(system)) {
-      await run({ system, name: otherName(system), isOther: true }, setup.otherModule)
+  const subjects = plan.systems
+    .flatMap((system) => subjectsOf(system, setup))
+    .map(([subject, reefkvModule]) => ({ subject, reefkvModule, rounds: [] as Array<SystemRun> }))
+  // The systems take turns, so that a change of the machine's load affects all of them.
+  for (let round = 0; round < setup.rounds; round++) {
+    for (const { reefkvModule, rounds, subject } of subjects) {
+      const startMs = performance.now()
+      rounds.push(await runSystem(plan, subject, reefkvModule, setup))
+      setup.onProgress(`${plan.suite}, ${subject.name}: ${Math.round((performance.now() - startMs) / 1000)} s`)
     }
   }
+  const systems = subjects.map(({ rounds, subject }) => medianRun(subject, rounds))
   return { plan, systems, loadAverageAfter: loadavg()[0] ?? 0 }
 }

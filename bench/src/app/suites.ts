@@ -4,12 +4,13 @@ export const suiteNames = ["embedded", "server", "jobs", "hot-row", "order-entry
 export type SuiteName = (typeof suiteNames)[number]
 
 /**
- * `reefkv` opens the directory itself, and `reefkv-trim` does so with a `trim()` in its schema. `reefkv-guest` opens a directory
- * that another process owns.
+ * `reefkv` opens the directory itself. `reefkv-trim` does so with a `trim()` in its schema, and `reefkv-rocksdb` with the RocksDB
+ * engine. `reefkv-guest` opens a directory that another process owns.
  */
 export const appSystems = [
   "reefkv",
   "reefkv-trim",
+  "reefkv-rocksdb",
   "reefkv-node",
   "reefkv-guest",
   "sqlite",
@@ -20,7 +21,8 @@ export const appSystems = [
 ] as const
 export type SystemName = (typeof appSystems)[number]
 
-const onRequest: ReadonlyArray<SystemName> = ["reefkv-trim", "sqlite-unprepared"]
+/** These systems are measured only if `--systems` names them. */
+export const onRequest: ReadonlyArray<SystemName> = ["reefkv-trim", "reefkv-rocksdb", "sqlite-unprepared"]
 
 export const isReefkv = (system: SystemName): boolean => system.startsWith("reefkv")
 
@@ -34,20 +36,20 @@ const reads = [
   "count-index-first",
   "count-index",
   "page-offset",
-  "scan-filter"
+  "scan-filter",
+  "scan-all"
 ] as const
 const writes = ["insert", "insert-32", "update", "update-32", "checkout", "checkout-32", "hot-row-32"] as const
 
 const suites = {
   embedded: {
     size: 30_000,
-    systems: ["reefkv", "reefkv-trim", "sqlite", "sqlite-unprepared"],
+    systems: ["reefkv", "reefkv-trim", "reefkv-rocksdb", "sqlite", "sqlite-unprepared"],
     rows: [
       "load",
       "stream",
       "reopen",
       ...reads,
-      "scan-all",
       ...writes,
       "get-put-32",
       "add-index",
@@ -85,7 +87,7 @@ const suites = {
   },
   // Its size is the number of stocks, of which one is hot.
   "hot-row": { size: 100, systems: ["reefkv", "reefkv-node", "postgres"], rows: ["hot-row-4x12", "hot-row-grouped"] },
-  "order-entry": { size: 3000, systems: ["reefkv", "sqlite"], rows: ["terminals-1", "terminals-10"] }
+  "order-entry": { size: 3000, systems: ["reefkv", "reefkv-rocksdb", "sqlite"], rows: ["terminals-1", "terminals-10"] }
 } as const
 
 export type RowName = (typeof suites)[SuiteName]["rows"][number]

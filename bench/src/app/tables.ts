@@ -36,8 +36,11 @@ const ratio = (figure: Figure, [above, below]: Pair, row: RowName): string =>
 
 const ownOf = ({ systems }: PlanRun) => systems.filter(({ isOther, system }) => isReefkv(system) && !isOther)
 
-const isPeerOf = (own: SystemRun, { isOther, system }: SystemRun): boolean =>
-  own.system === "reefkv-trim" ? system === "reefkv" && !isOther : !isReefkv(system)
+const isPeerOf = (own: SystemRun, { isOther, system }: SystemRun): boolean => {
+  const isDefault = system === "reefkv" && !isOther
+  if (own.system === "reefkv-trim") return isDefault
+  return !isReefkv(system) || (own.system === "reefkv-rocksdb" && isDefault)
+}
 
 const withPeers = (run: PlanRun): ReadonlyArray<Pair> =>
   ownOf(run).flatMap((own) => run.systems.filter((peer) => isPeerOf(own, peer)).map((peer) => [own, peer] as const))
@@ -47,7 +50,8 @@ const withOthers = (run: PlanRun): ReadonlyArray<Pair> =>
     run.systems.filter(({ isOther, system }) => isOther && system === own.system).map((other) => [own, other] as const)
   )
 
-const ratioTitle = ([own, compared]: Pair): string => `${own.name} ÷ ${compared.isOther ? "the other" : compared.name}`
+const ratioTitle = ([own, compared]: Pair): string =>
+  `${own.name} ÷ ${compared.isOther ? (compared.label ?? "the other") : compared.name}`
 
 /** A table of the rows for which a system has an outcome of these kinds. */
 const section = (
@@ -88,7 +92,7 @@ const timeColumns = (run: PlanRun): ReadonlyArray<Column> => [
   ),
   ...withOthers(run).map(
     ([own, other], _, all): Column => ({
-      title: all.length === 1 ? "times faster" : `${own.name}: times faster`,
+      title: `${all.every(([one]) => one === own) ? "" : `${own.name}: `}times faster${other.label === undefined ? "" : ` than ${other.label}`}`,
       cell: (row) => ratio(cpuMs, [other, own], row)
     })
   )

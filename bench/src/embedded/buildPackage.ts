@@ -20,6 +20,9 @@ export const buildPackage = async (target: string, root = ownRoot): Promise<stri
   await symlink(sqlite, join(target, "node_modules/better-sqlite3"))
   const locks = dirname(Bun.resolveSync("fs-native-extensions/package", join(ownRoot, "packages/disk")))
   await symlink(locks, join(target, "node_modules/fs-native-extensions"))
+  await mkdir(join(target, "node_modules/@harperfast"))
+  const rocksdb = "node_modules/@harperfast/rocksdb-js"
+  await symlink(join(packages, "engine-rocksdb", rocksdb), join(target, rocksdb))
   return join(target, "index.js")
 }
 

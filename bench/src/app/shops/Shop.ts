@@ -33,9 +33,9 @@ export interface Shop {
   page(offset: number): Answer<{ readonly orders: ReadonlyArray<Order>; readonly total: number }>
   /** Needs `addCityIndex`. */
   countByCity(city: string): Answer<number>
-  /** The orders with at least this total, for which there is no index. The store filters if it can. */
+  /** The orders with at least this total, for which there is no index. SQL's `WHERE` or the option `where` selects them. */
   filter(totalMin: number): Answer<ReadonlyArray<Order>>
-  /** The same, but the program reads all orders. */
+  /** The same, but the program loops over all orders. */
   filterInProgram(totalMin: number): Answer<ReadonlyArray<Order>>
   insert(id: string, order: Order): Answer<unknown>
   /** Replaces the whole order, if the store's users would save a change in that way. */

@@ -6,6 +6,7 @@ export const importShop = async (task: Task): Promise<OpenShop> => {
   switch (task.system) {
     case "reefkv":
     case "reefkv-trim":
+    case "reefkv-rocksdb":
     case "reefkv-node":
     case "reefkv-guest":
       return (await import("./reefkvShop.ts")).reefkvShop(task)

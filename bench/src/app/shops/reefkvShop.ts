@@ -31,11 +31,13 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
 
   return async () => {
     const db = await openDatabase({ isolation: "serializable" })
-    const filter = async (totalMin: number) => {
+    const filterInProgram = async (totalMin: number) => {
       const found: Array<Order> = []
       for await (const [, order] of db.in(orders).list()) if (order.total >= totalMin) found.push(order)
       return found
     }
+    const rowsFrom = (totalMin: number) => db.in(orders).list({ where: (order) => order.total >= totalMin })
+    const filter = async (totalMin: number) => (await rowsFrom(totalMin).toArray()).map(([, order]) => order)
     const page: Shop["page"] = async (offset) => {
       const { rows, total } = await db.in(orders).list({ offset, limit: 20 }).page({ total: true })
       return { orders: rows.map(([, order]) => order), total }
@@ -72,7 +74,7 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
       page: "page" in db.in(orders).list() ? page : slicedPage,
       countByCity: (city) => db.in(ordersWithCity).by("city", city).count(),
       filter,
-      filterInProgram: filter,
+      filterInProgram,
       insert: (id, order) => db.in(orders).insert([id], order),
       put: (id, order) => db.in(orders).put([id], order),
       setStatus: (id, status) => db.in(orders).update([id], (order) => ({ ...present(order), status })),
