@@ -5,6 +5,7 @@
 
 import { compareEnds, metapb, type pdpb } from "@reefkv/wire"
 import type { RegionFigures } from "../contract/SchedulerService.ts"
+import type { CatchUp } from "./catchUps.ts"
 import { type RegionLoad, unknownLoad } from "./load.ts"
 
 export interface RegionInfo extends RegionLoad, RegionFigures {
@@ -13,6 +14,8 @@ export interface RegionInfo extends RegionLoad, RegionFigures {
   readonly leader: metapb.Peer | undefined
   readonly downPeers: ReadonlyArray<pdpb.PeerStats>
   readonly pendingPeers: ReadonlyArray<metapb.Peer>
+  /** The progress or the last failure of each peer that catches up by a snapshot. */
+  readonly catchUps?: ReadonlyArray<CatchUp> | undefined
   /** The key at which its traffic divides, if it is busy and has one. */
   readonly loadSplitKey: Uint8Array | undefined
   /** Monotonic milliseconds of its first heartbeat, or of the first after its last split or failed merge. */

@@ -8,6 +8,7 @@
  * Source: PD `processRegionHeartbeat`, here with the term.
  */
 import { type metapb, type pdpb, rangesOverlap } from "@reefkv/wire"
+import { catchUpsIn } from "./catchUps.ts"
 import { loadAfter, unknownLoad } from "./load.ts"
 import { confVerOf, covers, type RegionInfo, versionOf } from "./RegionInfo.ts"
 import type { Regions } from "./Regions.ts"
@@ -89,6 +90,7 @@ export const judgeHeartbeat = (
       term: heartbeat.term === 0 ? (previous?.term ?? 0) : heartbeat.term,
       downPeers: heartbeat.downPeers,
       pendingPeers: heartbeat.pendingPeers,
+      catchUps: catchUpsIn(heartbeat, nowMs),
       approximateBytes: heartbeat.approximateSize,
       approximateKeys: heartbeat.approximateKeys,
       bytesWritten: heartbeat.bytesWritten,

@@ -79,7 +79,7 @@ export interface SchedulerConfig {
   readonly scheduleIntervalMaxMs: number
   /** Timeout of an operator that only transfers a leader. */
   readonly leaderOperatorTimeoutMs: number
-  /** Timeout of all other operators, which may wait for a snapshot. */
+  /** Timeout of all other operators. It starts again whenever the snapshot that an operator waits for makes progress. */
   readonly regionOperatorTimeoutMs: number
   /**
    * Longest pause before a step without effect is sent again. The first pause is an eighth of it, and each one is twice as

@@ -60,6 +60,8 @@ export interface Operator {
   state: OperatorState
   currentStep: number
   stepStartedMs: number
+  /** The last progress of a snapshot that it has waited for. Its timeout counts from then. */
+  progressMs?: number
   /** Sum of `confVerDelta` of the steps before `currentStep`. */
   confVerExplained: number
   endedMs: number | undefined

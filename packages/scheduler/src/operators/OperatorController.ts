@@ -7,6 +7,7 @@
  */
 import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import type { Influence, OperatorKind, RunningOperators } from "../cluster/ClusterView.ts"
+import { catchUpOf, describeCatchUp } from "../cluster/catchUps.ts"
 import { confVerOf, covers, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { SchedulerEventSink } from "../contract/SchedulerEvent.ts"
@@ -39,6 +40,9 @@ export type Added =
  * child's heartbeat removes it from the region map, until the parent reports its smaller range.
  */
 const goneGraceMs = 2_000
+
+/** A snapshot is slow if it still makes progress this long after its step began. */
+const slowSnapshotMs = 60_000
 
 export interface OperatorControllerOptions {
   readonly config: () => SchedulerConfig
@@ -84,10 +88,18 @@ export class OperatorController implements RunningOperators {
       operator.plan.regionId === regionId && operator.plan.kind === kind && operator.state === (state ?? operator.state)
     return this.ended.findLast(fits)?.endedMs
   }
+  /** Operators that wait for slow snapshots to the same store count as one, so that one link cannot use up a limit. */
   count(kind: OperatorKind): number {
     let count = 0
-    for (const operator of this.running.values()) if (operator.plan.kind === kind) count++
-    return count
+    const slowStores = new Set<StoreId>()
+    for (const { currentStep, plan, progressMs, stepStartedMs, steps } of this.running.values()) {
+      if (plan.kind !== kind) continue
+      const step = steps[currentStep]
+      const isSlow = progressMs !== undefined && progressMs - stepStartedMs >= slowSnapshotMs
+      if (isSlow && step?.type === "addLearner") slowStores.add(step.storeId)
+      else count++
+    }
+    return count + slowStores.size
   }
   influences(): ReadonlyMap<StoreId, Influence> {
     const byStore = new Map<StoreId, Influence>()
@@ -218,6 +230,8 @@ export class OperatorController implements RunningOperators {
       operator.stepStartedMs = nowMs
       this.emit(operator, (of) => ({ type: "OperatorStepDone", ...of, step: describeStep(step), elapsedMs }))
     }
+    const progressMs = awaitedCatchUp(operator, region)?.progressMs
+    if (progressMs !== undefined) operator.progressMs = Math.max(progressMs, operator.progressMs ?? operator.createdMs)
     const moved = confVerOf(region.meta) - operator.startConfVer
     if (moved > explained) {
       this.end(operator, "cancelled", `conf_ver rose by ${moved}, its own steps explain ${explained}`)
@@ -279,8 +293,11 @@ export class OperatorController implements RunningOperators {
       operator.goneSinceMs = undefined
       const { lastStepTimeoutMs = Number.POSITIVE_INFINITY } = operator.plan
       const isAtLast = operator.currentStep === operator.steps.length - 1
-      if (nowMs - operator.createdMs >= timeoutMsOf(operator, config)) {
-        this.end(operator, "timeout", `at step ${operator.currentStep + 1} of ${operator.steps.length}`)
+      if (nowMs - (operator.progressMs ?? operator.createdMs) >= timeoutMsOf(operator, config)) {
+        const catchUp = awaitedCatchUp(operator, region)
+        const why =
+          catchUp === undefined ? "" : `: peer ${catchUp.peerId} makes no progress; ${describeCatchUp(catchUp)}`
+        this.end(operator, "timeout", `at step ${operator.currentStep + 1} of ${operator.steps.length}${why}`)
       } else if (isAtLast && nowMs - operator.stepStartedMs >= lastStepTimeoutMs) {
         this.end(operator, "timeout", "the leader has not carried out the last step")
       } else this.sendStep(operator, region, nowMs)
@@ -361,6 +378,12 @@ export class OperatorController implements RunningOperators {
     if (!events.listening()) return
     events.emit(make({ regionId: operator.plan.regionId, operatorId: operator.id, desc: operator.plan.desc }))
   }
+}
+
+/** The leader's report about the learner for which the operator waits. */
+const awaitedCatchUp = ({ currentStep, steps }: Operator, region: RegionInfo) => {
+  const step = steps[currentStep]
+  return step?.type === "addLearner" ? catchUpOf(region, step.peerId) : undefined
 }
 
 const refused = (reason: string): Added => ({ _tag: "Refused", reason })

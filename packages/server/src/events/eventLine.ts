@@ -87,7 +87,7 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
           )
         : line(
             "warning",
-            `region ${event.regionId}: store ${event.storeId} failed to send a snapshot to peer ${event.toPeerId}`
+            `region ${event.regionId}: store ${event.storeId} failed to send a snapshot to peer ${event.toPeerId}${event.reason === undefined ? "" : `: ${event.reason}`}`
           )
     case "SnapshotApplied":
       return line(
@@ -95,7 +95,12 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
         `region ${event.regionId}: store ${event.storeId} applied a snapshot of ${event.bytes} bytes (index ${event.index})`
       )
     case "SnapshotRefused":
-      return line("debug", `region ${event.regionId}: store ${event.storeId} rejected a snapshot: ${event.reason}`)
+      return event.wasReceiving
+        ? line(
+            "warning",
+            `region ${event.regionId}: store ${event.storeId} failed to receive a snapshot: ${event.reason}`
+          )
+        : line("debug", `region ${event.regionId}: store ${event.storeId} rejected a snapshot: ${event.reason}`)
     case "RegionDestroyed":
       return line(
         event.cause === "merged" ? "debug" : "info",

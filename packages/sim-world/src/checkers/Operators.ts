@@ -8,7 +8,7 @@
  * - A replica is replaced as down only after its store counts as down.
  */
 import { type SchedulerEvent, votersAmong } from "@reefkv/scheduler"
-import { formatRegion, metapb, type StoreId } from "@reefkv/wire"
+import { formatRegion, metapb, type pdpb, type StoreId } from "@reefkv/wire"
 import type { World } from "../world/World.ts"
 import type { Checker } from "./Checker.ts"
 
@@ -24,7 +24,8 @@ interface Running {
   readonly desc: string
   readonly steps: ReadonlyArray<string>
   readonly plan: ReadonlyArray<Step>
-  readonly sinceMs: number
+  /** Its start, or the last progress of a snapshot of its region. */
+  sinceMs: number
   done: number
 }
 
@@ -61,6 +62,12 @@ export class Operators implements Checker {
   onSchedulerStart(): void {
     this.running = new Map()
     this.regions = new Map()
+  }
+
+  onRegionHeartbeat({ catchUps, region }: pdpb.RegionHeartbeatRequest): undefined {
+    const running = this.running.get(region?.id ?? 0)
+    if (running === undefined) return
+    for (const { idleMs } of catchUps) running.sinceMs = Math.max(running.sinceMs, this.world.nowMs - idleMs)
   }
 
   probeScheduler(): void {

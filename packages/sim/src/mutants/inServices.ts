@@ -161,7 +161,7 @@ export const inServices: MutantsByName = {
     what: "an operator without progress never times out, and blocks its region",
     workload: "scenario/operator_expires",
     in: "OperatorController.tick",
-    from: "if (nowMs - operator.createdMs >= timeoutMsOf(operator, config)) {",
+    from: "if (nowMs - (operator.progressMs ?? operator.createdMs) >= timeoutMsOf(operator, config)) {",
     to: "if (nowMs < operator.createdMs) {"
   },
   "operator-goes-on": {

@@ -97,6 +97,19 @@ export const QueryKind = {
 /** Open, as in proto3: a newer peer may send a number that has no name here. */
 export type QueryKind = (typeof QueryKind)[keyof typeof QueryKind] | (number & {})
 
+/** ReefKV's own. */
+export const CatchUpState = {
+  /** The leader's store is sending as many snapshots as it may. */
+  Waiting: 0,
+  Sending: 1,
+  /** The snapshot has arrived. The peer applies it, and receives the entries after it. */
+  Replaying: 2,
+  /** The last attempt has failed, and the next one has not begun. */
+  Failed: 3
+} as const
+/** Open, as in proto3: a newer peer may send a number that has no name here. */
+export type CatchUpState = (typeof CatchUpState)[keyof typeof CatchUpState] | (number & {})
+
 export interface RequestHeader {
   clusterId: bigint
   senderId: bigint
@@ -3302,6 +3315,8 @@ export interface RegionHeartbeatRequest {
   bucketMeta: metapb.BucketMeta | undefined
   /** ReefKV's own: the key at which the traffic of a busy region divides. */
   loadSplitKey: Uint8Array
+  /** ReefKV's own: the peers that catch up by a snapshot. */
+  catchUps: CatchUp[]
 }
 
 function makeRegionHeartbeatRequest(partial: Partial<RegionHeartbeatRequest> = {}): RegionHeartbeatRequest {
@@ -3326,11 +3341,18 @@ function makeRegionHeartbeatRequest(partial: Partial<RegionHeartbeatRequest> = {
     approximateKvSize: partial.approximateKvSize ?? 0,
     approximateColumnarKvSize: partial.approximateColumnarKvSize ?? 0,
     bucketMeta: partial.bucketMeta,
-    loadSplitKey: partial.loadSplitKey ?? EMPTY
+    loadSplitKey: partial.loadSplitKey ?? EMPTY,
+    catchUps: partial.catchUps ?? []
   }
 }
 
 export function writeRegionHeartbeatRequest(m: RegionHeartbeatRequest, w: Writer): void {
+  for (let i = m.catchUps.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeCatchUp(m.catchUps[i]!, w)
+    w.lengthSince(start)
+    w.tag(16010)
+  }
   if (m.loadSplitKey.length > 0) {
     w.bytes(m.loadSplitKey)
     w.tag(16002)
@@ -3459,7 +3481,8 @@ export function readRegionHeartbeatRequest(r: Reader, end: number): RegionHeartb
     approximateKvSize: 0,
     approximateColumnarKvSize: 0,
     bucketMeta: undefined,
-    loadSplitKey: EMPTY
+    loadSplitKey: EMPTY,
+    catchUps: []
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -3557,8 +3580,14 @@ export function readRegionHeartbeatRequest(r: Reader, end: number): RegionHeartb
       case 16002:
         m.loadSplitKey = r.bytes()
         break
+      case 16010: {
+        const to = r.enter()
+        m.catchUps.push(readCatchUp(r, to))
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.RegionHeartbeatRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 2000])
+        r.unknown(tag, "pdpb.RegionHeartbeatRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 2000, 2001])
     }
   }
   return m
@@ -3569,6 +3598,122 @@ export const RegionHeartbeatRequest: Codec<RegionHeartbeatRequest> = {
   create: makeRegionHeartbeatRequest,
   encode: writeRegionHeartbeatRequest,
   decode: readRegionHeartbeatRequest
+}
+
+/** ReefKV's own. */
+export interface CatchUp {
+  peerId: number
+  state: CatchUpState
+  /** Of the current or last attempt. The total is an estimate. */
+  sentBytes: number
+  totalBytes: number
+  /** The time since the last progress. While Waiting, that of the transfers ahead. */
+  idleMs: number
+  /** The number of failed attempts, and the reason of the last one. */
+  failures: number
+  failure: string
+  /** An attempt was given up because the region is written faster than the peer receives it. */
+  slowerThanWrites: boolean
+}
+
+function makeCatchUp(partial: Partial<CatchUp> = {}): CatchUp {
+  return {
+    peerId: partial.peerId ?? 0,
+    state: partial.state ?? 0,
+    sentBytes: partial.sentBytes ?? 0,
+    totalBytes: partial.totalBytes ?? 0,
+    idleMs: partial.idleMs ?? 0,
+    failures: partial.failures ?? 0,
+    failure: partial.failure ?? "",
+    slowerThanWrites: partial.slowerThanWrites ?? false
+  }
+}
+
+export function writeCatchUp(m: CatchUp, w: Writer): void {
+  if (m.slowerThanWrites) {
+    w.bool(m.slowerThanWrites)
+    w.tag(64)
+  }
+  if (m.failure !== "") {
+    w.string(m.failure)
+    w.tag(58)
+  }
+  if (m.failures !== 0) {
+    w.uint53(m.failures)
+    w.tag(48)
+  }
+  if (m.idleMs !== 0) {
+    w.uint53(m.idleMs)
+    w.tag(40)
+  }
+  if (m.totalBytes !== 0) {
+    w.uint53(m.totalBytes)
+    w.tag(32)
+  }
+  if (m.sentBytes !== 0) {
+    w.uint53(m.sentBytes)
+    w.tag(24)
+  }
+  if (m.state !== 0) {
+    w.int32(m.state)
+    w.tag(16)
+  }
+  if (m.peerId !== 0) {
+    w.uint53(m.peerId)
+    w.tag(8)
+  }
+}
+
+export function readCatchUp(r: Reader, end: number): CatchUp {
+  const m: CatchUp = {
+    peerId: 0,
+    state: 0,
+    sentBytes: 0,
+    totalBytes: 0,
+    idleMs: 0,
+    failures: 0,
+    failure: "",
+    slowerThanWrites: false
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.peerId = r.uint53()
+        break
+      case 16:
+        m.state = r.int32()
+        break
+      case 24:
+        m.sentBytes = r.uint53()
+        break
+      case 32:
+        m.totalBytes = r.uint53()
+        break
+      case 40:
+        m.idleMs = r.uint53()
+        break
+      case 48:
+        m.failures = r.uint53()
+        break
+      case 58:
+        m.failure = r.string()
+        break
+      case 64:
+        m.slowerThanWrites = r.bool()
+        break
+      default:
+        r.unknown(tag, "pdpb.CatchUp", [1, 2, 3, 4, 5, 6, 7, 8])
+    }
+  }
+  return m
+}
+
+export const CatchUp: Codec<CatchUp> = {
+  name: "pdpb.CatchUp",
+  create: makeCatchUp,
+  encode: writeCatchUp,
+  decode: readCatchUp
 }
 
 export interface ChangePeer {

@@ -407,6 +407,7 @@ export const codecs: readonly Codec<object>[] = [
   pdpb.GetClusterInfoResponse,
   pdpb.PeerStats,
   pdpb.RegionHeartbeatRequest,
+  pdpb.CatchUp,
   pdpb.ChangePeer,
   pdpb.ChangePeerV2,
   pdpb.TransferLeader,

@@ -208,11 +208,13 @@ export interface RouterService {
   onRaftMessages(messages: ReadonlyArray<raft_serverpb.RaftMessage>): void
   /**
    * Receives a snapshot stream from another store. Succeeds when all chunks are stored and Raft has accepted the snapshot;
-   * fails with the reason that the sender receives.
+   * fails with the reason that the sender receives. `watchBytes` registers a listener that the transport calls whenever bytes
+   * arrive, so that a chunk may take longer than the timeout.
    */
   onSnapshot(
     head: raft_serverpb.RaftMessage,
-    chunks: Stream.Stream<Uint8Array, unknown>
+    chunks: Stream.Stream<Uint8Array, unknown>,
+    watchBytes?: (onBytes: () => void) => void
   ): Effect.Effect<void, SnapshotRefused>
   /** Messages to the store were lost. `isClosed`: because the connection was closed, as when its process ends. */
   onUnreachable(storeId: StoreId, isClosed?: boolean): void

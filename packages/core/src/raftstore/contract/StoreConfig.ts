@@ -66,6 +66,7 @@ export interface StoreConfig {
   readonly snapshotChunkBytes: number
   readonly snapshotSendsMax: number
   readonly snapshotReceivesMax: number
+  /** A snapshot is abandoned when no bytes of it have been transferred for this long. */
   readonly snapshotTimeoutMs: number
   /** A peer without a leader for this long asks the scheduler whether it still belongs to its region. */
   readonly stalePeerCheckMs: number

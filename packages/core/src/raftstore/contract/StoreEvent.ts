@@ -69,9 +69,11 @@ export type StoreEvent =
       readonly toPeerId: PeerId
       readonly ok: boolean
       readonly bytes: number
+      /** Why it failed. A snapshot that has arrived can still fail, if the log after it is truncated before the peer has it. */
+      readonly reason?: string
     })
   | (AtRegion & { readonly type: "SnapshotApplied"; readonly index: number; readonly bytes: number })
-  | (AtRegion & { readonly type: "SnapshotRefused"; readonly reason: string })
+  | (AtRegion & { readonly type: "SnapshotRefused"; readonly reason: string; readonly wasReceiving?: true })
   | (AtRegion & { readonly type: "LogCompacted"; readonly index: number })
   | (AtRegion & { readonly type: "ConsistencyChecked"; readonly index: number; readonly hash: string })
   | (AtRegion & { readonly type: "OperatorStepReceived"; readonly step: string })

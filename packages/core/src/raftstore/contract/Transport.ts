@@ -20,11 +20,15 @@ export interface TransportService {
   /**
    * Streams one snapshot: first `head`, the Raft message, whose snapshot `data` is only the manifest; then the chunks in order.
    * Succeeds when the receiver has accepted the whole snapshot, which it applies later. Never retries.
+   *
+   * It has no timeout of its own: the store interrupts a transfer that makes no progress. `onSent` reports progress within a
+   * chunk, as the number of further bytes that have arrived.
    */
   sendSnapshot(
     toStoreId: StoreId,
     head: raft_serverpb.RaftMessage,
-    chunks: Stream.Stream<Uint8Array, unknown>
+    chunks: Stream.Stream<Uint8Array, unknown>,
+    onSent?: (bytes: number) => void
   ): Effect.Effect<void, TransportError>
 }
 

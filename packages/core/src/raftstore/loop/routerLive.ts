@@ -140,7 +140,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       if (messages.length > 0 && !offer({ type: "raft", messages }))
         store.counters.raftMessagesDropped += messages.length
     },
-    onSnapshot: (head, chunks) => receive(store, head, chunks),
+    onSnapshot: (head, chunks, watchBytes) => receive(store, head, chunks, watchBytes),
     onUnreachable: (storeId, isClosed = false) => {
       // At most one report of a kind per store waits in the mailbox, because a broken link causes many.
       const name = `${isClosed ? "closed" : "unreachable"} ${storeId}`

@@ -10,6 +10,7 @@ import { measureIfWorth, measureOneQuiet, slowMeasureMs } from "../command/measu
 import { driveMerge } from "../command/merge/rounds.ts"
 import { reaskTicks } from "../command/readFlow.ts"
 import { startSplitCheck } from "../command/split.ts"
+import { giveUpOutrun, replayIndexes, watchCatchUps } from "../peer/catchUp.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
 import { heartbeatNow } from "../peer/heartbeats.ts"
 import { exchangeKeepAlives, hibernateIfIdle, runSlowCheck, wakeOthers } from "../peer/hibernate.ts"
@@ -54,6 +55,7 @@ export const onTick = (store: StoreState): void => {
   if (logGc) store.nextLogGcMs = nowMs + config.logGcIntervalMs
   const endsWindow = store.tick % Math.ceil(trafficWindowMs / config.raftTickMs) === 0
   const reaskTick = store.tick - reaskTicks(store)
+  watchCatchUps(store)
   for (const peer of store.peers.values()) {
     if (peer.destroyOrder !== undefined) continue
     if (slow) resendTombstones(store, peer)
@@ -157,7 +159,7 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   const isForSize = isShort && (isQuiet ? hasLargeEntries(peer) : peer.logBytes > busyLogBytes)
   if (isShort && !isForSize) return
   const matchIndexes: Array<number> = []
-  const pendingSnapshotIndexes: Array<number> = []
+  const pendingSnapshotIndexes = replayIndexes(store, peer)
   for (const [id, progress] of peer.raft.status().progress) {
     if (id === peer.id) continue
     matchIndexes.push(progress.match)
@@ -169,6 +171,7 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
     { logGcBytesLimit, logGcCountLimit: config.logGcCountLimit, logGcThreshold: isForSize ? 1 : config.logGcThreshold }
   )
   if (index === undefined) return
+  giveUpOutrun(store, peer, index)
   // If the proposal is rejected or lost, the next round proposes a compaction again.
   proposeCompactLog(store, peer, index, store.nowMs + config.requestTimeoutMs, () => {})
 }

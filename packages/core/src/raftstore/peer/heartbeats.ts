@@ -6,6 +6,7 @@
 import { epochOf, type metapb, type PeerId, pdpb, type RegionId } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { reportCatchUps } from "./catchUp.ts"
 
 /** Reads are counted for the next heartbeats. Their bytes are estimated from the average size of the region's entries. */
 export const onKeysRead = (
@@ -65,6 +66,7 @@ const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInter
     term: peer.raft.term,
     downPeers: downPeersOf(store, peer),
     pendingPeers,
+    catchUps: reportCatchUps(store, peer, pendingPeers),
     bytesWritten: peer.report.bytesWritten,
     keysWritten: peer.report.keysWritten,
     bytesRead: Math.round(peer.report.bytesRead),

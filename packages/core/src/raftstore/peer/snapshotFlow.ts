@@ -28,7 +28,10 @@ import type { StoreState } from "../state/StoreState.ts"
 import { type StoreMessage, weightOf } from "../state/storeMessage.ts"
 import { decodeManifest, encodeManifest } from "../workers/snapshot/format.ts"
 import { refuseOverlap } from "../workers/snapshot/overlap.ts"
+import { StallTimer } from "../workers/snapshot/StallTimer.ts"
 import { dropStaged, readHead, receiveSnapshot, type StagedSnapshot } from "../workers/snapshot/stage.ts"
+import { Transfer } from "../workers/snapshot/Transfer.ts"
+import type { WorkerAnswer } from "../workers/Worker.ts"
 import { containReadDamage, markDamaged } from "./damage.ts"
 import { endReplacedSource, takeSource, whyNotReplaceSource } from "./mergeSource.ts"
 import { containMismatches } from "./mismatch.ts"
@@ -47,12 +50,14 @@ const withDeletedRange = (store: StoreState, snapshot: Snapshot): Snapshot => {
 export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer, message: Message): void => {
   const { regionId } = peer
   const { outgoing } = store
-  if (!outgoing.begin(regionId, to.id, peer.region)) {
+  if (!outgoing.begin(regionId, to.id, peer.region, to.storeId)) {
     peer.raft.reportSnapshot(to.id, false)
     return
   }
   const envelope = { regionId, from: peer.meta, to, epoch: epochOf(peer.region) }
   const index = message.snapshot?.metadata.index ?? 0
+  const transfer = new Transfer(index, () => store.readClockMs())
+  const catchUp = outgoing.track(regionId, to.id, message.term, transfer)
   store.emit({ type: "SnapshotGenerated", storeId: store.storeId, regionId, index, toPeerId: to.id })
   // The worker calls it after it has taken the engine's snapshot, so the safe points and the range cover all deletes in that.
   const head = (snapshot: Message["snapshot"]) => ({
@@ -62,12 +67,16 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
   const wasCleared = (sent: metapb.Region) => outgoing.wasCleared(sent, to.id)
   store.offLoop(
     store.services.workers.sendSnapshot,
-    { regionId, toStoreId: to.storeId, head, wasCleared },
+    { regionId, toStoreId: to.storeId, head, wasCleared, transfer },
     (answer) => {
+      const reason = whyFailed(answer)
+      if (reason === undefined) catchUp.onArrived(store.nowMs)
+      else catchUp.onFailed(reason, store.nowMs)
       outgoing.end(regionId, to.id)
       const ok = answer._tag === "Done"
       const bytes = answer._tag === "Done" ? answer.value : 0
-      store.emit({ type: "SnapshotSent", storeId: store.storeId, regionId, index, toPeerId: to.id, ok, bytes })
+      const outcome = reason === undefined ? { ok, bytes } : { ok, bytes, reason }
+      store.emit({ type: "SnapshotSent", storeId: store.storeId, regionId, index, toPeerId: to.id, ...outcome })
       if (ok) store.counters.snapshotsSent++
       if (answer._tag === "Failed") onSendFailed(store, peer, Cause.squash(answer.cause))
       const now = store.peers.get(regionId)
@@ -76,6 +85,13 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
       store.touch(now)
     }
   )
+}
+
+const whyFailed = (answer: WorkerAnswer<number, unknown>): string | undefined => {
+  if (answer._tag === "Done") return undefined
+  if (answer._tag === "Cancelled") return answer.reason === "closed" ? "the store is stopping" : "the store is too busy"
+  const error = Cause.squash(answer.cause)
+  return error instanceof Error ? error.message : String(error)
 }
 
 const onSendFailed = (store: StoreState, peer: Peer, error: unknown): void => {
@@ -96,7 +112,8 @@ const refused = (reason: string): SnapshotRefused => ({ _tag: "SnapshotRefused",
 export const receive = (
   store: StoreState,
   head: raft_serverpb.RaftMessage,
-  chunks: Stream.Stream<Uint8Array, unknown>
+  chunks: Stream.Stream<Uint8Array, unknown>,
+  watchBytes?: (onBytes: () => void) => void
 ): Effect.Effect<void, SnapshotRefused> =>
   Effect.uninterruptibleMask((restore) =>
     Effect.gen(function* () {
@@ -107,7 +124,12 @@ export const receive = (
       }))
       if ("_tag" in opened) return yield* Effect.fail(opened)
       const close = Effect.sync(() => store.mailbox.put({ type: "snapshotClosed", regionId: head.regionId }))
-      const staged = yield* Effect.onError(restore(stage(store, head, opened, chunks)), () => close)
+      const timer = new StallTimer(store.config.snapshotTimeoutMs, () => store.readClockMs())
+      watchBytes?.(timer.onProgress)
+      const staged = yield* restore(stage(store, head, opened, chunks, timer)).pipe(
+        Effect.tapError(({ reason }) => Effect.sync(() => reportBroken(store, head, reason))),
+        Effect.onError(() => close)
+      )
       const refusal = yield* ask<SnapshotRefused | undefined>(store, (answer) => ({
         type: "snapshotStaged",
         head,
@@ -127,24 +149,29 @@ const stage = (
   store: StoreState,
   head: raft_serverpb.RaftMessage,
   snapshot: IncomingSnapshot,
-  chunks: Stream.Stream<Uint8Array, unknown>
+  chunks: Stream.Stream<Uint8Array, unknown>,
+  timer: StallTimer
 ): Effect.Effect<StagedSnapshot, SnapshotRefused> => {
-  const wanted = Stream.mapEffect(chunks, (chunk) =>
-    snapshot.progress.state === "receiving" ? Effect.succeed(chunk) : Effect.fail(refused(peerIsGone))
-  )
+  const wanted = Stream.mapEffect(chunks, (chunk) => {
+    timer.onProgress()
+    return snapshot.progress.state === "receiving" ? Effect.succeed(chunk) : Effect.fail(peerIsGone)
+  })
   return keepSafePoints(store, head).pipe(
     Effect.andThen(keepDeletedRange(store, snapshot)),
     Effect.andThen(receiveSnapshot(store.engine, head, snapshot, wanted)),
-    Effect.timeoutOption(store.config.snapshotTimeoutMs),
-    Effect.flatMap((all) =>
-      all._tag === "Some" ? Effect.succeed(all.value) : Effect.fail(refused("it took longer than snapshotTimeoutMs"))
-    ),
+    Effect.raceFirst(Effect.flatMap(timer.expired, (reason) => Effect.fail(refused(reason)))),
     Effect.mapError((error: EngineError | SnapshotRefused) =>
       error._tag === "SnapshotRefused" ? error : refused(`the engine failed: ${error.message}`)
     )
   )
 }
 const peerIsGone = "its peer was destroyed"
+
+const reportBroken = (store: StoreState, { regionId }: raft_serverpb.RaftMessage, reason: string): void => {
+  const run = () =>
+    store.emit({ type: "SnapshotRefused", storeId: store.storeId, regionId, reason, wasReceiving: true })
+  store.mailbox.put({ type: "result", run })
+}
 
 /** The sync of the staged snapshot makes them durable. */
 const keepSafePoints = (store: StoreState, head: raft_serverpb.RaftMessage): Effect.Effect<void, EngineError> =>
@@ -198,7 +225,7 @@ export const onSnapshotOpened = (
       ? known.reason
       : (refuseReceiver(store, head, known.snapshot.metadata.index) ??
         refuseRange(store, known) ??
-        store.incoming.open(known))
+        store.incoming.open(known, head.fromPeer?.storeId))
   if (typeof opened === "string") refuse(store, head, opened, answer)
   else store.answers.call(() => answer(opened))
 }

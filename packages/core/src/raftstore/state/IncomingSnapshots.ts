@@ -19,7 +19,7 @@
  * `dropped` the range is reserved: a snapshot of another region that overlaps it is rejected.
  */
 import type { KeyRange } from "@reefkv/engine"
-import type { metapb, RegionId } from "@reefkv/wire"
+import type { metapb, RegionId, StoreId } from "@reefkv/wire"
 import type { Ready, Snapshot } from "../../raft/index.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { ApplyState, Freeze } from "../disk/records.ts"
@@ -68,9 +68,11 @@ class Incoming implements IncomingSnapshot {
   readonly snapshot: Snapshot
   readonly freeze: Freeze | undefined
   readonly lastSourceId: RegionId | undefined
+  readonly fromStoreId: StoreId | undefined
   progress: IncomingProgress = { state: "receiving" }
 
-  constructor({ freeze, lastSourceId, region, snapshot }: SnapshotHead) {
+  constructor({ freeze, lastSourceId, region, snapshot }: SnapshotHead, fromStoreId: StoreId | undefined) {
+    this.fromStoreId = fromStoreId
     this.freeze = freeze
     this.lastSourceId = lastSourceId
     this.regionId = region.id
@@ -106,7 +108,7 @@ export class IncomingSnapshots {
   }
 
   /** The record for a new stream, or the reason to reject it. The caller has checked that the range is free. */
-  open(head: SnapshotHead): IncomingSnapshot | string {
+  open(head: SnapshotHead, fromStoreId?: StoreId): IncomingSnapshot | string {
     this.assertInLoop()
     const known = this.byRegion.get(head.region.id)
     if (known !== undefined) {
@@ -114,7 +116,14 @@ export class IncomingSnapshots {
     }
     const { receiving } = this.counts()
     if (receiving >= this.receivesMax) return `${receiving} snapshots are being received, no more are allowed`
-    const snapshot = new Incoming(head)
+    // One slot stays free for other stores, because this sender's link may be slow.
+    const fromSame = [...this.byRegion.values()].filter(
+      (one) => one.progress.state === "receiving" && fromStoreId !== undefined && one.fromStoreId === fromStoreId
+    ).length
+    if (fromSame >= Math.max(1, this.receivesMax - 1)) {
+      return `${fromSame} snapshots are being received from store ${fromStoreId}, no more are allowed`
+    }
+    const snapshot = new Incoming(head, fromStoreId)
     this.byRegion.set(head.region.id, snapshot)
     return snapshot
   }

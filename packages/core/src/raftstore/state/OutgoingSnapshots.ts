@@ -1,20 +1,39 @@
 /**
- * The snapshots that this store is sending: at most one per receiving peer, and `snapshotSendsMax` in total. Only the store's
- * loop changes them. The worker gives a snapshot up after `snapshotTimeoutMs`, so each record ends.
+ * The snapshots that this store is sending, and the peers that catch up by them. Only the store's loop changes the records.
+ *
+ * A peer gets one snapshot at a time, and the store sends at most `snapshotSendsMax`. One link must not take all of these slots,
+ * so a receiving store gets one fewer, and only one while its transfers are slow.
  */
-import { compareBytes, compareEnds, type metapb, type PeerId, type RegionId, rangesOverlap } from "@reefkv/wire"
+import {
+  compareBytes,
+  compareEnds,
+  type metapb,
+  type PeerId,
+  type RegionId,
+  rangesOverlap,
+  type StoreId
+} from "@reefkv/wire"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
+import type { Transfer } from "../workers/snapshot/Transfer.ts"
+import { CatchUp } from "./CatchUp.ts"
 import type { SnapshotGate } from "./PeerStorage.ts"
 
 interface Sending {
   /** The region when the snapshot was requested. */
   readonly region: metapb.Region | undefined
+  readonly toStoreId: StoreId | undefined
+  catchUp: CatchUp | undefined
   wasCleared: boolean
 }
+
+const none: ReadonlyArray<CatchUp> = []
 
 export class OutgoingSnapshots implements SnapshotGate {
   private readonly sendsMax: number
   private readonly sending = new Map<string, Sending>()
+  private readonly catchingUp = new Map<RegionId, ReadonlyArray<CatchUp>>()
+  /** The stores whose last transfer was slow. */
+  private readonly slowStores = new Set<StoreId>()
   private readonly isWithheld: (regionId: RegionId) => boolean
 
   /** `isWithheld`: true for a region whose damage would fail its snapshot. */
@@ -29,17 +48,63 @@ export class OutgoingSnapshots implements SnapshotGate {
   get size(): number {
     return this.sending.size
   }
-  maySend(regionId: RegionId, toPeerId: PeerId): boolean {
+  isSending(regionId: RegionId, toPeerId: PeerId): boolean {
+    return this.sending.has(keyOf(regionId, toPeerId))
+  }
+  maySend(regionId: RegionId, toPeerId: PeerId, toStoreId?: StoreId): boolean {
     return (
-      this.sending.size < this.sendsMax && !this.sending.has(keyOf(regionId, toPeerId)) && !this.isWithheld(regionId)
+      this.blockersOf(toStoreId).length === 0 &&
+      !this.isSending(regionId, toPeerId) &&
+      !this.isWithheld(regionId) &&
+      this.catchUpOf(regionId, toPeerId)?.isPaused !== true
     )
   }
   /** False if the snapshot may not be sent now: Raft tries again later. */
-  begin(regionId: RegionId, toPeerId: PeerId, region?: metapb.Region): boolean {
-    if (!this.maySend(regionId, toPeerId)) return false
-    this.sending.set(keyOf(regionId, toPeerId), { region, wasCleared: false })
+  begin(regionId: RegionId, toPeerId: PeerId, region?: metapb.Region, toStoreId?: StoreId): boolean {
+    if (!this.maySend(regionId, toPeerId, toStoreId)) return false
+    this.sending.set(keyOf(regionId, toPeerId), { region, toStoreId, catchUp: undefined, wasCleared: false })
     return true
   }
+
+  /** The transfers of which one must end before the store can get another snapshot. */
+  private blockersOf(toStoreId: StoreId | undefined): ReadonlyArray<Sending> {
+    const all = [...this.sending.values()]
+    if (all.length >= this.sendsMax) return all
+    if (toStoreId === undefined) return []
+    const same = all.filter((one) => one.toStoreId === toStoreId)
+    const isSlow = this.slowStores.has(toStoreId) || same.some(({ catchUp }) => catchUp?.transfer.isSlow)
+    return isSlow || same.length >= this.sendsMax - 1 ? same : []
+  }
+  /** The last progress of the transfers for which a snapshot to this store waits. Undefined if it need not wait. */
+  queueProgressMs(toStoreId: StoreId): number | undefined {
+    const times = this.blockersOf(toStoreId).flatMap(({ catchUp }) => catchUp?.progressMs ?? [])
+    return times.length === 0 ? undefined : Math.max(...times)
+  }
+
+  /** Records the attempt that `begin` has admitted. */
+  track(regionId: RegionId, toPeerId: PeerId, term: number, transfer: Transfer): CatchUp {
+    const known = this.catchUpOf(regionId, toPeerId)
+    const catchUp = known?.term === term ? known : new CatchUp(regionId, toPeerId, term, transfer)
+    catchUp.onAttempt(transfer)
+    this.catchingUp.set(regionId, [...this.catchUpsOf(regionId).filter((one) => one !== known), catchUp])
+    this.sending.get(keyOf(regionId, toPeerId))!.catchUp = catchUp
+    return catchUp
+  }
+  catchUps(): ReadonlyArray<CatchUp> {
+    return this.catchingUp.size === 0 ? none : [...this.catchingUp.values()].flat()
+  }
+  catchUpsOf(regionId: RegionId): ReadonlyArray<CatchUp> {
+    return this.catchingUp.get(regionId) ?? none
+  }
+  private catchUpOf(regionId: RegionId, toPeerId: PeerId): CatchUp | undefined {
+    return this.catchUpsOf(regionId).find(({ peerId }) => peerId === toPeerId)
+  }
+  forget(catchUp: CatchUp): void {
+    const others = this.catchUpsOf(catchUp.regionId).filter((one) => one !== catchUp)
+    if (others.length === 0) this.catchingUp.delete(catchUp.regionId)
+    else this.catchingUp.set(catchUp.regionId, others)
+  }
+
   /** The rows of `region` are about to be deleted, because their peer is destroyed or applies a snapshot. */
   onClearing({ endKey, startKey }: metapb.Region): void {
     for (const one of this.sending.values()) {
@@ -54,7 +119,11 @@ export class OutgoingSnapshots implements SnapshotGate {
     return compareBytes(sent.startKey, one.region.startKey) < 0 || compareEnds(sent.endKey, one.region.endKey) > 0
   }
   end(regionId: RegionId, toPeerId: PeerId): void {
+    const { catchUp, toStoreId } = this.sending.get(keyOf(regionId, toPeerId)) ?? {}
     this.sending.delete(keyOf(regionId, toPeerId))
+    if (catchUp === undefined || toStoreId === undefined) return
+    if (catchUp.transfer.isSlow) this.slowStores.add(toStoreId)
+    else if (catchUp.phase === "replaying") this.slowStores.delete(toStoreId)
   }
 }
 

@@ -18,7 +18,7 @@
  * After a restart, commit = max(stored commit, applied), and applied ≤ last index of the log.
  */
 import { EngineError, type GroupAppend, type RaftLogService } from "@reefkv/engine"
-import { decode, encode, eraftpb, type metapb, type PeerId, type RegionId } from "@reefkv/wire"
+import { decode, encode, eraftpb, type metapb, type PeerId, type RegionId, type StoreId } from "@reefkv/wire"
 import { type Entry, emptyBytes, entryBytes, type HardState, type Snapshot, type Storage } from "../../raft/index.ts"
 import { confStateOf } from "../codec/confState.ts"
 import type { ApplyState } from "../disk/records.ts"
@@ -95,7 +95,7 @@ Object.freeze(noCache)
 
 /** Limits how many snapshots a store sends at the same time. */
 export interface SnapshotGate {
-  maySend(regionId: RegionId, toPeerId: PeerId): boolean
+  maySend(regionId: RegionId, toPeerId: PeerId, toStoreId?: StoreId): boolean
 }
 
 export class PeerStorage implements Storage {
@@ -177,7 +177,8 @@ export class PeerStorage implements Storage {
    */
   snapshot(requestIndex: number, to: number): Snapshot | "temporarilyUnavailable" {
     const { appliedIndex, appliedTerm } = this.applyState
-    if (appliedIndex === 0 || appliedIndex < requestIndex || !this.gate.maySend(this.regionId, to)) {
+    const toStoreId = this.region.peers.find(({ id }) => id === to)?.storeId
+    if (appliedIndex === 0 || appliedIndex < requestIndex || !this.gate.maySend(this.regionId, to, toStoreId)) {
       return "temporarilyUnavailable"
     }
     const confState = confStateOf(this.region)

@@ -20,7 +20,7 @@ export interface LogGcState {
   readonly appliedIndex: number
   /** Match index of each follower and learner. */
   readonly matchIndexes: ReadonlyArray<number>
-  /** Indexes of snapshots that peers are receiving or applying. They will need the entries after these. */
+  /** For each peer that receives a snapshot or catches up after one, the index after which it needs the log. */
   readonly pendingSnapshotIndexes: ReadonlyArray<number>
   /** Size of the log, estimated. */
   readonly logBytes: number
@@ -32,7 +32,7 @@ export type LogGcLimits = Pick<StoreConfig, "logGcCountLimit" | "logGcBytesLimit
  *
  * - Below the limits, all entries that a follower still needs are kept, and at least `logGcThreshold` entries are truncated.
  * - Over the count or byte limit, entries that a slow follower needs are truncated too: it will receive a snapshot. Entries
- *   after a snapshot that is being sent are kept, until the log reaches twice a limit.
+ *   after a snapshot are kept until its peer has caught up, or the log reaches twice a limit.
  * - The last applied entry is always kept, so that its term can be read.
  *
  * Source: tikv `on_raft_gc_log_tick`.

@@ -4,12 +4,11 @@
  */
 
 import type { EngineError, EngineService, KeyRange, RaftLogService, ReadView } from "@reefkv/engine"
-import type { metapb, pdpb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
-import { type Cause, Effect, Exit, Scope, Stream } from "effect"
-import type { Snapshot } from "../../raft/index.ts"
+import type { metapb, pdpb, RegionId } from "@reefkv/wire"
+import { Effect, Exit, Scope } from "effect"
 import type { RegionWithLeader, SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
-import type { TransportError, TransportService } from "../contract/Transport.ts"
+import type { TransportService } from "../contract/Transport.ts"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import type { ApplyState } from "../disk/records.ts"
 import { registerAgain } from "../disk/register.ts"
@@ -18,19 +17,11 @@ import { compactLogs, type LogGcTask } from "./logGc.ts"
 import { type ScrubTask, scrub } from "./scrub.ts"
 import { type ApplySnapshotOptions, applySnapshot, clearRange } from "./snapshot/applySnapshot.ts"
 import type { SnapshotFormatError } from "./snapshot/format.ts"
-import { generateSnapshot, type SnapshotGenerateError } from "./snapshot/generate.ts"
+import { type SendSnapshotError, type SendSnapshotTask, snapshotSender } from "./snapshot/send.ts"
 import type { StagedSnapshot } from "./snapshot/stage.ts"
 import { type SplitCheckResult, type SplitCheckTask, splitCheck } from "./splitCheck.ts"
 import { Worker } from "./Worker.ts"
 
-export interface SendSnapshotTask {
-  readonly regionId: RegionId
-  readonly toStoreId: StoreId
-  /** Builds the first message of the stream, after the snapshot was made. */
-  readonly head: (snapshot: Snapshot) => raft_serverpb.RaftMessage
-  /** See `generateSnapshot`. */
-  readonly wasCleared: (region: metapb.Region) => boolean
-}
 export interface ApplySnapshotTask extends ApplySnapshotOptions {
   readonly staged: StagedSnapshot
 }
@@ -56,11 +47,7 @@ export interface StoreWorkers {
   readonly lookUpRegion: Worker<RegionId, RegionWithLeader | undefined, SchedulerError>
   readonly listStores: Worker<void, ReadonlyArray<metapb.Store>, SchedulerError>
   /** Returns the number of bytes sent. */
-  readonly sendSnapshot: Worker<
-    SendSnapshotTask,
-    number,
-    EngineError | SnapshotGenerateError | TransportError | Cause.TimeoutError
-  >
+  readonly sendSnapshot: Worker<SendSnapshotTask, number, SendSnapshotError>
   readonly applySnapshot: Worker<ApplySnapshotTask, ApplyState, EngineError | SnapshotFormatError>
   readonly clearGarbage: Worker<KeyRange, void, EngineError>
   readonly hash: Worker<HashTask, Uint8Array, EngineError>
@@ -102,24 +89,10 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
     }),
     lookUpRegion: yield* Worker.make((regionId: RegionId) => scheduler.getRegionById(regionId), waits),
     listStores: yield* Worker.make(() => scheduler.getAllStores, waits),
-    sendSnapshot: yield* Worker.make(
-      (task: SendSnapshotTask) =>
-        Effect.scoped(
-          Effect.gen(function* () {
-            const made = yield* generateSnapshot(engine, task.regionId, config, task.wasCleared)
-            // A transport reports a failure of the chunks as its own, but the store must learn of damage.
-            let unreadable: EngineError | SnapshotGenerateError | undefined
-            const chunks = Stream.mapError(made.chunks, (error) => {
-              unreadable = error
-              return error
-            })
-            const sending = transport.sendSnapshot(task.toStoreId, task.head(made.snapshot), chunks)
-            yield* Effect.mapError(sending, (error) => unreadable ?? error)
-            return made.sent.reduce((bytes, family) => bytes + family.bytes, 0)
-          })
-        ).pipe(Effect.timeout(config.snapshotTimeoutMs)),
-      { ...waits, concurrency: config.snapshotSendsMax }
-    ),
+    sendSnapshot: yield* Worker.make(snapshotSender(config, engine, transport), {
+      ...waits,
+      concurrency: config.snapshotSendsMax
+    }),
     applySnapshot: yield* Worker.make((task: ApplySnapshotTask) => applySnapshot(engine, task.staged, task), waits),
     clearGarbage: yield* Worker.make((range: KeyRange) => clearRange(engine, range), waits),
     hash: yield* Worker.make(

@@ -34,6 +34,9 @@ export interface GeneratedSnapshot {
   readonly snapshot: Snapshot
   /** Can be consumed once, while the scope is open. */
   readonly chunks: Stream.Stream<Uint8Array, EngineError | SnapshotGenerateError>
+  /** Takes one element of `chunks`. Returns undefined after the last one, also when the scope is closed. */
+  readonly nextChunk: Effect.Effect<Uint8Array | undefined, EngineError | SnapshotGenerateError>
+  readonly estimatedBytes: number
   /** Totals of the chunks streamed so far. */
   readonly sent: Totals
 }
@@ -76,6 +79,8 @@ export const generateSnapshot = Effect.fnUntraced(function* (
     chunks: Stream.unfold(scan, (self) =>
       Effect.map(self.next, (chunk) => (chunk === undefined ? undefined : ([chunk, self] as const)))
     ),
+    nextChunk: scan.next,
+    estimatedBytes,
     sent: scan.totals
   }
 })

@@ -1,0 +1,116 @@
+/**
+ * Keeps a slow transfer from holding its engine snapshot, which prevents SQLite from restarting its write-ahead log and RocksDB
+ * from deleting files. After `slowTransferMs` the remaining chunks are copied to the `raft` column family at the speed of the
+ * disk, and the engine snapshot is released. The transfer continues meanwhile.
+ *
+ * The chunks are stored under the staging keys of a region id that is never allocated. Every release deletes such keys when it
+ * starts, so a crash leaves nothing behind.
+ */
+import { type EngineError, type EngineService, roomOnDisk, WriteBatch } from "@reefkv/engine"
+import { reserveOf } from "@reefkv/engine/internal"
+import type { RegionId } from "@reefkv/wire"
+import { Effect, Semaphore, Stream } from "effect"
+import { readEngine } from "../../disk/readEngine.ts"
+import { stagedChunkKey } from "../../disk/records.ts"
+import type { GeneratedSnapshot, SnapshotGenerateError } from "./generate.ts"
+import { dropStaged } from "./stage.ts"
+import { SnapshotAbandoned, slowTransferMs } from "./Transfer.ts"
+
+/** Spools use the region ids from this one upwards. */
+export const firstSpoolId = 9_000_000_000_000_000
+/** If the disk has no room for the spool, the transfer may hold its engine snapshot for this long. */
+export const unspooledMsMax = 5 * 60_000
+/** A spooled byte can be on the disk twice: in the write-ahead log and in the data file. */
+const copies = 2
+
+export type SpoolError = EngineError | SnapshotGenerateError | SnapshotAbandoned
+
+export interface SpoolOptions {
+  /** No other running transfer of the store has this id. */
+  readonly id: RegionId
+  readonly diskReserveBytes: number
+  /** Releases the engine snapshot. */
+  readonly release: Effect.Effect<void>
+}
+
+export class Spool {
+  private readonly engine: EngineService
+  private readonly source: Pick<GeneratedSnapshot, "nextChunk" | "estimatedBytes">
+  private readonly options: SpoolOptions
+  /** Held from the scan of a chunk until it is spooled or returned, which keeps the chunks in order. */
+  private readonly scanning = Semaphore.makeUnsafe(1)
+  private scannedBytes = 0
+  private written = 0
+  private read = 0
+
+  constructor(engine: EngineService, source: Spool["source"], options: SpoolOptions) {
+    this.engine = engine
+    this.source = source
+    this.options = options
+  }
+
+  /** All chunks in order. Can be consumed once. */
+  get chunks(): Stream.Stream<Uint8Array, SpoolError> {
+    const spooledOr = (otherwise: Effect.Effect<Uint8Array | undefined, SpoolError>) =>
+      Effect.suspend(() => (this.read < this.written ? this.readSpooled() : otherwise))
+    // The spool may get a chunk while the reader waits for the permit.
+    const next = spooledOr(this.scanning.withPermit(spooledOr(this.scan())))
+    return Stream.unfold(undefined, () => Effect.map(next, (chunk) => chunk && ([chunk, undefined] as const)))
+  }
+
+  /** Runs beside the transfer. Returns when the engine snapshot is released. */
+  readonly fill: Effect.Effect<void, SpoolError> = Effect.gen({ self: this }, function* () {
+    for (let waitedMs = 0; waitedMs < unspooledMsMax; waitedMs += slowTransferMs) {
+      yield* Effect.sleep(slowTransferMs)
+      while (yield* readEngine(() => this.hasRoom())) {
+        if (!(yield* this.scanning.withPermit(this.spoolOne))) return yield* this.options.release
+        yield* Effect.yieldNow
+      }
+    }
+    return yield* new SnapshotAbandoned({
+      message: `the transfer needs more than ${unspooledMsMax / 1000} s, and the sender's disk has no room for a copy of the snapshot`
+    })
+  })
+
+  /** If the deletion fails, the next start of the store deletes the chunks. */
+  readonly drop: Effect.Effect<void> = Effect.suspend(() =>
+    this.written === 0 ? Effect.void : Effect.ignore(dropStaged(this.engine, this.options.id))
+  )
+
+  private scan(): Effect.Effect<Uint8Array | undefined, SpoolError> {
+    return Effect.map(this.source.nextChunk, (chunk) => {
+      this.scannedBytes += chunk?.length ?? 0
+      return chunk
+    })
+  }
+
+  /** Returns false after the last chunk. */
+  private readonly spoolOne: Effect.Effect<boolean, SpoolError> = Effect.gen({ self: this }, function* () {
+    const chunk = yield* this.scan()
+    if (chunk === undefined) return false
+    const batch = new WriteBatch().put("raft", stagedChunkKey(this.options.id, this.written), chunk)
+    // Uninterruptible, so that `drop` knows of every chunk that was written.
+    yield* Effect.uninterruptible(Effect.map(this.engine.write(batch, { sync: false }), () => this.written++))
+    return true
+  })
+
+  /** Damage to the spool says nothing about the region, so it is not reported as an EngineError. */
+  private readSpooled(): Effect.Effect<Uint8Array, SnapshotAbandoned> {
+    const key = stagedChunkKey(this.options.id, this.read++)
+    const unreadable = (why: string) => new SnapshotAbandoned({ message: `a spooled chunk cannot be read: ${why}` })
+    return readEngine(() => this.engine.latest.get("raft", key)).pipe(
+      Effect.mapError(({ message }) => unreadable(message)),
+      Effect.flatMap((chunk) =>
+        chunk === undefined ? Effect.fail(unreadable("it is missing")) : Effect.succeed(chunk)
+      )
+    )
+  }
+
+  /** True if the rest of the snapshot fits on the disk without using the reserve. */
+  private hasRoom(): boolean {
+    const stats = this.engine.stats()
+    const reserveBytes = reserveOf(stats, this.options.diskReserveBytes)
+    const restBytes = Math.max(0, this.source.estimatedBytes - this.scannedBytes)
+    return (roomOnDisk(stats, reserveBytes) ?? Number.POSITIVE_INFINITY) >= reserveBytes + copies * restBytes
+  }
+}
