@@ -16,6 +16,15 @@ const DELIMITED = 2
 /** Messages of which one frame mostly contains equal ones. */
 const alikeMessages: ReadonlySet<string> = new Set(["kvrpcpb.Context"])
 
+/** Repeated message fields that are kept in their encoded form; see src/codec/EncodedList.ts. A message can have one. */
+const encodedLists: ReadonlySet<string> = new Set([
+  "kvrpcpb.RawBatchScanResponse.kvs",
+  "kvrpcpb.RawScanResponse.kvs",
+  "kvrpcpb.ReadResponse.pairs",
+  "kvrpcpb.ScanResponse.pairs"
+])
+const isEncodedList = (field: protobuf.Field): boolean => encodedLists.has(fullName(field))
+
 /** The TypeScript type of a protobuf type, and the Reader and Writer methods for it. */
 interface Spelling {
   readonly type: string
@@ -37,9 +46,13 @@ export function emitModule(file: ProtoFile, moduleOf: ReadonlyMap<string, string
   for (const enumeration of file.enums) body.push(emitEnum(enumeration))
   const emitter = new MessageEmitter(file.module, moduleOf, imports)
   for (const message of file.messages) body.push(emitter.message(message))
+  for (const element of emitter.listElements) body.push(emitter.checkerOf(element))
   const runtime: string[] = []
   if (file.messages.length > 0) {
     runtime.push('import type { Codec } from "../codec/Codec.ts"')
+    if (emitter.listElements.size > 0) {
+      runtime.push('import { encodedListOf, ListParts, withEncodedList } from "../codec/EncodedList.ts"')
+    }
     runtime.push(`import { ${emitter.usesEmpty ? "EMPTY, " : ""}type Reader } from "../codec/Reader.ts"`)
     runtime.push('import type { Writer } from "../codec/Writer.ts"')
   }
@@ -148,6 +161,8 @@ function doc(comment: string | null, indent: string): string {
 
 class MessageEmitter {
   usesEmpty = false
+  /** The element types of the encoded lists so far. */
+  readonly listElements = new Set<protobuf.Type>()
   private readonly module: string
   private readonly moduleOf: ReadonlyMap<string, string>
   private readonly imports: Set<string>
@@ -290,9 +305,17 @@ class MessageEmitter {
           "}"
         ]
       }
-      return [
+      const loop = [
         `for (let i = ${value}.length - 1; i >= 0; i--) {`,
         ...this.writeValue(spelling, `${value}[i]!`, field.id).map((line) => `  ${line}`),
+        "}"
+      ]
+      if (!isEncodedList(field)) return loop
+      return [
+        "const encoded = encodedListOf(m)",
+        `if (encoded?.fieldNumber === ${field.id}) w.raw(encoded.bytes)`,
+        "else {",
+        ...loop.map((line) => `  ${line}`),
         "}"
       ]
     }
@@ -335,6 +358,22 @@ class MessageEmitter {
             `        ${unknown}`,
             "    }"
           ]
+    const [list, ...otherLists] = message.fieldsArray.filter(isEncodedList)
+    if (otherLists.length > 0) throw new Error(`${message.fullName}: a message can have only one encoded list`)
+    if (list !== undefined) {
+      const encoded = `parts.finish(r.buffer, ${list.id}, read${this.spell(list).type})`
+      return [
+        `export function read${name}(r: Reader, end: number): ${name} {`,
+        ...make,
+        "  let parts: ListParts | undefined",
+        "  while (r.pos < end) {",
+        "    const start = r.pos",
+        ...body,
+        "  }",
+        `  return parts === undefined ? m : withEncodedList(m, "${propertyName(list.name)}", ${encoded})`,
+        "}"
+      ].join("\n")
+    }
     return [
       `export function read${name}(r: Reader, end: number): ${name} {`,
       ...make,
@@ -346,7 +385,56 @@ class MessageEmitter {
     ].join("\n")
   }
 
+  /** A function that throws whatever the element's reader would throw, but makes no object for the element or its byte fields. */
+  checkerOf(element: protobuf.Type): string {
+    const cases = element.fieldsArray.flatMap((field) => {
+      if (field.repeated || field.map)
+        throw new Error(`${field.fullName}: an element of an encoded list cannot have a list`)
+      const { message, read, wireType } = this.spell(field)
+      const head = `case ${(field.id << 3) | wireType}:`
+      if (message !== undefined)
+        return [`${head} {`, "  const to = r.enter()", `  ${read}`, "  r.leave(to)", "  break", "}"]
+      return [head, `  ${field.type === "bytes" ? "r.skipBytes()" : read}`, "  break"]
+    })
+    const known = element.fieldsArray.map((field) => field.id).sort((a, b) => a - b)
+    return [
+      `function check${typeName(element)}(r: Reader, end: number): void {`,
+      "  while (r.pos < end) {",
+      "    const tag = r.tag()",
+      "    switch (tag) {",
+      ...cases.map((line) => `      ${line}`),
+      "      default:",
+      `        r.unknown(tag, "${fullName(element)}", [${known.join(", ")}])`,
+      "    }",
+      "  }",
+      "}"
+    ].join("\n")
+  }
+
+  private readListElement(field: protobuf.Field): string[] {
+    const element = field.resolvedType
+    if (
+      !field.repeated ||
+      !(element instanceof protobuf.Type) ||
+      this.moduleOf.get(fullName(element)) !== this.module
+    ) {
+      throw new Error(`${field.fullName}: an encoded list must be a repeated message of the same file`)
+    }
+    this.listElements.add(element)
+    return [
+      `case ${(field.id << 3) | DELIMITED}: {`,
+      "  const to = r.enter()",
+      `  check${typeName(element)}(r, to)`,
+      "  r.leave(to)",
+      "  parts ??= new ListParts()",
+      "  parts.add(start, to)",
+      "  break",
+      "}"
+    ]
+  }
+
   private readField(field: protobuf.Field): string[] {
+    if (isEncodedList(field)) return this.readListElement(field)
     const spelling = this.spell(field)
     const tag = (field.id << 3) | spelling.wireType
     const target = `m.${propertyName(field.name)}`

@@ -1,4 +1,5 @@
 /** The approximate sizes of a store's replies and their parts, without encoding them. */
+import { encodedListOf } from "./codec/EncodedList.ts"
 import type { KeyError, KvPair, LockInfo } from "./generated/kvrpcpb.ts"
 
 /** Field numbers, lengths and timestamps of a reply, or of one element of it. */
@@ -28,8 +29,9 @@ export const replyBytes = (given: object): number => {
   const reply: AnyReply = given
   if (reply.value !== undefined) return smallBytes + reply.value.length
   let bytes = smallBytes
-  const pairs = reply.pairs ?? reply.kvs
-  if (pairs !== undefined) for (const pair of pairs) bytes += pairBytes(pair)
+  const encoded = encodedListOf(reply)
+  if (encoded !== undefined) bytes += encoded.bytes.length
+  else for (const pair of reply.pairs ?? reply.kvs ?? []) bytes += pairBytes(pair)
   if (reply.locks !== undefined) for (const lock of reply.locks) bytes += lockBytes(lock)
   if (reply.values !== undefined) for (const value of reply.values) bytes += value.length
   if (reply.errors === undefined) return bytes

@@ -174,6 +174,13 @@ export class Reader {
     return this.buffer.subarray(start, start + length)
   }
 
+  /** Passes the next length-delimited bytes, and returns their start. They end at `pos`. */
+  skipBytes(): number {
+    const length = this.partLength()
+    this.advance(length)
+    return this.pos - length
+  }
+
   string(): string {
     const length = this.partLength()
     if (length === 0) return ""

@@ -150,6 +150,12 @@ export class Writer {
     this.varint32(length)
   }
 
+  /** Bytes that are encoded already. */
+  raw(bytes: Uint8Array): void {
+    const pos = this.room(bytes.length)
+    this.buffer.set(bytes, pos)
+  }
+
   /** A length and the string in UTF-8. */
   string(value: string): void {
     const length = value.length

@@ -5,6 +5,7 @@
  */
 
 import type { Codec } from "../codec/Codec.ts"
+import { encodedListOf, ListParts, withEncodedList } from "../codec/EncodedList.ts"
 import { EMPTY, type Reader } from "../codec/Reader.ts"
 import type { Writer } from "../codec/Writer.ts"
 import * as apipb from "./apipb.ts"
@@ -638,11 +639,15 @@ export function writeReadResponse(m: ReadResponse, w: Writer): void {
     w.bytes(m.values[i]!)
     w.tag(42)
   }
-  for (let i = m.pairs.length - 1; i >= 0; i--) {
-    const start = w.mark()
-    writeKvPair(m.pairs[i]!, w)
-    w.lengthSince(start)
-    w.tag(34)
+  const encoded = encodedListOf(m)
+  if (encoded?.fieldNumber === 4) w.raw(encoded.bytes)
+  else {
+    for (let i = m.pairs.length - 1; i >= 0; i--) {
+      const start = w.mark()
+      writeKvPair(m.pairs[i]!, w)
+      w.lengthSince(start)
+      w.tag(34)
+    }
   }
   if (m.version !== 0n) {
     w.uint64(m.version)
@@ -671,7 +676,9 @@ export function readReadResponse(r: Reader, end: number): ReadResponse {
     values: [],
     absent: []
   }
+  let parts: ListParts | undefined
   while (r.pos < end) {
+    const start = r.pos
     const tag = r.tag()
     switch (tag) {
       case 10: {
@@ -691,8 +698,10 @@ export function readReadResponse(r: Reader, end: number): ReadResponse {
         break
       case 34: {
         const to = r.enter()
-        m.pairs.push(readKvPair(r, to))
+        checkKvPair(r, to)
         r.leave(to)
+        parts ??= new ListParts()
+        parts.add(start, to)
         break
       }
       case 42:
@@ -711,7 +720,7 @@ export function readReadResponse(r: Reader, end: number): ReadResponse {
         r.unknown(tag, "kvrpcpb.ReadResponse", [1, 2, 3, 4, 5, 6])
     }
   }
-  return m
+  return parts === undefined ? m : withEncodedList(m, "pairs", parts.finish(r.buffer, 4, readKvPair))
 }
 
 export const ReadResponse: Codec<ReadResponse> = {
@@ -824,11 +833,15 @@ export function writeScanResponse(m: ScanResponse, w: Writer): void {
     w.lengthSince(start)
     w.tag(26)
   }
-  for (let i = m.pairs.length - 1; i >= 0; i--) {
-    const start = w.mark()
-    writeKvPair(m.pairs[i]!, w)
-    w.lengthSince(start)
-    w.tag(18)
+  const encoded = encodedListOf(m)
+  if (encoded?.fieldNumber === 2) w.raw(encoded.bytes)
+  else {
+    for (let i = m.pairs.length - 1; i >= 0; i--) {
+      const start = w.mark()
+      writeKvPair(m.pairs[i]!, w)
+      w.lengthSince(start)
+      w.tag(18)
+    }
   }
   if (m.regionError !== undefined) {
     const start = w.mark()
@@ -846,7 +859,9 @@ export function readScanResponse(r: Reader, end: number): ScanResponse {
     counted: undefined,
     showsReadable: false
   }
+  let parts: ListParts | undefined
   while (r.pos < end) {
+    const start = r.pos
     const tag = r.tag()
     switch (tag) {
       case 10: {
@@ -857,8 +872,10 @@ export function readScanResponse(r: Reader, end: number): ScanResponse {
       }
       case 18: {
         const to = r.enter()
-        m.pairs.push(readKvPair(r, to))
+        checkKvPair(r, to)
         r.leave(to)
+        parts ??= new ListParts()
+        parts.add(start, to)
         break
       }
       case 26: {
@@ -880,7 +897,7 @@ export function readScanResponse(r: Reader, end: number): ScanResponse {
         r.unknown(tag, "kvrpcpb.ScanResponse", [1, 2, 3, 1000, 1001])
     }
   }
-  return m
+  return parts === undefined ? m : withEncodedList(m, "pairs", parts.finish(r.buffer, 2, readKvPair))
 }
 
 export const ScanResponse: Codec<ScanResponse> = {
@@ -5202,11 +5219,15 @@ function makeRawScanResponse(partial: Partial<RawScanResponse> = {}): RawScanRes
 }
 
 export function writeRawScanResponse(m: RawScanResponse, w: Writer): void {
-  for (let i = m.kvs.length - 1; i >= 0; i--) {
-    const start = w.mark()
-    writeKvPair(m.kvs[i]!, w)
-    w.lengthSince(start)
-    w.tag(18)
+  const encoded = encodedListOf(m)
+  if (encoded?.fieldNumber === 2) w.raw(encoded.bytes)
+  else {
+    for (let i = m.kvs.length - 1; i >= 0; i--) {
+      const start = w.mark()
+      writeKvPair(m.kvs[i]!, w)
+      w.lengthSince(start)
+      w.tag(18)
+    }
   }
   if (m.regionError !== undefined) {
     const start = w.mark()
@@ -5221,7 +5242,9 @@ export function readRawScanResponse(r: Reader, end: number): RawScanResponse {
     regionError: undefined,
     kvs: []
   }
+  let parts: ListParts | undefined
   while (r.pos < end) {
+    const start = r.pos
     const tag = r.tag()
     switch (tag) {
       case 10: {
@@ -5232,15 +5255,17 @@ export function readRawScanResponse(r: Reader, end: number): RawScanResponse {
       }
       case 18: {
         const to = r.enter()
-        m.kvs.push(readKvPair(r, to))
+        checkKvPair(r, to)
         r.leave(to)
+        parts ??= new ListParts()
+        parts.add(start, to)
         break
       }
       default:
         r.unknown(tag, "kvrpcpb.RawScanResponse", [1, 2])
     }
   }
-  return m
+  return parts === undefined ? m : withEncodedList(m, "kvs", parts.finish(r.buffer, 2, readKvPair))
 }
 
 export const RawScanResponse: Codec<RawScanResponse> = {
@@ -5496,11 +5521,15 @@ function makeRawBatchScanResponse(partial: Partial<RawBatchScanResponse> = {}): 
 }
 
 export function writeRawBatchScanResponse(m: RawBatchScanResponse, w: Writer): void {
-  for (let i = m.kvs.length - 1; i >= 0; i--) {
-    const start = w.mark()
-    writeKvPair(m.kvs[i]!, w)
-    w.lengthSince(start)
-    w.tag(18)
+  const encoded = encodedListOf(m)
+  if (encoded?.fieldNumber === 2) w.raw(encoded.bytes)
+  else {
+    for (let i = m.kvs.length - 1; i >= 0; i--) {
+      const start = w.mark()
+      writeKvPair(m.kvs[i]!, w)
+      w.lengthSince(start)
+      w.tag(18)
+    }
   }
   if (m.regionError !== undefined) {
     const start = w.mark()
@@ -5515,7 +5544,9 @@ export function readRawBatchScanResponse(r: Reader, end: number): RawBatchScanRe
     regionError: undefined,
     kvs: []
   }
+  let parts: ListParts | undefined
   while (r.pos < end) {
+    const start = r.pos
     const tag = r.tag()
     switch (tag) {
       case 10: {
@@ -5526,15 +5557,17 @@ export function readRawBatchScanResponse(r: Reader, end: number): RawBatchScanRe
       }
       case 18: {
         const to = r.enter()
-        m.kvs.push(readKvPair(r, to))
+        checkKvPair(r, to)
         r.leave(to)
+        parts ??= new ListParts()
+        parts.add(start, to)
         break
       }
       default:
         r.unknown(tag, "kvrpcpb.RawBatchScanResponse", [1, 2])
     }
   }
-  return m
+  return parts === undefined ? m : withEncodedList(m, "kvs", parts.finish(r.buffer, 2, readKvPair))
 }
 
 export const RawBatchScanResponse: Codec<RawBatchScanResponse> = {
@@ -12840,4 +12873,29 @@ export const BroadcastTxnStatusResponse: Codec<BroadcastTxnStatusResponse> = {
   create: makeBroadcastTxnStatusResponse,
   encode: writeBroadcastTxnStatusResponse,
   decode: readBroadcastTxnStatusResponse
+}
+
+function checkKvPair(r: Reader, end: number): void {
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        readKeyError(r, to)
+        r.leave(to)
+        break
+      }
+      case 18:
+        r.skipBytes()
+        break
+      case 26:
+        r.skipBytes()
+        break
+      case 32:
+        r.uint64()
+        break
+      default:
+        r.unknown(tag, "kvrpcpb.KvPair", [1, 2, 3, 4])
+    }
+  }
 }

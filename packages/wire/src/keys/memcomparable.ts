@@ -68,6 +68,22 @@ export function decodeMemcomparablePrefix(encoded: Uint8Array): { readonly key: 
   return { key: decodeGroups(encoded, end), end }
 }
 
+/** The length of the key whose memcomparable form is `bytes[start..end)`. Throws the same errors as `decodeMemcomparable`. */
+export function decodedLength(bytes: Uint8Array, start: number, end: number): number {
+  let at = start + GROUP_BYTES
+  while (at < end - 1 && bytes[at] === FULL_GROUP) at += ENCODED_GROUP_BYTES
+  const padBytes = at === end - 1 ? FULL_GROUP - (bytes[at] as number) : 0
+  let isValid = padBytes > 0 && padBytes <= GROUP_BYTES
+  for (let i = 1; isValid && i <= padBytes; i++) isValid = bytes[at - i] === 0
+  if (!isValid) return decodeMemcomparable(bytes.subarray(start, end)).length
+  return ((end - start) / ENCODED_GROUP_BYTES) * GROUP_BYTES - padBytes
+}
+
+/** Decodes the valid memcomparable key at `start`, whose `decodedLength` is `length`, into `out` from `outStart` on. */
+export function copyDecoded(bytes: Uint8Array, start: number, length: number, out: Uint8Array, outStart: number): void {
+  for (let i = 0; i < length; i++) out[outStart + i] = bytes[start + i + (i >> 3)] as number
+}
+
 /** True if `bytes` is exactly one memcomparable key. */
 export function isMemcomparable(bytes: Uint8Array): boolean {
   // Errors are slow, and this is called for the bounds of all regions.
@@ -116,9 +132,6 @@ function encodedLength(encoded: Uint8Array): number {
 function decodeGroups(encoded: Uint8Array, end: number, allocate = ownBytes): Uint8Array {
   const padBytes = FULL_GROUP - (encoded[end - 1] as number)
   const out = allocate((end / ENCODED_GROUP_BYTES) * GROUP_BYTES - padBytes)
-  for (let at = 0, to = 0; to < out.length; at += ENCODED_GROUP_BYTES, to += GROUP_BYTES) {
-    const size = Math.min(GROUP_BYTES, out.length - to)
-    for (let i = 0; i < size; i++) out[to + i] = encoded[at + i] as number
-  }
+  copyDecoded(encoded, 0, out.length, out, 0)
   return out
 }

@@ -52,19 +52,35 @@ const firstBytes = (bytes: Uint8Array, end: number): Uint8Array =>
 /** Decodes a stored value. Throws WireError if it is too short or has unknown flags. */
 export function decodeRawValue(api: ApiVersion, stored: Uint8Array): RawValue {
   if (api === "V1") return { value: stored, expirySeconds: 0 }
-  let end = stored.length
+  const end = rawValueEnd(api, stored, 0, stored.length)
+  return { value: firstBytes(stored, end), expirySeconds: rawExpiry(stored, end, stored.length) }
+}
+
+/** Where the user's value ends in the stored value `bytes[start..end)`. Throws WireError if that is too short or has unknown flags. */
+export function rawValueEnd(api: ApiVersion, bytes: Uint8Array, start: number, end: number): number {
+  if (api === "V1") return end
+  let valueEnd = end
   if (api === "V2") {
-    if (end < 1) throw new WireError("malformed-key", "no flag byte", end, SUBJECT)
-    const flags = stored[--end] as number
-    if ((flags & ~FLAG_HAS_EXPIRY) !== 0) throw new WireError("malformed-key", `unknown flags ${flags}`, end, SUBJECT)
-    if ((flags & FLAG_HAS_EXPIRY) === 0) return { value: firstBytes(stored, end), expirySeconds: 0 }
+    if (end === start) throw new WireError("malformed-key", "no flag byte", 0, SUBJECT)
+    const flags = bytes[--valueEnd] as number
+    if ((flags & ~FLAG_HAS_EXPIRY) !== 0)
+      throw new WireError("malformed-key", `unknown flags ${flags}`, valueEnd - start, SUBJECT)
+    if ((flags & FLAG_HAS_EXPIRY) === 0) return valueEnd
   }
-  end -= EXPIRY_BYTES
-  if (end < 0) throw new WireError("malformed-key", "too short to hold an expiry", stored.length, SUBJECT)
+  valueEnd -= EXPIRY_BYTES
+  if (valueEnd < start) throw new WireError("malformed-key", "too short to hold an expiry", end - start, SUBJECT)
+  return valueEnd
+}
+
+/** The expiry between `rawValueEnd` and the end of the stored value, or 0 if there is none. Throws WireError if it is too large. */
+export function rawExpiry(bytes: Uint8Array, valueEnd: number, end: number): number {
+  if (end - valueEnd < EXPIRY_BYTES) return 0
   let expirySeconds = 0
-  for (let at = end; at < end + EXPIRY_BYTES; at++) expirySeconds = expirySeconds * 256 + (stored[at] as number)
-  if (!Number.isSafeInteger(expirySeconds)) throw new WireError("unsafe-integer", "expiry above 2^53 - 1", end, SUBJECT)
-  return { value: firstBytes(stored, end), expirySeconds }
+  for (let at = valueEnd; at < valueEnd + EXPIRY_BYTES; at++)
+    expirySeconds = expirySeconds * 256 + (bytes[at] as number)
+  if (!Number.isSafeInteger(expirySeconds))
+    throw new WireError("unsafe-integer", "expiry above 2^53 - 1", valueEnd, SUBJECT)
+  return expirySeconds
 }
 
 /** True if a value with this expiry has expired at `nowSeconds`. */

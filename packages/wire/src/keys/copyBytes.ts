@@ -1,0 +1,23 @@
+/** Copies between byte arrays. */
+
+/** Up to this length a loop is faster than a view and a call of the runtime. */
+const loopBytesMax = 48
+
+/** `subarray` of a Buffer takes several times as long, and returns a Buffer. */
+export const viewOf = (bytes: Uint8Array, start: number, end: number): Uint8Array =>
+  new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start)
+
+export const copyBytes = (from: Uint8Array, start: number, length: number, to: Uint8Array, at: number): void => {
+  if (length <= loopBytesMax) for (let i = 0; i < length; i++) to[at + i] = from[start + i]!
+  else to.set(length === from.length ? from : viewOf(from, start, start + length), at)
+}
+
+export const concatAll = (parts: ReadonlyArray<Uint8Array>): Uint8Array => {
+  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const part of parts) {
+    all.set(part, at)
+    at += part.length
+  }
+  return all
+}

@@ -1,0 +1,161 @@
+/** The keys and values of a page of a scan, as offsets into one buffer. Reading them allocates nothing per pair. */
+import { encodedListOf } from "../codec/EncodedList.ts"
+import { EMPTY, Reader } from "../codec/Reader.ts"
+import { WireError } from "../codec/WireError.ts"
+import type { KvPair } from "../generated/kvrpcpb.ts"
+import { copyBytes, viewOf } from "../keys/copyBytes.ts"
+import { newBytes } from "../keys/slab.ts"
+import { PairWriter } from "./PairWriter.ts"
+
+type Pair = readonly [key: Uint8Array, value: Uint8Array]
+type ReplyWithPairs = { readonly pairs: ReadonlyArray<KvPair> } | { readonly kvs: ReadonlyArray<KvPair> }
+
+const [errorTag, keyTag, valueTag, commitTsTag] = [10, 18, 26, 32]
+const knownFields = [1, 2, 3, 4]
+
+/** A reply that was built from an array, as by a mock, is encoded first. */
+const encodedPairsOf = (reply: ReplyWithPairs): Uint8Array => {
+  const list = encodedListOf(reply)
+  if (list !== undefined) return list.bytes
+  const pairs = "pairs" in reply ? reply.pairs : reply.kvs
+  if (pairs.length === 0) return EMPTY
+  const writer = new PairWriter(1)
+  for (const pair of pairs) writer.add(pair)
+  return writer.list().bytes
+}
+
+export class PairPage {
+  static readonly empty: PairPage = new PairPage(EMPTY, [], false)
+
+  /** Nothing overwrites these bytes, and the reader must not change them. A view of them keeps the whole reply in memory. */
+  readonly bytes: Uint8Array
+  /** The number of pairs. */
+  readonly length: number
+  /** The reply has a pair with an error after these pairs. */
+  readonly endsAtError: boolean
+  /** Four for each pair: the start and the end of its key, and those of its value. */
+  private readonly offsets: ReadonlyArray<number>
+
+  private constructor(bytes: Uint8Array, offsets: ReadonlyArray<number>, endsAtError: boolean) {
+    this.bytes = bytes
+    this.offsets = offsets
+    this.length = offsets.length >> 2
+    this.endsAtError = endsAtError
+  }
+
+  /** The pairs of a reply up to the first one with an error, without `keyPrefix`. Throws WireError if a key lacks that prefix. */
+  static ofReply(reply: ReplyWithPairs, keyPrefix: Uint8Array = EMPTY): PairPage {
+    const encoded = encodedPairsOf(reply)
+    if (encoded.length === 0) return PairPage.empty
+    const bytes = viewOf(encoded, 0, encoded.length)
+    const reader = new Reader(bytes)
+    const offsets: Array<number> = []
+    while (reader.pos < reader.limit) {
+      reader.tag()
+      const end = reader.enter()
+      let keyStart = 0
+      let keyEnd = 0
+      let valueStart = 0
+      let valueEnd = 0
+      while (reader.pos < end) {
+        const tag = reader.tag()
+        if (tag === keyTag) {
+          keyStart = reader.skipBytes()
+          keyEnd = reader.pos
+        } else if (tag === valueTag) {
+          valueStart = reader.skipBytes()
+          valueEnd = reader.pos
+        } else if (tag === errorTag) return new PairPage(bytes, offsets, true)
+        else if (tag === commitTsTag) reader.uint32()
+        else reader.unknown(tag, "kvrpcpb.KvPair", knownFields)
+      }
+      reader.leave(end)
+      for (let i = 0; i < keyPrefix.length; i++, keyStart++) {
+        if (keyStart === keyEnd || bytes[keyStart] !== keyPrefix[i])
+          throw new WireError("malformed-key", "the key is outside the client's keyspace", keyStart, "kvrpcpb.KvPair")
+      }
+      offsets.push(keyStart, keyEnd, valueStart, valueEnd)
+    }
+    return new PairPage(bytes, offsets, false)
+  }
+
+  /** Copies the pairs. */
+  static of(pairs: ReadonlyArray<Pair>): PairPage {
+    const bytes = newBytes(pairs.reduce((sum, [key, value]) => sum + key.length + value.length, 0))
+    const offsets: Array<number> = []
+    let at = 0
+    for (const pair of pairs) {
+      for (const part of pair) {
+        bytes.set(part, at)
+        offsets.push(at, at + part.length)
+        at += part.length
+      }
+    }
+    return new PairPage(bytes, offsets, false)
+  }
+
+  keyStart(i: number): number {
+    return this.offsets[4 * i]!
+  }
+  keyEnd(i: number): number {
+    return this.offsets[4 * i + 1]!
+  }
+  valueStart(i: number): number {
+    return this.offsets[4 * i + 2]!
+  }
+  valueEnd(i: number): number {
+    return this.offsets[4 * i + 3]!
+  }
+
+  /** A view of `bytes`. */
+  key(i: number): Uint8Array {
+    return viewOf(this.bytes, this.keyStart(i), this.keyEnd(i))
+  }
+  /** A view of `bytes`. */
+  value(i: number): Uint8Array {
+    return viewOf(this.bytes, this.valueStart(i), this.valueEnd(i))
+  }
+
+  /** A copy, or undefined if there is no such pair. */
+  copyOfKey(i: number): Uint8Array | undefined {
+    return i >= 0 && i < this.length ? this.copy(this.keyStart(i), this.keyEnd(i)) : undefined
+  }
+
+  /** The total length of the values. */
+  get valueBytes(): number {
+    let sum = 0
+    for (let i = 0; i < this.length; i++) sum += this.valueEnd(i) - this.valueStart(i)
+    return sum
+  }
+
+  /** A page with at most the first `count` pairs. */
+  first(count: number): PairPage {
+    return count >= this.length ? this : new PairPage(this.bytes, this.offsets.slice(0, 4 * count), false)
+  }
+
+  /** A page with copies of these pairs and of those of the other pages. */
+  concat(...others: ReadonlyArray<PairPage>): PairPage {
+    return PairPage.of([this, ...others].flatMap((page) => page.views()))
+  }
+
+  /** All pairs, as views of `bytes`. */
+  views(): Array<Pair> {
+    const pairs: Array<Pair> = []
+    for (let i = 0; i < this.length; i++) pairs.push([this.key(i), this.value(i)])
+    return pairs
+  }
+
+  /** All pairs, with a buffer for each key and each value. A program may keep or change them. */
+  copies(): Array<Pair> {
+    const pairs: Array<Pair> = []
+    for (let i = 0; i < this.length; i++)
+      pairs.push([this.copy(this.keyStart(i), this.keyEnd(i)), this.copy(this.valueStart(i), this.valueEnd(i))])
+    return pairs
+  }
+
+  private copy(start: number, end: number): Uint8Array {
+    const copy = new Uint8Array(end - start)
+    copyBytes(this.bytes, start, end - start, copy, 0)
+    return copy
+  }
+}

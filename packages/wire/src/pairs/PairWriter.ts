@@ -1,0 +1,130 @@
+/**
+ * Builds the `repeated KvPair` field of a reply in its encoded form. A pair is first noted as offsets into the caller's arrays, and
+ * `copyPending` then copies all noted pairs into a buffer of exactly their size. So a value can be supplied after later pairs.
+ */
+import { encode } from "../codec/Codec.ts"
+import { EncodedList } from "../codec/EncodedList.ts"
+import { EMPTY } from "../codec/Reader.ts"
+import { KvPair, readKvPair } from "../generated/kvrpcpb.ts"
+import { concatAll, copyBytes } from "../keys/copyBytes.ts"
+import { copyDecoded } from "../keys/memcomparable.ts"
+import { newBytes } from "../keys/slab.ts"
+
+const DELIMITED = 2
+const keyTag = (2 << 3) | DELIMITED
+const valueTag = (3 << 3) | DELIMITED
+
+/** How the source holds the key of a pair. With `encodedPair`, the "value" is the whole encoded KvPair. */
+export const KeyForm = { plain: 0, memcomparable: 1, encodedPair: 2 } as const
+export type KeyForm = (typeof KeyForm)[keyof typeof KeyForm]
+
+// The numbers that are noted for each pair.
+const formAt = 0
+const keyStartAt = 1
+const keyLengthAt = 2
+const valueStartAt = 3
+const valueLengthAt = 4
+const numbersPerPair = 5
+
+const varintBytes = (value: number): number =>
+  value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : value < 0x1000_0000 ? 4 : 5
+
+/** Protobuf omits an empty field. */
+const fieldBytes = (length: number): number => (length === 0 ? 0 : 1 + varintBytes(length) + length)
+
+const putHead = (out: Uint8Array, start: number, tag: number, length: number): number => {
+  let at = start
+  let rest = length
+  out[at++] = tag
+  for (; rest >= 0x80; rest >>>= 7) out[at++] = (rest & 0x7f) | 0x80
+  out[at++] = rest
+  return at
+}
+
+export class PairWriter {
+  count = 0
+  hasErrors = false
+  private readonly fieldNumber: number
+  private chunks: Array<Uint8Array> = []
+  /** The arrays with the key and with the value of each pending pair. */
+  private sources: Array<Uint8Array> = []
+  private numbers: Array<number> = []
+
+  /** `fieldNumber` is that of the list in its reply, and at most 15. */
+  constructor(fieldNumber: number) {
+    this.fieldNumber = fieldNumber
+  }
+
+  /**
+   * Adds a pair with an empty value, and returns its handle for `setValue`. `keyLength` is that of the plain key. The bytes must
+   * stay unchanged until `copyPending`, which also ends the handle.
+   */
+  addKey(form: KeyForm, keys: Uint8Array, keyStart: number, keyLength: number): number {
+    this.count++
+    this.numbers.push(form, keyStart, keyLength, 0, 0)
+    return (this.sources.push(keys, EMPTY) >> 1) - 1
+  }
+
+  setValue(pair: number, values: Uint8Array, start: number, end: number): void {
+    this.sources[2 * pair + 1] = values
+    this.numbers[pair * numbersPerPair + valueStartAt] = start
+    this.numbers[pair * numbersPerPair + valueLengthAt] = end - start
+  }
+
+  add(pair: KvPair): void {
+    const { commitTs, error, key, value } = pair
+    this.hasErrors ||= error !== undefined
+    if (error === undefined && commitTs === 0n) {
+      this.setValue(this.addKey(KeyForm.plain, key, 0, key.length), value, 0, value.length)
+    } else {
+      const encoded = encode(KvPair, pair)
+      this.setValue(this.addKey(KeyForm.encodedPair, EMPTY, 0, 0), encoded, 0, encoded.length)
+    }
+  }
+
+  copyPending(): void {
+    const { numbers, sources } = this
+    if (numbers.length === 0) return
+    let length = 0
+    for (let i = 0; i < numbers.length; i += numbersPerPair) {
+      const bytes = this.pairBytes(i)
+      length += 1 + varintBytes(bytes) + bytes
+    }
+    const out = newBytes(length)
+    const pairTag = (this.fieldNumber << 3) | DELIMITED
+    for (let i = 0, source = 0, at = 0; i < numbers.length; i += numbersPerPair, source += 2) {
+      const form = numbers[i + formAt]!
+      const keyLength = numbers[i + keyLengthAt]!
+      const valueLength = numbers[i + valueLengthAt]!
+      at = putHead(out, at, pairTag, this.pairBytes(i))
+      if (keyLength > 0) {
+        at = putHead(out, at, keyTag, keyLength)
+        if (form === KeyForm.plain) copyBytes(sources[source]!, numbers[i + keyStartAt]!, keyLength, out, at)
+        else copyDecoded(sources[source]!, numbers[i + keyStartAt]!, keyLength, out, at)
+        at += keyLength
+      }
+      if (valueLength === 0) continue
+      if (form !== KeyForm.encodedPair) at = putHead(out, at, valueTag, valueLength)
+      copyBytes(sources[source + 1]!, numbers[i + valueStartAt]!, valueLength, out, at)
+      at += valueLength
+    }
+    this.chunks.push(out)
+    this.sources = []
+    this.numbers = []
+  }
+
+  /** All pairs so far. */
+  list(): EncodedList<KvPair> {
+    this.copyPending()
+    if (this.chunks.length > 1) this.chunks = [concatAll(this.chunks)]
+    return new EncodedList(this.chunks[0] ?? EMPTY, this.count, this.fieldNumber, readKvPair)
+  }
+
+  /** The length of the pair whose numbers begin at `i`. */
+  private pairBytes(i: number): number {
+    const { numbers } = this
+    const valueLength = numbers[i + valueLengthAt]!
+    if (numbers[i + formAt] === KeyForm.encodedPair) return valueLength
+    return fieldBytes(numbers[i + keyLengthAt]!) + fieldBytes(valueLength)
+  }
+}
