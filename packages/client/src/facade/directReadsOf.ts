@@ -6,9 +6,11 @@ import {
   type LookedUp,
   type Lookup
 } from "@reefkv/network-client/internal"
+import type { PairPage } from "@reefkv/wire/internal"
 import type { Effect } from "effect"
 import type { KvSnapshot } from "./ByteStore.ts"
 import { hold, run } from "./idle.ts"
+import { iterate } from "./Scan.ts"
 
 type Promised<Read extends "count" | "peekKeys"> = (
   ...args: Parameters<DirectReads[Read]>
@@ -17,6 +19,7 @@ type Promised<Read extends "count" | "peekKeys"> = (
 export interface KvDirectReads
   extends Pick<DirectReads, "lookUpNow" | "mayScanNow" | "mayHaveLocked" | "relyOn" | "timestampNow"> {
   readonly lookUpLater: (lookup: Lookup) => Promise<LookedUp | undefined> | undefined
+  readonly pages: (...args: Parameters<DirectReads["pages"]>) => AsyncIterable<PairPage>
   readonly count: Promised<"count">
   readonly peekKeys: Promised<"peekKeys">
 }
@@ -48,6 +51,7 @@ const promised = (direct: DirectReads): KvDirectReads => ({
     const send = direct.lookUpLater(lookup)
     return send && hold(new Promise(send))
   },
+  pages: (range, limit, reverse) => ({ [Symbol.asyncIterator]: () => iterate(direct.pages(range, limit, reverse)) }),
   relyOn: (name, absence) => direct.relyOn(name, absence),
   count: (range, limit, reverse) => run(direct.count(range, limit, reverse)),
   peekKeys: (range, limit) => run(direct.peekKeys(range, limit))

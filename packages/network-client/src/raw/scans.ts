@@ -9,10 +9,10 @@ import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Entry, ScanOptions } from "../contract/options.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
-import { ReadAhead } from "../scan/ReadAhead.ts"
+import { entriesIn, firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
+import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { type RawPageOptions, scanCommand } from "./commands.ts"
-import { entriesOf } from "./replies.ts"
+import { refusalOf } from "./replies.ts"
 
 /** The default page size. A store returns at most `PAGE_ENTRIES_MAX` entries. */
 const PAGE_ENTRIES = 512
@@ -46,7 +46,7 @@ export const scan = (routing: Routing, options: ScanOptions, defaultTimeoutMs: n
           return Effect.map(readSized(Math.min(at.left, at.pageSize), pageSize, read), ({ nextSize, page }) => {
             const { entries, rest } = page
             const next: Position = { range: rest, left: at.left - entries.length, pageSize: nextSize }
-            return [entries, next.range === undefined || next.left === 0 ? Option.none() : Option.some(next)]
+            return [entries.copies(), next.range === undefined || next.left === 0 ? Option.none() : Option.some(next)]
           })
         })
       )
@@ -59,14 +59,15 @@ const readPage = Effect.fnUntraced(function* (
   range: Range,
   options: RawPageOptions,
   timeoutMs: number
-): Effect.fn.Return<{ readonly entries: Array<Entry>; readonly rest: Range | undefined }, KvError> {
+): Effect.fn.Return<ScanPage, KvError> {
   const { codec, runner } = routing
   const { region, reply } = yield* withEnd(routing, range, options.reverse, runner.nowMs() + timeoutMs, (asked) =>
     runner.run(scanCommand(codec, asked, options), timeoutMs)
   )
-  const entries = entriesOf(codec, reply.kvs)
+  const entries = entriesIn(codec, reply)
   if (entries instanceof KvError) return yield* entries
+  if (entries.endsAtError) return yield* refusalOf(reply.kvs[entries.length]!.error!)
   // With fewer entries than requested the region is finished. With as many there may be more after the last one.
-  const last = entries.length >= options.limit ? entries.at(-1)?.[0] : undefined
+  const last = entries.length >= options.limit ? entries.copyOfKey(entries.length - 1) : undefined
   return { entries, rest: restOf(range, region, last, options.reverse) }
 })

@@ -1,10 +1,10 @@
 /** The pages of a scan: how many entries to request, and where to continue. The sizes of the values are not known before the first response. */
-import { nextKey } from "@reefkv/wire"
+import { EMPTY, type KeyCodec, nextKey, WireError } from "@reefkv/wire"
+import { PairPage } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
-import type { KvError } from "../contract/KvError.ts"
+import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
-import type { Entry } from "../contract/options.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
@@ -33,7 +33,7 @@ export const firstSize = (routing: Routing, size: number, keysOnly: boolean): nu
   keysOnly || isReefKv(routing) ? size : Math.min(size, trialEntries)
 
 /** Reads a page of at most `size` entries. Later ones have at most `sizeMax`. */
-export const readSized = Effect.fnUntraced(function* <Page extends { readonly entries: ReadonlyArray<Entry> }>(
+export const readSized = Effect.fnUntraced(function* <Page extends { readonly entries: PairPage }>(
   size: number,
   sizeMax: number,
   read: (size: number) => Effect.Effect<Page, KvError>
@@ -42,8 +42,7 @@ export const readSized = Effect.fnUntraced(function* <Page extends { readonly en
     const result = yield* Effect.result(read(asked))
     if (result._tag === "Success") {
       const page = result.success
-      let bytes = 0
-      for (const [, value] of page.entries) bytes += value.length
+      const bytes = page.entries.valueBytes
       const fitting = bytes === 0 ? sizeMax : Math.ceil((pageBytes * page.entries.length) / bytes)
       return { page, nextSize: Math.min(sizeMax, asked * grow, fitting) }
     }
@@ -51,6 +50,16 @@ export const readSized = Effect.fnUntraced(function* <Page extends { readonly en
     if (result.failure.reason !== "refused" || asked === 1) return yield* result.failure
   }
 })
+
+/** The entries of a reply, with the user's keys. */
+export const entriesIn = (codec: KeyCodec, reply: Parameters<typeof PairPage.ofReply>[0]): PairPage | KvError => {
+  try {
+    return PairPage.ofReply(reply, codec.encodeKey(EMPTY))
+  } catch (cause) {
+    if (!(cause instanceof WireError)) throw cause
+    return new KvError({ reason: "refused", message: `scan: a store returned an invalid page: ${cause.message}` })
+  }
+}
 
 /** Longer than a key of ReefKV. */
 const highestKeyBytes = 4_097

@@ -4,6 +4,7 @@
  */
 
 import { prefixEnd } from "@reefkv/wire"
+import type { PairPage } from "@reefkv/wire/internal"
 import { Effect, Stream } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
 import type { KvError } from "../contract/KvError.ts"
@@ -62,6 +63,13 @@ export class DirectReads {
   ): ((done: (found: LookedUp | undefined) => void, onFail: (error: KvError) => void) => void) | undefined {
     const lookup = this.open().maySend(asked) ? this.unwritten(asked) : undefined
     return lookup && ((done, onFail) => this.reads(firstKeyOf(lookup)).send(lookup, done, onFail))
+  }
+
+  /** The entries of a scan, as pages that are read by offsets. No page is empty. */
+  pages(range: Range, limit: number, reverse: boolean): Stream.Stream<PairPage, KvError> {
+    const scan = () =>
+      this.reads(range.start.length > 0 ? range.start : undefined).scanPages({ ...range, limit, reverse }, this.writes)
+    return Stream.unwrap(this.runner.started(() => Effect.succeed(scan())))
   }
 
   /** With a limit, `rest` is the range without the counted keys: the way to skip entries without reading them. */

@@ -1,12 +1,12 @@
 /** What the client asks with KvRead, and what it gets. The command is described in storage/src/txn/read.ts. */
 import { EMPTY, type KeyCodec, kvrpcpb } from "@reefkv/wire"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { PairPage, StoreFeature } from "@reefkv/wire/internal"
+import { KvError } from "../contract/KvError.ts"
 import { type Range, requestBounds } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
 import type { Command } from "../routing/Command.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { restOf } from "../scan/pages.ts"
-import type { ScanPage } from "../scan/ReadAhead.ts"
+import { entriesIn, restOf } from "../scan/pages.ts"
 import { commandFor, type ReadPoint, reading, type TxnReply } from "./commands.ts"
 
 export interface Lookup {
@@ -18,15 +18,31 @@ export interface Lookup {
 }
 
 /** Its bytes must not be changed, because a store in this process may keep them. */
-export interface LookedUp extends ScanPage {
+export class LookedUp {
   readonly ts: bigint
   /** Those of the keys, and then those of the rows. The list ends early if the store could not read the rest at once. */
   readonly values: ReadonlyArray<Uint8Array | undefined>
+  readonly page: PairPage
+  /** What is left of the range. */
+  readonly rest: Range | undefined
+  private views: ReadonlyArray<Entry> | undefined
+
+  constructor(ts: bigint, values: LookedUp["values"], page: PairPage, rest: Range | undefined) {
+    this.ts = ts
+    this.values = values
+    this.page = page
+    this.rest = rest
+  }
+
+  /** The entries of `page`, as views. */
+  get entries(): ReadonlyArray<Entry> {
+    this.views ??= this.page.views()
+    return this.views
+  }
 }
 
 const { APIVersion, Context, ReadResponse } = kvrpcpb
 const everywhere: Range = { start: EMPTY, end: EMPTY }
-const noEntries: ReadonlyArray<Entry> = []
 /** A store in this process needs no region. */
 const inV1 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V1 }) }
 const inV2 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V2 }) }
@@ -59,14 +75,14 @@ export const lookedUpIn = (
   reply: kvrpcpb.ReadResponse,
   region: Range
 ): LookedUp | undefined => {
-  const { absent, pairs, version: ts } = reply
+  const { absent, version: ts } = reply
   if (ts === 0n) return undefined
   const values =
     absent.length === 0 ? reply.values : reply.values.map((value, at) => (absent.includes(at) ? undefined : value))
-  if (page === undefined) return { ts, values, entries: noEntries, rest: undefined }
-  const entries: Array<Entry> = []
-  for (let i = 0; i < pairs.length; i++) entries.push([codec.decodeKey(pairs[i]!.key), pairs[i]!.value])
-  return { ts, values, entries, rest: restOf(page.range, region, entries[page.limit - 1]?.[0], page.reverse) }
+  if (page === undefined) return new LookedUp(ts, values, PairPage.empty, undefined)
+  const entries = entriesIn(codec, reply)
+  if (entries instanceof KvError || entries.endsAtError) return undefined
+  return new LookedUp(ts, values, entries, restOf(page.range, region, entries.copyOfKey(page.limit - 1), page.reverse))
 }
 
 /** Undefined also if the store is in another process. */

@@ -104,9 +104,10 @@ export class RecordedReads extends SnapshotReads {
     const found = super.accept(lookup, answer)
     if (found === undefined) return undefined
     const { keys, page, rowPrefix } = lookup
-    const { entries, values } = found
+    const { values } = found
     for (let i = 0; i < values.length; i++) {
-      const key = keys[i] ?? concatBytes(rowPrefix!, page === undefined ? values[0]! : entries[i - keys.length]![1])
+      const key =
+        keys[i] ?? concatBytes(rowPrefix!, page === undefined ? values[0]! : found.page.value(i - keys.length))
       this.readSet.addKey(key, values[i])
     }
     return found

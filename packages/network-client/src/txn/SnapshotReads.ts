@@ -1,7 +1,7 @@
 /** Reads at one timestamp, for snapshots and for transactions. */
 
 import { type kvrpcpb, mapKey, printable } from "@reefkv/wire"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { PairPage, StoreFeature } from "@reefkv/wire/internal"
 import { Effect, Option, Scope, Stream } from "effect"
 import { type Block, type BlockSince, blockCommand, blockOf } from "../backup/blocks.ts"
 import { limitOf, rangeOf } from "../contract/arguments.ts"
@@ -10,7 +10,7 @@ import { KvError } from "../contract/KvError.ts"
 import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../contract/options.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
-import { firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
+import { entriesIn, firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -36,7 +36,7 @@ const pageEntries = 512
 const pageKeys = 2_048
 const countLimitMax = 2 ** 32 - 1
 
-const noEntries: ScanPage = { entries: [], rest: undefined }
+const noEntries: ScanPage = { entries: PairPage.empty, rest: undefined }
 const absent: FoundNow = { value: undefined }
 const nothing = (): void => {}
 
@@ -79,6 +79,22 @@ export interface PeekedKeys {
 /** `count` is the number of entries, unless the store has counted the keys instead of returning them. */
 interface ReadPage extends ScanPage, Counted {
   readonly showsReadable: boolean
+}
+
+interface Attempt<A> {
+  readonly errors: ReadonlyArray<kvrpcpb.KeyError>
+  readonly result?: A
+}
+
+/** The items that a scan makes of a store's page, or of entries that were merged with the writes of a transaction. */
+interface ScanForm<A> {
+  readonly ofPage: (page: PairPage) => ReadonlyArray<A>
+  readonly ofEntries: (entries: ReadonlyArray<Entry>) => ReadonlyArray<A>
+}
+const asEntries: ScanForm<Entry> = { ofPage: (page) => page.copies(), ofEntries: (entries) => entries }
+const asPages: ScanForm<PairPage> = {
+  ofPage: (page) => (page.length === 0 ? [] : [page]),
+  ofEntries: (entries) => asPages.ofPage(PairPage.of(entries))
 }
 
 export class SnapshotReads {
@@ -179,12 +195,11 @@ export class SnapshotReads {
     if (found === undefined || this.ts.set(found.ts) !== found.ts) return undefined
     if (page === undefined) return found
     const { limit, range, reverse } = page
-    const { entries, rest } = found
     this.scanned = range.start
     this.onPage?.({
-      range: readOf(range, rest, reverse),
-      entries,
-      lastKey: entries[limit - 1]?.[0],
+      range: readOf(range, found.rest, reverse),
+      entries: found.entries,
+      lastKey: found.page.copyOfKey(limit - 1),
       scanStart: range.start,
       reverse,
       keysOnly: false,
@@ -292,6 +307,19 @@ export class SnapshotReads {
 
   /** With `writes`, the entries are those that their transaction sees. Without, a scan of several pages holds its versions. */
   scan(options: TxnScanOptions, writes?: BufferView): Stream.Stream<Entry, KvError> {
+    return this.scanAs(asEntries, options, writes)
+  }
+
+  /** As `scan`, without an object per entry. No page is empty. */
+  scanPages(options: TxnScanOptions, writes?: BufferView): Stream.Stream<PairPage, KvError> {
+    return this.scanAs(asPages, options, writes)
+  }
+
+  private scanAs<A>(
+    form: ScanForm<A>,
+    options: TxnScanOptions,
+    writes: BufferView | undefined
+  ): Stream.Stream<A, KvError> {
     return Stream.unwrap(
       this.parts.routing.runner.started(() => {
         const wanted = limitOf(options.limit)
@@ -313,12 +341,15 @@ export class SnapshotReads {
             const sized = readSized(Math.min(left + hidden, size), pageEntries, read)
             const stepping = Effect.flatMap(sized, ({ nextSize, page }) => {
               const covered = readOf(range, page.rest, reverse)
-              const entries =
-                writes?.merge(page.entries, covered, { keysOnly, limit: left, reverse }) ?? page.entries.slice(0, left)
+              const merged =
+                writes?.mayHave(covered) === true
+                  ? writes.merge(page.entries.copies(), covered, { keysOnly, limit: left, reverse })
+                  : undefined
+              const count = merged?.length ?? Math.min(left, page.entries.length)
               this.onPage?.({
                 range: covered,
-                entries: page.entries,
-                lastKey: entries[left - 1]?.[0],
+                entries: page.entries.views(),
+                lastKey: merged === undefined ? page.entries.copyOfKey(left - 1) : merged[left - 1]?.[0],
                 scanStart: first.range?.start ?? range.start,
                 reverse,
                 keysOnly,
@@ -326,12 +357,13 @@ export class SnapshotReads {
               })
               const next = {
                 range: page.rest,
-                left: left - entries.length,
+                left: left - count,
                 size: nextSize,
-                hidden: hidden + Math.max(0, page.entries.length - entries.length)
+                hidden: hidden + Math.max(0, page.entries.length - count)
               }
               const isLast = next.range === undefined || next.left === 0
-              const step = [entries, isLast ? Option.none() : Option.some(next)] as const
+              const items = merged === undefined ? form.ofPage(page.entries.first(left)) : form.ofEntries(merged)
+              const step = [items, isLast ? Option.none() : Option.some(next)] as const
               if (isLast) hold?.release()
               if (isLast || hold !== undefined || writes !== undefined) return Effect.succeed(step)
               hold = this.hold()
@@ -389,7 +421,8 @@ export class SnapshotReads {
         const options = { limit: Math.min(limit - keys.length, pageKeys), reverse: false, keysOnly: true }
         const page: ReadPage = yield* this.page(rest, { ...options, showsReadable })
         const merging = { ...options, limit: limit - keys.length }
-        const entries = writes?.merge(page.entries, readOf(rest, page.rest, false), merging) ?? page.entries
+        const stored = page.entries.copies()
+        const entries = writes?.merge(stored, readOf(rest, page.rest, false), merging) ?? stored
         for (const [key] of entries) keys.push(key)
         mayBeFiltered ||= hasRights && !page.showsReadable
         rest = page.rest
@@ -430,31 +463,29 @@ export class SnapshotReads {
         runner.runUntil(scanCommand(codec, asked, at, options), deadlineMs)
       )
     return this.reading((at, deadlineMs) =>
-      Effect.map(ask(at, deadlineMs), ({ region, reply }) => {
-        const { counted, error, pairs, showsReadable } = reply.value
-        if (error !== undefined) return { errors: [error] }
-        const entries: Array<Entry> = []
-        for (const pair of pairs) {
-          if (pair.error !== undefined) break
-          entries.push([own(codec.decodeKey(pair.key)), own(pair.value)])
-        }
-        const errors = pairs.flatMap((pair) => pair.error ?? [])
-        const isCut = errors.length > 0 || (counted?.isCut ?? entries.length >= options.limit)
-        const last = counted?.isCut === true ? own(codec.decodeKey(counted.lastKey)) : entries.at(-1)?.[0]
+      Effect.flatMap(ask(at, deadlineMs), ({ region, reply }): Effect.Effect<Attempt<ReadPage>, KvError> => {
+        const { counted, error, showsReadable } = reply.value
+        if (error !== undefined) return Effect.succeed({ errors: [error] })
+        const entries = entriesIn(codec, reply.value)
+        if (entries instanceof KvError) return Effect.fail(entries)
+        const isCut = entries.endsAtError || (counted?.isCut ?? entries.length >= options.limit)
+        const last =
+          counted?.isCut === true ? own(codec.decodeKey(counted.lastKey)) : entries.copyOfKey(entries.length - 1)
         // The first pair is locked: the same page again, without that lock.
-        if (isCut && last === undefined) return { errors }
+        if (isCut && last === undefined)
+          return Effect.succeed({ errors: reply.value.pairs.flatMap((pair) => pair.error ?? []) })
         const rest = restOf(range, region, isCut ? last : undefined, options.reverse)
-        return { errors: [], result: { entries, count: counted?.count ?? entries.length, rest, showsReadable } }
+        return Effect.succeed({
+          errors: [],
+          result: { entries, count: counted?.count ?? entries.length, rest, showsReadable }
+        })
       })
     )
   }
 
   /** Reads until there is a result. Locks that are in the way are cleared, and those that are held are waited for. */
   private reading<A>(
-    read: (
-      at: ReadPoint,
-      deadlineMs: number
-    ) => Effect.Effect<{ readonly errors: ReadonlyArray<kvrpcpb.KeyError>; readonly result?: A }, KvError>
+    read: (at: ReadPoint, deadlineMs: number) => Effect.Effect<Attempt<A>, KvError>
   ): Effect.Effect<A, KvError> {
     const { clearLocks, committed, ignored, parts } = this
     const deadlineMs = this.deadlineMs()

@@ -2,6 +2,7 @@
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads } from "@reefkv/client/internal"
 import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
+import { PairPage } from "@reefkv/wire/internal"
 
 export interface DirectReader extends KvSnapshot {
   /** Replaces those of the snapshot that this reader guards. */
@@ -22,7 +23,7 @@ export const storable = (range: Range): Range => {
 }
 
 type Entries = ReadonlyArray<Entry>
-type Page = Pick<NonNullable<ReturnType<KvDirectReads["lookUpNow"]>>, "entries" | "rest">
+type Page = Pick<NonNullable<ReturnType<KvDirectReads["lookUpNow"]>>, "page" | "rest">
 type Values = ReadonlyArray<Uint8Array | undefined>
 
 /** As `reader.get`. As the first read of a snapshot it saves the request for a timestamp. */
@@ -66,8 +67,18 @@ export const entryPages = async function* (
   limit: number,
   reverse: boolean
 ): AsyncGenerator<Entries> {
+  for await (const page of storedPages(reader, all, limit, reverse)) yield page.views()
+}
+
+/** The same pages, to be read by offsets without an object per entry. No page is empty. */
+export const storedPages = async function* (
+  reader: DirectReader,
+  all: Range,
+  limit: number,
+  reverse: boolean
+): AsyncGenerator<PairPage> {
   const [direct, whole] = [directOf(reader), storable(all)]
-  if (direct?.mayScanNow(whole) !== true) return yield* reader.scan({ ...whole, reverse, limit }).pages()
+  if (direct?.mayScanNow(whole) !== true) return yield* scannedPages(reader, whole, limit, reverse)
   let hold: { release(): void } | undefined
   try {
     let range: Range | undefined = whole
@@ -79,25 +90,30 @@ export const entryPages = async function* (
         ? undefined
         : direct.lookUpNow({ keys: [], page: { range, limit: asked, reverse } })
       if (now === undefined) hold ??= reader.hold?.()
-      const { entries, rest }: Page = now ?? (await scannedPage(reader, range, asked, reverse))
+      const { page, rest }: Page = now ?? (await scannedPage(reader, range, asked, reverse))
       range = rest
-      left -= entries.length
-      isSparse = entries.length < asked / 4
-      const bytes = entries.reduce((sum, [, value]) => sum + value.length, 1)
-      size = Math.min(pageEntriesMax, Math.ceil((pageBytesMax * (entries.length + 1)) / bytes))
+      left -= page.length
+      isSparse = page.length < asked / 4
+      size = Math.min(pageEntriesMax, Math.ceil((pageBytesMax * (page.length + 1)) / (page.valueBytes + 1)))
       if (range !== undefined && left > 0) hold ??= reader.hold?.()
-      if (entries.length > 0) yield entries
+      if (page.length > 0) yield page
     }
   } finally {
     hold?.release()
   }
 }
 
-/** The first page of a scan that has entries. */
+const scannedPages = (reader: DirectReader, range: Range, limit: number, reverse: boolean): AsyncIterable<PairPage> =>
+  directOf(reader)?.pages(range, limit, reverse) ?? copiedPages(reader.scan({ ...range, reverse, limit }).pages())
+
+/** For a reader that has replaced `scan`. */
+const copiedPages = async function* (pages: AsyncIterable<Entries>): AsyncGenerator<PairPage> {
+  for await (const entries of pages) if (entries.length > 0) yield PairPage.of(entries)
+}
+
+/** The first page of a scan. */
 const scannedPage = async (reader: DirectReader, range: Range, limit: number, reverse: boolean): Promise<Page> => {
-  for await (const entries of reader.scan({ ...range, reverse, limit }).pages()) {
-    const last = entries.at(-1)
-    if (last !== undefined) return { entries, rest: restOf(range, last[0], reverse) }
-  }
-  return { entries: [], rest: undefined }
+  for await (const page of scannedPages(reader, range, limit, reverse))
+    return { page, rest: restOf(range, page.copyOfKey(page.length - 1)!, reverse) }
+  return { page: PairPage.empty, rest: undefined }
 }

@@ -1,5 +1,5 @@
 /** The snapshot of one run of a live query. It records its reads, and refuses writes and reads that come too late. */
-import type { ByteStore, KvSnapshot, Scan } from "@reefkv/client/facade"
+import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads, recording } from "@reefkv/client/internal"
 import { type KeyPart, msOf } from "@reefkv/format"
 import type { CountReader } from "../collections/queries/countKeys.ts"
@@ -111,7 +111,7 @@ export class QuerySnapshot {
       getMany: (keys) => this.read(() => snapshot.getMany(keys)),
       scan: (options) => {
         const scan = snapshot.scan(options)
-        return { ...scan, toArray: () => this.read(scan.toArray), pages: () => this.pagesOf(scan) }
+        return { ...scan, toArray: () => this.read(scan.toArray), pages: () => this.pagesOf(scan.pages()) }
       }
     }
   }
@@ -122,13 +122,14 @@ export class QuerySnapshot {
       mayScanNow: (range) => !this.hasEnded && direct.mayScanNow(range),
       lookUpNow: (lookup) => (this.hasEnded ? undefined : direct.lookUpNow(lookup)),
       lookUpLater: (lookup) => this.read(async () => direct.lookUpLater(lookup)),
+      pages: (...args) => this.pagesOf(direct.pages(...args)),
       count: (...args) => this.read(() => direct.count(...args)),
       peekKeys: (...args) => this.read(() => direct.peekKeys(...args))
     }
   }
 
-  private async *pagesOf(scan: Scan): ReturnType<Scan["pages"]> {
-    const pages = scan.pages()[Symbol.asyncIterator]()
+  private async *pagesOf<Page>(all: AsyncIterable<Page>): AsyncGenerator<Page> {
+    const pages = all[Symbol.asyncIterator]()
     const next = () => this.read(() => pages.next())
     try {
       for (let page = await next(); page.done !== true; page = await next()) yield page.value
