@@ -11,6 +11,7 @@ export const initialBytes = {
   true: 0xf5,
   null: 0xf6,
   undefined: 0xf7,
+  single: 0xfa,
   double: 0xfb
 } as const
 /** From this value on, the low five bits say that 1, 2 or 4 bytes follow. */

@@ -1,23 +1,29 @@
 /**
- * Decodes what most rows are: short values of objects, arrays, text, bytes, numbers and dates. `cbor-x` builds each string and each
+ * Decodes what most rows are: values of objects, arrays, text, bytes, numbers and dates. `cbor-x` builds each string and each
  * property name character by character, which is slow for lists. The library decodes all other values from their start, and reports
- * damage. The tests compare both.
+ * damage. The tests compare both. Objects of the shapes that occur often take a faster path; see objectShapes.ts.
  */
 import { argumentFollows, headBytesMax, initialBytes, majorTypes } from "./cborHeads.ts"
+import { firstFieldOf, onUnknownShape, type ShapeField, shapeNameBytesMax } from "./objectShapes.ts"
 
 /** The result for a value that the library has to decode. */
 export const notPlain: unique symbol = Symbol("notPlain")
 
-/** This also bounds the depth of the recursion. */
+/** The size of a short value, and the most text that a decoded string keeps alive besides its own. */
 export const plainBytesMax = 1_024
+/** The size of the longest value that can be decoded here. */
+export const longBytesMax = 32_768
+const depthMax = 256
 
 /** Decoding is synchronous, so one buffer is enough. The longest head may be read past the end. */
-const bytes = Buffer.alloc(plainBytesMax + headBytesMax)
+const bytes = Buffer.alloc(longBytesMax + headBytesMax)
 const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 let at = 0
 let end = 0
-/** All bytes as characters. A slice of this is quicker to make than a new string, and keeps at most `plainBytesMax` bytes alive. */
-let characters: string | undefined
+/** The bytes from `charactersStart` up to `charactersEnd` as characters. A slice of them is quicker to make than a new string. */
+let characters = ""
+let charactersStart = 0
+let charactersEnd = 0
 
 /** A power of two. */
 const namesMax = 1_024
@@ -27,28 +33,34 @@ const names: Array<string> = Array.from({ length: namesMax }, () => "")
 const followers = new Uint16Array(namesMax)
 let lastHash = 0
 
-export const decodePlain = (encoded: Uint8Array): unknown => {
-  if (encoded.length > plainBytesMax) return notPlain
-  bytes.set(encoded)
+/** Decodes the bytes from `from` up to `to`. The result refers to nothing of `source`. */
+export const decodePlain = (
+  source: Uint8Array,
+  from = 0,
+  to = source.length,
+  bytesMax: typeof plainBytesMax | typeof longBytesMax = plainBytesMax
+): unknown => {
+  if (to - from > bytesMax) return notPlain
+  bytes.set(to - from === source.length ? source : source.subarray(from, to))
   at = 0
-  end = encoded.length
-  characters = undefined
-  const value = item()
+  end = to - from
+  charactersEnd = 0
+  const value = item(0)
   return at === end ? value : notPlain
 }
 
-const item = (): unknown => {
-  if (at >= end) return notPlain
+const item = (depth: number): unknown => {
+  if (at >= end || depth > depthMax) return notPlain
   const initial = bytes[at++] as number
   const majorType = initial >> 5
   const argument = majorType > majorTypes.map ? -1 : argumentOf(initial)
-  if (argument < 0) return special(initial)
+  if (argument < 0) return special(initial, depth)
   if (majorType === majorTypes.positive) return argument
   if (majorType === majorTypes.negative) return -1 - argument
   if (argument > end - at) return notPlain
   if (majorType === majorTypes.text) return text(argument)
-  if (majorType === majorTypes.map) return object(argument)
-  if (majorType === majorTypes.array) return array(argument)
+  if (majorType === majorTypes.map) return object(argument, depth + 1)
+  if (majorType === majorTypes.array) return array(argument, depth + 1)
   return majorType === majorTypes.bytes ? byteString(argument) : notPlain
 }
 
@@ -67,7 +79,7 @@ const argumentOf = (initial: number): number => {
   return argument
 }
 
-const special = (initial: number): unknown => {
+const special = (initial: number, depth: number): unknown => {
   switch (initial) {
     case initialBytes.false:
       return false
@@ -77,6 +89,9 @@ const special = (initial: number): unknown => {
       return null
     case initialBytes.undefined:
       return undefined
+    case initialBytes.single:
+      at += 4
+      return view.getFloat32(at - 4)
     case initialBytes.double:
       at += 8
       return view.getFloat64(at - 8)
@@ -85,7 +100,7 @@ const special = (initial: number): unknown => {
       at += 8
       return initial === initialBytes.positive64 ? view.getBigUint64(at - 8) : -1n - view.getBigUint64(at - 8)
     case initialBytes.time: {
-      const seconds = item()
+      const seconds = item(depth + 1)
       return typeof seconds === "number" ? new Date(Math.round(seconds * 1_000)) : notPlain
     }
     default:
@@ -103,10 +118,17 @@ const text = (length: number): string | typeof notPlain => {
   const start = at
   at += length
   let bits = 0
-  for (let i = start; i < at; i++) bits |= bytes[i] as number
-  if (bits >= 0x80) return utf8From(start)
-  characters ??= bytes.toString("latin1", 0, end)
-  return characters.slice(start, at)
+  let i = start
+  for (const last = start + length - 4; i <= last; i += 4) bits |= view.getInt32(i, true)
+  bits |= view.getInt32(i, true) & ((1 << (8 * (length & 3))) - 1)
+  if ((bits & 0x80808080) !== 0) return utf8From(start)
+  if (length > plainBytesMax) return bytes.toString("latin1", start, at)
+  if (at > charactersEnd) {
+    charactersStart = start
+    charactersEnd = Math.min(end, start + plainBytesMax)
+    characters = bytes.toString("latin1", start, charactersEnd)
+  }
+  return characters.slice(start - charactersStart, at - charactersStart)
 }
 
 const isAt = (known: string, start: number, length: number): boolean => {
@@ -137,29 +159,60 @@ const name = (): string | typeof notPlain => {
   if (isAt(known, start, length)) return known
   const found = utf8From(start)
   if (found === notPlain || found === "__proto__") return notPlain
-  // The comparison above works only for ASCII.
-  if (found.length !== length) return found
+  // The comparison above works only for ASCII, and long names would make the cache large.
+  if (found.length !== length || length > shapeNameBytesMax) return found
   if (known !== "") names[hash ^ 1] = known
   names[hash] = found
   return found
 }
 
-const object = (size: number): unknown => {
+const isNext = ({ lastMask, length, words }: ShapeField): boolean => {
+  if (length > end - at) return false
+  const last = length >> 2
+  for (let i = 0; i < last; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false
+  return (view.getInt32(at + 4 * last, true) & lastMask) === words[last]
+}
+
+/** Follows the known shapes as far as the names match. No byte is decoded twice if they stop matching. */
+const object = (size: number, depth: number): unknown => {
+  let field = firstFieldOf(size)
+  if (field === undefined) return withFields({}, 0, size, depth)
+  const values = new Array<unknown>(size)
+  let matched: ShapeField | undefined
+  let count = 0
+  while (field !== undefined) {
+    if (isNext(field)) {
+      at += field.length
+      const value = item(depth)
+      if (value === notPlain) return notPlain
+      values[count++] = value
+      matched = field
+      field = field.next
+    } else field = field.alternative
+  }
+  if (matched?.create !== undefined) return matched.create(values)
   const properties: Record<string, unknown> = {}
-  for (let i = 0; i < size; i++) {
+  for (let i = 0; i < count; i++) properties[matched?.names[i] as string] = values[i]
+  return withFields(properties, count, size, depth)
+}
+
+/** Reads the remaining fields of an object that has `count` of them. */
+const withFields = (properties: Record<string, unknown>, count: number, size: number, depth: number): unknown => {
+  for (let i = count; i < size; i++) {
     const key = name()
     if (key === notPlain) return notPlain
-    const value = item()
+    const value = item(depth)
     if (value === notPlain) return notPlain
     properties[key] = value
   }
+  onUnknownShape(properties, size)
   return properties
 }
 
-const array = (length: number): unknown => {
+const array = (length: number, depth: number): unknown => {
   const elements: Array<unknown> = []
   for (let i = 0; i < length; i++) {
-    const value = item()
+    const value = item(depth)
     if (value === notPlain) return notPlain
     elements.push(value)
   }

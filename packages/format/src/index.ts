@@ -24,4 +24,4 @@ export {
 } from "./layout.ts"
 export * from "./shown.ts"
 export * from "./timestamps.ts"
-export * from "./values.ts"
+export { copyOf, decodeValue, encodeExactly, encodeValue } from "./values.ts"

@@ -12,7 +12,7 @@ import { KvError } from "@reefkv/wire/internal/KvError"
 import * as cbor from "cbor-x/decode"
 import { Encoder } from "cbor-x/encode"
 import { Copier, type Limits, noLimits, tags } from "./Copier.ts"
-import { decodePlain, notPlain, plainBytesMax } from "./decodePlain.ts"
+import { decodePlain, longBytesMax, notPlain, plainBytesMax } from "./decodePlain.ts"
 import { encodePlain, plainDepthMax } from "./encodePlain.ts"
 
 // Records are an extension that only this library reads. A copy of bytes does not keep the whole received message alive.
@@ -39,10 +39,14 @@ const shortValue = new Uint8Array(plainBytesMax)
 // The library's types lack the second argument.
 const decodeUpTo: (source: Uint8Array, end: number) => unknown = encoder.decode.bind(encoder)
 
-export const decodeValue = (bytes: Uint8Array): unknown => {
+export const decodeValue = (bytes: Uint8Array): unknown => decodeValueAt(bytes, 0, bytes.length)
+
+/** Decodes the value that a larger buffer holds from `start` up to `end`. */
+export const decodeValueAt = (source: Uint8Array, start: number, end: number): unknown => {
   try {
-    const plain = decodePlain(bytes)
+    const plain = decodePlain(source, start, end, longBytesMax)
     if (plain !== notPlain) return plain
+    const bytes = end - start === source.length ? source : source.subarray(start, end)
     const mayHaveMark = bytes.includes(byteOrderMark[0] as number)
     if (mayHaveMark || bytes.length > shortValue.length) return encoder.decode(sourceOf(bytes, mayHaveMark))
     shortValue.set(bytes)
