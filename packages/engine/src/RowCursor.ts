@@ -36,6 +36,20 @@ export class RowCursor {
     this.valueEnd = value.length
   }
 
+  /** Points at the same key as `other`. */
+  takeKey(other: RowCursor): void {
+    this.keys = other.keys
+    this.keyStart = other.keyStart
+    this.keyEnd = other.keyEnd
+  }
+
+  /** Points at the same value as `other`. */
+  takeValue(other: RowCursor): void {
+    this.values = other.values
+    this.valueStart = other.valueStart
+    this.valueEnd = other.valueEnd
+  }
+
   /** A view, not a copy. */
   key(): Uint8Array {
     return partOf(this.keys, this.keyStart, this.keyEnd)
@@ -47,9 +61,9 @@ export class RowCursor {
   }
 
   /** Negative if the row's key sorts before `other`, zero if they are equal, and positive otherwise. */
-  compareKey(other: Uint8Array): number {
+  compareKey(other: Uint8Array, ignoredSuffixBytes = 0): number {
     const { keyStart, keys } = this
-    const length = this.keyEnd - keyStart
+    const length = this.keyEnd - keyStart - ignoredSuffixBytes
     const common = Math.min(length, other.length)
     for (let i = 0; i < common; i++) {
       const difference = keys[keyStart + i]! - other[i]!

@@ -1,6 +1,7 @@
 /** How many rows a raw scan asks of the engine, which reads ahead up to that limit. */
 import { expect, test } from "bun:test"
 import { EMPTY, encodeRawValue } from "@reefkv/wire"
+import { PairsField, PairWriter } from "@reefkv/wire/internal"
 import { PairWalk } from "../src/raw/walks.ts"
 import { ReplyBudget } from "../src/region/ReplyBudget.ts"
 import { defaultStorageConfig } from "../src/StorageConfig.ts"
@@ -21,13 +22,20 @@ const scan = (limit, expired) => {
       inRange.slice(0, options.limit).every(([key, value]) => visit(key, value))
     }
   }
-  const pairs = []
+  const pairs = new PairWriter(PairsField.scan)
   const config = { ...defaultStorageConfig, apiVersion: "V1TTL" }
   const options = { reverse: false, keyOnly: false, limit }
   const all = { start: EMPTY, end: EMPTY }
   const walk = new PairWalk(config, nowSeconds, "default", all, options, new ReplyBudget(1e6), pairs)
   walk.step(view, 2_048)
-  return { limits, keys: pairs.map(({ key }) => key[0]), isOver: walk.over }
+  return {
+    limits,
+    keys: pairs
+      .list()
+      .decode()
+      .map(({ key }) => key[0]),
+    isOver: walk.over
+  }
 }
 
 test("a scan of two pairs asks for two rows", () => {

@@ -4,6 +4,8 @@ import type { KeyError, KvPair, LockInfo } from "./generated/kvrpcpb.ts"
 
 /** Field numbers, lengths and timestamps of a reply, or of one element of it. */
 const smallBytes = 16
+/** What `pairBytes` counts besides the key, the value and the error. */
+export const PAIR_BYTES = smallBytes
 
 export const lockBytes = ({ key, primaryLock, secondaries }: LockInfo): number =>
   secondaries.reduce((sum, one) => sum + one.length, 4 * smallBytes + key.length + primaryLock.length)

@@ -1,5 +1,6 @@
 /** The locks of a range that block a read, in the order of a scan. */
-import type { ReadView } from "@reefkv/engine"
+import { type ReadView, versionBytes } from "@reefkv/engine"
+import type { RowCursor } from "@reefkv/engine/internal"
 import { compareBytes, type KeyRange, nextKey } from "@reefkv/wire"
 import { slabDecoded } from "@reefkv/wire/internal"
 import type { LockRecord } from "./LockRecord.ts"
@@ -59,6 +60,16 @@ export class LockCursor {
   /** No lock follows. */
   get isOver(): boolean {
     return this.isExhausted && this.at === this.loaded.length
+  }
+  /** True if it is known without a read that no lock follows up to and including the key of this row of the write family. */
+  isClearUpTo(row: RowCursor): boolean {
+    const { end, reverse, start } = this
+    if (this.at < this.loaded.length) {
+      const order = row.compareKey(this.loaded[this.at]!.key.stored, versionBytes)
+      return reverse ? order > 0 : order < 0
+    }
+    if (this.isExhausted) return true
+    return reverse ? end.length > 0 && row.compareKey(end, versionBytes) >= 0 : row.compareKey(start, versionBytes) < 0
   }
   /** The next locks, as far as they were read already. */
   get ahead(): ReadonlyArray<Locked> {

@@ -7,12 +7,15 @@
  *
  * A locked key gives a pair with an error in its place, as in TiKV, and the scan continues behind it. A count ends there.
  *
+ * The walk follows the engine's cursor and notes rows as offsets, so a row costs no object unless a lock or a filter concerns its key.
+ *
  * Engines read many rows with one call, which is wasted on keys with many versions. The walk seeks past such a key. While it meets
  * more of them, it reads two rows for each key, and counts the versions of one ever less often. Where earlier scans have left
  * blocks (summary/BlockSummary.ts), it reads no rows: it looks up the keys that they list, or adds their counts.
  */
 import { type ReadView, versionBytes } from "@reefkv/engine"
-import { appendTimestamp, compareBytes, EMPTY, type KeyRange, kvrpcpb, nextKey } from "@reefkv/wire"
+import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
+import { appendTimestamp, compareBytes, EMPTY, type KeyRange, kvrpcpb, nextKey, timestampOf } from "@reefkv/wire"
 import type { Refused, Walk } from "../region/Walk.ts"
 import { countRowsMax, type KeyCount, rowsPerLock } from "./KeyCount.ts"
 import { orKeyError } from "./KeyFailure.ts"
@@ -29,11 +32,13 @@ import {
   areOfOneKey,
   type Change,
   changeAt,
-  changeIn,
+  isChangeAt,
   isNewerThan,
-  storedIn,
+  isPutAt,
+  storedAt,
   visibleAt
 } from "./versionRows.ts"
+import { decodeWrite } from "./WriteRecord.ts"
 
 /** Reading more versions of a key takes longer than to seek past them. */
 const versionsMax = 16
@@ -68,11 +73,10 @@ interface RowsRead {
   seen: number
   /** The keys that these rows belong to. */
   keys: number
-  last: Uint8Array | undefined
   /** The read stopped in a key with many versions. */
   isCut: boolean
 }
-const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, last: undefined, isCut: false }
+const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, isCut: false }
 
 export class ScanWalk implements Walk {
   over: boolean
@@ -80,14 +84,19 @@ export class ScanWalk implements Walk {
   private readonly options: ScanOptions
   private readonly reply: ReplyPairs
   /** `latestTs` as a versioned key ends with it. */
-  private readonly latest: Uint8Array
+  private readonly latest = new RowCursor()
   private rowsRead = 0
   private readonly range: KeyRange
   /** A count that needs nothing but the number of live keys. */
   private readonly plainCount: KeyCount | undefined
-  /** A row of the key whose versions are being read, and the newest of them that the read may see. */
-  private current: Uint8Array | undefined
-  private visible: Change | undefined
+  /** No key is hidden from the client, and no newer version is an error. */
+  private readonly isPlain: boolean
+  /** The last row of the key whose versions are being read, if `hasCurrent`. */
+  private readonly current = new RowCursor()
+  private hasCurrent = false
+  /** The newest of these versions that the read may see. It is undefined or `found`. */
+  private visible: RowCursor | undefined
+  private readonly found = new RowCursor()
   /** The key has a version that is too new for the read. */
   private hasNewer = false
   private versions = 0
@@ -103,13 +112,14 @@ export class ScanWalk implements Walk {
     this.read = read
     this.options = options
     this.reply = reply
-    this.latest = appendTimestamp(EMPTY, latestTs(read))
+    this.latest.setKey(appendTimestamp(EMPTY, latestTs(read)))
     this.range = range
     // A key is finished by the row after it, and a read of `seekRows` would be taken for a seek.
     this.rows = (options.count?.limit ?? options.limit) + seekRows
     this.over = options.limit === 0 && options.count === undefined
     this.locks = new LockCursor(range, read, options.reverse)
-    const count = options.isShown === undefined && !read.onlyNewest ? options.count : undefined
+    this.isPlain = options.isShown === undefined && !read.onlyNewest
+    const count = this.isPlain ? options.count : undefined
     this.plainCount = count
     const countBlock = count && ((block: Block, view: ReadView) => this.countBlock(count, block, view))
     this.blocks = new BlockCursor(blocks, range, read, options.reverse, countBlock)
@@ -122,7 +132,9 @@ export class ScanWalk implements Walk {
 
   step(view: ReadView, entries: number): number {
     const seen = this.advance(view, entries)
-    if (!this.reply.readValues(view)) this.over = true
+    if (!this.reply.endStep(view)) this.over = true
+    // The engine may overwrite the record before the next step.
+    this.visible?.setValue(new Uint8Array(this.visible.value()))
     const { blocks, options, over, range, read, reply } = this
     blocks.endStep(over)
     if (over && blocks.hasUsedBlocks && reply.refusal === undefined)
@@ -135,7 +147,7 @@ export class ScanWalk implements Walk {
     const reader = new MvccReader(view)
     // The first step has the latest state, whose locks are in memory.
     this.locks.preload(reader)
-    const left = options.count?.left ?? options.limit - this.reply.pairs.length
+    const left = options.count?.left ?? options.limit - this.reply.count
     const wanted = Math.min(left, entries, lookupsMax)
     // A count cannot add a block while keys before it wait.
     let seen = blocks.advance(view, this.plainCount === undefined ? wanted : 1, entries)
@@ -162,7 +174,7 @@ export class ScanWalk implements Walk {
     const found = visibleAt(reader.view, keys, latestTs(this.read))
     for (let at = 0; at < keys.length; at++) {
       this.rowsRead += rowsPerLookup
-      if (!this.addKeyOrCut(reader, keys[at]!, found[at]!.change)) break
+      if (!this.addKeyOrCut(reader, keys[at]!, this.cursorAt(found[at]!.change))) break
     }
     return keys.length
   }
@@ -171,7 +183,7 @@ export class ScanWalk implements Walk {
     const { reverse } = this.options
     const isEmpty = end.length > 0 && compareBytes(start, end) >= 0
     const limit = Math.min(entries, this.rows)
-    const { isCut, keys, last, seen } = isEmpty ? nothingRead : this.readRows(reader, { start, end }, limit)
+    const { isCut, keys, seen } = isEmpty ? nothingRead : this.readRows(reader, { start, end }, limit)
     if (this.over) return seen
     if (!isCut && seen < limit) {
       if (this.finishKey(reader)) this.blocks.endStretch()
@@ -183,47 +195,62 @@ export class ScanWalk implements Walk {
     if (!isSeeking) this.rows *= 4
     else this.rows = this.seeks >= this.countAt ? versionsMax + 1 : seekRows
     if (isSeeking || (!reverse && this.visible !== undefined)) {
-      const stored = storedIn(this.current!)
+      const stored = storedAt(this.current)
       this.blocks.stretch = reverse ? { start, end: stored } : { start: afterVersions(stored), end }
       if (isSeeking) this.versions += rowsPerLookup
       this.passKey(reader, stored)
-    } else this.blocks.stretch = reverse ? { start, end: last! } : { start: nextKey(last!), end }
+    } else {
+      const last = this.current.key()
+      this.blocks.stretch = reverse ? { start, end: last } : { start: nextKey(last), end }
+    }
     return seen
   }
 
   private readRows(reader: MvccReader, { end, start }: KeyRange, limit: number): RowsRead {
     const read: RowsRead = { ...nothingRead }
-    reader.view.scan("write", { start, end, limit, reverse: this.options.reverse }, (versioned, bytes) => {
+    scanWithCursor(reader.view, "write", { start, end, limit, reverse: this.options.reverse }, (row) => {
       const isFirst = read.seen++ === 0
-      if (this.current === undefined || !areOfOneKey(this.current, versioned)) {
+      if (!this.hasCurrent || !areOfOneKey(this.current, row)) {
         if (!this.finishKey(reader)) return false
-        this.current = versioned
         read.keys++
       } else if (isFirst) read.keys++
+      this.current.takeKey(row)
+      this.hasCurrent = true
       this.rowsRead++
-      read.last = versioned
       read.isCut = ++this.versions > versionsMax
-      this.look(versioned, bytes)
+      this.look(row)
       return !read.isCut
     })
     return read
   }
 
   /** Versions of a key come newest first, in a reverse scan oldest first. */
-  private look(versioned: Uint8Array, bytes: Uint8Array): void {
+  private look(row: RowCursor): void {
     if (this.visible !== undefined && !this.options.reverse) return
-    if (isNewerThan(versioned, this.latest)) this.hasNewer = true
-    else this.visible = changeIn(versioned, bytes) ?? this.visible
+    if (isNewerThan(row, this.latest)) this.hasNewer = true
+    else if (isChangeAt(row)) {
+      this.visible = this.found
+      this.found.takeKey(row)
+      this.found.takeValue(row)
+    }
+  }
+
+  /** Moves `found` to a version that a lookup has returned. */
+  private cursorAt(change: Change | undefined): RowCursor | undefined {
+    if (change === undefined) return undefined
+    this.found.setKey(change.versioned)
+    this.found.setValue(change.record)
+    return this.found
   }
 
   /** Finishes the current key without reading its other versions one by one. */
   private passKey(reader: MvccReader, stored: Uint8Array): void {
     if (this.options.reverse || this.visible === undefined) {
       const ts = latestTs(this.read)
-      if (this.hasNewer) this.visible = changeAt(reader.view, stored, ts)
+      if (this.hasNewer) this.visible = this.cursorAt(changeAt(reader.view, stored, ts))
       else {
         const { change, hasNewer } = visibleAt(reader.view, [stored], ts)[0]!
-        this.visible = change
+        this.visible = this.cursorAt(change)
         this.hasNewer = hasNewer
       }
     }
@@ -232,20 +259,21 @@ export class ScanWalk implements Walk {
 
   /** Adds the pair of the current key and those of locked keys before it. False: the scan is over. */
   private finishKey(reader: MvccReader): boolean {
-    const { current, hasNewer, plainCount, visible } = this
-    if (current === undefined) return true
+    const { current, hasNewer, visible } = this
+    if (!this.hasCurrent) return true
     this.blocks.onKey(current, this.versions, visible, hasNewer)
-    this.current = undefined
+    this.hasCurrent = false
     this.visible = undefined
     this.hasNewer = false
     this.versions = 0
-    // The common case of a count, which needs no form of the key.
-    if (plainCount !== undefined && this.locks.isOver && this.rowsRead < countRowsMax)
-      return visible?.isPut !== true || this.goesOnIf(plainCount.add(current, current.length - versionBytes))
-    return this.addKeyOrCut(reader, storedIn(current), visible)
+    // The common case, in which nothing needs the key as an array.
+    const mayCut = this.plainCount !== undefined && this.rowsRead >= countRowsMax
+    if (this.isPlain && !mayCut && this.locks.isClearUpTo(current))
+      return visible === undefined || !isPutAt(visible) || this.addPut(reader.view, visible)
+    return this.addKeyOrCut(reader, storedAt(current), visible)
   }
 
-  private addKeyOrCut(reader: MvccReader, stored: Uint8Array, visible: Change | undefined): boolean {
+  private addKeyOrCut(reader: MvccReader, stored: Uint8Array, visible: RowCursor | undefined): boolean {
     const { count, isShown } = this.options
     if (!this.addKey(reader, stored, visible)) return false
     if (count === undefined || this.rowsRead < countRowsMax) return true
@@ -255,26 +283,30 @@ export class ScanWalk implements Walk {
     return this.goesOnIf(false)
   }
 
-  private addKey(reader: MvccReader, stored: Uint8Array, visible: Change | undefined): boolean {
+  private addKey(reader: MvccReader, stored: Uint8Array, visible: RowCursor | undefined): boolean {
     if (!this.addLocked(reader, stored)) return false
     const locked = this.locks.peek(reader, stored)
     if (locked !== undefined && compareBytes(locked.key.stored, stored) === 0) {
       this.locks.next()
       return this.addLock(reader, locked)
     }
-    const isAbsent = visible === undefined || (!visible.isPut && visible.commitTs <= this.read.ts)
+    const isAbsent = visible === undefined || (!isPutAt(visible) && timestampOf(visible.key()) <= this.read.ts)
     return isAbsent || this.addVersion(reader, keyOf(stored), visible)
   }
 
-  private addVersion(reader: MvccReader, key: MvccKey, change: Change): boolean {
-    const { count, isShown, keyOnly } = this.options
-    if (isShown?.(key.user) === false) return true
+  private addVersion(reader: MvccReader, key: MvccKey, change: RowCursor): boolean {
+    if (this.options.isShown?.(key.user) === false) return true
     return this.orAddError(() => {
-      if (this.read.onlyNewest) checkNotNewer(this.read, key, change)
-      if (!change.isPut) return true
-      if (keyOnly || count !== undefined) return this.add(key, EMPTY)
-      return this.hasRoom(this.reply.addPut(reader.view, key, change.write, 0n))
+      if (this.read.onlyNewest)
+        checkNotNewer(this.read, key, { commitTs: timestampOf(change.key()), write: decodeWrite(change.value()) })
+      return !isPutAt(change) || this.addPut(reader.view, change)
     })
+  }
+
+  private addPut(view: ReadView, put: RowCursor): boolean {
+    const { count, keyOnly } = this.options
+    if (count !== undefined) return this.goesOnIf(count.add(put.keys, put.keyStart, put.keyEnd - versionBytes))
+    return this.hasRoom(keyOnly ? this.reply.addKey(put) : this.reply.addPut(view, put))
   }
 
   /** Adds the locked keys before `until`, or all that are left. */
@@ -321,13 +353,13 @@ export class ScanWalk implements Walk {
 
   private add({ stored, user }: MvccKey, value: Uint8Array): boolean {
     const { count } = this.options
-    if (count !== undefined) return this.goesOnIf(count.add(stored, stored.length))
+    if (count !== undefined) return this.goesOnIf(count.add(stored, 0, stored.length))
     return this.hasRoom(this.reply.add({ error: undefined, key: user, value, commitTs: 0n }))
   }
 
   /** After a pair. `fits`: the reply is not too large. */
   private hasRoom(fits: boolean): boolean {
-    return this.goesOnIf(fits && this.reply.pairs.length < this.options.limit)
+    return this.goesOnIf(fits && this.reply.count < this.options.limit)
   }
 
   private goesOnIf(condition: boolean): boolean {

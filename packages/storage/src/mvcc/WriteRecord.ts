@@ -8,6 +8,7 @@
  * protects a record that is written again after another replica has collected it. Here garbage is collected through the
  * log, the same on every replica.
  */
+import type { RowCursor } from "@reefkv/engine/internal"
 import { Reader } from "@reefkv/wire"
 import { RecordWriter, readByte, readLetter, readRaw, unknownLetter } from "./recordBytes.ts"
 
@@ -77,4 +78,44 @@ export const decodeWrite = (bytes: Uint8Array): WriteRecord => {
     else throw unknownLetter(reader, field)
   }
   return { type, startTs, shortValue, hasOverlappedRollback }
+}
+
+const [shortValueLetter, rollbackLetter] = ["v".charCodeAt(0), "R".charCodeAt(0)]
+const varintBytesMax = 10
+
+/**
+ * Where the short value of the record at a cursor begins, or -1 if it has none. The byte before the value is its length. Throws the
+ * same errors as `decodeWrite`.
+ */
+export const shortValueStart = (row: RowCursor): number => {
+  const { valueEnd, valueStart, values } = row
+  let at = valueStart + 1
+  while (at < valueStart + varintBytesMax && values[at]! >= 0x80) at++
+  let isValid = values[at++]! < 0x80
+  let start = -1
+  while (isValid && at < valueEnd) {
+    const letter = values[at++]
+    if (letter === shortValueLetter && at < valueEnd) {
+      start = at + 1
+      at = start + values[at]!
+    } else isValid = letter === rollbackLetter
+  }
+  if (!isValid || at !== valueEnd) decodeWrite(row.value())
+  return start
+}
+
+/** Writes the start timestamp of the valid record at `start` in the form with which a versioned key ends. */
+export const putStartTs = (record: Uint8Array, start: number, out: Uint8Array, outStart: number): void => {
+  let low = 0
+  let high = 0
+  for (let at = start + 1, shift = 0; ; at++, shift += 7) {
+    const bits = record[at]! & 0x7f
+    if (shift <= 28) low |= bits << shift
+    if (shift >= 28) high |= shift === 28 ? bits >>> 4 : bits << (shift - 32)
+    if (record[at]! < 0x80) break
+  }
+  for (let i = 0; i < 4; i++) {
+    out[outStart + i] = ~(high >>> (24 - 8 * i))
+    out[outStart + 4 + i] = ~(low >>> (24 - 8 * i))
+  }
 }

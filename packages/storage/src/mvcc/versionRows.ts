@@ -1,14 +1,17 @@
 /** Rows of the write family as a scan meets them. It decides about most of them by their bytes, without decoding or copying. */
 import { type ReadView, versionBytes } from "@reefkv/engine"
+import type { RowCursor } from "@reefkv/engine/internal"
 import { appendTimestamp, EMPTY, nextKey, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
-import { newBytes } from "@reefkv/wire/internal"
-import { MvccReader, type Version } from "./MvccReader.ts"
-import { decodeWrite, type WriteRecord } from "./WriteRecord.ts"
+import { copyBytes, newBytes } from "@reefkv/wire/internal"
+import { MvccReader } from "./MvccReader.ts"
+import { decodeWrite, encodeWrite } from "./WriteRecord.ts"
 
 /** A put or a delete. */
-export interface Change extends Version {
+export interface Change {
+  readonly commitTs: bigint
   readonly isPut: boolean
   readonly versioned: Uint8Array
+  readonly record: Uint8Array
 }
 
 const [putLetter, deleteLetter] = ["P".charCodeAt(0), "D".charCodeAt(0)]
@@ -16,7 +19,7 @@ const [putLetter, deleteLetter] = ["P".charCodeAt(0), "D".charCodeAt(0)]
 class RowChange implements Change {
   readonly isPut: boolean
   readonly versioned: Uint8Array
-  private readonly record: Uint8Array
+  readonly record: Uint8Array
 
   constructor(versioned: Uint8Array, record: Uint8Array) {
     this.isPut = record[0] === putLetter
@@ -26,30 +29,47 @@ class RowChange implements Change {
   get commitTs(): bigint {
     return timestampOf(this.versioned)
   }
-  get write(): WriteRecord {
-    return decodeWrite(this.record)
-  }
 }
 
 /** Undefined for a lock or a rollback. Throws WireError for a record of no known type. */
-export const changeIn = (versioned: Uint8Array, record: Uint8Array): Change | undefined => {
+const changeIn = (versioned: Uint8Array, record: Uint8Array): Change | undefined => {
   if (record[0] === putLetter || record[0] === deleteLetter) return new RowChange(versioned, record)
   decodeWrite(record)
   return undefined
 }
 
+/** True for a put or a delete, false for a lock or a rollback. Throws WireError for a record of no known type. */
+export const isChangeAt = (row: RowCursor): boolean => {
+  const letter = row.valueStart < row.valueEnd ? row.values[row.valueStart] : undefined
+  if (letter === putLetter || letter === deleteLetter) return true
+  decodeWrite(row.value())
+  return false
+}
+
+/** For a row that is a put or a delete. */
+export const isPutAt = (row: RowCursor): boolean => row.values[row.valueStart] === putLetter
+
 /** From the end, where neighbouring keys differ. */
-export const areOfOneKey = (a: Uint8Array, b: Uint8Array): boolean => {
-  if (a.length !== b.length) return false
-  for (let at = a.length - versionBytes - 1; at >= 0; at--) if (a[at] !== b[at]) return false
+export const areOfOneKey = (a: RowCursor, b: RowCursor): boolean => {
+  const length = a.keyEnd - a.keyStart
+  if (length !== b.keyEnd - b.keyStart) return false
+  for (let at = length - versionBytes - 1; at >= 0; at--)
+    if (a.keys[a.keyStart + at] !== b.keys[b.keyStart + at]) return false
   return true
 }
 
-/** Compares the timestamps with which both end. */
-export const isNewerThan = (versioned: Uint8Array, other: Uint8Array): boolean => {
-  for (let i = versioned.length - versionBytes, j = other.length - versionBytes; j < other.length; i++, j++)
-    if (versioned[i] !== other[j]) return versioned[i]! < other[j]!
+/** Compares the timestamps with which both keys end. */
+export const isNewerThan = (row: RowCursor, other: RowCursor): boolean => {
+  for (let i = row.keyEnd - versionBytes, j = other.keyEnd - versionBytes; j < other.keyEnd; i++, j++)
+    if (row.keys[i] !== other.keys[j]) return row.keys[i]! < other.keys[j]!
   return false
+}
+
+/** As `storedIn`, for the row at a cursor. */
+export const storedAt = ({ keyEnd, keyStart, keys }: RowCursor): Uint8Array => {
+  const stored = newBytes(Math.max(0, keyEnd - keyStart - versionBytes))
+  copyBytes(keys, keyStart, stored.length, stored, 0)
+  return stored
 }
 
 /** The key in stored form, in a slab. */
@@ -65,9 +85,7 @@ export const afterVersions = (stored: Uint8Array): Uint8Array => nextKey(appendT
 /** The newest put or delete of a key at or before `ts`. */
 export const changeAt = (view: ReadView, stored: Uint8Array, ts: bigint): Change | undefined => {
   const version = new MvccReader(view).newestChange({ user: EMPTY, stored }, ts)
-  return (
-    version && { ...version, isPut: version.write.type === "put", versioned: appendTimestamp(stored, version.commitTs) }
-  )
+  return version && new RowChange(appendTimestamp(stored, version.commitTs), encodeWrite(version.write))
 }
 
 export interface Visible {

@@ -4,6 +4,7 @@
  * region's part of the range holds no more: where a limit of the store would cut it shorter, the scan is refused instead.
  */
 import { type kvrpcpb, services } from "@reefkv/wire"
+import { PairsField, PairWriter, withEncodedList } from "@reefkv/wire/internal"
 import type { Command, Environment, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
@@ -23,7 +24,7 @@ const planScan = (
   const cf = acceptRequest(config, request, "refused" in ranges ? ranges.refused : undefined)
   if (typeof cf !== "string") return { type: "answer", reply: refused(cf.refused) }
   if ("refused" in ranges) return { type: "answer", reply: refused(ranges.refused) }
-  const kvs: Array<kvrpcpb.KvPair> = []
+  const kvs = new PairWriter(PairsField.scan)
   const budget = new ReplyBudget(config.replyMaxBytes)
   const nowSeconds = env.nowSeconds()
   return {
@@ -31,7 +32,7 @@ const planScan = (
     ranges,
     reverse,
     walk: (range) => new PairWalk(config, nowSeconds, cf, range, { reverse, keyOnly, limit }, budget, kvs),
-    reply: () => ({ regionError: undefined, kvs })
+    reply: () => withEncodedList({ regionError: undefined, kvs: [] }, "kvs", kvs.list())
   }
 }
 

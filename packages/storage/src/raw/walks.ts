@@ -1,16 +1,13 @@
 /** Walks over raw entries: a scan that collects live pairs, a checksum that adds them up. */
 import type { ReadView } from "@reefkv/engine"
-import { decodeRawValue, EMPTY, isExpired, type KeyRange, type kvrpcpb, nextKey, type RawChecksum } from "@reefkv/wire"
+import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
+import { isExpired, type KeyRange, nextKey, type RawChecksum } from "@reefkv/wire"
+import { decodedLength, KeyForm, PAIR_BYTES, type PairWriter, rawExpiry, rawValueEnd } from "@reefkv/wire/internal"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused, Walk } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { type DataFamily, usualFamily } from "./checks.ts"
 import { fromStoredKey } from "./entries.ts"
-
-interface Live {
-  readonly key: Uint8Array
-  readonly value: Uint8Array
-}
 
 /** The part common to all walks: position, slices, and what is alive. */
 abstract class RangeWalk implements Walk {
@@ -40,8 +37,8 @@ abstract class RangeWalk implements Walk {
     this.keyOnly = options.keyOnly
   }
 
-  /** A live entry in walking order; false stops the walk. */
-  protected abstract take(live: Live): boolean
+  /** A live entry in walking order, whose user value ends at `valueEnd`. Returns false to stop the walk. */
+  protected abstract take(row: RowCursor, valueEnd: number): boolean
 
   /** How many more live entries the walk can use. */
   protected get wanted(): number {
@@ -58,9 +55,10 @@ abstract class RangeWalk implements Walk {
   private scan(view: ReadView, entries: number): number {
     let seen = 0
     let stopped = false
-    let last: Uint8Array | undefined
+    const at = new RowCursor()
     const api = this.config.apiVersion
-    view.scan(
+    scanWithCursor(
+      view,
       this.cf,
       {
         start: this.start,
@@ -70,15 +68,16 @@ abstract class RangeWalk implements Walk {
         // Expiries and flags stand behind the value: without them only V1 knows what is alive.
         keyOnly: this.keyOnly && api === "V1"
       },
-      (key, stored) => {
+      (row) => {
         seen++
-        last = key
-        const { value, expirySeconds } = decodeRawValue(api, stored)
-        if (isExpired(expirySeconds, this.nowSeconds)) return true
-        stopped = !this.take({ key: fromStoredKey(api, key), value: this.keyOnly ? EMPTY : value })
+        at.takeKey(row)
+        const valueEnd = rawValueEnd(api, row.values, row.valueStart, row.valueEnd)
+        if (isExpired(rawExpiry(row.values, valueEnd, row.valueEnd), this.nowSeconds)) return true
+        stopped = !this.take(row, this.keyOnly ? row.valueStart : valueEnd)
         return !stopped
       }
     )
+    const last = seen === 0 ? undefined : at.key()
     // Nothing lies before the empty key, and as an end it would stand for no end at all.
     this.over = stopped || seen < entries || (this.reverse && last?.length === 0)
     if (last !== undefined) {
@@ -94,7 +93,7 @@ abstract class RangeWalk implements Walk {
  * `limit` may cut the result short: where a bound of ours would, the walk is refused instead.
  */
 export class PairWalk extends RangeWalk {
-  private readonly pairs: Array<kvrpcpb.KvPair>
+  private readonly pairs: PairWriter
   private readonly budget: ReplyBudget
   private readonly limit: number
   private left: number
@@ -106,7 +105,7 @@ export class PairWalk extends RangeWalk {
     range: KeyRange,
     options: { readonly reverse: boolean; readonly keyOnly: boolean; readonly limit: number },
     budget: ReplyBudget,
-    pairs: Array<kvrpcpb.KvPair>
+    pairs: PairWriter
   ) {
     super(config, nowSeconds, cf, range, options)
     this.limit = options.limit
@@ -121,18 +120,27 @@ export class PairWalk extends RangeWalk {
     return Math.max(1, this.left)
   }
 
-  protected take({ key, value }: Live): boolean {
+  override step(view: ReadView, entries: number): number {
+    const seen = super.step(view, entries)
+    // The engine may overwrite the values before the next step.
+    if (this.refusal === undefined) this.pairs.copyPending()
+    return seen
+  }
+
+  protected take({ keyEnd, keyStart, keys, valueStart, values }: RowCursor, valueEnd: number): boolean {
     if (this.left === 0) {
       this.refusal = {
         refused: `a limit of ${this.limit} pairs is over ${this.config.scanPairsMax} and the range holds more; ask for fewer and go on from the last key`
       }
       return false
     }
-    if (!this.budget.take(key, value)) {
+    const form = this.config.apiVersion === "V2" ? KeyForm.memcomparable : KeyForm.plain
+    const keyLength = form === KeyForm.plain ? keyEnd - keyStart : decodedLength(keys, keyStart, keyEnd)
+    if (!this.budget.takeBytes(PAIR_BYTES + keyLength + valueEnd - valueStart)) {
       this.refusal = this.budget.refusal
       return false
     }
-    this.pairs.push({ error: undefined, key, value, commitTs: 0n })
+    this.pairs.setValue(this.pairs.addKey(form, keys, keyStart, keyLength), values, valueStart, valueEnd)
     this.left--
     return this.left > 0 || this.limit > this.config.scanPairsMax
   }
@@ -147,8 +155,8 @@ export class ChecksumWalk extends RangeWalk {
     this.sum = sum
   }
 
-  protected take({ key, value }: Live): boolean {
-    this.sum.add(key, value)
+  protected take(row: RowCursor, valueEnd: number): boolean {
+    this.sum.add(fromStoredKey(this.config.apiVersion, row.key()), row.values.subarray(row.valueStart, valueEnd))
     return true
   }
 }

@@ -1,10 +1,10 @@
 /** KvBatchGet: a pair for each key that exists, in the order of the request. A locked key has a pair with an error. */
 import { kvrpcpb, regionError, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
+import { FoundPairs } from "../mvcc/FoundPairs.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { readerOfKeys } from "../mvcc/PagedReader.ts"
-import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { findKey, type MvccRead, readOf } from "../mvcc/read.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
@@ -26,7 +26,7 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
       keys: keys.map(({ stored }) => stored),
       reply: (view) => {
         const reader = readerOfKeys(view, keys)
-        const reply = new ReplyPairs(new ReplyBudget(env.config.replyMaxBytes))
+        const reply = new FoundPairs(new ReplyBudget(env.config.replyMaxBytes))
         let read: MvccRead | undefined
         const add = (key: MvccKey): boolean => {
           read ??= readOf(context, version, needCommitTs)

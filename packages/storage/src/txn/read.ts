@@ -7,10 +7,11 @@
  * can still arrive, and sort before what the client has already seen on another store.
  */
 import { type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
-import { slabJoin } from "@reefkv/wire/internal"
+import { PairPage, PairsField, slabJoin, withEncodedList } from "@reefkv/wire/internal"
 import type { Command, Environment } from "../command/Command.ts"
 import type { LeaseReads } from "../command/LeaseReads.ts"
 import { askedRange } from "../command/Needs.ts"
+import { FoundPairs } from "../mvcc/FoundPairs.ts"
 import { aborted, KeyFailure, orKeyError } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
@@ -19,7 +20,7 @@ import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { findKey, type MvccRead, readOf } from "../mvcc/read.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { refusalOfRead } from "./checks.ts"
-import { kvScan } from "./scan.ts"
+import { planScan } from "./scan.ts"
 
 const { KeyError, KvPair, ReadResponse, ScanRequest } = kvrpcpb
 
@@ -57,11 +58,13 @@ const rangesOf = (request: kvrpcpb.ReadRequest): ReadonlyArray<KeyRange> =>
 
 const rowKeysOf = (
   { limit, rowPrefix }: kvrpcpb.ReadRequest,
-  { absent, pairs, values }: kvrpcpb.ReadResponse
+  reply: kvrpcpb.ReadResponse
 ): ReadonlyArray<Uint8Array> => {
   const keys: Array<Uint8Array> = []
   if (rowPrefix.length === 0) return keys
-  for (let i = 0; i < pairs.length; i++) keys.push(slabJoin(rowPrefix, pairs[i]!.value))
+  const { absent, values } = reply
+  const page = PairPage.ofReply(reply)
+  for (let i = 0; i < page.length; i++) keys.push(slabJoin(rowPrefix, page.value(i)))
   if (limit === 0 && values[0] !== undefined && !absent.includes(0)) keys.push(slabJoin(rowPrefix, values[0]))
   return keys
 }
@@ -88,15 +91,14 @@ const answer = (request: kvrpcpb.ReadRequest, env: Environment, store: LeaseRead
   if (refusal !== undefined) return failed(refusal)
   const read = readOf(context, version)
   const budget = new ReplyBudget(env.config.replyMaxBytes)
-  let { pairs } = declined
+  const reply: Reply = { regionError: undefined, error: undefined, version, pairs: [], values: [], absent: [] }
   if (limit > 0) {
-    const scan = kvScan.plan(ScanRequest.create({ context, startKey, endKey, limit, reverse, version }), env)
+    const pairs = new ReplyPairs(budget, reverse ? "reverse" : "forward", PairsField.read)
+    const scan = planScan(ScanRequest.create({ context, startKey, endKey, limit, reverse, version }), env, pairs)
     if (scan.type === "answer") return ReadResponse.create({ error: scan.reply.error })
-    if (scan.type !== "walk" || !store.walk(scan, version)) return declined
-    pairs = scan.reply().pairs
-    if (!pairs.every(({ error, key, value }) => error === undefined && budget.take(key, value))) return declined
+    if (scan.type !== "walk" || !store.walk(scan, version) || pairs.hasErrors) return declined
+    withEncodedList(reply, "pairs", pairs.list())
   }
-  const reply: Reply = { regionError: undefined, error: undefined, version, pairs, values: [], absent: [] }
   if (addValues(reply, keys, store, read, budget) && rowPrefix.length > 0) {
     const rows = rowKeysOf(request, reply)
     if (rows.length > 0 && refusalOfRead(env, context, rows, version) === undefined)
@@ -125,7 +127,7 @@ const addValues = (
   // The engine keeps the versions of keys at their second read. A transaction's single key is kept at once, for its commit.
   const isKept = count === 1 && reply.values.length === 0 && read.ts !== TIMESTAMP_MAX
   const reader = isKept ? new MvccReader(view) : readerOfKeys(view, count < keys.length ? keys.slice(0, count) : keys)
-  const found = new ReplyPairs(budget)
+  const found = new FoundPairs(budget)
   try {
     for (let i = 0; i < count; i++) if (!addValue(found, reader, keys[i]!, read)) return false
   } catch (error) {
@@ -143,7 +145,7 @@ const addValues = (
 
 const absentPair = KvPair.create()
 
-const addValue = (found: ReplyPairs, reader: MvccReader, key: MvccKey, read: MvccRead): boolean => {
+const addValue = (found: FoundPairs, reader: MvccReader, key: MvccKey, read: MvccRead): boolean => {
   const one = findKey(reader, key, read)
   if (one === undefined) return found.add(absentPair)
   return "value" in one

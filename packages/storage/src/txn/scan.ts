@@ -6,7 +6,8 @@
  */
 
 import { kvrpcpb, services, toRegionBound } from "@reefkv/wire"
-import type { Command, Plan } from "../command/Command.ts"
+import { withEncodedList } from "@reefkv/wire/internal"
+import type { Command, Environment, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { KeyCount } from "../mvcc/KeyCount.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
@@ -31,39 +32,48 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
   }),
   regionError: (regionError) => ScanResponse.create({ regionError }),
   refused: (abort) => ScanResponse.create(failedPairs(kvrpcpb.KeyError.create({ abort }))),
-  plan: (request, env): Plan<kvrpcpb.ScanResponse> => {
-    const { config } = env
-    const { context, countLimit, endKey, keyOnly, limit, reverse, showsReadable, startKey, version } = request
-    const refuse = (error: kvrpcpb.KeyError) =>
-      ({ type: "answer", reply: ScanResponse.create(failedPairs(error)) }) as const
-    // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
-    const bounds = [startKey, endKey]
-      .filter(({ length }) => length > 0)
-      .map((bound) => (bound.length === config.keyMaxBytes + 1 ? bound.subarray(0, -1) : bound))
-    const refusal = refusalOfRead(env, context, bounds, version, askedRange(request, reverse))
-    if (refusal !== undefined) return refuse(refusal)
-    return orKeyError<Plan<kvrpcpb.ScanResponse>>(() => {
-      const read = readOf(context, version)
-      const [start, end] = (reverse ? [endKey, startKey] : [startKey, endKey]) as [Uint8Array, Uint8Array]
-      const reply = new ReplyPairs(new ReplyBudget(config.replyMaxBytes), reverse ? "reverse" : "forward")
-      const count = countLimit > 0 ? new KeyCount(countLimit) : undefined
-      return {
-        type: "walk",
-        readTs: version,
-        ranges: [
-          {
-            start: toRegionBound(config.apiVersion, "txn", start),
-            end: reverse ? storedEnd(env, context, end) : toRegionBound(config.apiVersion, "txn", end)
-          }
-        ],
-        reverse,
-        walk: (range, { id }) => {
-          const { onSummarized } = config
-          const options = { keyOnly, limit, reverse, isShown: filters.get(request), count, onSummarized }
-          return new ScanWalk(read, range, options, reply, env.summary.forScan(id))
-        },
-        reply: () => ScanResponse.create({ pairs: reply.pairs, counted: count?.reply, showsReadable })
-      }
-    }, refuse)
+  plan: (request, env) => {
+    const budget = new ReplyBudget(env.config.replyMaxBytes)
+    return planScan(request, env, new ReplyPairs(budget, request.reverse ? "reverse" : "forward"))
   }
+}
+
+/** The walk adds its pairs to `reply`. */
+export const planScan = (
+  request: kvrpcpb.ScanRequest,
+  env: Environment,
+  reply: ReplyPairs
+): Plan<kvrpcpb.ScanResponse> => {
+  const { config } = env
+  const { context, countLimit, endKey, keyOnly, limit, reverse, showsReadable, startKey, version } = request
+  const refuse = (error: kvrpcpb.KeyError) =>
+    ({ type: "answer", reply: ScanResponse.create(failedPairs(error)) }) as const
+  // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
+  const bounds = [startKey, endKey]
+    .filter(({ length }) => length > 0)
+    .map((bound) => (bound.length === config.keyMaxBytes + 1 ? bound.subarray(0, -1) : bound))
+  const refusal = refusalOfRead(env, context, bounds, version, askedRange(request, reverse))
+  if (refusal !== undefined) return refuse(refusal)
+  return orKeyError<Plan<kvrpcpb.ScanResponse>>(() => {
+    const read = readOf(context, version)
+    const [start, end] = (reverse ? [endKey, startKey] : [startKey, endKey]) as [Uint8Array, Uint8Array]
+    const count = countLimit > 0 ? new KeyCount(countLimit) : undefined
+    return {
+      type: "walk",
+      readTs: version,
+      ranges: [
+        {
+          start: toRegionBound(config.apiVersion, "txn", start),
+          end: reverse ? storedEnd(env, context, end) : toRegionBound(config.apiVersion, "txn", end)
+        }
+      ],
+      reverse,
+      walk: (range, { id }) => {
+        const { onSummarized } = config
+        const options = { keyOnly, limit, reverse, isShown: filters.get(request), count, onSummarized }
+        return new ScanWalk(read, range, options, reply, env.summary.forScan(id))
+      },
+      reply: () => withEncodedList(ScanResponse.create({ counted: count?.reply, showsReadable }), "pairs", reply.list())
+    }
+  }, refuse)
 }

@@ -14,10 +14,12 @@ import type { Environment } from "../command/Command.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import type { MvccReader } from "../mvcc/MvccReader.ts"
+import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { findKey, readOf } from "../mvcc/read.ts"
+import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { keyOutside } from "../region/ranges.ts"
 import { refusalOfRead } from "./checks.ts"
-import { kvScan } from "./scan.ts"
+import { planScan } from "./scan.ts"
 
 /** The check blocks the thread, so it gives up after so many versions in all ranges together. */
 const versionsMax = 4 * CHECKED_KEYS_MAX
@@ -69,7 +71,8 @@ const areRangesUnchanged = ({ context, env, reader, region }: Check, reads: kvrp
   for (const [at, bounds] of [...reads.ranges, ...reads.emptyRanges].entries()) {
     if (at === reads.ranges.length) keysLeft = 0
     const request = { ...bounds, context, version: reads.readTs, keyOnly: true, limit: keysLeft + 1 }
-    const scan = kvScan.plan(kvrpcpb.ScanRequest.create(request), env)
+    const pairs = new ReplyPairs(new ReplyBudget(env.config.replyMaxBytes))
+    const scan = planScan(kvrpcpb.ScanRequest.create(request), env, pairs)
     if (scan.type !== "walk") return false
     if (env.isCommitting(region.id, { ts: TIMESTAMP_MAX, keys: [], ranges: scan.ranges })) return false
     for (const range of scan.ranges) {
@@ -80,9 +83,8 @@ const areRangesUnchanged = ({ context, env, reader, region }: Check, reads: kvrp
       }
       if (!walk.over || walk.refusal !== undefined) return false
     }
-    const { pairs } = scan.reply()
-    keysLeft -= pairs.length
-    if (keysLeft < 0 || pairs.some(({ error }) => error !== undefined)) return false
+    keysLeft -= pairs.count
+    if (keysLeft < 0 || pairs.hasErrors) return false
   }
   return true
 }

@@ -5,7 +5,7 @@ import { WireError } from "../codec/WireError.ts"
 import type { KvPair } from "../generated/kvrpcpb.ts"
 import { copyBytes, viewOf } from "../keys/copyBytes.ts"
 import { newBytes } from "../keys/slab.ts"
-import { PairWriter } from "./PairWriter.ts"
+import { PairsField, PairWriter } from "./PairWriter.ts"
 
 type Pair = readonly [key: Uint8Array, value: Uint8Array]
 type ReplyWithPairs = { readonly pairs: ReadonlyArray<KvPair> } | { readonly kvs: ReadonlyArray<KvPair> }
@@ -19,7 +19,7 @@ const encodedPairsOf = (reply: ReplyWithPairs): Uint8Array => {
   if (list !== undefined) return list.bytes
   const pairs = "pairs" in reply ? reply.pairs : reply.kvs
   if (pairs.length === 0) return EMPTY
-  const writer = new PairWriter(1)
+  const writer = new PairWriter(PairsField.scan)
   for (const pair of pairs) writer.add(pair)
   return writer.list().bytes
 }

@@ -14,6 +14,10 @@ const DELIMITED = 2
 const keyTag = (2 << 3) | DELIMITED
 const valueTag = (3 << 3) | DELIMITED
 
+/** The field numbers of the pairs in the replies to KvScan, RawScan and RawBatchScan, and in the reply to KvRead. */
+export const PairsField = { scan: 2, read: 4 } as const
+export type PairsField = (typeof PairsField)[keyof typeof PairsField]
+
 /** How the source holds the key of a pair. With `encodedPair`, the "value" is the whole encoded KvPair. */
 export const KeyForm = { plain: 0, memcomparable: 1, encodedPair: 2 } as const
 export type KeyForm = (typeof KeyForm)[keyof typeof KeyForm]
@@ -45,27 +49,29 @@ export class PairWriter {
   count = 0
   hasErrors = false
   private readonly fieldNumber: number
+  /** The number of pairs in `chunks`. */
+  private copied = 0
   private chunks: Array<Uint8Array> = []
   /** The arrays with the key and with the value of each pending pair. */
   private sources: Array<Uint8Array> = []
   private numbers: Array<number> = []
 
-  /** `fieldNumber` is that of the list in its reply, and at most 15. */
-  constructor(fieldNumber: number) {
+  constructor(fieldNumber: PairsField) {
     this.fieldNumber = fieldNumber
   }
 
   /**
-   * Adds a pair with an empty value, and returns its handle for `setValue`. `keyLength` is that of the plain key. The bytes must
-   * stay unchanged until `copyPending`, which also ends the handle.
+   * Adds a pair with an empty value, and returns its index. `keyLength` is that of the plain key. The bytes must
+   * stay unchanged until `copyPending`, after which its value cannot be set.
    */
   addKey(form: KeyForm, keys: Uint8Array, keyStart: number, keyLength: number): number {
-    this.count++
     this.numbers.push(form, keyStart, keyLength, 0, 0)
-    return (this.sources.push(keys, EMPTY) >> 1) - 1
+    this.sources.push(keys, EMPTY)
+    return this.count++
   }
 
-  setValue(pair: number, values: Uint8Array, start: number, end: number): void {
+  setValue(index: number, values: Uint8Array, start: number, end: number): void {
+    const pair = index - this.copied
     this.sources[2 * pair + 1] = values
     this.numbers[pair * numbersPerPair + valueStartAt] = start
     this.numbers[pair * numbersPerPair + valueLengthAt] = end - start
@@ -109,6 +115,7 @@ export class PairWriter {
       at += valueLength
     }
     this.chunks.push(out)
+    this.copied = this.count
     this.sources = []
     this.numbers = []
   }

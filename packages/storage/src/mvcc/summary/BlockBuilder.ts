@@ -1,22 +1,33 @@
 /** Makes a block of the keys that a scan passes. Most scans keep none, so it copies and decodes nothing before the end. */
-import { mapKey } from "@reefkv/wire"
-import { afterVersions, type Change, isNewerThan, storedIn } from "../versionRows.ts"
+import { RowCursor } from "@reefkv/engine/internal"
+import { mapKey, timestampOf } from "@reefkv/wire"
+import { afterVersions, isNewerThan, isPutAt, storedAt } from "../versionRows.ts"
 import { type Block, type BlockLimits, isWorthListing, nameIn } from "./Block.ts"
 
-const newerOf = (known: Change | undefined, change: Change): Change =>
-  known === undefined || isNewerThan(change.versioned, known.versioned) ? change : known
+/** A cursor of the builder's own, at the key of `row`. */
+const movedTo = (row: RowCursor, own = new RowCursor()): RowCursor => {
+  own.takeKey(row)
+  return own
+}
+
+const newerOf = (known: RowCursor | undefined, change: RowCursor): RowCursor =>
+  known === undefined || isNewerThan(change, known) ? movedTo(change, known) : known
+
+const commitTsOf = (row: RowCursor | undefined): bigint => (row === undefined ? 0n : timestampOf(row.key()))
 
 export class BlockBuilder {
   rows = 0
   private readonly from: string
   private readonly reverse: boolean
   private readonly limits: BlockLimits
-  /** A row of each such key, in the order of the scan. */
+  /** For each live key in the order of the scan: the array with one of its rows, and that row's start and end in it. */
   private readonly live: Array<Uint8Array> = []
+  private readonly liveBounds: Array<number> = []
+  /** A row of each key with a version that is too new. */
   private readonly changed: Array<Uint8Array> = []
-  private last: Uint8Array | undefined
-  private newest: Change | undefined
-  private newestDelete: Change | undefined
+  private last: RowCursor | undefined
+  private newest: RowCursor | undefined
+  private newestDelete: RowCursor | undefined
 
   constructor(from: string, reverse: boolean, limits: BlockLimits) {
     this.from = from
@@ -24,14 +35,16 @@ export class BlockBuilder {
     this.limits = limits
   }
 
-  add(versioned: Uint8Array, rows: number, visible: Change | undefined, hasNewer: boolean): void {
+  add(row: RowCursor, rows: number, visible: RowCursor | undefined, hasNewer: boolean): void {
     this.rows += rows
-    this.last = versioned
-    if (hasNewer) this.changed.push(versioned)
+    this.last = movedTo(row, this.last)
+    if (hasNewer) this.changed.push(row.key())
     if (visible === undefined) return
     this.newest = newerOf(this.newest, visible)
-    if (visible.isPut) this.live.push(versioned)
-    else this.newestDelete = newerOf(this.newestDelete, visible)
+    if (isPutAt(visible)) {
+      this.live.push(row.keys)
+      this.liveBounds.push(row.keyStart, row.keyEnd)
+    } else this.newestDelete = newerOf(this.newestDelete, visible)
   }
 
   get isListed(): boolean {
@@ -42,7 +55,7 @@ export class BlockBuilder {
   get reached(): string {
     const { last } = this
     if (last === undefined) return this.from
-    return this.reverse ? nameIn(last) : mapKey(afterVersions(storedIn(last)))
+    return this.reverse ? nameIn(last.key()) : mapKey(afterVersions(storedAt(last)))
   }
 
   /** The block that ends at `to`, unless it is of no use. */
@@ -50,12 +63,13 @@ export class BlockBuilder {
     const { changed, from, isListed, live, reverse, rows } = this
     const [start, end] = reverse ? [to, from] : [from, to]
     if (start >= end || changed.length > this.limits.changedMax) return undefined
-    const keys = (isListed ? live : [live[0]!, live.at(-1)!]).map(nameIn)
+    const nameAt = (i: number) => nameIn(live[i]!.subarray(this.liveBounds[2 * i], this.liveBounds[2 * i + 1]))
+    const keys = (isListed ? [...live.keys()] : [0, live.length - 1]).map(nameAt)
     return {
       start,
       end,
-      ts: this.newest?.commitTs ?? 0n,
-      deletedTs: this.newestDelete?.commitTs ?? 0n,
+      ts: commitTsOf(this.newest),
+      deletedTs: commitTsOf(this.newestDelete),
       count: live.length,
       keys: reverse ? keys.reverse() : keys,
       isListed,

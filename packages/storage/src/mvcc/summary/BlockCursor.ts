@@ -1,9 +1,9 @@
 /** Leads one scan through the blocks of its range, and makes new blocks of the rows that the scan reads between them. */
 import type { ReadView } from "@reefkv/engine"
+import type { RowCursor } from "@reefkv/engine/internal"
 import { type KeyRange, mapKey } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
 import type { MvccRead } from "../read.ts"
-import type { Change } from "../versionRows.ts"
 import { type Block, bytesOfName, caughtUp, openEnd, rowsPerLookup } from "./Block.ts"
 import { BlockBuilder } from "./BlockBuilder.ts"
 import { firstAfter, type ScanBlocks } from "./BlockSummary.ts"
@@ -84,11 +84,11 @@ export class BlockCursor {
   }
 
   /** The scan has read a key of the stretch. */
-  onKey(versioned: Uint8Array, rows: number, visible: Change | undefined, hasNewer: boolean): void {
+  onKey(row: RowCursor, rows: number, visible: RowCursor | undefined, hasNewer: boolean): void {
     const { builder } = this
     if (builder === undefined) return
     const { limits } = this.blocks
-    builder.add(versioned, Math.min(rows, limits.rowsMax), visible, hasNewer)
+    builder.add(row, Math.min(rows, limits.rowsMax), visible, hasNewer)
     if (builder.rows < limits.rowsMax) return
     const { reached } = builder
     this.keep(builder, reached)

@@ -1,0 +1,71 @@
+/** The pairs that reads of single keys find, within the bytes of one reply. Values of the default family are read several at a time, and filled in afterwards. */
+import type { ReadView } from "@reefkv/engine"
+import { EMPTY, type kvrpcpb, pairBytes } from "@reefkv/wire"
+import { slabVersioned } from "@reefkv/wire/internal"
+import type { ReplyBudget } from "../region/ReplyBudget.ts"
+import type { Refused } from "../region/Walk.ts"
+import type { MvccKey } from "./MvccKey.ts"
+import { missingValue } from "./MvccReader.ts"
+import { firstValues, valuesAtOnce } from "./ScanValues.ts"
+import type { WriteRecord } from "./WriteRecord.ts"
+
+interface Waiting {
+  readonly at: number
+  readonly key: MvccKey
+  readonly startTs: bigint
+  readonly commitTs: bigint
+}
+
+/** Each method that returns a boolean returns false once the reply is too large. */
+export class FoundPairs {
+  /** Complete after `readValues`. */
+  readonly pairs: Array<kvrpcpb.KvPair> = []
+  refusal: Refused | undefined
+  private readonly budget: ReplyBudget
+  private waiting: Array<Waiting> = []
+  private atOnce = firstValues
+
+  constructor(budget: ReplyBudget) {
+    this.budget = budget
+  }
+
+  add(pair: kvrpcpb.KvPair): boolean {
+    return this.set(this.pairs.length, pair)
+  }
+
+  /** Adds the value that a put wrote. `commitTs` is what the pair shows. */
+  addPut(view: ReadView, key: MvccKey, { shortValue, startTs }: WriteRecord, commitTs: bigint): boolean {
+    if (shortValue !== undefined) return this.add({ error: undefined, key: key.user, value: shortValue, commitTs })
+    this.waiting.push({ at: this.pairs.length, key, startTs, commitTs })
+    this.pairs.push(unread)
+    return this.waiting.length < this.atOnce || this.readValues(view)
+  }
+
+  /** Call it before the view changes. Throws EngineError. */
+  readValues(view: ReadView): boolean {
+    const { waiting } = this
+    if (waiting.length === 0 || this.refusal !== undefined) return this.refusal === undefined
+    this.waiting = []
+    const keys: Array<Uint8Array> = []
+    for (let i = 0; i < waiting.length; i++) keys.push(slabVersioned(waiting[i]!.key.stored, waiting[i]!.startTs))
+    const values = view.getMany("default", keys)
+    let bytes = 1
+    for (let i = 0; i < waiting.length; i++) {
+      const { at, commitTs, key, startTs } = waiting[i]!
+      const value = values[i]
+      if (value === undefined) throw missingValue(key.stored, startTs)
+      if (!this.set(at, { error: undefined, key: key.user, value, commitTs })) return false
+      bytes += value.length
+    }
+    this.atOnce = valuesAtOnce(this.atOnce, waiting.length, bytes)
+    return true
+  }
+
+  private set(at: number, pair: kvrpcpb.KvPair): boolean {
+    if (this.budget.takeBytes(pairBytes(pair))) this.pairs[at] = pair
+    else this.refusal = this.budget.refusal
+    return this.refusal === undefined
+  }
+}
+
+const unread: kvrpcpb.KvPair = { error: undefined, key: EMPTY, value: EMPTY, commitTs: 0n }

@@ -1,0 +1,119 @@
+/** The values of a scan that are in the default family. They are noted as offsets, and read several at a time. */
+import { type ReadView, versionBytes } from "@reefkv/engine"
+import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
+import { timestampOf } from "@reefkv/wire"
+import { copyBytes, newBytes } from "@reefkv/wire/internal"
+import { missingValue } from "./MvccReader.ts"
+import { putStartTs } from "./WriteRecord.ts"
+
+/** Values that are read at once. Their sizes are known only afterwards, so the number follows those of the last ones. */
+export const firstValues = 32
+const valuesMax = 128
+const valueBytesMax = 2 ** 20
+/** A range of the default family is read only while the values are this short on average, because it has old versions too. */
+const rangeValueBytesMax = 2_048
+
+/** The size of the next read, after one of at most `before` values has found `count` values with `bytes` bytes. */
+export const valuesAtOnce = (before: number, count: number, bytes: number): number =>
+  Math.min(valuesMax, before * 4, Math.ceil((valueBytesMax * count) / bytes))
+
+/** Gets the number that `add` got, and a cursor at the value. Returns false to stop. */
+export type TakeValue = (pair: number, row: RowCursor) => boolean
+
+// The numbers that are noted for each value.
+const pairAt = 0
+const keyStartAt = 1
+const keyLengthAt = 2
+const recordStartAt = 3
+const numbersPerValue = 4
+
+const startTs = new Uint8Array(versionBytes)
+
+export class ScanValues {
+  /** The arrays with the key and with the write record of each waiting value. */
+  private sources: Array<Uint8Array> = []
+  private numbers: Array<number> = []
+  private atOnce = firstValues
+  private readonly reverse: boolean
+  /** Most rows in the ranges of the default family that were read so far were needed. */
+  private isDense = true
+  private hasShortValues = false
+
+  /** The keys must be added in the order of the scan. */
+  constructor(reverse: boolean) {
+    this.reverse = reverse
+  }
+
+  /** Notes the value of the put at the cursor, whose bytes must stay unchanged until `read`. Returns true if it is time to read. */
+  add(pair: number, put: RowCursor): boolean {
+    this.numbers.push(pair, put.keyStart, put.keyEnd - put.keyStart - versionBytes, put.valueStart)
+    return this.sources.push(put.keys, put.values) >= 2 * this.atOnce
+  }
+
+  /** Passes the waiting values to `take` in their order. Returns false if that has stopped. Throws EngineError. */
+  read(view: ReadView, take: TakeValue): boolean {
+    const count = this.sources.length / 2
+    if (count === 0) return true
+    let taken = 0
+    let bytes = 1
+    let goesOn = true
+    const takeNext = (row: RowCursor): boolean => {
+      bytes += row.valueEnd - row.valueStart
+      goesOn = take(this.numbers[taken++ * numbersPerValue + pairAt]!, row)
+      return goesOn
+    }
+    if (this.isDense && this.hasShortValues) {
+      // A scan of the default family takes half as long for a row as a seek.
+      const [lowest, highest] = this.reverse ? [count - 1, 0] : [0, count - 1]
+      const range = { start: this.keyOf(lowest), end: this.keyOf(highest, 1), limit: count, reverse: this.reverse }
+      let rangeBytes = 0
+      scanWithCursor(view, "default", range, (row) => {
+        rangeBytes += row.valueEnd - row.valueStart
+        return (!this.isAt(taken, row) || takeNext(row)) && rangeBytes < valueBytesMax
+      })
+      this.isDense = taken * 2 >= count
+    }
+    if (goesOn && taken < count) this.seek(view, taken, count, takeNext)
+    this.sources = []
+    this.numbers = []
+    this.atOnce = valuesAtOnce(this.atOnce, count, bytes)
+    this.hasShortValues = bytes <= rangeValueBytesMax * count
+    return goesOn
+  }
+
+  private seek(view: ReadView, from: number, to: number, takeNext: (row: RowCursor) => boolean): void {
+    const keys: Array<Uint8Array> = []
+    for (let i = from; i < to; i++) keys.push(this.keyOf(i))
+    const values = view.getMany("default", keys)
+    const row = new RowCursor()
+    for (let i = 0; i < keys.length; i++) {
+      const value = values[i]
+      if (value === undefined) throw missingValue(keys[i]!.subarray(0, -versionBytes), timestampOf(keys[i]!))
+      row.setValue(value)
+      if (!takeNext(row)) return
+    }
+  }
+
+  /** The key in the default family of waiting value `i`, followed by `suffixBytes` zeros. */
+  private keyOf(i: number, suffixBytes = 0): Uint8Array {
+    const { numbers, sources } = this
+    const length = numbers[i * numbersPerValue + keyLengthAt]!
+    const key = newBytes(length + versionBytes + suffixBytes)
+    copyBytes(sources[2 * i]!, numbers[i * numbersPerValue + keyStartAt]!, length, key, 0)
+    putStartTs(sources[2 * i + 1]!, numbers[i * numbersPerValue + recordStartAt]!, key, length)
+    return key
+  }
+
+  /** True if the cursor is at waiting value `i`. */
+  private isAt(i: number, { keyEnd, keyStart, keys }: RowCursor): boolean {
+    const { numbers, sources } = this
+    const length = numbers[i * numbersPerValue + keyLengthAt]!
+    if (keyEnd - keyStart !== length + versionBytes) return false
+    const own = sources[2 * i]!
+    const start = numbers[i * numbersPerValue + keyStartAt]!
+    for (let at = length - 1; at >= 0; at--) if (keys[keyStart + at] !== own[start + at]) return false
+    putStartTs(sources[2 * i + 1]!, numbers[i * numbersPerValue + recordStartAt]!, startTs, 0)
+    for (let at = 0; at < versionBytes; at++) if (keys[keyStart + length + at] !== startTs[at]) return false
+    return true
+  }
+}
