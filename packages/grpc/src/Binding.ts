@@ -12,7 +12,9 @@
  *
  * A handler must not throw for an invalid request; it fails the call.
  */
+
 import { type Codec, decode, encodeBorrowed, type Method, WireError } from "@reefkv/wire"
+import type { ReplyAccount } from "@reefkv/wire/internal/replies"
 import { GrpcCode } from "./GrpcStatus.ts"
 
 /** The properties of a call other than its messages. */
@@ -29,6 +31,11 @@ export interface Call {
   metadata(name: string): string | undefined
   /** The deadline from `grpc-timeout`, in milliseconds since the epoch; undefined if the client did not set one. */
   readonly deadlineEpochMs: number | undefined
+  /**
+   * The call's part of the memory for replies. The server counts the responses that it has not sent. A handler reserves large
+   * responses here before it builds them, and counts those that it queues itself.
+   */
+  readonly replies?: ReplyAccount | undefined
 }
 
 /** Answers a call with a single response. Only the first call of `send` or `fail` has an effect. */

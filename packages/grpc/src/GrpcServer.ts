@@ -10,11 +10,14 @@
 import { createServer, type Server as NetServer, Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { DescriptorRoom } from "@reefkv/disk/internal"
+import { Memory } from "@reefkv/wire/internal/memory"
+import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Effect, type Scope } from "effect"
 import type { Binding, Call } from "./Binding.ts"
 import { isOfDeno } from "./denoAgent.ts"
 import { ListenError } from "./GrpcStatus.ts"
 import { Http2Session } from "./http2/Http2Session.ts"
+import { kernelQueueOf } from "./kernelQueue.ts"
 import { Calls } from "./ServerCall.ts"
 import { certificateNameOf } from "./tls/certificateName.ts"
 
@@ -26,9 +29,8 @@ export const RECEIVE_BYTES_MAX = 64 * MIB
 const CONCURRENT_STREAMS_MAX = 100_000
 
 /**
- * The most bytes of incomplete requests and of responses that clients have not read, of all calls together. Above it
- * new calls fail, and requests that need more. Without this limit a client could begin a large request on each of its
- * streams, or read nothing.
+ * The most bytes of requests whose calls have not started, of all calls together. Above it, requests that need more fail.
+ * Without this limit a client could begin a large request on each of its streams.
  */
 const HELD_BYTES_MAX = 1024 * MIB
 /**
@@ -43,6 +45,8 @@ export interface GrpcServerOptions {
   readonly graceMs: number | (() => number)
   readonly receiveBytesMax?: number
   readonly heldBytesMax?: number
+  /** Default: that of the process. */
+  readonly replies?: ReplyMemory
   readonly greetingMs?: number
   /**
    * Why the client of a call is not accepted; undefined: it is. Called before the server receives a request, so that it holds
@@ -91,6 +95,9 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
 ): Effect.fn.Return<GrpcServerService, never, Scope.Scope> {
   const { greetingMs = GREETING_MS, heldBytesMax = HELD_BYTES_MAX, receiveBytesMax = RECEIVE_BYTES_MAX } = options
   const calls = new Calls(options.bindings, receiveBytesMax, heldBytesMax, options.refusalOf)
+  const replies = options.replies ?? processReplies(yield* Memory)
+  const run = Effect.runForkWith(yield* Effect.context())
+  const warn = (line: string): void => void run(Effect.logWarning(line))
   const sessions = new Map<Http2Session, Duplex>()
   /** Decided by the first request. A connection without one has no stream that GOAWAY could speak of. */
   const getsGoAway = new WeakMap<Http2Session, boolean>()
@@ -106,7 +113,13 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
     // After a reset by the client `close` follows, for the connection and for its calls, and does the cleanup.
     connection.on("error", () => {})
     const address = connection instanceof Socket ? `${connection.remoteAddress}:${connection.remotePort}` : "unknown"
-    const peer = { address, certificateName: certificateNameOf(connection), isAccepted: false }
+    const peer = {
+      address,
+      certificateName: certificateNameOf(connection),
+      isAccepted: false,
+      replies: replies.client(address, warn),
+      kernelQueue: () => kernelQueueOf(connection)
+    }
     const isKnown = (): boolean =>
       options.refusalOf === undefined || peer.certificateName !== undefined || peer.isAccepted
     const session: Http2Session = new Http2Session(
@@ -166,7 +179,7 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
         openStreams,
         waitingStreams,
         connections: sessions.size,
-        heldBytes: calls.heldBytes
+        heldBytes: calls.heldBytes + calls.unsentBytes
       }
     }
   }

@@ -7,12 +7,22 @@
  * A call is open until it has a status or the client is gone. Its HTTP/2 stream may exist longer, until all responses
  * are sent.
  *
+ * Unsent responses count against the process's ReplyMemory. While a client is over its share, its new calls wait before they start,
+ * and its streams with unsent responses deliver no requests. Client streams, which carry Raft's traffic, never wait.
+ *
  * Source: grpc `doc/PROTOCOL-HTTP2.md` and `doc/compression.md`. Compressed requests are accepted; responses are not
  * compressed.
  */
 
 import { gunzipSync, inflateSync } from "node:zlib"
 import { requestTooLarge } from "@reefkv/wire"
+import {
+  type ReplyAccount,
+  type ReplyClient,
+  stalledText,
+  type WaitEnd,
+  waitersText
+} from "@reefkv/wire/internal/replies"
 import type { Binding, Call, Flow, Inbound, Outbound, Reply, Sink } from "./Binding.ts"
 import { codeTrailer, drainHeader, notStartedTrailer } from "./drain.ts"
 import { GrpcCode } from "./GrpcStatus.ts"
@@ -58,6 +68,9 @@ export interface Peer {
   readonly certificateName: string | undefined
   /** The server has accepted one of its calls. */
   isAccepted: boolean
+  readonly replies: ReplyClient
+  /** See kernelQueue.ts. */
+  readonly kernelQueue: () => number | undefined
 }
 
 export class Calls {
@@ -67,6 +80,8 @@ export class Calls {
   private readonly refusalOf: ((call: Call) => string | undefined) | undefined
   /** See HELD_BYTES_MAX in GrpcServer.ts. */
   heldBytes = 0
+  /** The responses that have not been sent completely. ReplyMemory bounds them. */
+  unsentBytes = 0
   /** Calls without a status. */
   private readonly openCalls = new Set<ServerCall>()
   /** The number of HTTP/2 streams with a call, including those that still send responses. */
@@ -108,10 +123,6 @@ export class Calls {
       refuse(stream, GrpcCode.unavailable, "the server is stopping")
       return
     }
-    if (this.isFull) {
-      refuse(stream, GrpcCode.resourceExhausted, heldTooMuch)
-      return
-    }
     if (binding === undefined) {
       refuse(stream, GrpcCode.unimplemented, `the server has no method ${path}`)
       return
@@ -128,7 +139,15 @@ export class Calls {
     }
     peer.isAccepted = true
     this.streams++
-    const call = new ServerCall(this, stream, binding, about, encoding, binding.receiveBytesMax ?? this.receiveBytesMax)
+    const call = new ServerCall(
+      this,
+      stream,
+      binding,
+      about,
+      peer,
+      encoding,
+      binding.receiveBytesMax ?? this.receiveBytesMax
+    )
     this.openCalls.add(call)
     stream.listen(call)
     call.begin()
@@ -151,7 +170,9 @@ export class Calls {
   }
 }
 
-const heldTooMuch = "the server holds too many incomplete requests and unread responses; try again later"
+const heldTooMuch = "the server holds too many incomplete requests; try again later"
+
+const lateText = "timed out while the client had too many unread responses"
 
 const refuse = (stream: Http2Stream, code: number, message: string): void =>
   stream.headers(headerBlock([...responseHeaders, ...statusHeaders(code, message), notStartedHeader]), true)
@@ -167,7 +188,10 @@ const isGrpc = (headers: HeaderList): boolean => {
   return type === "application/grpc" || type.startsWith("application/grpc+") || type.startsWith("application/grpc;")
 }
 
-const callOf = (path: string, headers: HeaderList, peer: Peer): Call => {
+/** It gets its account once the call is accepted. */
+type NewCall = Omit<Call, "replies"> & { replies: ReplyAccount | undefined }
+
+const callOf = (path: string, headers: HeaderList, peer: Peer): NewCall => {
   const { address, certificateName } = peer
   const timeoutMs = timeoutOf(valueOf(headers, "grpc-timeout"))
   return {
@@ -176,7 +200,8 @@ const callOf = (path: string, headers: HeaderList, peer: Peer): Call => {
     connection: peer,
     certificateName,
     metadata: (name) => valueOf(headers, name),
-    deadlineEpochMs: timeoutMs === undefined ? undefined : Date.now() + timeoutMs
+    deadlineEpochMs: timeoutMs === undefined ? undefined : Date.now() + timeoutMs,
+    replies: undefined
   }
 }
 
@@ -206,6 +231,8 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   private readonly stream: Http2Stream
   private readonly binding: Binding
   private readonly call: Call
+  private readonly peer: Peer
+  private readonly replies: ReplyAccount
   private readonly reader: MessageReader
   private readonly decompress: Decompress | undefined
   private readonly receiveBytesMax: number
@@ -218,7 +245,11 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   private inbound: Inbound<Uint8Array> | undefined
   /** The single request of a unary or serverStream call. */
   private request: Uint8Array | undefined
+  /** True if the handler has paused the requests, or `isHeldBack`. */
   private paused = false
+  private isPausedByHandler = false
+  /** The client is over its share, so the requests wait until it has read this stream's responses. */
+  private isHeldBack = false
   private messages = noMessages
   /** What was received of a request that has not begun, and responses that the client has not read. */
   private requestHeld = 0
@@ -233,7 +264,8 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     calls: Calls,
     stream: Http2Stream,
     binding: Binding,
-    call: Call,
+    call: NewCall,
+    peer: Peer,
     encoding: string,
     receiveBytesMax: number
   ) {
@@ -241,6 +273,9 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     this.stream = stream
     this.binding = binding
     this.call = call
+    this.peer = peer
+    this.replies = peer.replies.account(this)
+    call.replies = this.replies
     this.decompress = decompressors[encoding]
     this.receiveBytesMax = receiveBytesMax
     this.reader = new MessageReader(receiveBytesMax)
@@ -255,7 +290,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
 
   stop(): void {
     if (this.told?.stopping !== undefined) this.told.stopping()
-    else if (this.inbound === undefined && !this.halfClosed)
+    else if (this.inbound === undefined && (!this.halfClosed || this.request !== undefined))
       this.fail(GrpcCode.unavailable, "the server is stopping", true)
     else this.abort(GrpcCode.unavailable, "the server is stopping")
   }
@@ -284,7 +319,8 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     if (bytes > 0 && this.calls.isFull) this.abort(GrpcCode.resourceExhausted, heldTooMuch)
   }
   private releaseResponses(): void {
-    this.calls.heldBytes -= this.responsesHeld
+    this.calls.unsentBytes -= this.responsesHeld
+    this.replies.hold(-this.responsesHeld)
     this.responsesHeld = 0
   }
 
@@ -329,7 +365,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
       return
     }
     this.halfClosed = true
-    const { binding, request } = this
+    const { request } = this
     if (this.inbound !== undefined) {
       // Wait until the end of the turn: a client that cancels a call may send a half-close just before the reset.
       if (!this.paused) setImmediate(() => this.tellHalfClosed())
@@ -339,6 +375,23 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
       this.abort(GrpcCode.internal, "the call has no request")
       return
     }
+    if (this.replies.isOverShare) this.awaitShare(request)
+    else this.start(request)
+  }
+
+  private awaitShare(request: Uint8Array): void {
+    const { deadlineEpochMs = Number.POSITIVE_INFINITY } = this.call
+    const resume = (end: WaitEnd): void => {
+      if (this.finished) return
+      if (end === "ready") this.start(request)
+      else if (end === "late") this.fail(GrpcCode.deadlineExceeded, lateText, true)
+      else this.fail(GrpcCode.resourceExhausted, waitersText, true)
+    }
+    this.replies.awaitShare(resume, () => Date.now() > deadlineEpochMs)
+  }
+
+  private start(request: Uint8Array): void {
+    const { binding } = this
     this.request = undefined
     this.holdRequest(0)
     if (binding.kind === "unary") this.follow(binding.start(request, this, this.call))
@@ -357,7 +410,10 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
 
   writable(): void {
     this.releaseResponses()
+    const { isHeldBack } = this
+    this.isHeldBack = false
     if (!this.finished) this.told?.writable?.()
+    if (isHeldBack) this.deliver()
   }
 
   over(): void {
@@ -366,7 +422,26 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     this.releaseResponses()
     this.calls.heldBytes -= this.requestHeld
     this.requestHeld = 0
+    this.replies.close()
     this.calls.onOver()
+  }
+
+  // ---- from the memory for replies
+
+  progress(): number | undefined {
+    return this.stream.progress
+  }
+
+  kernelQueue(): number | undefined {
+    return this.stream.isBehindSocket ? this.peer.kernelQueue() : undefined
+  }
+
+  cutOff(): void {
+    const wasOpen = this.finish()
+    // Clients open a stream again after UNAVAILABLE. Any other status would end the watches of etcd's clients for good.
+    const code = this.binding.kind === "unary" ? GrpcCode.resourceExhausted : GrpcCode.unavailable
+    this.stream.abandon(headerBlock(statusHeaders(code, stalledText)))
+    if (wasOpen) this.told?.cancelled?.()
   }
 
   // ---- from the handler
@@ -402,11 +477,18 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   }
 
   pause(): void {
+    this.isPausedByHandler = true
     this.paused = true
   }
 
   resume(): void {
-    if (!this.paused) return
+    this.isPausedByHandler = false
+    this.deliver()
+  }
+
+  /** Ends a pause that has no reason left, and delivers the requests that have waited. */
+  private deliver(): void {
+    if (!this.paused || this.isPausedByHandler || this.isHeldBack) return
     this.paused = false
     const { messages } = this
     this.messages = noMessages
@@ -431,7 +513,12 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     messageHead.writeUInt32BE(response.length, 1)
     if (this.stream.send(messageHead, response)) return true
     this.responsesHeld += response.length
-    this.calls.heldBytes += response.length
+    this.calls.unsentBytes += response.length
+    this.replies.hold(response.length)
+    if (this.binding.kind === "bidi" && this.replies.isOverShare) {
+      this.isHeldBack = true
+      this.paused = true
+    }
     return false
   }
 

@@ -347,21 +347,6 @@ describe("limits of what clients can make the server hold", () => {
       })
     ))
 
-  test("unread responses: above the limit new calls fail", () =>
-    run(
-      Effect.gen(function* () {
-        const large = unary(Tikv.methods.RawGet, (_request, reply) =>
-          reply.send(kvrpcpb.RawGetResponse.create({ value: new Uint8Array(200_000) }))
-        )
-        const { answered, call, stats } = yield* serve([large], 300_000)
-        const statuses: Array<string | undefined> = []
-        for (let i = 0; i < 3; i++) statuses.push((yield* call(path, {}, message(requestBytes)))["grpc-status"])
-        expect(statuses).toEqual([undefined, undefined, String(GrpcCode.resourceExhausted)])
-        expect(stats().heldBytes).toBeGreaterThan(400_000)
-        expect(answered(1)[":status"]).toBe("200")
-      })
-    ))
-
   test("a connection without preface and settings is closed at the deadline", () =>
     run(
       Effect.gen(function* () {

@@ -5,13 +5,16 @@
  *   runBatched a member of a BatchCommands frame
  *   openFeed   a client's stream of changes (feed/ChangeFeed.ts)
  */
+
 import type { WriteTrace } from "@reefkv/core"
 import type { kvrpcpb } from "@reefkv/wire"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import { Cause, Effect, FiberSet, type Scope } from "effect"
 import type { BatchReply, BatchRequest } from "./command/batchMember.ts"
 import type { Command, CommandRequest } from "./command/Command.ts"
 import { everyCommand } from "./command/commands.ts"
 import { Runner, type RunnerParts } from "./command/Runner.ts"
+import { withinReplyMemory } from "./command/withinReplyMemory.ts"
 import type { FeedInput } from "./feed/ChangeFeed.ts"
 import type { FeedOutput } from "./feed/FeedStream.ts"
 import { checkLeader } from "./gc/checkLeader.ts"
@@ -36,7 +39,8 @@ type RunBatched = (
   request: BatchRequest,
   deadlineMs: number,
   done: Done<BatchReply>,
-  replyInstead: ReplyInstead | undefined
+  replyInstead: ReplyInstead | undefined,
+  reservation: Reservation | undefined
 ) => void
 
 export interface Storage {
@@ -48,14 +52,17 @@ export interface Storage {
     deadlineMs: number,
     done: Done<Response>,
     /** For the writes of a request that is traced. */
-    trace?: WriteTrace
+    trace?: WriteTrace,
+    /** For a reply that goes to a socket. The caller releases it when `done` is called. */
+    reservation?: Reservation
   ) => void
   /** False when no command serves this member: `done` is never called. */
   readonly runBatched: (
     request: BatchRequest,
     deadlineMs: number,
     done: Done<BatchReply>,
-    replyInstead?: ReplyInstead
+    replyInstead?: ReplyInstead,
+    reservation?: Reservation
   ) => boolean
   readonly openFeed: (output: FeedOutput) => FeedInput
   readonly stats: Runner["stats"]
@@ -82,25 +89,25 @@ export const makeStorage = Effect.fnUntraced(function* (
   const runner = new Runner(parts, forkLogged, (regionId, expired) => onExpired(regionId, expired))
   const locks: OldLocks = new OldLocks(router, runner, others, scheduler.getRegion ?? (() => Effect.undefined))
   const onExpired = endExpired(locks, scheduler.timestamp, forkLogged)
-  const run = keepingCommits(runner, locks, forkLogged)
+  const run = withinReplyMemory(keepingCommits(runner, locks, forkLogged), parts.clocks.monotonicMs)
   const cleaned = yield* startCleaning(parts, runner, locks)
   const batched = new Map<string, RunBatched>()
   everyCommand((command, batch) => {
     if (batch === undefined) return
-    batched.set(batch.case, (member, deadlineMs, done, replyInstead) => {
+    batched.set(batch.case, (member, deadlineMs, done, replyInstead, reservation) => {
       const request = batch.requestOf(member)
       if (request === undefined) throw new Error(`${batch.case} was given ${member.case}`)
       const instead = replyInstead?.(command, request)
       if (instead !== undefined) done(batch.replyWith(instead))
-      else run(command, request, deadlineMs, (response) => done(batch.replyWith(response)))
+      else run(command, request, deadlineMs, (response) => done(batch.replyWith(response)), undefined, reservation)
     })
   })
   return {
     config: parts.config,
     run,
-    runBatched: (request, deadlineMs, done, replyInstead) => {
+    runBatched: (request, deadlineMs, done, replyInstead, reservation) => {
       const run = batched.get(request.case)
-      run?.(request, deadlineMs, done, replyInstead)
+      run?.(request, deadlineMs, done, replyInstead, reservation)
       return run !== undefined
     },
     openFeed: (output) => runner.feed.open(output),

@@ -50,11 +50,11 @@ export class Outages {
 /** Makes each lock live longer by `outageMs`: for the store, and for the client, which decides about async commits. */
 export const withLongerLocks = (storage: Storage, outageMs: () => number): Storage => ({
   ...storage,
-  runBatched: (request, deadlineMs, done, replyInstead) => {
+  runBatched: (request, deadlineMs, done, replyInstead, reservation) => {
     // The highest timestamp ends a transaction whatever its locks say.
     const ms = request.case === "checkTxnStatus" && request.value.currentTs !== TIMESTAMP_MAX ? outageMs() : 0
     if (ms === 0 || request.case !== "checkTxnStatus")
-      return storage.runBatched(request, deadlineMs, done, replyInstead)
+      return storage.runBatched(request, deadlineMs, done, replyInstead, reservation)
     const value = {
       ...request.value,
       currentTs: composeTimestamp(Math.max(0, physicalMsOf(request.value.currentTs) - ms), 0),

@@ -98,8 +98,10 @@ export class WriteGate {
     // Each member is named, so that a new way into the store cannot pass by unseen.
     return {
       ...{ checkLeader, cleaned, config, expiredKeysDeleted, safeTs, stats, waits },
-      run: (command, request, deadlineMs, done, trace) => current().run(command, request, deadlineMs, done, trace),
-      runBatched: (request, deadlineMs, done, instead) => current().runBatched(request, deadlineMs, done, instead),
+      run: (command, request, deadlineMs, done, trace, reservation) =>
+        current().run(command, request, deadlineMs, done, trace, reservation),
+      runBatched: (request, deadlineMs, done, instead, reservation) =>
+        current().runBatched(request, deadlineMs, done, instead, reservation),
       openFeed: (output) => current().openFeed(output)
     }
   }
@@ -107,19 +109,19 @@ export class WriteGate {
   private admitting(storage: Storage): Storage {
     return {
       ...storage,
-      run: (command, request, deadlineMs, done, trace) => {
+      run: (command, request, deadlineMs, done, trace, reservation) => {
         if (this.guards === 0 || command.method.path !== swapPath) {
-          return storage.run(command, request, deadlineMs, done, trace)
+          return storage.run(command, request, deadlineMs, done, trace, reservation)
         }
         const obstacle = this.admit()
         if (obstacle !== undefined) return done(replyTo(obstacle)(command))
         const onReply = this.begin(done, () => done(undetermined(command)))
         storage.run(command, request, deadlineMs, onReply, trace)
       },
-      runBatched: (request, deadlineMs, done, replyInstead) => {
+      runBatched: (request, deadlineMs, done, replyInstead, reservation) => {
         if (this.guards > 0 && gated.has(request.case)) return this.write(storage, request, deadlineMs, done)
         if (request.case === "batchRollback") this.committing.delete(request.value.startVersion)
-        return storage.runBatched(request, deadlineMs, done, replyInstead)
+        return storage.runBatched(request, deadlineMs, done, replyInstead, reservation)
       }
     }
   }

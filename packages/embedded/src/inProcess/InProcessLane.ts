@@ -4,9 +4,10 @@
  */
 
 import type { BatchedRequest, Lane, Ticket } from "@reefkv/network-client/internal"
-import type { Storage } from "@reefkv/storage"
+import type { BatchReply, Done, Storage } from "@reefkv/storage"
 import { requestBytes } from "@reefkv/wire"
 import { STORE_FEATURES } from "@reefkv/wire/internal"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 
 /** The store uses its own limit; the dispatcher enforces the caller's timeout. */
 export const noDeadline = 0
@@ -18,6 +19,11 @@ const writingBytesMax = 4 * 1024 * 1024
 export const rawWrites = ["rawPut", "rawBatchPut", "rawDelete", "rawBatchDelete", "rawDeleteRange"] as const
 /** Requests with values, and deletes, which stay in order with them. Reads, commits and heartbeats do not wait behind a burst. */
 const writes: ReadonlySet<BatchedRequest["case"]> = new Set([...rawWrites, "prewrite"])
+
+/** A guest's request, whose reply counts against the memory for replies. */
+export interface GuestTicket extends Ticket {
+  readonly reservation?: Reservation
+}
 
 export class InProcessLane implements Lane {
   private readonly storage: Pick<Storage, "runBatched">
@@ -47,15 +53,16 @@ export class InProcessLane implements Lane {
     this.run(ticket, requestBytes(ticket.request.value))
   }
 
-  private run(ticket: Ticket, bytes: number): void {
+  private run(ticket: GuestTicket, bytes: number): void {
     const { request } = ticket
     this.writingBytes += bytes
-    const isServed = this.storage.runBatched(request, noDeadline, (reply) => {
+    const done: Done<BatchReply> = (reply) => {
       this.heard++
       this.writingBytes -= bytes
       ticket.waiter?.onReply(reply)
       if (this.waiting.size > 0) this.drain()
-    })
+    }
+    const isServed = this.storage.runBatched(request, noDeadline, done, undefined, ticket.reservation)
     if (!isServed) throw new Error(`no storage command serves ${request.case}`)
   }
 

@@ -50,6 +50,8 @@ export class Http2Stream implements Waiter {
   private waiting: Array<Uint8Array> = []
   private waitingTrailers: Uint8Array | undefined
   private toldFull = false
+  /** The waiting data that has been sent. */
+  private sentBytes = 0
 
   constructor(id: number, sender: Sender, owner: StreamOwner) {
     this.id = id
@@ -128,6 +130,28 @@ export class Http2Stream implements Waiter {
     this.owner.forget(this, false)
   }
 
+  /**
+   * A number that changes whenever the client takes data; undefined if none waits. A stream that waits only for its turn on the
+   * connection is judged by the connection. Otherwise it is judged by its own window, which the client opens as it reads.
+   */
+  get progress(): number | undefined {
+    if (this.waiting.length === 0) return undefined
+    return this.isBehindSocket ? this.sender.sentBytes : this.sentBytes
+  }
+
+  /** The data waits for the connection, and not for this stream's window. */
+  get isBehindSocket(): boolean {
+    return this.sendWindow > 0 || this.sender.isCongested
+  }
+
+  /** Discards the waiting data, and ends the stream with these trailers instead of any that wait. */
+  abandon(block: Uint8Array): void {
+    if (this.gone) return
+    this.dropWaiting()
+    this.localEnded = false
+    this.trailers(block)
+  }
+
   // ---- for the sender and the session
 
   get isWaiting(): boolean {
@@ -140,6 +164,7 @@ export class Http2Stream implements Waiter {
     const bytes = this.sender.takeUpTo(this, Math.min(first.length, frameBytesMax))
     if (bytes === 0) return false
     this.sender.data(this.id, first.subarray(0, bytes), noBytes)
+    this.sentBytes += bytes
     if (bytes < first.length) this.waiting[0] = first.subarray(bytes)
     else this.waiting.shift()
     if (this.waiting.length === 0) this.onSent()

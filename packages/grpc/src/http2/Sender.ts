@@ -33,6 +33,8 @@ export class Sender {
   owesTableSize = false
   /** The initial window of a new stream. */
   streamWindow = windowDefault
+  /** The data of all streams that has been sent. */
+  sentBytes = 0
 
   constructor(socket: Duplex) {
     this.output = new Output(socket)
@@ -40,6 +42,10 @@ export class Sender {
 
   get waitingStreams(): number {
     return this.waiting.size
+  }
+
+  get isCongested(): boolean {
+    return this.output.congested
   }
 
   // ---- frames
@@ -77,6 +83,7 @@ export class Sender {
   /** The caller has already reserved the bytes in the windows. */
   data(streamId: number, head: Uint8Array, body: Uint8Array): void {
     this.output.head(head.length + body.length, Frame.data, 0, streamId)
+    this.sentBytes += head.length + body.length
     this.output.bytes(head)
     if (body.length > 0) this.output.bytes(body)
   }

@@ -1,6 +1,8 @@
 export { drainHeader, drainOptions } from "../drain.ts"
 export { listenError } from "../GrpcServer.ts"
+export { kernelQueueOf } from "../kernelQueue.ts"
 export { followRequest } from "../names/followName.ts"
 export { lookUp } from "../names/lookUp.ts"
+export { forwardedRead, reservedUnary } from "../reservedReply.ts"
 export { certificateEnds, endWarnings } from "../tls/certificateEnds.ts"
 export { TokenRetries } from "../tls/TokenRetries.ts"

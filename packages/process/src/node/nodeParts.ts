@@ -104,7 +104,8 @@ export const nodeParts = Effect.fnUntraced(function* (
     },
     // The node's own address is first, because its scheduler knows the current members and answers at once.
     pd: { endpoints: [...new Set([address, ...peers])] },
-    storage: { ...storage, dataDir: join(directory, "store") },
+    // Each store of a node has a process of its own.
+    storage: { ...storage, dataDir: join(directory, "store"), memory: Math.floor(storage.memory / node.stores) },
     log,
     tracing,
     security,

@@ -1,10 +1,12 @@
 /** The layers of one store, from its configuration: engine, scheduler client, store and servers. */
 import { ConfigProblems, type storeKeys, type Values } from "@reefkv/config"
+import { planOfMemory } from "@reefkv/config/internal"
 import { validateStoreConfig } from "@reefkv/core"
 import { expandHome } from "@reefkv/disk/internal"
 import { layerNotices } from "@reefkv/scheduler/internal"
 import { GrpcSchedulerClient, StoreServer, type StoreServerOptions, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
+import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Layer } from "effect"
 import { layerCpuMeter } from "../runtime/cpuMeter.ts"
 import { version } from "../runtime/version.ts"
@@ -87,7 +89,8 @@ export const storeProcess = (
         Layer.provide(GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })),
         Layer.provide(securityLayer(values.security, server.advertiseAddr || server.addr)),
         Layer.provide(layerCpuMeter()),
-        Layer.provide(layerNotices())
+        Layer.provide(layerNotices()),
+        Layer.provide(Layer.succeed(Memory, planOfMemory(storage.memory)))
       )
     })
   )

@@ -2,7 +2,18 @@
  * Forwards a call of etcd's API to the leader: etcd's clients choose any member. The member has checked the client's rights,
  * and calls with its own certificate.
  */
-import { type Binding, bidi, type Call, type GrpcChannel, GrpcCode, unary } from "@reefkv/grpc"
+
+import {
+  type Binding,
+  bidi,
+  type Call,
+  type GrpcChannel,
+  GrpcCode,
+  type Outbound,
+  type Reply,
+  unary
+} from "@reefkv/grpc"
+import { forwardedRead } from "@reefkv/grpc/internal"
 import { type etcdserverpb, type Method, services } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
@@ -14,6 +25,18 @@ export const LEADER_CHANGED = "etcdserver: leader changed"
 const headers = { [FORWARDED_HEADER]: "1" }
 
 export const mayForward = (call: Call): boolean => call.metadata(FORWARDED_HEADER) === undefined
+
+const { KV, MetaStorage, PD } = services
+/** The reads whose responses can be large. */
+const largeReads: ReadonlyArray<string> = [KV.methods.Range, MetaStorage.methods.Get, PD.methods.ScanRegions].map(
+  ({ path }) => path
+)
+
+const isRead = ({ path }: Method<unknown, unknown>, request: unknown): boolean => {
+  if (path !== KV.methods.Txn.path) return largeReads.includes(path)
+  const { failure, success } = request as etcdserverpb.TxnRequest
+  return [...success, ...failure].every((operation) => operation.request?.case === "requestRange")
+}
 
 /** etcd's API has unary and bidirectional methods only. */
 export const forwardBinding = (
@@ -29,7 +52,7 @@ export const forwardBinding = (
     return { ...rest, header: { ...header, memberId: BigInt(member.view.self.id) } }
   }
   if (!method.requestStream) {
-    return unary({ ...method, requestStream: false, responseStream: false }, (request, reply) => {
+    const forward = (request: unknown, reply: Reply<unknown>): Outbound => {
       const changed = Effect.andThen(replaced, Effect.fail({ code: GrpcCode.unavailable, message: LEADER_CHANGED }))
       const fiber = run(Effect.result(Effect.raceFirst(channel.unary(method, request, { headers }), changed)))
       fiber.addObserver((exit) => {
@@ -38,7 +61,10 @@ export const forwardBinding = (
         else reply.fail(codeFor(exit.value.failure.code), exit.value.failure.message)
       })
       return { cancelled: () => fiber.interruptUnsafe() }
-    })
+    }
+    return unary({ ...method, requestStream: false, responseStream: false }, (request, reply, call) =>
+      isRead(method, request) ? forwardedRead(call, reply, (to) => forward(request, to)) : forward(request, reply)
+    )
   }
   return bidi({ ...method, requestStream: true, responseStream: true }, (sink, flow) => {
     const watcher = run(replaced)

@@ -3,11 +3,13 @@ import { readdirSync } from "node:fs"
 import { descriptorLimit } from "@reefkv/disk/internal"
 import type { Tls } from "@reefkv/grpc"
 import { certificateEnds } from "@reefkv/grpc/internal"
+import { processReplies } from "@reefkv/wire/internal/replies"
 import { counter, type Family, gauge, type Sample } from "./prometheus.ts"
 
 export const processMetrics = (startSeconds: number, tls: Tls | undefined): ReadonlyArray<Family> => {
   const { system, user } = process.cpuUsage()
   const limit = descriptorLimit()
+  const replies = processReplies().stats()
   return [
     gauge("process_resident_memory_bytes", "Resident memory size in bytes.", process.memoryUsage.rss()),
     counter("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", (user + system) / 1e6),
@@ -18,6 +20,22 @@ export const processMetrics = (startSeconds: number, tls: Tls | undefined): Read
       "reefkv_certificate_end_time_seconds",
       "When the process's certificate expires, and when the first of its CAs does, in seconds since the epoch.",
       certificateSamples(tls)
+    ),
+    gauge(
+      "reefkv_reply_memory_bytes",
+      "Bytes of replies that are being built or wait for their clients.",
+      replies.usedBytes
+    ),
+    gauge(
+      "reefkv_reply_memory_limit_bytes",
+      "The budget for replies. One large reply at a time is served beside it.",
+      replies.limitBytes
+    ),
+    gauge("reefkv_reply_memory_waiting", "Requests that wait for memory for their replies.", replies.waiting),
+    counter(
+      "reefkv_stalled_calls_total",
+      "Calls that were ended because their client had stopped reading while memory for replies was short.",
+      replies.cutOff
     )
   ]
 }

@@ -6,7 +6,8 @@
  * header. Source: pd `pkg/mcs/metastorage/server/grpc_service.go`, `client/meta_storage_client.go`.
  */
 
-import { type Binding, GrpcCode, type Reply, serverStream, unary } from "@reefkv/grpc"
+import { type Binding, GrpcCode, type Reply, serverStream } from "@reefkv/grpc"
+import { reservedUnary } from "@reefkv/grpc/internal"
 import type { EtcdRefusal, SchedulerError } from "@reefkv/scheduler"
 import { etcdserverpb, meta_storagepb, services } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -39,7 +40,7 @@ export const metaStorageBindings = (pd: PdContext): ReadonlyArray<Binding> => {
       })
     )
   return [
-    unary(methods.Get, ({ key, limit, rangeEnd, revision }, reply) =>
+    reservedUnary(methods.Get, ({ key, limit, rangeEnd, revision }, reply) =>
       answer(
         reply,
         Effect.map(
@@ -49,7 +50,7 @@ export const metaStorageBindings = (pd: PdContext): ReadonlyArray<Binding> => {
         meta_storagepb.GetResponse.create
       )
     ),
-    unary(methods.Put, ({ key, lease, prevKv, value }, reply) =>
+    reservedUnary(methods.Put, ({ key, lease, prevKv, value }, reply) =>
       answer(
         reply,
         Effect.map(etcd.put(etcdserverpb.PutRequest.create({ key, value, lease, prevKv })), ({ header, ...put }) => ({
@@ -59,7 +60,7 @@ export const metaStorageBindings = (pd: PdContext): ReadonlyArray<Binding> => {
         meta_storagepb.PutResponse.create
       )
     ),
-    unary(methods.Delete, ({ key, prevKv, rangeEnd }, reply) =>
+    reservedUnary(methods.Delete, ({ key, prevKv, rangeEnd }, reply) =>
       answer(
         reply,
         Effect.map(etcd.deleteRange({ key, rangeEnd, prevKv }), ({ header, ...deleted }) => ({

@@ -7,7 +7,8 @@
  * failure, and also an error of type OK.
  */
 
-import { type Binding, type Call, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
+import { type Binding, type Call, GrpcCode, type Outbound } from "@reefkv/grpc"
+import { reservedUnary } from "@reefkv/grpc/internal"
 import { SchedulerError, type SchedulerServiceShape, schedulerError } from "@reefkv/scheduler"
 import { type MemberId, type Method, pdpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, type Fiber, FiberSet, type Scope } from "effect"
@@ -137,7 +138,7 @@ export const pdUnary = <Request extends WithRequestHeader, Response extends With
   method: UnaryMethod<Request, Response>,
   handler: (request: Request, call: Call) => Effect.Effect<Body<Response>, SchedulerError>
 ): Binding =>
-  unary(method, (request, reply, call) => {
+  reservedUnary(method, (request, reply, call) => {
     const mismatch = clusterMismatch(pd, request.header)
     if (mismatch !== undefined) {
       reply.fail(GrpcCode.failedPrecondition, mismatch)
@@ -151,7 +152,7 @@ export const pdUnaryUnchecked = <Request, Response extends WithResponseHeader>(
   pd: PdContext,
   method: UnaryMethod<Request, Response>,
   handler: (request: Request) => Effect.Effect<Body<Response>, SchedulerError>
-): Binding => unary(method, (request, reply) => answerWith(pd, method.response.create, reply, handler(request)))
+): Binding => reservedUnary(method, (request, reply) => answerWith(pd, method.response.create, reply, handler(request)))
 
 /** Fails if the request lacks a required message. */
 export const required = <A>(value: A | undefined, name: string): Effect.Effect<A, SchedulerError> =>

@@ -7,6 +7,9 @@
  * A response can be a stream that stays open. If its client reads too slowly, the connection is closed, and the client has to
  * connect again.
  *
+ * Unsent responses count against the process's memory for replies. A large answer to a GET is discarded if there is no memory for it,
+ * and the handler runs again when there is.
+ *
  * An unknown client, or a web page under an unknown host name, is refused before its body is received, and its connection is closed.
  */
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from "node:http"
@@ -14,8 +17,19 @@ import type { Socket } from "node:net"
 import { hostname } from "node:os"
 import { certificateNameOf } from "@reefkv/grpc"
 import { isPageOfUnknownHost } from "@reefkv/wire/internal"
+import { Memory } from "@reefkv/wire/internal/memory"
+import {
+  type PacedWriter,
+  processReplies,
+  type ReplyMemory,
+  type Reservation,
+  SMALL_REPLY_BYTES,
+  type WaitEnd,
+  waitersText
+} from "@reefkv/wire/internal/replies"
 import { Cause, Effect, Exit, FiberSet, type Scope } from "effect"
 import type { Caller } from "../access/Clients.ts"
+import { HttpReplies } from "./HttpReplies.ts"
 import { parseTarget } from "./requestTarget.ts"
 
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024
@@ -42,6 +56,8 @@ export interface HttpServerOptions {
   readonly idleMs?: number
   readonly greetingMs?: number
   readonly heldBytesMax?: number
+  /** Default: that of the process. */
+  readonly replies?: ReplyMemory
 }
 
 export interface HttpRequest {
@@ -109,42 +125,72 @@ const answer = (
   reply: HttpResponse,
   extra: { readonly [name: string]: string } = {}
 ): void => {
-  if (response.headersSent || response.destroyed) return
+  if (writeHead(response, reply, extra) && typeof reply.body !== "function") response.end(reply.body)
+}
+
+/** As `answer`, for a response that may be large or a stream. */
+const answerPaced = (response: ServerResponse, reply: HttpResponse, writer: PacedWriter): void => {
+  if (!writeHead(response, reply, {})) return
+  const { body } = reply
+  if (typeof body === "function") openStream(response, body, writer)
+  else if (body.length <= SMALL_REPLY_BYTES) response.end(body)
+  else {
+    writer.write(typeof body === "string" ? Buffer.from(body) : body)
+    writer.end(() => response.end())
+  }
+}
+
+const bytesOf = (body: string | Uint8Array): number =>
+  typeof body === "string" ? Buffer.byteLength(body) : body.length
+
+/** Returns true if the body must follow. */
+const writeHead = (
+  response: ServerResponse,
+  reply: HttpResponse,
+  extra: { readonly [name: string]: string }
+): boolean => {
+  if (response.headersSent || response.destroyed) return false
   // RFC 9110, 8.6: these have no content, and a length of 0 would be wrong for 304.
   if (reply.status === 204 || reply.status === 304) {
     response.writeHead(reply.status, { ...reply.headers, ...extra })
     response.end()
-    return
+    return false
   }
-  const isHead = response.req.method === "HEAD"
-  if (typeof reply.body === "function") {
-    response.writeHead(reply.status, { "content-type": reply.contentType, ...reply.headers, ...extra })
-    if (isHead) response.end()
-    else openStream(response, reply.body)
-    return
-  }
-  response.writeHead(reply.status, {
-    "content-type": reply.contentType,
-    "content-length": String(typeof reply.body === "string" ? Buffer.byteLength(reply.body) : reply.body.length),
-    ...reply.headers,
-    ...extra
-  })
-  response.end(isHead ? undefined : reply.body)
+  const length = typeof reply.body === "function" ? {} : { "content-length": String(bytesOf(reply.body)) }
+  response.writeHead(reply.status, { "content-type": reply.contentType, ...length, ...reply.headers, ...extra })
+  if (response.req.method !== "HEAD") return true
+  response.end()
+  return false
 }
 
-const openStream = (response: ServerResponse, open: (stream: HttpStream) => () => void): void => {
+/** Returns a response for which memory is reserved. Only a GET can be repeated, so other responses do not wait. */
+const reserved = (handler: HttpHandler, request: HttpRequest, reservation: Reservation): Effect.Effect<HttpResponse> =>
+  Effect.flatMap(handler(request), (reply) =>
+    request.method !== "GET" || typeof reply.body === "function" || reservation.take(bytesOf(reply.body))
+      ? Effect.succeed(reply)
+      : afterWait(handler, request, reservation)
+  )
+
+const afterWait = (handler: HttpHandler, request: HttpRequest, reservation: Reservation): Effect.Effect<HttpResponse> =>
+  Effect.flatMap(
+    Effect.callback<WaitEnd>((resume) => reservation.wait((end) => resume(Effect.succeed(end)))),
+    (end) => (end === "ready" ? reserved(handler, request, reservation) : Effect.succeed(json(waitersText, 503)))
+  )
+
+const openStream = (response: ServerResponse, open: (stream: HttpStream) => () => void, writer: PacedWriter): void => {
   let longest = 0
   const close = open({
     write: (text) => {
       if (response.destroyed || text === "") return
-      if (response.writableLength > HTTP_STREAM_UNREAD_BYTES_MAX + longest) {
+      if (writer.bytes > HTTP_STREAM_UNREAD_BYTES_MAX + longest) {
         response.destroy()
         return
       }
-      longest = Math.max(longest, Buffer.byteLength(text))
-      response.write(text)
+      const bytes = Buffer.from(text)
+      longest = Math.max(longest, bytes.length)
+      writer.write(bytes)
     },
-    end: () => response.end()
+    end: () => writer.end(() => response.end())
   })
   if (response.destroyed) close()
   else response.on("close", close)
@@ -231,7 +277,8 @@ export const makeHttpServer = Effect.fnUntraced(function* (
     heldBytesMax = HTTP_HELD_BYTES_MAX,
     hostNames = [],
     idleMs = HTTP_IDLE_MS,
-    refusalOf
+    refusalOf,
+    replies
   }: HttpServerOptions = {}
 ): Effect.fn.Return<HttpServer, never, Scope.Scope> {
   const run = yield* FiberSet.makeRuntime<never, HttpResponse, never>()
@@ -240,6 +287,17 @@ export const makeHttpServer = Effect.fnUntraced(function* (
   const idleTimers = new WeakMap<Socket, NodeJS.Timeout>()
   const unanswered = new WeakMap<Socket, number>()
   const room: Room = { bytes: heldBytesMax }
+  const memory = replies ?? processReplies(yield* Memory)
+  const log = Effect.runForkWith(yield* Effect.context())
+  const connections = new WeakMap<Socket, HttpReplies>()
+  const repliesOf = (socket: Socket): HttpReplies => {
+    const known = connections.get(socket)
+    if (known !== undefined) return known
+    const client = memory.client(`${socket.remoteAddress}:${socket.remotePort}`, (line) => log(Effect.logWarning(line)))
+    const added = new HttpReplies(socket, client)
+    connections.set(socket, added)
+    return added
+  }
   const counters = { requests: 0, failures: 0 }
   const knownNames = [hostname(), ...hostNames]
   const server = createServer((incoming, response) => {
@@ -272,16 +330,19 @@ export const makeHttpServer = Effect.fnUntraced(function* (
       clearTimeout(deadline)
       sockets.get(socket)?.()
     })
+    const { account, writer } = repliesOf(socket).open(response)
     read(incoming, response, room, (request) => {
+      const reservation = account.reserve()
       const fiber = run(
-        Effect.timeoutOrElse(handler(request), {
+        Effect.timeoutOrElse(reserved(handler, request, reservation), {
           duration: HTTP_REQUEST_DEADLINE_MS,
           orElse: () => Effect.succeed(json("no answer before the deadline", 503))
         })
       )
       response.on("close", () => fiber.interruptUnsafe())
       fiber.addObserver((exit) => {
-        if (Exit.isSuccess(exit)) answer(response, exit.value)
+        reservation.release()
+        if (Exit.isSuccess(exit)) answerPaced(response, exit.value, writer)
         else if (Cause.hasInterruptsOnly(exit.cause)) answer(response, json("the server is stopping", 503))
         else {
           counters.failures++

@@ -45,7 +45,19 @@ export const readBlock: Command<Request, Response> = {
   refused: (abort) => refused(kvrpcpb.KeyError.create({ abort })),
   isEndedByStop: true,
   onSent: ({ items }) => releaseItems(items),
-  plan: (request, env) => (request.isRaw ? planRaw(request, env) : planTxn(request, env))
+  plan: (request, env, reservation) => {
+    // This reply is discarded: the request runs again when there is memory.
+    if (reservation?.take(blockBytes) === false) return { type: "answer", reply: ReadBlockResponse.create() }
+    const plan = request.isRaw ? planRaw(request, env) : planTxn(request, env)
+    if (plan.type !== "walk" || reservation === undefined) return plan
+    const reply = (): Response => {
+      const block = plan.reply()
+      // The last value can exceed the size of a block.
+      reservation.take(Math.max(0, block.items.length - blockBytes))
+      return block
+    }
+    return { ...plan, reply }
+  }
 }
 
 const refused = (error: kvrpcpb.KeyError): Response => ReadBlockResponse.create({ errors: [error] })

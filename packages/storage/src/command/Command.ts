@@ -9,6 +9,7 @@
 import type { AdminDone, AdminRequest, RegionStatus, RouterService, WriteCommand } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
 import type { errorpb, KeyRange, kvrpcpb, Method, metapb, RegionId } from "@reefkv/wire"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Effect } from "effect"
 import type { PageVerdict } from "../backup/PageChecks.ts"
 import type { RowsRead } from "../backup/RowChecks.ts"
@@ -30,8 +31,11 @@ export interface CommandRequest {
 
 export interface Command<Request extends CommandRequest, Response> {
   readonly method: Method<Request, Response> & { readonly requestStream: false; readonly responseStream: false }
-  /** Looks at the request alone; nothing has been read yet. Must not throw for anything a client can send. */
-  readonly plan: (request: Request, env: Environment) => Plan<Response>
+  /**
+   * Looks at the request alone; nothing has been read yet. Must not throw for anything a client can send. A plan whose reply can be
+   * large takes its bytes from `reservation`; see withinReplyMemory.ts.
+   */
+  readonly plan: (request: Request, env: Environment, reservation?: Reservation) => Plan<Response>
   /** Which keys the request reads and writes, also those that other requests will touch because of it. */
   readonly needs: (request: Request) => Needs
   /** What a reply has shown, for a read that finds its keys as it runs. Default: all that it needs. */

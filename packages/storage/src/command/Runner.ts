@@ -36,6 +36,7 @@ import {
 } from "@reefkv/core"
 import type { EngineService, RaftLogService, ReadView } from "@reefkv/engine"
 import { EMPTY, epochOf, type errorpb, isRoundedId, type metapb, type RegionId, TIMESTAMP_MAX } from "@reefkv/wire"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import { Effect, Exit } from "effect"
 import { BlockReads } from "../backup/BlockReads.ts"
 import { PageChecks } from "../backup/PageChecks.ts"
@@ -260,13 +261,14 @@ export class Runner {
     deadlineMs: number,
     answer: (response: Response) => void,
     /** For the writes of a request that is traced. */
-    trace?: WriteTrace
+    trace?: WriteTrace,
+    reservation?: Reservation
   ): void {
     const isRounded = isRoundedId(asked.context?.regionId ?? 0) && this.config.apiVersion === "DUAL"
     const request = isRounded ? withExactId(asked) : asked
     const done =
       command.shape !== undefined && this.steps.listening ? this.watched(command.shape, request, answer) : answer
-    const plan = command.plan(request, this.env)
+    const plan = command.plan(request, this.env, reservation)
     if (plan.type === "answer") {
       done(plan.reply)
       return

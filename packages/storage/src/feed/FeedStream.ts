@@ -15,6 +15,7 @@
 
 import { cdcpb, type errorpb, type KeyRange, type RegionId, regionError } from "@reefkv/wire"
 import { codeOfText } from "@reefkv/wire/internal"
+import type { ReplyAccount } from "@reefkv/wire/internal/replies"
 import { bytesOf, type RowForm } from "./changes.ts"
 
 /** Bytes of rows that wait for one client. */
@@ -54,6 +55,8 @@ export interface FeedOutput {
   write(message: cdcpb.ChangeDataEvent): boolean
   /** Ends the stream. */
   fail(why: string): void
+  /** Counts the events that wait, if they go to a socket. */
+  readonly account?: ReplyAccount | undefined
 }
 
 interface Waiting {
@@ -101,7 +104,7 @@ export class FeedStream {
     for (const row of entries) bytes += bytesOf(row)
     // Held rows are no sign of a slow client.
     const isBehind = this.waitingBytes > (this.isHolding ? heldBytesMax : 0)
-    if (isBehind && this.waitingBytes + bytes > waitingBytesMax) {
+    if (isBehind && (this.waitingBytes + bytes > waitingBytesMax || this.isShortOfMemory)) {
       const { regionId } = registration
       this.end(registration, () => cdcpb.Error.create({ congested: { regionId } }))
       return
@@ -153,10 +156,10 @@ export class FeedStream {
         taken++
       }
       this.waiting.splice(0, taken)
-      this.waitingBytes -= bytes
+      this.count(-bytes)
       this.hasRoom = this.output.write(ChangeDataEvent.create({ events }))
     }
-    if (this.waitingBytes <= scanBytesMax) this.wakeScans()
+    if (this.hasRoomForScan) this.wakeScans()
   }
 
   writable(): void {
@@ -166,7 +169,7 @@ export class FeedStream {
 
   /** Calls `resume` when a scan may add rows: at once, or later. */
   onRoom(resume: () => void): void {
-    if (this.waitingBytes <= scanBytesMax) resume()
+    if (this.hasRoomForScan) resume()
     else this.waitingScans.push(resume)
   }
 
@@ -174,7 +177,20 @@ export class FeedStream {
     this.isClosed = true
     for (const registration of [...this.registrations.values()]) this.drop(registration)
     this.waiting = []
-    this.waitingBytes = 0
+    this.count(-this.waitingBytes)
+  }
+
+  /** The client is behind, and has used up its share of the process's memory for replies. */
+  private get isShortOfMemory(): boolean {
+    return !this.hasRoom && this.waitingBytes > heldBytesMax && this.output.account?.isOverShare === true
+  }
+  /** A scan pauses while its rows would be refused for lack of memory. */
+  private get hasRoomForScan(): boolean {
+    return this.waitingBytes <= scanBytesMax && !this.isShortOfMemory
+  }
+  private count(bytes: number): void {
+    this.waitingBytes += bytes
+    this.output.account?.hold(bytes)
   }
 
   private push({ regionId, requestId }: Registration, event: NonNullable<cdcpb.Event["event"]>, bytes: number): void {
@@ -188,7 +204,7 @@ export class FeedStream {
       return
     }
     this.waiting.push(waiting)
-    this.waitingBytes += waiting.bytes
+    this.count(waiting.bytes)
     const hasRows = waiting.bytes > 0
     const isHeld = hasRows && this.isHolding && this.waitingBytes < heldBytesMax
     this.isHolding = hasRows && this.isOnDemand

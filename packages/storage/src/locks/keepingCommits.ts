@@ -95,10 +95,10 @@ export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Run
     attempt()
   }
 
-  return (command, request, deadlineMs, done, trace) => {
+  return (command, request, deadlineMs, done, trace, reservation) => {
     const findDoubts = doubtsOf(command)
     if (findDoubts === undefined || request.context?.requestSource === RESOLVER_SOURCE) {
-      runner.run(command, request, deadlineMs, done, trace)
+      runner.run(command, request, deadlineMs, done, trace, reservation)
     } else runChecked(command, findDoubts, request, deadlineMs, done, trace)
   }
 }

@@ -13,7 +13,7 @@ export const rawBatchGet: Command<kvrpcpb.RawBatchGetRequest, kvrpcpb.RawBatchGe
   needs: ({ keys }) => ({ right: "read", keys }),
   regionError: (error) => ({ regionError: error, pairs: [] }),
   refused: (refused) => ({ regionError: undefined, pairs: [refusedPair({ refused })] }),
-  plan: (request, env) => {
+  plan: (request, env, reservation) => {
     const { config } = env
     let wrongKey: string | undefined
     for (const key of request.keys) wrongKey ??= checkKey(config, request.context, key)
@@ -25,7 +25,7 @@ export const rawBatchGet: Command<kvrpcpb.RawBatchGetRequest, kvrpcpb.RawBatchGe
       keys,
       reply: (view) => {
         const nowSeconds = env.nowSeconds()
-        const budget = new ReplyBudget(config.replyMaxBytes)
+        const budget = new ReplyBudget(config.replyMaxBytes, reservation)
         const pairs: Array<kvrpcpb.KvPair> = []
         let stored: ReadonlyArray<Uint8Array | undefined> = []
         for (let i = 0; i < keys.length; i++) {

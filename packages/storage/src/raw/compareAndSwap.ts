@@ -14,7 +14,7 @@ export const rawCompareAndSwap: Command<kvrpcpb.RawCASRequest, kvrpcpb.RawCASRes
   needs: ({ key }) => ({ right: "write", keys: [key] }),
   regionError: (regionError) => kvrpcpb.RawCASResponse.create({ regionError }),
   refused: (error) => kvrpcpb.RawCASResponse.create({ error }),
-  plan: (request, env) => {
+  plan: (request, env, reservation) => {
     const { config } = env
     const { context, key, ttl, value } = request
     const wrong = checkKey(config, context, key) ?? checkValue(config, value) ?? checkTtl(config, ttl)
@@ -40,7 +40,8 @@ export const rawCompareAndSwap: Command<kvrpcpb.RawCASRequest, kvrpcpb.RawCASRes
           previousNotExist: current === undefined,
           previousValue: current ?? EMPTY
         })
-        return { writes: succeed ? [write] : [], reply }
+        const hasMemory = reservation?.take(reply.previousValue.length) ?? true
+        return { writes: succeed && hasMemory ? [write] : [], reply }
       }
     }
   }

@@ -9,7 +9,7 @@ export const rawGet: Command<kvrpcpb.RawGetRequest, kvrpcpb.RawGetResponse> = {
   needs: ({ key }) => ({ right: "read", keys: [key] }),
   regionError: (regionError) => kvrpcpb.RawGetResponse.create({ regionError }),
   refused: (error) => kvrpcpb.RawGetResponse.create({ error }),
-  plan: (request, env) => {
+  plan: (request, env, reservation) => {
     const { config } = env
     const cf = acceptRequest(config, request, checkKey(config, request.context, request.key))
     if (typeof cf !== "string") {
@@ -21,6 +21,7 @@ export const rawGet: Command<kvrpcpb.RawGetRequest, kvrpcpb.RawGetResponse> = {
       keys: [key],
       reply: (view) => {
         const live = liveValue(config.apiVersion, view.get(cf, key), env.nowSeconds())
+        reservation?.take(live?.value.length ?? 0)
         return { regionError: undefined, error: "", value: live?.value ?? EMPTY, notFound: live === undefined }
       }
     }

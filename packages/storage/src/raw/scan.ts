@@ -3,8 +3,10 @@
  * one (inclusive), and pairs come in descending order. Pairs stay inside the region. Fewer than `limit` means that the
  * region's part of the range holds no more: where a limit of the store would cut it shorter, the scan is refused instead.
  */
+
 import { type kvrpcpb, services } from "@reefkv/wire"
 import { PairsField, PairWriter, withEncodedList } from "@reefkv/wire/internal"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Command, Environment, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
@@ -16,7 +18,8 @@ const planScan = (
   env: Environment,
   request: Pick<kvrpcpb.RawScanRequest, "context" | "cf" | "keyOnly" | "reverse">,
   asked: ReadonlyArray<kvrpcpb.KeyRange>,
-  limit: number
+  limit: number,
+  reservation: Reservation | undefined
 ): Plan<kvrpcpb.RawScanResponse> => {
   const { config } = env
   const { context, keyOnly, reverse } = request
@@ -25,7 +28,7 @@ const planScan = (
   if (typeof cf !== "string") return { type: "answer", reply: refused(cf.refused) }
   if ("refused" in ranges) return { type: "answer", reply: refused(ranges.refused) }
   const kvs = new PairWriter(PairsField.scan)
-  const budget = new ReplyBudget(config.replyMaxBytes)
+  const budget = new ReplyBudget(config.replyMaxBytes, reservation)
   const nowSeconds = env.nowSeconds()
   return {
     type: "walk",
@@ -46,7 +49,7 @@ export const rawScan: Command<kvrpcpb.RawScanRequest, kvrpcpb.RawScanResponse> =
   needs: (request) => ({ right: "read", ranges: [askedRange(request, request.reverse)] }),
   regionError: (regionError) => ({ regionError, kvs: [] }),
   refused,
-  plan: (request, env) => planScan(env, request, [request], request.limit)
+  plan: (request, env, reservation) => planScan(env, request, [request], request.limit, reservation)
 }
 
 /** Each range as in RawScan, `eachLimit` pairs at most from each; all ranges begin in the one region. */
@@ -55,5 +58,5 @@ export const rawBatchScan: Command<kvrpcpb.RawBatchScanRequest, kvrpcpb.RawBatch
   needs: ({ ranges, reverse }) => ({ right: "read", ranges: ranges.map((range) => askedRange(range, reverse)) }),
   regionError: (regionError) => ({ regionError, kvs: [] }),
   refused,
-  plan: (request, env) => planScan(env, request, request.ranges, request.eachLimit)
+  plan: (request, env, reservation) => planScan(env, request, request.ranges, request.eachLimit, reservation)
 }

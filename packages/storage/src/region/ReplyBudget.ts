@@ -1,5 +1,7 @@
 /** The bytes that the pairs of one reply may take. */
+
 import { REPLY_TOO_LARGE } from "@reefkv/wire"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Refused } from "./Walk.ts"
 
 /** Bytes a pair costs in a reply besides its key and value. */
@@ -9,7 +11,10 @@ const PAIR_OVERHEAD_BYTES = 16
 export class ReplyBudget {
   private left: number
   readonly max: number
-  constructor(max: number) {
+  private readonly reservation: Reservation | undefined
+  /** `reservation` is the request's part of the process's memory for replies. If it is short, the request runs again. */
+  constructor(max: number, reservation?: Reservation) {
+    this.reservation = reservation
     this.max = max
     this.left = max
   }
@@ -19,7 +24,7 @@ export class ReplyBudget {
   }
   takeBytes(bytes: number): boolean {
     this.left -= bytes
-    return this.left >= 0
+    return this.left >= 0 && (this.reservation === undefined || this.reservation.take(bytes))
   }
   get refusal(): Refused {
     return { refused: `${REPLY_TOO_LARGE} ${this.max} bytes; ask for fewer pairs at once` }

@@ -16,7 +16,7 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
   needs: ({ keys }) => ({ right: "read", keys }),
   regionError: (error) => BatchGetResponse.create({ regionError: error }),
   refused: (abort) => BatchGetResponse.create(failedPairs(kvrpcpb.KeyError.create({ abort }))),
-  plan: ({ context, keys: users, needCommitTs, version }, env) => {
+  plan: ({ context, keys: users, needCommitTs, version }, env, reservation) => {
     const refusal = refusalOfRead(env, context, users, version)
     if (refusal !== undefined) return { type: "answer", reply: BatchGetResponse.create(failedPairs(refusal)) }
     const keys = users.map(mvccKey)
@@ -26,7 +26,7 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
       keys: keys.map(({ stored }) => stored),
       reply: (view) => {
         const reader = readerOfKeys(view, keys)
-        const reply = new FoundPairs(new ReplyBudget(env.config.replyMaxBytes))
+        const reply = new FoundPairs(new ReplyBudget(env.config.replyMaxBytes, reservation))
         let read: MvccRead | undefined
         const add = (key: MvccKey): boolean => {
           read ??= readOf(context, version, needCommitTs)

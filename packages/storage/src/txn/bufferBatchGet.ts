@@ -17,7 +17,7 @@ export const kvBufferBatchGet: Command<kvrpcpb.BufferBatchGetRequest, kvrpcpb.Bu
   needs: ({ keys }) => ({ right: "read", keys }),
   regionError: (error) => BufferBatchGetResponse.create({ regionError: error }),
   refused: (abort) => BufferBatchGetResponse.create({ error: kvrpcpb.KeyError.create({ abort }) }),
-  plan: ({ context, keys: users, version }, { config }) => {
+  plan: ({ context, keys: users, version }, { config }, reservation) => {
     const refusal = refusalOf(config, context, users)
     if (refusal !== undefined) return { type: "answer", reply: BufferBatchGetResponse.create({ error: refusal }) }
     const keys = users.map(mvccKey)
@@ -26,7 +26,7 @@ export const kvBufferBatchGet: Command<kvrpcpb.BufferBatchGetRequest, kvrpcpb.Bu
       keys: keys.map(({ stored }) => stored),
       reply: (view) => {
         const txn = new MvccTxn(new MvccReader(view), version)
-        const budget = new ReplyBudget(config.replyMaxBytes)
+        const budget = new ReplyBudget(config.replyMaxBytes, reservation)
         const pairs: Array<kvrpcpb.KvPair> = []
         for (const key of keys) {
           const value = readFlushed(txn, key)

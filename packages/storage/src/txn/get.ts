@@ -14,7 +14,7 @@ export const kvGet: Command<kvrpcpb.GetRequest, kvrpcpb.GetResponse> = {
   needs: ({ key }) => ({ right: "read", keys: [key] }),
   regionError: (regionError) => GetResponse.create({ regionError }),
   refused: (abort) => GetResponse.create({ error: kvrpcpb.KeyError.create({ abort }) }),
-  plan: ({ context, key: user, needCommitTs, version }, env) => {
+  plan: ({ context, key: user, needCommitTs, version }, env, reservation) => {
     const refusal = refusalOfRead(env, context, [user], version)
     if (refusal !== undefined) return { type: "answer", reply: GetResponse.create({ error: refusal }) }
     const key = mvccKey(user)
@@ -26,6 +26,7 @@ export const kvGet: Command<kvrpcpb.GetRequest, kvrpcpb.GetResponse> = {
         orKeyError(
           () => {
             const found = readKey(new MvccReader(view), key, readOf(context, version, needCommitTs))
+            reservation?.take(found?.value.length ?? 0)
             return GetResponse.create({
               value: found?.value ?? EMPTY,
               notFound: found === undefined,

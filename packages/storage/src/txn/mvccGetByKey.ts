@@ -14,7 +14,7 @@ export const mvccGetByKey: Command<kvrpcpb.MvccGetByKeyRequest, kvrpcpb.MvccGetB
   needs: ({ key }) => ({ right: "read", keys: [key] }),
   regionError: (error) => MvccGetByKeyResponse.create({ regionError: error }),
   refused: (error) => MvccGetByKeyResponse.create({ error }),
-  plan: ({ context, key: user }, { config }) => {
+  plan: ({ context, key: user }, { config }, reservation) => {
     const refusal = refusalOf(config, context, [user])
     if (refusal !== undefined) return { type: "answer", reply: MvccGetByKeyResponse.create({ error: refusal.abort }) }
     const key = mvccKey(user)
@@ -22,7 +22,7 @@ export const mvccGetByKey: Command<kvrpcpb.MvccGetByKeyRequest, kvrpcpb.MvccGetB
       type: "read",
       keys: [key.stored],
       reply: (view) => {
-        const budget = new ReplyBudget(config.replyMaxBytes)
+        const budget = new ReplyBudget(config.replyMaxBytes, reservation)
         const info = describeKey(new MvccReader(view), key, budget)
         return info === undefined
           ? MvccGetByKeyResponse.create({ regionError: regionError.otherRegionError(budget.refusal.refused) })

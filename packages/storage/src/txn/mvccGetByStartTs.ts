@@ -20,7 +20,7 @@ export const mvccGetByStartTs: Command<kvrpcpb.MvccGetByStartTsRequest, kvrpcpb.
   needs: () => ({ right: "read", isWholeRegion: true }),
   regionError: (regionError) => MvccGetByStartTsResponse.create({ regionError }),
   refused: (error) => MvccGetByStartTsResponse.create({ error }),
-  plan: ({ context, startTs }, { config }) => {
+  plan: ({ context, startTs }, { config }, reservation) => {
     const refusal = refusalOf(config, context, [])
     if (refusal !== undefined) {
       return { type: "answer", reply: MvccGetByStartTsResponse.create({ error: refusal.abort }) }
@@ -31,7 +31,7 @@ export const mvccGetByStartTs: Command<kvrpcpb.MvccGetByStartTsRequest, kvrpcpb.
       ranges: [{ start: EMPTY, end: EMPTY }],
       reverse: false,
       walk: (range) => {
-        search = new TxnSearch(range, startTs, new ReplyBudget(config.replyMaxBytes))
+        search = new TxnSearch(range, startTs, new ReplyBudget(config.replyMaxBytes, reservation))
         return search
       },
       reply: () =>

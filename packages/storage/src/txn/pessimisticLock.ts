@@ -33,7 +33,7 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
     primaryOf: ({ primaryLock }) => primaryLock,
     errorOf: errorText
   },
-  plan: (request, { config, txnMemory }) => {
+  plan: (request, { config, txnMemory }, reservation) => {
     const keys = request.mutations.map(({ key }) => key)
     const refusal =
       refusalOf(config, request.context, keys) ??
@@ -56,9 +56,11 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
           new MvccTxn(reader, request.startVersion),
           request,
           txnMemory,
-          new ReplyBudget(config.replyMaxBytes),
+          new ReplyBudget(config.replyMaxBytes, reservation),
           (wait) => {
             awaited = wait
+            // No memory is held while the request waits for a lock.
+            reservation?.release()
           }
         )
       }

@@ -6,8 +6,10 @@
  * The store can take the timestamp for the client. The newest state would be no substitute: a commit whose timestamp is calculated
  * can still arrive, and sort before what the client has already seen on another store.
  */
+
 import { type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
 import { PairPage, PairsField, slabJoin, withEncodedList } from "@reefkv/wire/internal"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Command, Environment } from "../command/Command.ts"
 import type { LeaseReads } from "../command/LeaseReads.ts"
 import { askedRange } from "../command/Needs.ts"
@@ -46,10 +48,10 @@ export const kvRead: Command<kvrpcpb.ReadRequest, kvrpcpb.ReadResponse> = {
   shown: (request, reply) => ({ keys: [...request.keys, ...rowKeysOf(request, reply)], ranges: rangesOf(request) }),
   regionError: (regionError) => ReadResponse.create({ regionError }),
   refused: (abort) => failed(KeyError.create({ abort })),
-  plan: (request, env) => ({
+  plan: (request, env, reservation) => ({
     type: "lease",
     declined,
-    reply: (store) => orKeyError(() => answer(request, env, store), failed)
+    reply: (store) => orKeyError(() => answer(request, env, store, reservation), failed)
   })
 }
 
@@ -80,7 +82,12 @@ const checkForm = ({ endKey, keys, limit, reverse, rowPrefix, startKey, version 
     throw aborted("only a single key can be read without a timestamp")
 }
 
-const answer = (request: kvrpcpb.ReadRequest, env: Environment, store: LeaseReads): kvrpcpb.ReadResponse => {
+const answer = (
+  request: kvrpcpb.ReadRequest,
+  env: Environment,
+  store: LeaseReads,
+  reservation: Reservation | undefined
+): kvrpcpb.ReadResponse => {
   checkForm(request)
   const { context, endKey, keys, limit, reverse, rowPrefix, startKey } = request
   // It comes before the look at the leases, so no later leader can have committed below it.
@@ -90,7 +97,7 @@ const answer = (request: kvrpcpb.ReadRequest, env: Environment, store: LeaseRead
   const refusal = named.length === 0 ? undefined : refusalOfRead(env, context, named, version)
   if (refusal !== undefined) return failed(refusal)
   const read = readOf(context, version)
-  const budget = new ReplyBudget(env.config.replyMaxBytes)
+  const budget = new ReplyBudget(env.config.replyMaxBytes, reservation)
   const reply: Reply = { regionError: undefined, error: undefined, version, pairs: [], values: [], absent: [] }
   if (limit > 0) {
     const pairs = new ReplyPairs(budget, reverse ? "reverse" : "forward", PairsField.read)

@@ -32,8 +32,8 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
   }),
   regionError: (regionError) => ScanResponse.create({ regionError }),
   refused: (abort) => ScanResponse.create(failedPairs(kvrpcpb.KeyError.create({ abort }))),
-  plan: (request, env) => {
-    const budget = new ReplyBudget(env.config.replyMaxBytes)
+  plan: (request, env, reservation) => {
+    const budget = new ReplyBudget(env.config.replyMaxBytes, reservation)
     return planScan(request, env, new ReplyPairs(budget, request.reverse ? "reverse" : "forward"))
   }
 }

@@ -16,7 +16,7 @@ export const kvScanLock: Command<kvrpcpb.ScanLockRequest, kvrpcpb.ScanLockRespon
   needs: (request) => ({ right: "read", ranges: [askedRange(request)] }),
   regionError: (regionError) => ScanLockResponse.create({ regionError }),
   refused: (abort) => ScanLockResponse.create({ error: kvrpcpb.KeyError.create({ abort }) }),
-  plan: ({ context, endKey, limit, maxVersion, startKey }, { config }) => {
+  plan: ({ context, endKey, limit, maxVersion, startKey }, { config }, reservation) => {
     const { apiVersion } = config
     const refusal = refusalOf(config, context, [])
     if (refusal !== undefined) return { type: "answer", reply: ScanLockResponse.create({ error: refusal }) }
@@ -32,7 +32,7 @@ export const kvScanLock: Command<kvrpcpb.ScanLockRequest, kvrpcpb.ScanLockRespon
           maxVersion,
           limit === 0 ? Number.POSITIVE_INFINITY : limit,
           locks,
-          new ReplyBudget(config.replyMaxBytes)
+          new ReplyBudget(config.replyMaxBytes, reservation)
         ),
       reply: () => ScanLockResponse.create({ locks })
     }

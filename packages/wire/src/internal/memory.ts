@@ -11,6 +11,8 @@ const baseBytes = 208 * mib
 const costOfCache = 6
 const cacheBytesMin = 4 * mib
 export const usualCacheBytes = 96 * mib
+/** Three replies with the largest value fit into it. */
+const replyBytesBase = 24 * mib
 /** Smaller batches save little, and each costs a sync or a request. */
 const batchShareMin = 1 / 8
 
@@ -41,5 +43,8 @@ export const containerPlan = (processes = 1, limitBytes = process.constrainedMem
 
 /** The plan of this process. Whatever reads the setting provides it. */
 export const Memory = Context.Reference<MemoryPlan>("@reefkv/wire/Memory", { defaultValue: () => usualPlan })
+
+/** The budget for replies: 32 MiB at a setting of 256 MiB, and 120 MiB without a setting. See ReplyMemory.ts. */
+export const replyBytesOf = ({ cacheBytes }: MemoryPlan): number => replyBytesBase + cacheBytes
 
 export const batchSize = ({ batchShare }: MemoryPlan, usualSize: number): number => Math.ceil(usualSize * batchShare)

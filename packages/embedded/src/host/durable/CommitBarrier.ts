@@ -6,6 +6,7 @@
  *
  * It knows a command by its `needs` and `shown`. So a new command that reads is covered, and a new one that writes is refused.
  */
+
 import {
   type BatchReply,
   type BatchRequest,
@@ -17,6 +18,7 @@ import {
 } from "@reefkv/storage"
 import { type cdcpb, errorpb, type kvrpcpb, mapKey, services, TIMESTAMP_MAX } from "@reefkv/wire"
 import { asksForOnePhase, CHECK_SOURCE, codeOfText, droppedText } from "@reefkv/wire/internal"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import { Effect, type Scope } from "effect"
 import { type Reply, regionError, replyTo } from "../gateReplies.ts"
 import { type FeedRules, HeldFeed } from "./HeldFeed.ts"
@@ -176,11 +178,15 @@ export class CommitBarrier implements FeedRules {
   }
 
   wrap(storage: Storage): Doors {
-    const members = new Map<string, (member: BatchRequest, deadlineMs: number, done: Done<BatchReply>) => void>()
+    const members = new Map<
+      string,
+      (member: BatchRequest, deadlineMs: number, done: Done<BatchReply>, reservation?: Reservation) => void
+    >()
     everyCommand((command, batch) => {
       if (batch === undefined) return
-      members.set(batch.case, (member, deadlineMs, done) => {
-        const send: Write["send"] = (request, onReply) => storage.runBatched(request, deadlineMs, onReply)
+      members.set(batch.case, (member, deadlineMs, done, reservation) => {
+        const send: Write["send"] = (request, onReply) =>
+          storage.runBatched(request, deadlineMs, onReply, undefined, reservation)
         const answer: Write["answer"] = (reply) => done(batch.replyWith(reply(command)))
         if (member.case === "prewrite") return this.prewrite(member.value, { answer, done, send, storage })
         if (member.case === "commit") return this.commit(member.value, { answer, done, send, storage })
@@ -197,10 +203,15 @@ export class CommitBarrier implements FeedRules {
       })
     })
     return {
-      run: (command, request, deadlineMs, done, trace) =>
-        this.read(command, request, (onReply) => storage.run(command, request, deadlineMs, onReply, trace), done),
-      runBatched: (member, deadlineMs, done) => {
-        members.get(member.case)?.(member, deadlineMs, done)
+      run: (command, request, deadlineMs, done, trace, reservation) =>
+        this.read(
+          command,
+          request,
+          (onReply) => storage.run(command, request, deadlineMs, onReply, trace, reservation),
+          done
+        ),
+      runBatched: (member, deadlineMs, done, _instead, reservation) => {
+        members.get(member.case)?.(member, deadlineMs, done, reservation)
         return members.has(member.case)
       },
       openFeed: (output) => new HeldFeed(storage, output, this)

@@ -25,7 +25,8 @@ export class HeldFeed implements FeedInput {
         this.held = message
         return false
       },
-      fail: (why) => this.fail(why)
+      fail: (why) => this.fail(why),
+      account: output.account
     })
     rules.feeds.add(this)
   }

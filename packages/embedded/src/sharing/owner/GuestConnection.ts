@@ -1,14 +1,20 @@
-/** The owner's end of the connection to one guest. It runs the guest's requests on the store. */
+/**
+ * The owner's end of the connection to one guest. It runs the guest's requests on the store.
+ *
+ * Its replies count against the process's memory for replies. A guest that is cut off loses its connection, and connects again as it
+ * does after a change of the owner.
+ */
 import type { Duplex } from "node:stream"
 import { type Lane, type Ticket, toText } from "@reefkv/network-client/internal"
 import { everyCommand, type Storage } from "@reefkv/storage"
 import { cdcpb, decode, encode, kvrpcpb, tikvpb } from "@reefkv/wire"
 import { STORE_FEATURES } from "@reefkv/wire/internal"
+import { processReplies, type ReplyAccount, type ReplyMemory, type Reservation } from "@reefkv/wire/internal/replies"
 import { Effect, Result } from "effect"
 import type { HostedPart } from "../../host/Host.ts"
-import { noDeadline } from "../../inProcess/InProcessLane.ts"
+import { type GuestTicket, noDeadline } from "../../inProcess/InProcessLane.ts"
 import { askPd, isPdMethod } from "../protocol/forwardedPd.ts"
-import { type Frame, Kind, Link, protocol } from "../protocol/Link.ts"
+import { type Frame, Kind, Link, type LinkListener, protocol } from "../protocol/Link.ts"
 import {
   decodeJson,
   encodeJson,
@@ -25,15 +31,27 @@ import type { GuestList } from "./GuestList.ts"
 import { begunWrite, guardedSwap, outcomeOf } from "./recordedWrites.ts"
 import type { BegunWrite } from "./WriteLog.ts"
 
-type RunUnary = (storage: Storage, request: Uint8Array, done: (response: Uint8Array) => void) => void
+type RunUnary = (
+  storage: Storage,
+  request: Uint8Array,
+  reservation: Reservation,
+  done: (response: Uint8Array) => void
+) => void
 
 const unaryByPath = new Map(
   everyCommand<readonly [string, RunUnary]>((command) => {
     const { path, request, response } = command.method
     return [
       path,
-      (storage, bytes, done) =>
-        storage.run(command, decode(request, bytes), noDeadline, (answer) => done(encode(response, answer)))
+      (storage, bytes, reservation, done) =>
+        storage.run(
+          command,
+          decode(request, bytes),
+          noDeadline,
+          (answer) => done(encode(response, answer)),
+          undefined,
+          reservation
+        )
     ]
   })
 )
@@ -44,6 +62,8 @@ export interface GuestConnectionOptions {
   readonly parts: ReadonlyArray<HostedPart>
   readonly fork: (effect: Effect.Effect<void>) => unknown
   readonly list: GuestList
+  /** Default: that of the process. */
+  readonly replies?: ReplyMemory
   readonly onHistory: (isOpening: boolean) => void
   readonly onEnded: () => void
 }
@@ -60,6 +80,7 @@ export class GuestConnection {
   private writeHeader: WriteHeader | undefined
   private isReleased = false
   private readonly link: Link
+  private readonly account: ReplyAccount
   private readonly feeds = new Map<number, ReturnType<Storage["openFeed"]>>()
   /** The guest's `openCallsMax` bounds them. */
   private readonly tickets = new Map<Ticket, Lane>()
@@ -69,7 +90,11 @@ export class GuestConnection {
 
   constructor(socket: Duplex, owner: GuestConnectionOptions) {
     this.owner = owner
-    this.link = new Link(socket, {
+    const client = (owner.replies ?? processReplies()).client("a guest of the directory", (line) =>
+      owner.fork(Effect.logWarning(line))
+    )
+    this.account = client.account({ progress: () => this.link.progress, cutOff: () => this.destroy() })
+    const listener: LinkListener = {
       frame: (frame) => this.onFrame(frame),
       writable: () => {
         for (const feed of this.feeds.values()) feed.writable()
@@ -79,7 +104,8 @@ export class GuestConnection {
         if (this.id !== undefined) owner.list.onDisconnected(this.id)
         owner.onEnded()
       }
-    })
+    }
+    this.link = new Link(socket, listener, this.account)
   }
 
   get isIdle(): boolean {
@@ -88,6 +114,7 @@ export class GuestConnection {
 
   stopAccepting(): void {
     this.state = "leaving"
+    this.link.resume()
   }
 
   leave(): void {
@@ -106,6 +133,7 @@ export class GuestConnection {
     for (const [ticket, lane] of this.tickets) lane.withdraw(ticket)
     this.feeds.clear()
     this.tickets.clear()
+    this.account.close()
   }
 
   private onFrame(frame: Frame): void {
@@ -117,6 +145,13 @@ export class GuestConnection {
       // What a guest sends must not end the owner's program.
       this.fail(frame, { reason: "refused", message: `the owner of the directory cannot read the request: ${error}` })
     }
+    if (this.account.isOverShare) this.awaitShare()
+  }
+
+  /** Takes no further request until the guest has read enough of its replies. */
+  private awaitShare(): void {
+    this.link.pause()
+    this.account.awaitShare((end) => (end === "ready" ? this.link.resume() : this.link.destroy()))
   }
 
   private greet({ body, kind }: Frame): void {
@@ -199,17 +234,19 @@ export class GuestConnection {
       return
     }
     const { body, id, kind, part } = frame
+    const reservation = this.account.reserve()
     const reply = (response: Uint8Array): void => {
+      reservation.release()
       this.unanswered--
       this.link.send(Kind.reply, part, id, response)
     }
-    if (kind === Kind.batched) this.runBatched(connection.lane(), body, reply, record)
+    if (kind === Kind.batched) this.runBatched(connection.lane(), body, reply, record, reservation)
     else if (record !== undefined) this.swap(storage, body.subarray(body.indexOf(lineFeed) + 1), reply, record)
     else {
       const at = body.indexOf(lineFeed)
       const run = kind === Kind.unary ? unaryByPath.get(toText(body.subarray(0, at))) : undefined
       if (run === undefined) throw new Error("there is no such method")
-      run(storage, body.subarray(at + 1), reply)
+      run(storage, body.subarray(at + 1), reservation, reply)
     }
     this.unanswered++
   }
@@ -234,7 +271,8 @@ export class GuestConnection {
     lane: Lane,
     body: Uint8Array,
     reply: (response: Uint8Array) => void,
-    record: RecordStep | undefined
+    record: RecordStep | undefined,
+    reservation: Reservation
   ): void {
     const { cmd: request } = decode(tikvpb.BatchCommandsRequest_Request, body)
     if (request === undefined) throw new Error("the request is empty")
@@ -243,7 +281,7 @@ export class GuestConnection {
       record?.(outcomeOf(cmd?.value))
       reply(encode(tikvpb.BatchCommandsResponse_Response, { cmd }))
     }
-    const ticket: Ticket = { id: 0, request, waiter: { onReply, onLost: () => onReply(undefined) } }
+    const ticket: GuestTicket = { id: 0, request, reservation, waiter: { onReply, onLost: () => onReply(undefined) } }
     // A recorded write is not withdrawn with its guest, because its end must be recorded too.
     if (record === undefined) this.tickets.set(ticket, lane)
     else record(begunWrite(false, body))
@@ -256,7 +294,8 @@ export class GuestConnection {
       this.feeds.get(id) ??
       storage.openFeed({
         write: (event) => this.link.send(Kind.feed, part, id, encode(cdcpb.ChangeDataEvent, event)),
-        fail: (message) => this.fail(frame, { reason: "unavailable", message })
+        fail: (message) => this.fail(frame, { reason: "unavailable", message }),
+        account: this.account
       })
     this.feeds.set(id, feed)
     return feed

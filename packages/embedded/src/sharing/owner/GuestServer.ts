@@ -1,5 +1,8 @@
 /** Accepts and serves the connections of guests. This file is imported at the first connect request, or at a takeover. */
 import type { Socket } from "node:net"
+import { realTimers } from "@reefkv/network-client/internal"
+import { Memory } from "@reefkv/wire/internal/memory"
+import { processReplies } from "@reefkv/wire/internal/replies"
 import { Effect, FiberSet, Scope } from "effect"
 import type { HostedPart } from "../../host/Host.ts"
 import { removeConnectRequest } from "../protocol/socketDiscovery.ts"
@@ -43,6 +46,7 @@ export const makeGuestServer = Effect.fnUntraced(function* (
 ): Effect.fn.Return<GuestServer, never, Scope.Scope> {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   const listening = yield* Scope.fork(yield* Effect.scope)
+  const replies = processReplies(yield* Memory, realTimers)
   let isLeaving = false
   const guests = new Set<GuestConnection>()
   const accepted: Array<Socket> = []
@@ -76,6 +80,7 @@ export const makeGuestServer = Effect.fnUntraced(function* (
         parts,
         fork,
         list,
+        replies,
         onHistory,
         onEnded: () => guests.delete(guest)
       })

@@ -8,6 +8,7 @@
  */
 import type { Duplex } from "node:stream"
 import { realTimers } from "@reefkv/network-client/internal"
+import { PacedWriter, type ReplyAccount, SMALL_REPLY_BYTES } from "@reefkv/wire/internal/replies"
 
 /** Raise it when a frame changes its meaning. Owner and guest must have the same. Welcome announces new kinds of frames. */
 export const protocol = 1
@@ -69,12 +70,22 @@ export class Link {
   private output: Array<Uint8Array> = []
   private outputBytes = 0
   private isFull = false
+  private readonly writer: PacedWriter
+  private readonly account: ReplyAccount | undefined
+  private drains = 0
+  private isPaused = false
 
-  constructor(socket: Duplex, listener: LinkListener) {
+  /** `account` counts the frames that are not sent yet. */
+  constructor(socket: Duplex, listener: LinkListener, account?: ReplyAccount) {
+    this.account = account
     this.socket = socket
     this.listener = listener
     socket.on("data", (chunk: Buffer) => this.onData(chunk))
-    socket.on("drain", () => this.onRoom())
+    const onProgress = (): void => {
+      this.drains++
+      this.onRoom()
+    }
+    this.writer = new PacedWriter(socket, { account, onProgress })
     // Every error means that the other side is gone, and `close` follows it.
     socket.on("error", () => socket.destroy())
     socket.on("close", listener.ended)
@@ -89,14 +100,34 @@ export class Link {
     header.writeUInt32BE(id, 6)
     if (this.output.push(header, body) === 2) realTimers.setImmediate(() => this.flush())
     this.outputBytes += headerBytes + body.length
-    this.isFull ||= this.outputBytes + this.socket.writableLength > this.socket.writableHighWaterMark
+    this.account?.hold(headerBytes + body.length)
+    this.isFull ||=
+      this.outputBytes + this.writer.bytes + this.socket.writableLength > this.socket.writableHighWaterMark
     return !this.isFull
+  }
+
+  /** A number that changes whenever the other side takes bytes; undefined if none wait. */
+  get progress(): number | undefined {
+    return this.writer.bytes > 0 ? this.drains : undefined
+  }
+
+  /** Delivers no further frame until `resume`. */
+  pause(): void {
+    this.isPaused = true
+    this.socket.pause()
+  }
+
+  resume(): void {
+    if (!this.isPaused) return
+    this.isPaused = false
+    this.socket.resume()
+    this.deliver()
   }
 
   /** Ends the connection after the frames that were sent. */
   end(): void {
     this.flush()
-    this.socket.end()
+    this.writer.end(() => this.socket.end())
   }
 
   destroy(): void {
@@ -106,12 +137,23 @@ export class Link {
   private flush(): void {
     const { output } = this
     this.output = []
+    this.account?.hold(-this.outputBytes)
     this.outputBytes = 0
-    if (output.length > 0 && this.socket.writable && this.socket.write(Buffer.concat(output))) this.onRoom()
+    if (output.length === 0 || !this.socket.writable) return
+    // Small frames are joined. A large body is not copied, and is released on its own.
+    let from = 0
+    for (let i = 1; i < output.length; i += 2) {
+      if (output[i]!.length <= SMALL_REPLY_BYTES) continue
+      this.writer.write(Buffer.concat(output.slice(from, i)))
+      this.writer.write(output[i]!)
+      from = i + 1
+    }
+    if (from < output.length) this.writer.write(Buffer.concat(from === 0 ? output : output.slice(from)))
+    this.onRoom()
   }
 
   private onRoom(): void {
-    if (!this.isFull) return
+    if (!this.isFull || this.writer.bytes > 0) return
     this.isFull = false
     this.listener.writable()
   }
@@ -119,14 +161,18 @@ export class Link {
   private onData(chunk: Buffer): void {
     this.chunks.push(chunk)
     this.received += chunk.length
-    if (this.received < this.needed) return
-    let rest = this.chunks.length === 1 ? chunk : Buffer.concat(this.chunks)
+    this.deliver()
+  }
+
+  private deliver(): void {
+    if (this.isPaused || this.received < this.needed) return
+    let rest = this.chunks.length === 1 ? this.chunks[0]! : Buffer.concat(this.chunks)
     for (;;) {
       const length = rest.length < headerBytes ? 0 : rest.readUInt32BE(0)
       if (length > bodyBytesMax) this.destroy()
       if (this.socket.destroyed) return
       this.needed = headerBytes + length
-      if (rest.length < this.needed) break
+      if (rest.length < this.needed || this.isPaused) break
       const body = new Uint8Array(rest.buffer, rest.byteOffset + headerBytes, length)
       const frame = { kind: rest.readUInt8(4), part: rest.readUInt8(5), id: rest.readUInt32BE(6), body }
       rest = rest.subarray(this.needed)

@@ -5,7 +5,8 @@
  * Source: etcd `api/v3rpc/rpctypes/error.go`, `server/etcdserver/api/v3rpc/header.go`.
  */
 
-import { type Binding, GrpcCode, type Outbound, type Reply, unary } from "@reefkv/grpc"
+import { type Binding, GrpcCode, type Outbound, type Reply } from "@reefkv/grpc"
+import { reservedUnary } from "@reefkv/grpc/internal"
 import { EtcdRefusal, type EtcdRefusalReason, type SchedulerError } from "@reefkv/scheduler"
 import type { etcdserverpb, Method } from "@reefkv/wire"
 import { Cause, Effect, Exit } from "effect"
@@ -77,7 +78,7 @@ export const etcdUnary = <Request, Response extends WithHeader>(
   method: Method<Request, Response> & { readonly requestStream: false; readonly responseStream: false },
   handler: (request: Request) => Effect.Effect<Response, EtcdRefusal | SchedulerError>
 ): Binding =>
-  unary(method, (request, reply) =>
+  reservedUnary(method, (request, reply) =>
     answerEtcd(
       pd,
       reply,

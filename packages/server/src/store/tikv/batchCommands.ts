@@ -5,7 +5,8 @@
  *
  * States of a stream: open → draining (after a half-close or when the server stops; accepted commands are still
  * answered) → ended. If the client does not read its replies, or has too many commands in flight, the remaining
- * commands wait in the backlog and the stream is paused. If the client cancels the stream, later replies are dropped.
+ * commands wait in the backlog and the stream is paused. So they do while the client is over its share of the memory for replies.
+ * If the client cancels the stream, later replies are dropped.
  *
  * When the client's token expires, the stream drains too. Our own client is told the last accepted command (drainNotice.ts), so it
  * can send the later ones again, whatever they are.
@@ -28,6 +29,7 @@ import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
 import { StoreFeature } from "@reefkv/wire/internal"
 import { drainNotice } from "@reefkv/wire/internal/drainNotice"
+import { waitersText } from "@reefkv/wire/internal/replies"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
 import { ForwardedCommands } from "./forwarding/ForwardedCommands.ts"
@@ -77,6 +79,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
   private readyBytesTotal = 0
   private flushDue = false
   private paused = false
+  private isAwaitingShare = false
   /** False while the transport's buffer is full. */
   private hasRoom = true
   private ended = false
@@ -138,12 +141,26 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
       const { requests, requestIds } = head.frame
       while (head.next < requests.length) {
         if (this.ended || this.isFull(this.running) || this.readyBytesTotal >= replyBytesWaitingMax) return
-        if (this.ready.length >= readyMax) return
+        if (this.ready.length >= readyMax || this.awaitsShare()) return
         const at = head.next++
         this.startCommand(requestIds[at] ?? 0, requests[at]?.cmd, head)
       }
       this.backlog.shift()
     }
+  }
+
+  /** True while the client is over its share of the memory for replies. The backlog proceeds when it is not. */
+  private awaitsShare(): boolean {
+    const { replies } = this.call
+    if (this.isAwaitingShare) return true
+    if (replies?.isOverShare !== true) return false
+    this.isAwaitingShare = true
+    replies.awaitShare((end) => {
+      this.isAwaitingShare = false
+      if (end === "ready") this.proceed()
+      else if (end === "full") this.fail(waitersText, GrpcCode.unavailable)
+    })
+    return true
   }
 
   /** `share` of the limits. */
@@ -175,7 +192,9 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     const kind = times.kindOf(command.case)
     kind.batched++
     const deadlineMs = this.calls.deadlineMs(context, undefined)
-    runCommand(this.calls, command, bytes, deadlineMs, client, (reply) => {
+    const reservation = this.call.replies?.reserve()
+    runCommand(this.calls, command, bytes, deadlineMs, client, reservation, (reply) => {
+      reservation?.release()
       times.answered(kind, arrivedMs, reply.value)
       this.respond(id, bytes, reply)
     })
@@ -218,6 +237,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
 
   writable(): void {
     this.hasRoom = true
+    this.forwarded?.resume()
     this.flush()
   }
 
@@ -231,6 +251,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.ready.push({ cmd: reply })
     this.readyBytes.push(bytes)
     this.readyBytesTotal += bytes
+    this.call.replies?.hold(bytes)
     if (this.flushDue) return
     this.flushDue = true
     // Wait until the end of the turn, so that all replies of this turn are sent in one message. A lone one need not wait.
@@ -249,6 +270,8 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
       let bytes = 0
       while (to < this.ready.length && bytes < replyFrameBytes) bytes += this.readyBytes[to++] ?? 0
       const whole = from === 0 && to === this.ready.length
+      // From here on the transport counts them.
+      this.call.replies?.hold(-bytes)
       this.hasRoom = this.sink.write({
         responses: whole ? this.ready : this.ready.slice(from, to),
         requestIds: whole ? this.readyIds : this.readyIds.slice(from, to),
@@ -262,6 +285,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
       from = to
     }
     if (this.ended) return
+    if (!this.hasRoom) this.forwarded?.pause()
     this.ready = this.ready.slice(from)
     this.readyIds = this.readyIds.slice(from)
     this.readyBytes = this.readyBytes.slice(from)
@@ -302,10 +326,10 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
 
   private adjustFlow(): void {
     if (this.ended || this.ending !== undefined) return
-    if (!this.paused && (this.isFull(this.inFlight) || !this.hasRoom)) {
+    if (!this.paused && (this.isFull(this.inFlight) || !this.hasRoom || this.isAwaitingShare)) {
       this.paused = true
       this.flow.pause()
-    } else if (this.paused && this.hasRoom && !this.isFull(this.inFlight, 0.5)) {
+    } else if (this.paused && this.hasRoom && !this.isAwaitingShare && !this.isFull(this.inFlight, 0.5)) {
       this.paused = false
       this.flow.resume()
     }

@@ -34,7 +34,11 @@ class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
     this.feed =
       typeof target === "object"
         ? forwardedFeed(target, { write, fail: (code, why) => sink.fail(code, why) }, flow)
-        : calls.parts.storage.openFeed({ write, fail: (why) => sink.fail(GrpcCode.resourceExhausted, why) })
+        : calls.parts.storage.openFeed({
+            write,
+            fail: (why) => sink.fail(GrpcCode.resourceExhausted, why),
+            account: call.replies
+          })
     if (typeof target === "string") {
       this.isOver = true
       this.feed.close()

@@ -2,9 +2,11 @@
  * Runs one command of a BatchCommands message. The reply has the same oneof member as the request. A command that is
  * not served gets an error reply, because a status would end the stream and fail all other commands.
  */
+
 import { RECEIVE_BYTES_MAX } from "@reefkv/grpc"
 import type { BatchReply, BatchRequest, ReplyInstead } from "@reefkv/storage"
 import { coprocessor, kvrpcpb, requestTooLarge } from "@reefkv/wire"
+import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Client } from "../../access/Client.ts"
 import { deniedReply } from "./keyAccess.ts"
 import type { RequestContext, TikvCalls } from "./TikvCalls.ts"
@@ -19,6 +21,7 @@ export const runCommand = (
   bytes: number,
   deadlineMs: number,
   client: Client | undefined,
+  reservation: Reservation | undefined,
   respond: (reply: BatchReply) => void
 ): void => {
   // `delayTime` asks the server to wait, for tests; replying earlier is allowed.
@@ -26,7 +29,8 @@ export const runCommand = (
   else if (command.case === "getHealthFeedback") respond({ case: command.case, value: healthFeedback(calls) })
   else {
     const replyInstead = bytes > RECEIVE_BYTES_MAX ? tooLargeReply(bytes) : client && deniedReply(calls, client)
-    if (!calls.parts.storage.runBatched(command, deadlineMs, respond, replyInstead)) respond(unserved(command.case))
+    if (!calls.parts.storage.runBatched(command, deadlineMs, respond, replyInstead, reservation))
+      respond(unserved(command.case))
   }
 }
 

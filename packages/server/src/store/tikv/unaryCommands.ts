@@ -2,7 +2,9 @@
  * All storage commands as unary methods, for clients without BatchCommands (Rust, Java) and for methods that it does
  * not support.
  */
+
 import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
+import { forwardedRead } from "@reefkv/grpc/internal"
 import { type Command, type CommandRequest, everyCommand } from "@reefkv/storage"
 import { denialOf } from "./keyAccess.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
@@ -42,10 +44,15 @@ const unaryCommand = <Request extends CommandRequest, Response>(
       else reply.send(denial.reply)
       return undefined
     }
-    if (target !== undefined) return target.unary(command.method, request, reply)
+    if (target !== undefined) {
+      const forward = (to: typeof reply) => target.unary(command.method, request, to)
+      return command.needs(request).right === "read" ? forwardedRead(call, reply, forward) : forward(reply)
+    }
     const trace = traces?.begin(call)
     const deadlineMs = calls.deadlineMs(request.context, call)
+    const reservation = call.replies?.reserve()
     const answer = (response: Response): void => {
+      reservation?.release()
       const undone = command.undone?.(response) ?? ""
       if (undone !== "" && deadlineMs !== 0 && clocks.monotonicMs() >= deadlineMs)
         reply.fail(GrpcCode.deadlineExceeded, undone)
@@ -54,7 +61,7 @@ const unaryCommand = <Request extends CommandRequest, Response>(
       if (trace !== undefined) traces?.end(trace, kind.type, arrivedMs)
       command.onSent?.(response)
     }
-    storage.run(command, request, deadlineMs, answer, trace?.write)
+    storage.run(command, request, deadlineMs, answer, trace?.write, reservation)
     return command.isEndedByStop ? endedByStop : untilAnswered
   })
 }

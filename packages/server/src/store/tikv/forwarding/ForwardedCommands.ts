@@ -85,6 +85,15 @@ export class ForwardedCommands {
     return true
   }
 
+  /** While the client does not read, the replies wait in the other store, which counts them against its own memory. */
+  pause(): void {
+    this.upstream.pause()
+  }
+
+  resume(): void {
+    this.upstream.resume()
+  }
+
   close(): void {
     this.upstream.cancel()
   }
