@@ -21,10 +21,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} ({{ $labels.job }}) does not answer"
       - alert: DiskFull
-        expr: sum(reefkv_cluster_problems{kind="disk-full"}) > 0
+        expr: sum(reefkv_cluster_problems{kind="disk-full",severity="critical"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} stores reject writes, because their disks are full"
+      - alert: ReplicaDiskFull
+        expr: sum(reefkv_cluster_problems{kind="disk-full",severity="warning"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} stores have full disks; other stores take their writes"
+      - alert: OnlyReplicaDamaged
+        expr: sum(reefkv_cluster_problems{kind="damaged-replica",severity="critical"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} regions have corrupt data on their only voter"
       - alert: StoreSilent
         expr: sum by (store) (pd_cluster_status{type=~"store_disconnected_count|store_unhealth_count|store_down_count"}) > 0
         for: 1m
@@ -84,6 +94,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} regions have had too few working replicas for half an hour"
+      - alert: ChangeStalled
+        expr: sum(reefkv_cluster_problems{kind="stalled-change"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "a removal, repair or move makes no progress: `reefkv ctl status` says why"
       - alert: DiskSpaceLow
         expr: tikv_store_size_bytes{type="available"} / ignoring(type) tikv_store_size_bytes{type="capacity"} < 0.2
         for: 5m

@@ -127,6 +127,8 @@ export const ClusterHealth = Schema.Struct({
   ),
   /** Earlier releases have no such field. `parseBackupReport` reads its elements. */
   backups: Schema.optional(Schema.Array(Schema.Unknown)),
+  /** Absent if none is paused, and in earlier releases. */
+  paused_balancers: Schema.optional(Schema.Array(Schema.String)),
   stores: Schema.Struct({
     count: Schema.Number,
     alive: Schema.Number,

@@ -6,7 +6,7 @@ import { parseSize } from "@reefkv/wire/internal/parseSize"
 import { Effect, Schema } from "effect"
 import { CtlError } from "./CtlError.ts"
 import type { PdApi } from "./PdApi.ts"
-import { type ClusterHealth, Regions } from "./pdFormats.ts"
+import { type ClusterHealth, type PdRegion, Regions } from "./pdFormats.ts"
 
 const Stats = Schema.Struct({ count: Schema.Number, storage_size: Schema.Number, storage_keys: Schema.Number })
 const Replication = Schema.Struct({ "max-replicas": Schema.Number })
@@ -54,10 +54,23 @@ export const pdHealth = Effect.fnUntraced(function* (
     const ids = { store_ids: silent, region_ids: [...lost].slice(0, regionIdsMax) }
     add("no-quorum", `no quorum in ${plural(lost.size, "region")}`, "Start the silent stores.", { severity, ...ids })
   }
-  for (const { status, store } of stores) {
-    if (status.available === undefined || bytesIn(status.available) >= reserveShare * bytesIn(status.capacity)) continue
-    const more = { severity, store_ids: [store.id] } as const
-    add("disk-full", `the disk of store ${store.id} is full`, "Add space, or another store.", more)
+  const full = stores.flatMap(({ status, store }) =>
+    status.available !== undefined && bytesIn(status.available) < reserveShare * bytesIn(status.capacity)
+      ? store.id
+      : []
+  )
+  // TiKV refuses a write if the disk of the leader is full, or those of so many voters that the rest is no majority.
+  const isUnwritable = ({ leader, peers }: PdRegion): boolean => {
+    const voters = peers.filter(({ is_learner }) => is_learner !== true)
+    return (
+      full.includes(leader?.store_id ?? 0) ||
+      2 * voters.filter(({ store_id }) => full.includes(store_id)).length >= voters.length
+    )
+  }
+  for (const id of full) {
+    const regions = (yield* api.get(`/pd/api/v1/regions/store/${id}`, Regions)).regions ?? []
+    const more = { severity: regions.some(isUnwritable) ? severity : "warning", store_ids: [id] } as const
+    add("disk-full", `the disk of store ${id} is full`, "Add space, or a store on another disk.", more)
   }
   if (mark !== undefined) {
     const advice = "Keep applications away until it ends. If it was interrupted, run it again."

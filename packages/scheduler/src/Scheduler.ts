@@ -5,9 +5,11 @@
 import { Engine, type Peek } from "@reefkv/engine"
 import { type ClusterId, metapb, pdpb } from "@reefkv/wire"
 import { Clock, Effect, FiberSet, Layer, Random, Semaphore } from "effect"
+import { reliefOf } from "./balancers/freeSpace.ts"
 import { Cluster } from "./cluster/Cluster.ts"
-import { makeView } from "./cluster/ClusterView.ts"
+import { makeView, withoutRandomness } from "./cluster/ClusterView.ts"
 import { presentStores } from "./cluster/extras.ts"
+import { whyNotLeaderOf } from "./cluster/filters.ts"
 import { isOffline, isTombstone, livenessOf, noDamage } from "./cluster/StoreInfo.ts"
 import { type SchedulerError, schedulerError } from "./common/SchedulerError.ts"
 import { completeSchedulerConfig } from "./config/completeSchedulerConfig.ts"
@@ -40,6 +42,7 @@ import { makeStoreAdmin } from "./stores/storeAdmin.ts"
 import { setStoreLabels } from "./stores/storeLabels.ts"
 import { makeTso } from "./time/Tso.ts"
 import { type Coordinator, makeCoordinator } from "./timers/coordinator.ts"
+import { Stalls } from "./timers/Stalls.ts"
 
 export interface SchedulerOptions {
   /** Overrides the defaults. Changes made with `updateConfig` are persisted, and override this. */
@@ -141,6 +144,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const backups = yield* loadBackupReports(records, () => clock.currentTimeMillisUnsafe())
   const streams = new StepStreams((storeId) => operators.onListening(storeId))
   yield* Effect.addFinalizer(() => Effect.sync(() => streams.end()))
+  const stalls = new Stalls()
   const operators: OperatorController = new OperatorController({
     config: () => config,
     events,
@@ -161,7 +165,8 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       if (store.stats?.isStopping === true) return `store ${storeId} is stopping`
       return livenessOf(store, nowMs(), config) === "alive" ? undefined : `store ${storeId} is silent`
     },
-    send: (storeId, response) => streams.send(storeId, response)
+    send: (storeId, response) => streams.send(storeId, response),
+    onEnded: (operator) => stalls.onEnded(operator)
   })
   const oneAtATime = Semaphore.makeUnsafe(1)
   const parts: Parts = {
@@ -184,6 +189,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const requests = makeRequests(parts)
   const coordinator: Coordinator = makeCoordinator({
     ...parts,
+    stalls,
     setStoreState: stores.setState,
     forgetIfLeft: stores.forgetIfLeft,
     retryScatters: requests.retryScatters,
@@ -324,6 +330,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       coordinator.judgeStores()
       const machine = member.clientUrls[0]?.replace(/^\w+:\/\//, "") ?? member.name
       const alone = { name: `the scheduler (${machine})`, machine, storeIds: [], notices: notices.all() }
+      const view = withoutRandomness(parts.view())
       return findProblems({
         verdict: cluster.verdict,
         scheduler: options.isInGroup === true ? undefined : alone,
@@ -334,7 +341,10 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         aheadOfClockMs: tso.newAheadMs(),
         gc: gc.automatic.status(),
         backups: backups.all(),
-        stores: presentStores(parts.view()),
+        stores: presentStores(view),
+        stalls: stalls.list(view),
+        mayLead: (region, storeId) => whyNotLeaderOf(view, region, storeId) === undefined,
+        reliefOf: (store) => reliefOf(view, store),
         livenessOf: (store) => livenessOf(store, nowMs(), config),
         regions: cluster.regions.all()
       })

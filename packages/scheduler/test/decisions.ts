@@ -123,7 +123,8 @@ export class DecisionWorld {
     }
     for (const step of plan.steps) {
       if (step.type === "transferLeader") leaderStoreId = step.toStoreId
-      if (step.type === "addLearner") peers.push(makePeer(this.nextId++, step.storeId, metapb.PeerRole.Learner))
+      if (step.type === "addLearner")
+        peers.push(makePeer(step.peerId || this.nextId++, step.storeId, metapb.PeerRole.Learner))
       if (step.type === "promoteLearner") setRole(step.storeId, metapb.PeerRole.Voter)
       if (step.type === "leaveJoint") {
         for (const { storeId } of step.promote) setRole(storeId, metapb.PeerRole.Voter)

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
 import { findProblems } from "../src/problems/findProblems.ts"
-import { problemRegionsMax } from "../src/problems/regionProblems.ts"
+import { findRegionProblems, problemRegionsMax } from "../src/problems/regionProblems.ts"
 import { DecisionWorld } from "./decisions.ts"
 
 const gib = 1024 ** 3
@@ -135,6 +135,47 @@ describe("problems", () => {
       { severity: "critical", text: "the disk of store 1 is full: the store refuses writes" },
       { severity: "warning", text: "the disk of store 2 is 90 % full" }
     ])
+  })
+
+  const full = { capacity: 100 * gib, available: 0, usedSize: 99 * gib }
+  const severities = (world: DecisionWorld) => problemsOf(world).map(({ kind, severity }) => `${kind} ${severity}`)
+
+  test.each([
+    ["a follower", { stores: [2, 3, 1] }, {}, "warning"],
+    ["a leader that can move", { stores: [1, 2, 3] }, {}, "warning"],
+    ["a leader that may not move", { stores: [1, 2, 3] }, { leaderScheduleLimit: 0 }, "critical"],
+    ["the only voter", { stores: [1], learners: [2] }, { maxReplicas: 2 }, "critical"]
+  ] as const)("a full disk under %s", (_, region, config, severity) => {
+    const world = three().store(1, { stats: full })
+    world.config = { ...world.config, ...config }
+    world.region(region)
+    expect(severities(world)).toEqual([`disk-full ${severity}`])
+  })
+
+  test("full disks are critical only when no voter has space", () => {
+    const world = three().store(1, { stats: full }).store(2, { stats: full })
+    world.region({ stores: [1, 2, 3] })
+    expect(severities(world)).toEqual(["disk-full warning", "disk-full warning"])
+    world.store(3, { stats: full })
+    expect(severities(world)).toEqual(["disk-full critical", "disk-full critical", "disk-full critical"])
+  })
+
+  test("damage is critical only on the only voter", () => {
+    const world = three().store(1, { stats: { ...roomy, damagedRegionsId: [1, 2] } })
+    world.config = { ...world.config, maxReplicas: 1 }
+    world.region({ stores: [1, 2, 3] })
+    expect(severities(world)).toEqual(["damaged-replica warning"])
+    world.region({ stores: [1] })
+    expect(severities(world)).toEqual(["damaged-replica critical", "damaged-replica warning"])
+  })
+
+  test("stores that are cut off only from the scheduler still make a quorum", () => {
+    const world = three().store(2, { stats: roomy, silentMs }).store(3, { stats: roomy, silentMs })
+    const region = world.region({ stores: [1, 2, 3] })
+    const { livenessOf, stores } = world.view
+    const lostWith = (isHeard: boolean) =>
+      findRegionProblems([region], stores, livenessOf, { replicas: 3, voters: 3 }, () => isHeard).noQuorum.total
+    expect([lostWith(false), lostWith(true)]).toEqual([1, 0])
   })
 
   test("missing replicas, and missing stores for them", () => {

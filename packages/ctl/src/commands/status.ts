@@ -71,7 +71,7 @@ const headline = (
 }
 
 const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): string => {
-  const { is_on_one_machine, problems, regions, schedulers = [], stores } = health
+  const { is_on_one_machine, paused_balancers: paused = [], problems, regions, schedulers = [], stores } = health
   const silent = stores.count - stores.alive
   const storeParts = [
     `${stores.alive} of ${stores.count} send heartbeats`,
@@ -93,6 +93,7 @@ const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): stri
     `stores    ${stores.count === 0 ? "none" : storeParts.join(", ")}`,
     `regions   ${regionParts.join(", ")}${silent > 0 ? " (as last reported)" : ""}`,
     ...memberLines(schedulers),
+    ...(paused.length === 0 ? [] : [`paused    ${terminalLine(paused.join(", "))}, until \`ctl resume NAME\``]),
     ...backupLines(health.backups ?? []),
     ...queueLines(queues),
     ...(is_on_one_machine === true ? ["machines  1, so the cluster stops with it"] : [])

@@ -46,10 +46,13 @@ const show = (stores: ReadonlyArray<PdStore>): string => {
   )
 }
 
-/** A lost quorum is the only critical problem that names regions. */
+/** In releases whose problems have no kind, a lost quorum is the only critical problem that names regions. */
 const lostQuorums = Effect.gen(function* () {
   const { problems } = yield* clusterHealth
-  return problems.filter(({ region_ids, severity }) => severity === "critical" && region_ids.length > 0)
+  return problems.filter(
+    ({ kind = "no-quorum", region_ids, severity }) =>
+      kind === "no-quorum" && severity === "critical" && region_ids.length > 0
+  )
 })
 
 export const stores = Command.make(

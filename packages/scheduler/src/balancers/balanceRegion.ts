@@ -2,24 +2,32 @@
  * Balances the sum of region sizes per store. An empty region counts as 1 MiB, so that few and small regions are spread
  * too. A replica moves away from the fullest store: first one that still waits for its snapshot, then a follower, then a
  * leader. It moves only if its old store still holds at least as much as the new one afterwards.
+ *
+ * Stores that are low on space come before all that (freeSpace.ts).
  */
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { moveTargets } from "../cluster/filters.ts"
-import { isInJoint, isVoter, type RegionInfo, regionScoreOf } from "../cluster/RegionInfo.ts"
+import { regionScoreOf } from "../cluster/RegionInfo.ts"
 import type { IdSet } from "../cluster/Regions.ts"
-import { votersAmong } from "../cluster/replicaCounts.ts"
-import { isOffline, isUp, type StoreInfo } from "../cluster/StoreInfo.ts"
+import { isOffline, isUp, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
+import { needsSpace } from "../cluster/space.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planReplace } from "../operators/plans.ts"
+import { freeSpace } from "./freeSpace.ts"
 import { keepsLoadEven } from "./hotRegion.ts"
-
-/** Most regions per set of a source store that a run considers. */
-const triesMax = 16
+import { sampleRegions, whyNotMovable } from "./movable.ts"
 
 export const balanceRegion = (view: ClusterView): Decision => {
   if (view.runningCount("region") >= view.config.regionScheduleLimit) return nothing("region-schedule-limit is reached")
   const stores = view.stores.filter((store) => isUp(store) || isOffline(store))
   if (stores.length < 2) return nothing("fewer than two stores")
+  const short = stores.filter((store) => needsSpace(view, store)).sort((a, b) => usedRatioOf(b) - usedRatioOf(a))
+  let unrelieved: Decision | undefined
+  for (const store of short) {
+    const decision = freeSpace(view, store)
+    if (decision._tag === "Plan") return decision
+    if (decision.obstacles !== undefined) unrelieved ??= decision
+  }
   const average = stores.reduce((sum, store) => sum + view.regionScore(store.meta.id), 0) / stores.length
   const tolerance = average * view.config.regionToleranceRatio
   // Among equally full stores, prefer the one with the fewest leaders: a follower moves without a leader transfer.
@@ -42,7 +50,7 @@ export const balanceRegion = (view: ClusterView): Decision => {
       if (found.reason !== "") reason = found.reason
     }
   }
-  return nothing(reason)
+  return unrelieved ?? nothing(reason)
 }
 
 const pick = (
@@ -52,11 +60,8 @@ const pick = (
   pendingAllowed: boolean,
   tolerance: number
 ): Decision => {
-  const first = view.random(Math.max(1, set.size))
   let reason = ""
-  for (let tried = 0; tried < Math.min(triesMax, set.size); tried++) {
-    const region = view.region(set.at((first + tried) % set.size)!)
-    if (region === undefined) continue
+  for (const region of sampleRegions(view, set)) {
     const refusal = whyNotMovable(view, region, source, pendingAllowed)
     if (refusal !== undefined) {
       reason = `region ${region.meta.id} ${refusal}`
@@ -79,25 +84,4 @@ const pick = (
     })
   }
   return nothing(reason)
-}
-
-/** Why this balancer may not move a replica of the region. Regions with missing or down replicas are repaired by the checkers. */
-const whyNotMovable = (
-  view: ClusterView,
-  region: RegionInfo,
-  source: StoreInfo,
-  pendingAllowed: boolean
-): string | undefined => {
-  if (view.hasOperator(region.meta.id)) return "has an operator"
-  if (!region.reported || region.leader === undefined) return "has no leader that reported"
-  if (region.downPeers.length > 0) return "has down replicas"
-  if (region.meta.peers.some(isInJoint)) return "is in joint state"
-  const { maxReplicas } = view.config
-  const { peers } = region.meta
-  if (peers.length !== maxReplicas || peers.filter(isVoter).length !== votersAmong(maxReplicas)) {
-    return "has too few or too many replicas"
-  }
-  if (region.pendingPeers.some((peer) => !pendingAllowed || peer.storeId !== source.meta.id))
-    return "has pending replicas"
-  return undefined
 }

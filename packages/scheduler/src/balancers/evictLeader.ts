@@ -7,10 +7,11 @@
  */
 import type { StoreId } from "@reefkv/wire"
 import type { ClusterView, OperatorKind } from "../cluster/ClusterView.ts"
-import { whyNotLeaderOf } from "../cluster/filters.ts"
+import { findLeaderHindrance, whyNotLeaderOf } from "../cluster/filters.ts"
+import { isVoter } from "../cluster/RegionInfo.ts"
 import { isDiskFull, isTombstone, type StoreInfo } from "../cluster/StoreInfo.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
-import { type Decision, nothing, Priority } from "../operators/Operator.ts"
+import { type Decision, hindered, nothing, Priority } from "../operators/Operator.ts"
 import { planTransfer } from "../operators/plans.ts"
 
 /** Most regions of one store that a run considers. */
@@ -24,10 +25,15 @@ export const storesToEvict = (config: SchedulerConfig, stores: ReadonlyArray<Sto
   ...stores.filter((store) => isDiskFull(store) && !isTombstone(store)).map(({ meta }) => meta.id)
 ]
 
-export const evictLeader = (view: ClusterView): Decision => {
-  const evicted = storesToEvict(view.config, view.stores)
+export const evictLeader = (view: ClusterView): Decision =>
+  evictLeadersOf(view, storesToEvict(view.config, view.stores))
+
+export const evictLeadersOf = (view: ClusterView, evicted: ReadonlyArray<StoreId>): Decision => {
   if (evicted.length === 0) return nothing("no store to evict leaders from")
-  if (view.runningCount("leader") >= view.config.leaderScheduleLimit) return nothing("leader-schedule-limit is reached")
+  if (view.runningCount("leader") >= view.config.leaderScheduleLimit) {
+    const obstacle = view.config.leaderScheduleLimit === 0 ? "leader-limit" : "queue"
+    return hindered({ reason: "leader-schedule-limit is reached", obstacles: [obstacle] })
+  }
   return planEviction(view, evicted, triesMax, { desc: "evict-leader", kind: "leader" })
 }
 
@@ -44,7 +50,7 @@ const planEviction = (
   regionsMax: number,
   purpose: { readonly desc: string; readonly kind: OperatorKind }
 ): Decision => {
-  let reason = "the stores lead no regions"
+  let idle = nothing("the stores lead no regions")
   for (const storeId of evicted) {
     const { leaders } = view.regionsOf(storeId)
     const first = view.random(Math.max(1, leaders.size))
@@ -56,11 +62,15 @@ const planEviction = (
         .filter((heir) => heir !== storeId && whyNotLeaderOf(view, region, heir) === undefined)
         .sort((a, b) => view.leaderCount(a) - view.leaderCount(b))
       if (heirs[0] === undefined) {
-        reason = `no other voter of region ${region.meta.id} may lead`
+        const others = region.meta.peers.flatMap((peer) =>
+          isVoter(peer) && peer.storeId !== storeId ? [peer.storeId] : []
+        )
+        const { obstacles, reason: detail } = findLeaderHindrance(view, region, others)
+        idle = hindered({ reason: `no other voter of region ${region.meta.id} may lead`, detail, obstacles })
         continue
       }
       return planTransfer(region, heirs[0], { ...purpose, priority: Priority.high })
     }
   }
-  return nothing(reason)
+  return idle
 }

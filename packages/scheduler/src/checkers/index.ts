@@ -2,6 +2,7 @@
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { type Decision, nothing } from "../operators/Operator.ts"
+import { checkCatchUp } from "./catchUp.ts"
 import { checkJointState } from "./jointState.ts"
 import { checkReplica } from "./replica.ts"
 
@@ -13,15 +14,18 @@ export const checkers: ReadonlyArray<{
   { name: "replica-checker", check: checkReplica }
 ]
 
-/** The first plan of a checker. A region without a reported leader, or with a running operator, gets none. */
+/**
+ * The first plan of a checker, or else the reason why the first wanted change has none. A region without a reported leader, or with a
+ * running operator, gets no plan.
+ */
 export const checkRegion = (view: ClusterView, region: RegionInfo): Decision => {
   if (!region.reported || region.leader === undefined) return nothing("its leader has not reported")
   if (view.hasOperator(region.meta.id)) return nothing("an operator is running")
-  let reason = ""
+  let idle = nothing("")
   for (const { check } of checkers) {
     const decision = check(view, region)
     if (decision._tag === "Plan") return decision
-    reason = decision.reason
+    if (idle.wanted === undefined) idle = decision
   }
-  return nothing(reason)
+  return idle.wanted === undefined ? (checkCatchUp(view, region) ?? idle) : idle
 }

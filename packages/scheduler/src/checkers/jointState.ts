@@ -1,14 +1,18 @@
 /** Ends a joint state that has no operator: the operator timed out, or the scheduler restarted in between. */
 import { metapb } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import { whyNotLeaderOf } from "../cluster/filters.ts"
+import { findLeaderHindrance, whyNotLeaderOf } from "../cluster/filters.ts"
 import { isInJoint, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
-import { type Decision, nothing, Priority, planFor } from "../operators/Operator.ts"
+import { type Decision, hindered, nothing, Priority, planFor, wanting } from "../operators/Operator.ts"
 import type { OperatorStep } from "../operators/OperatorStep.ts"
 
 export const checkJointState = (view: ClusterView, region: RegionInfo): Decision => {
+  if (!region.meta.peers.some(isInJoint)) return nothing("not in joint state")
+  return wanting({ change: "joint" }, leaveJoint(view, region))
+}
+
+const leaveJoint = (view: ClusterView, region: RegionInfo): Decision => {
   const { peers } = region.meta
-  if (!peers.some(isInJoint)) return nothing("not in joint state")
   const inRole = (role: metapb.PeerRole) =>
     peers.filter((peer) => peer.role === role).map((peer) => ({ storeId: peer.storeId, peerId: peer.id }))
   const leave: OperatorStep = {
@@ -20,7 +24,13 @@ export const checkJointState = (view: ClusterView, region: RegionInfo): Decision
   const leader = peers.find((peer) => peer.id === region.leader?.id)
   if (leader?.role === metapb.PeerRole.DemotingVoter) {
     const heir = peers.find((peer) => isVoter(peer) && whyNotLeaderOf(view, region, peer.storeId) === undefined)
-    if (heir === undefined) return nothing(`region ${region.meta.id}: no voter may lead after the joint state`)
+    if (heir === undefined) {
+      const voters = peers.filter(isVoter).map(({ storeId }) => storeId)
+      return hindered(
+        findLeaderHindrance(view, region, voters),
+        `region ${region.meta.id}: no voter may lead after the joint state`
+      )
+    }
     steps.push({ type: "transferLeader", fromStoreId: leader.storeId, toStoreId: heir.storeId })
   }
   steps.push(leave)

@@ -3,17 +3,20 @@
  * Each move lowers the region's crowding, so the moves end. Only a region whose replicas are all well is changed.
  */
 
-import { isLearner } from "@reefkv/wire"
+import { findPeer, isLearner } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import { isHealthy, replacementTargets, whyNotAllAlive } from "../cluster/filters.ts"
-import { crowding, rolesWithout } from "../cluster/locations.ts"
+import { exceedsShare } from "../cluster/extras.ts"
+import { findTargetHindrance, isHealthy, replacementTargets, whyNotAlive, whyNotAllAlive } from "../cluster/filters.ts"
+import { crowding, rolesWithout, whyNotIsolated } from "../cluster/locations.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
-import { type Decision, nothing, Priority } from "../operators/Operator.ts"
+import type { StoreInfo } from "../cluster/StoreInfo.ts"
+import type { Hindrance } from "../cluster/wanted.ts"
+import { type Decision, hindered, nothing, Priority, wanting } from "../operators/Operator.ts"
 import { type PlanWords, planReplace, planTarget } from "../operators/plans.ts"
 
 const words: PlanWords = { desc: "move-to-better-location", kind: "replica", priority: Priority.normal }
 
-/** Undefined if no replica has a better place now. */
+/** Undefined if no running store is a better place for a replica, and `isolationLevel` is kept. */
 export const improveLocation = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   const crowded = region.meta.peers
     .map((peer) => {
@@ -31,7 +34,7 @@ export const improveLocation = (view: ClusterView, region: RegionInfo): Decision
   for (const { now, others, role, storeId } of crowded) {
     const target = replacementTargets(view, region, storeId)[0]?.meta.id
     if (target !== undefined && crowding(view, others, target, role) < now) {
-      return planReplace(view, region, storeId, target, words)
+      return wanting({ change: "placement" }, planReplace(view, region, storeId, target, words))
     }
     if (role === "learner") continue
     // A learner in a better place becomes the voter.
@@ -39,8 +42,28 @@ export const improveLocation = (view: ClusterView, region: RegionInfo): Decision
     const amongVoters = (id: number): number => crowding(view, voters, id, "voter")
     const heir = [...others.keys()].find((id) => !voters.has(id) && amongVoters(id) < amongVoters(storeId))
     if (heir !== undefined) {
-      return planTarget(view, region, { roles: others.set(heir, "voter").set(storeId, "learner") }, words)
+      const roles = others.set(heir, "voter").set(storeId, "learner")
+      return wanting({ change: "placement" }, planTarget(view, region, { roles }, words))
     }
+  }
+  for (const { now, others, role, storeId } of crowded) {
+    const isBetter = (store: StoreInfo): boolean =>
+      whyNotAlive(view, store) === undefined &&
+      findPeer(region.meta, store.meta.id) === undefined &&
+      !exceedsShare(view, others, store.meta.id) &&
+      crowding(view, others, store.meta.id, role) < now
+    const violation = whyNotIsolated(view, others, storeId)
+    if (violation === undefined && !view.stores.some(isBetter)) continue
+    const what = `no better place for the replica of region ${region.meta.id} on store ${storeId}`
+    const { obstacles, reason } = findTargetHindrance(view, region, storeId)
+    const hindrance: Hindrance =
+      violation === undefined
+        ? { obstacles, reason }
+        : {
+            obstacles: obstacles.map((one) => (one === "no-store" ? "isolation" : one)),
+            reason: `it ${violation}; ${reason}`
+          }
+    return wanting({ change: "placement" }, hindered(hindrance, what))
   }
   return undefined
 }

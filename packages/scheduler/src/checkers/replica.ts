@@ -16,13 +16,14 @@
 import { isLearner, type metapb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { isAway } from "../cluster/extras.ts"
-import { explainNoTarget, type Reach, replacementTargets, replicaTargets } from "../cluster/filters.ts"
+import { findTargetHindrance, type Reach, replacementTargets, replicaTargets } from "../cluster/filters.ts"
 import { crowding, type Roles } from "../cluster/locations.ts"
 import { downSecondsOf, isPending, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { votersAmong } from "../cluster/replicaCounts.ts"
 import { isDamagedPeer, isOffline, isTombstone, isUp } from "../cluster/StoreInfo.ts"
-import { type Decision, nothing, Priority } from "../operators/Operator.ts"
+import { type Decision, hindered, nothing, Priority, wanting } from "../operators/Operator.ts"
 import { type PlanWords, planAdd, planRemove, planReplace, planTarget, presentRoles } from "../operators/plans.ts"
+import { snapshotHindrance } from "./catchUp.ts"
 import { improveLocation } from "./location.ts"
 import { restoreShare } from "./share.ts"
 
@@ -63,30 +64,61 @@ const replicasWanted = (view: ClusterView, region: RegionInfo): number => {
   return Math.min(maxReplicas, view.stores.filter(isUp).length || maxReplicas)
 }
 
+const changeOf = { down: "replacement", away: "replacement", damaged: "repair", offline: "removal" } as const
+
 export const checkReplica = (view: ClusterView, region: RegionInfo): Decision => {
+  const decision = decide(view, region)
+  const { wanted } = decision
+  if (wanted === undefined) return decision
+  // Whatever the region waits for also holds up the removal.
+  const leaving = region.meta.peers.find(({ storeId }) => {
+    const store = view.store(storeId)
+    return store !== undefined && isOffline(store)
+  })
+  if (leaving !== undefined) return wanting({ change: "removal", storeId: leaving.storeId }, decision)
+  if (decision._tag === "Plan" || decision.obstacles?.includes("no-store") !== true) return decision
+  // With one replica on each store the cluster is as good as it can be. Its silent or missing stores are problems of their own.
+  const isComplete =
+    wanted.change === "replacement" ||
+    (wanted.change === "missing" && view.stores.filter(isUp).length < view.config.maxReplicas)
+  return isComplete ? nothing(decision.reason) : decision
+}
+
+const decide = (view: ClusterView, region: RegionInfo): Decision => {
   const maxReplicas = replicasWanted(view, region)
   const { peers } = region.meta
   const votersWanted = votersAmong(maxReplicas)
   const voters = peers.filter(isVoter)
-  if (voters.length > votersWanted) return shrink(view, region, voters, voters.length - votersWanted)
-  let waiting: string | undefined
+  if (voters.length > votersWanted) {
+    return wanting({ change: "surplus" }, shrink(view, region, voters, voters.length - votersWanted))
+  }
+  let waiting: Decision | undefined
   if (voters.length < votersWanted) {
-    const growth = grow(view, region, voters.length)
-    if (growth._tag === "Plan") return growth
-    waiting = growth.reason
+    waiting = wanting({ change: "missing" }, grow(view, region, voters.length))
+    if (waiting._tag === "Plan") return waiting
   }
   // Down replicas first: they bring the region closer to losing its quorum.
   for (const trouble of ["down", "damaged", "offline", "away"] as const) {
     const peer = peers.find((one) => replicaTrouble(view, region, one) === trouble)
-    if (peer !== undefined) return replace(view, region, peer, trouble)
+    if (peer === undefined) continue
+    return wanting({ change: changeOf[trouble], storeId: peer.storeId }, replace(view, region, peer, trouble))
   }
   if (peers.length < maxReplicas) {
     const target = replicaTargets(view, region, presentRoles(region), "learner", "repair")[0]
-    if (target !== undefined) return planAdd(view, region, target.meta.id, "learner", makeUp)
-    waiting = `no store for a missing replica: ${explainNoTarget(view, region)}`
+    waiting = wanting(
+      { change: "missing" },
+      target === undefined
+        ? hindered(findTargetHindrance(view, region), "no store for a missing replica")
+        : planAdd(view, region, target.meta.id, "learner", makeUp)
+    )
+    if (target !== undefined) return waiting
   }
-  if (peers.length > maxReplicas) return removeLearner(view, region)
-  return restoreShare(view, region) ?? improveLocation(view, region) ?? nothing(waiting ?? "as many replicas as wanted")
+  if (peers.length > maxReplicas) return wanting({ change: "surplus" }, removeLearner(view, region))
+  const share = restoreShare(view, region)
+  if (share?._tag === "Plan") return share
+  const location = improveLocation(view, region)
+  if (location?._tag === "Plan") return location
+  return waiting ?? share ?? location ?? nothing("as many replicas as wanted")
 }
 
 const makeUp: PlanWords = { desc: "make-up-replica", kind: "replica", priority: Priority.normal }
@@ -123,11 +155,11 @@ const grow = (view: ClusterView, region: RegionInfo, voters: number): Decision =
     added.push(next)
   }
   if (learners.length + added.length < missing) {
-    return nothing(`${voters} voters until ${missing} more can be added at once: ${explainNoTarget(view, region)}`)
+    return hindered(findTargetHindrance(view, region), `${voters} voters until ${missing} more can be added at once`)
   }
   const late = learners.find((peer) => isPending(region, peer.id))
   if (late !== undefined && added.length === 0) {
-    return nothing(`learner ${late.id} of region ${region.meta.id} has no snapshot yet`)
+    return hindered(snapshotHindrance(region, late))
   }
   const roles = presentRoles(region)
   for (const storeId of added) roles.set(storeId, late === undefined ? "voter" : "learner")
@@ -145,7 +177,7 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
   }
   const learner = isLearner(peer) ? undefined : successor(view, region)
   if (learner !== undefined && isPending(region, learner.id)) {
-    return nothing(`learner ${learner.id} of region ${region.meta.id} has no snapshot yet`)
+    return hindered(snapshotHindrance(region, learner))
   }
   const targetWithin = (reach: Reach) => replacementTargets(view, region, peer.storeId, reach)[0]?.meta.id
   // In a scale-in the other extra nodes are likely to be stopped next.
@@ -158,8 +190,9 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
   if (trouble === "damaged" && othersAreGood(view, region, peer)) {
     return planRemove(view, region, peer.storeId, words("remove-damaged-replica"))
   }
-  return nothing(
-    `no store to replace the ${trouble} replica on store ${peer.storeId}: ${explainNoTarget(view, region, peer.storeId)}`
+  return hindered(
+    findTargetHindrance(view, region, peer.storeId),
+    `no store to replace the ${trouble} replica on store ${peer.storeId}`
   )
 }
 const successor = (view: ClusterView, region: RegionInfo): metapb.Peer | undefined => {
@@ -252,9 +285,10 @@ const removeLearner = (view: ClusterView, region: RegionInfo): Decision => {
   // must not be removed in this time.
   const unheard = peers.find((peer) => isVoter(peer) && (view.store(peer.storeId)?.silentBeforeMs ?? 0) > 0)
   if (unheard !== undefined) {
-    return nothing(
-      `learner ${learner.id} is kept, because store ${unheard.storeId} may be down: no heartbeat since the scheduler started`
-    )
+    return hindered({
+      reason: `learner ${learner.id} is kept, because store ${unheard.storeId} may be down: no heartbeat since the scheduler started`,
+      obstacles: ["silent"]
+    })
   }
   return planRemove(view, region, learner.storeId, {
     desc: "remove-learner",

@@ -1,23 +1,34 @@
 /** Moves a replica back to a permanent store, after an extra one had to take more than its share (cluster/extras.ts). */
+import { findPeer } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import { exceedsShare, isExtraAt } from "../cluster/extras.ts"
-import { isHealthy, replicaTargets } from "../cluster/filters.ts"
+import { exceedsShare, isExtra, isExtraAt } from "../cluster/extras.ts"
+import { findTargetHindrance, isHealthy, replicaTargets, whyNotAlive } from "../cluster/filters.ts"
 import { rolesWithout } from "../cluster/locations.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
-import { type Decision, Priority } from "../operators/Operator.ts"
+import type { StoreInfo } from "../cluster/StoreInfo.ts"
+import { type Decision, hindered, Priority, wanting } from "../operators/Operator.ts"
 import { type PlanWords, planReplace } from "../operators/plans.ts"
 
 const words: PlanWords = { desc: "move-to-permanent-store", kind: "replica", priority: Priority.high }
 
-/** Undefined if the extra stores are within their share, or no permanent store can take a replica now. */
+/** Undefined if the extra stores are within their share, or no permanent store runs that lacks a replica. */
 export const restoreShare = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   if (!isHealthy(region)) return undefined
+  let waiting: Decision | undefined
   for (const { storeId } of region.meta.peers) {
     if (!isExtraAt(view, storeId)) continue
     const others = rolesWithout(region, storeId)
     if (!exceedsShare(view, others, storeId)) continue
     const [target] = replicaTargets(view, region, others, rolesWithout(region).get(storeId), "permanent")
-    if (target !== undefined) return planReplace(view, region, storeId, target.meta.id, words)
+    const wanted = { change: "placement", storeId } as const
+    if (target !== undefined) return wanting(wanted, planReplace(view, region, storeId, target.meta.id, words))
+    const isHeir = (store: StoreInfo): boolean =>
+      !isExtra(store.meta) &&
+      whyNotAlive(view, store) === undefined &&
+      findPeer(region.meta, store.meta.id) === undefined
+    if (!view.stores.some(isHeir)) continue
+    const what = `no permanent store for the replica of region ${region.meta.id} on store ${storeId}`
+    waiting = wanting(wanted, hindered(findTargetHindrance(view, region, storeId), what))
   }
-  return undefined
+  return waiting
 }

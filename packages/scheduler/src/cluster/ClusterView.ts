@@ -10,6 +10,7 @@ import { isHot, loadOf } from "./load.ts"
 import type { RegionInfo } from "./RegionInfo.ts"
 import { regionCountOf, type StoreRegions } from "./Regions.ts"
 import { isDiskFull, isUp, livenessOf, type StoreInfo } from "./StoreInfo.ts"
+import { type SpaceChange, type SpaceFacts, spaceFactsOf, spaceSettleMs } from "./space.ts"
 
 /** The limit that the operator counts for: leader balance, region balance, repair, merge, load. Requests (`admin`) have no limit. */
 export type OperatorKind = "leader" | "region" | "replica" | "merge" | "hot" | "admin"
@@ -34,6 +35,8 @@ export interface RunningOperators {
   count(kind: OperatorKind): number
   /** The changes that unfinished steps will still make, by store. */
   influences(): ReadonlyMap<StoreId, Influence>
+  /** What the running operators, and those that have ended since `sinceMs`, do to the disks. */
+  spaceChanges(sinceMs: number): ReadonlyMap<StoreId, SpaceChange>
 }
 
 export interface ClusterView {
@@ -60,6 +63,8 @@ export interface ClusterView {
   /** The load of the store's leaders, and the writes of all its replicas, after all running operators are done. */
   leaderLoad(storeId: StoreId): number
   writeLoad(storeId: StoreId): number
+  /** For the estimates of space.ts. */
+  space(): SpaceFacts
   /** The hottest first. */
   hotRegions(): ReadonlyArray<RegionInfo>
   /** The regions that end at its start, or start at its end. */
@@ -90,6 +95,9 @@ const avoidedIdsOf = ({ stores, verdict }: Cluster, config: SchedulerConfig, now
   return verdict.avoidedIds.length > 0 && stores.some(mayLead) ? verdict.avoidedIds : []
 }
 
+/** For a look that starts no operator. It must not use up random numbers, or it would change later plans. */
+export const withoutRandomness = (view: ClusterView): ClusterView => ({ ...view, random: () => 0 })
+
 export const makeView = (options: {
   readonly cluster: Cluster
   readonly config: SchedulerConfig
@@ -102,6 +110,7 @@ export const makeView = (options: {
   // Computed once: a view does not contain operators that start later.
   const influences = operators.influences()
   const influence = (storeId: StoreId): Influence => influences.get(storeId) ?? noInfluence
+  let space: SpaceFacts | undefined
   return {
     config,
     nowMs,
@@ -118,6 +127,14 @@ export const makeView = (options: {
     pendingCount: (storeId) => cluster.regions.onStore(storeId).pending.size + influence(storeId).arriving,
     leaderLoad: (storeId) => cluster.regions.onStore(storeId).leaderLoad + influence(storeId).leaderLoad,
     writeLoad: (storeId) => cluster.regions.onStore(storeId).writeLoad + influence(storeId).writeLoad,
+    space: () => {
+      space ??= spaceFactsOf(
+        cluster.stores,
+        (storeId) => cluster.regions.onStore(storeId).regionBytes,
+        operators.spaceChanges(nowMs - spaceSettleMs)
+      )
+      return space
+    },
     hotRegions: () =>
       [...cluster.regions.busy].filter((region) => isHot(region, config)).sort((a, b) => loadOf(b) - loadOf(a)),
     neighboursOf: ({ meta }) => {

@@ -15,9 +15,10 @@ import {
   isUp,
   type StoreInfo,
   saysDamaged,
-  snapshotsOf,
-  usedRatioOf
+  snapshotsOf
 } from "./StoreInfo.ts"
+import { hasSpaceFor, isLowOnSpace } from "./space.ts"
+import type { Hindrance, Obstacle } from "./wanted.ts"
 
 /** Why the store may receive neither replicas nor leaders; undefined if it may. */
 export const whyNotAlive = (view: ClusterView, store: StoreInfo): string | undefined => {
@@ -30,16 +31,26 @@ export const whyNotAlive = (view: ClusterView, store: StoreInfo): string | undef
 const whyNotReady = (view: ClusterView, store: StoreInfo): string | undefined =>
   whyNotAlive(view, store) ?? (store.stats?.isBusy ? "is busy" : store.stats?.isStopping ? "is stopping" : undefined)
 
-/** Why the store may not receive a new replica. */
-export const whyNotReplicaTarget = (view: ClusterView, store: StoreInfo): string | undefined => {
+interface Refusal {
+  readonly why: string
+  readonly obstacle: Obstacle
+}
+
+const refusalOfReplica = (view: ClusterView, store: StoreInfo): Refusal | undefined => {
   const unready = whyNotReady(view, store)
-  if (unready !== undefined) return unready
-  if (snapshotsOf(store) > view.config.maxSnapshotCount) return `has ${snapshotsOf(store)} snapshots under way`
+  if (unready !== undefined) return { why: unready, obstacle: unready === "is busy" ? "queue" : "silent" }
+  if (isLowOnSpace(store, view.config.lowSpaceRatio)) return { why: "is low on space", obstacle: "space" }
+  if (snapshotsOf(store) > view.config.maxSnapshotCount) {
+    return { why: `has ${snapshotsOf(store)} snapshots under way`, obstacle: "queue" }
+  }
   const pending = view.pendingCount(store.meta.id)
-  if (pending >= view.config.maxPendingPeerCount) return `has ${pending} pending replicas`
-  if (usedRatioOf(store) > view.config.lowSpaceRatio) return "is low on space"
+  if (pending >= view.config.maxPendingPeerCount) return { why: `has ${pending} pending replicas`, obstacle: "queue" }
   return undefined
 }
+
+/** Why the store may not receive a new replica. */
+export const whyNotReplicaTarget = (view: ClusterView, store: StoreInfo): string | undefined =>
+  refusalOfReplica(view, store)?.why
 
 /** Why the store may not receive more leaders. */
 export const whyNotLeaderTarget = (view: ClusterView, storeId: StoreId): string | undefined => {
@@ -72,13 +83,29 @@ const whyNotLeaderWith = (view: ClusterView, region: RegionInfo, peer: metapb.Pe
   return whyNotLeaderTarget(view, storeId)
 }
 
+const whyNotLeaderAfterPlan = (view: ClusterView, region: RegionInfo, storeId: StoreId): string | undefined => {
+  const peer = findPeer(region.meta, storeId)
+  return peer === undefined ? whyNotLeaderTarget(view, storeId) : whyNotLeaderWith(view, region, peer)
+}
+
 /** Which stores may lead after a plan: those with a replica that is up to date, and live stores that get a new replica. */
 export const mayLead =
   (view: ClusterView, region: RegionInfo) =>
-  (storeId: StoreId): boolean => {
-    const peer = findPeer(region.meta, storeId)
-    return (peer === undefined ? whyNotLeaderTarget(view, storeId) : whyNotLeaderWith(view, region, peer)) === undefined
-  }
+  (storeId: StoreId): boolean =>
+    whyNotLeaderAfterPlan(view, region, storeId) === undefined
+
+/** For each of the stores, the reason why it may not lead the region. */
+export const findLeaderHindrance = (
+  view: ClusterView,
+  region: RegionInfo,
+  storeIds: ReadonlyArray<StoreId>
+): Hindrance =>
+  storeIds.length === 0
+    ? { reason: "it has no other voter", obstacles: ["no-store"] }
+    : {
+        reason: storeIds.map((id) => `store ${id} ${whyNotLeaderAfterPlan(view, region, id) ?? "is able"}`).join("; "),
+        obstacles: ["leader"]
+      }
 
 export const isHealthy = (region: RegionInfo): boolean =>
   region.downPeers.length === 0 && region.pendingPeers.length === 0
@@ -100,8 +127,9 @@ export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | 
 export type Reach = "permanent" | "share" | "repair"
 
 /**
- * The stores that may receive a replica of the region beside the `others`, the emptiest first. Only those that are farthest from
- * the others count. If these are busy there are none: a replica in a worse place would have to move again.
+ * The stores that may receive a replica of the region beside the `others`: those with ample space first, and then the emptiest.
+ * Only those that are farthest from the others count. If these are busy there are none: a replica in a worse place would have
+ * to move again.
  *
  * A store that still reports a damaged replica of the region is excluded, also after that replica was removed: the new one would
  * count as damaged.
@@ -120,7 +148,7 @@ export const replicaTargets = (
       !saysDamaged(store, region.meta.id) &&
       isUp(store) &&
       view.livenessOf(store) !== "down" &&
-      usedRatioOf(store) <= view.config.lowSpaceRatio &&
+      !isLowOnSpace(store, view.config.lowSpaceRatio) &&
       whyNotIsolated(view, others, store.meta.id) === undefined
   )
   const isWithinReach = ({ meta }: StoreInfo): boolean =>
@@ -131,10 +159,13 @@ export const replicaTargets = (
   const possible = isLastResort ? alive : preferred
   const crowded = possible.map((store) => crowding(view, others, store.meta.id, role))
   const least = Math.min(...crowded)
-  return byScore(
+  const able = byScore(
     view,
     possible.filter((store, at) => crowded[at] === least && whyNotReplicaTarget(view, store) === undefined)
   )
+  // A small disk has the lowest score even when it is nearly full.
+  const roomy = able.filter((store) => hasSpaceFor(view, store, region))
+  return [...roomy, ...able.filter((store) => !roomy.includes(store))]
 }
 
 /** The stores that may take over the region's replica from this one. */
@@ -148,10 +179,14 @@ export const replacementTargets = (
   replicaTargets(view, region, rolesWithout(region, storeId), rolesWithout(region).get(storeId), reach)
 
 /** For the balancers, which must not bring the replicas of a region closer together. */
-export const moveTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
+export const targetsAsFarApart = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
   replacementTargets(view, region, storeId).filter(({ meta }) =>
     staysApart(view, rolesWithout(region), storeId, meta.id)
   )
+
+/** For an optional move, which must not leave its target short of space either. */
+export const moveTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
+  targetsAsFarApart(view, region, storeId).filter((store) => hasSpaceFor(view, store, region))
 
 /** Ascending by region score. The order of equal stores is random, or the first store would always be chosen. */
 export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreInfo> => {
@@ -160,14 +195,34 @@ export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): Re
   return rotated.sort((a, b) => view.regionScore(a.meta.id) - view.regionScore(b.meta.id))
 }
 
-/** For each store, the reason why it cannot receive a replica of the region. */
-export const explainNoTarget = (view: ClusterView, region: RegionInfo, leaving?: StoreId): string => {
-  const whyNot = (store: StoreInfo) =>
-    whyNotReplicaTarget(view, store) ??
-    whyNotIsolated(view, rolesWithout(region, leaving), store.meta.id) ??
-    (exceedsShare(view, rolesWithout(region, leaving), store.meta.id) ? "is of an extra node" : undefined)
-  const reasons = view.stores
+/** For each store, the reason why it cannot receive a replica of the region. `needs`: what a balancer asks of a target in addition. */
+export const findTargetHindrance = (
+  view: ClusterView,
+  region: RegionInfo,
+  leaving?: StoreId,
+  needs?: { readonly staysApart: boolean; readonly hasRoom: (store: StoreInfo) => boolean }
+): Hindrance => {
+  const others = rolesWithout(region, leaving)
+  const refusalOf = (store: StoreInfo): Refusal | undefined => {
+    const { id } = store.meta
+    const own = refusalOfReplica(view, store)
+    // A store that is busy and also ruled out is not worth waiting for.
+    if (own !== undefined && own.obstacle !== "queue") return own
+    const shared = whyNotIsolated(view, others, id)
+    if (shared !== undefined) return { why: shared, obstacle: "isolation" }
+    if (exceedsShare(view, others, id)) return own ?? { why: "is of an extra node", obstacle: "extra" }
+    if (saysDamaged(store, region.meta.id)) return { why: "still has a damaged replica", obstacle: "damage" }
+    if (needs?.staysApart === true && leaving !== undefined && !staysApart(view, rolesWithout(region), leaving, id)) {
+      return { why: "is closer to the other replicas", obstacle: "isolation" }
+    }
+    return needs?.hasRoom(store) === false ? { why: "has too little disk space", obstacle: "space" } : own
+  }
+  const refusals = view.stores
     .filter((store) => isUp(store) && findPeer(region.meta, store.meta.id) === undefined)
-    .map((store) => `store ${store.meta.id} ${whyNot(store) ?? "is able"}`)
-  return reasons.length === 0 ? "every store already holds a replica" : reasons.join("; ")
+    .map((store) => ({ storeId: store.meta.id, ...refusalOf(store) }))
+  if (refusals.length === 0) return { reason: "every store already holds a replica", obstacles: ["no-store"] }
+  return {
+    reason: refusals.map(({ storeId, why = "is able" }) => `store ${storeId} ${why}`).join("; "),
+    obstacles: [...new Set(refusals.flatMap(({ obstacle }) => obstacle ?? []))]
+  }
 }

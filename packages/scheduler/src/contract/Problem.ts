@@ -1,6 +1,9 @@
 import type { RegionId, StoreId } from "@reefkv/wire"
 
-/** Everything that can be wrong, in the order in which it is looked for. */
+/**
+ * Everything that can be wrong, in the order in which it is looked for, with its usual severity. A problem is critical only if some
+ * keys cannot be read or written.
+ */
 export const problemSeverities = {
   "no-store": "critical",
   "no-quorum": "critical",
@@ -23,6 +26,7 @@ export const problemSeverities = {
   "down-replica": "warning",
   "too-few-stores": "warning",
   "missing-replica": "warning",
+  "stalled-change": "warning",
   "unlabelled-store": "warning",
   "shared-location": "warning",
   "unreported-region": "warning",
@@ -40,6 +44,9 @@ export const problemSeverities = {
   "few-replicas": "warning"
 } as const
 export type ProblemKind = keyof typeof problemSeverities
+
+/** The kinds that have either severity, depending on whether the regions' other replicas can serve. */
+export const kindsOfBothSeverities: ReadonlyArray<ProblemKind> = ["disk-full", "damaged-replica"]
 
 export interface Problem {
   readonly kind: ProblemKind

@@ -7,6 +7,8 @@ import type { metapb, PeerId, RegionId, StoreId } from "@reefkv/wire"
 import type { Influence, OperatorKind } from "../cluster/ClusterView.ts"
 import { loadOf } from "../cluster/load.ts"
 import { confVerOf, type RegionInfo, regionScoreOf, versionOf } from "../cluster/RegionInfo.ts"
+import type { SpaceChange } from "../cluster/space.ts"
+import type { Hindrance, Wanted } from "../cluster/wanted.ts"
 import type { OperatorState } from "../contract/SchedulerService.ts"
 import { confVerDelta, isStepDone, type OperatorStep, type ReplicaId } from "./OperatorStep.ts"
 
@@ -34,12 +36,25 @@ export const mergeTargetOf = ({ steps }: OperatorPlan): metapb.Region | undefine
   return last?.type === "merge" ? last.target : undefined
 }
 
-/** The result of a checker or balancer: a plan, or the reason why there is none. */
-export type Decision =
+/**
+ * The result of a checker or balancer: a plan, or the reason why there is none. `wanted` tells a change that has to be made from one
+ * that is optional or not needed. The status names a wanted change that makes no progress (timers/Stalls.ts).
+ */
+export type Decision = (
   | { readonly _tag: "Plan"; readonly plan: OperatorPlan }
-  | { readonly _tag: "Nothing"; readonly reason: string }
+  | ({ readonly _tag: "Nothing"; readonly reason: string } & Partial<Hindrance>)
+) & { readonly wanted?: Wanted }
 
 export const nothing = (reason: string): Decision => ({ _tag: "Nothing", reason })
+
+/** `what` cannot be done, for the hindrance's reason. */
+export const hindered = (hindrance: Hindrance, what?: string): Decision => ({
+  _tag: "Nothing",
+  ...hindrance,
+  reason: what === undefined ? hindrance.reason : `${what}: ${hindrance.reason}`
+})
+
+export const wanting = (wanted: Wanted, decision: Decision): Decision => ({ ...decision, wanted })
 
 export const planFor = (
   region: RegionInfo,
@@ -128,6 +143,19 @@ export const withPeerIds = (steps: ReadonlyArray<OperatorStep>, allocId: () => n
         return step
     }
   })
+}
+
+/** Adds the replicas that the operator has created and removed to `into`, and those that it still will. */
+export const addSpaceChanges = (operator: Operator, region: RegionInfo, into: Map<StoreId, SpaceChange>): void => {
+  const { currentStep, state, steps } = operator
+  for (const [at, step] of steps.entries()) {
+    if (step.type !== "addLearner" && step.type !== "removePeer") continue
+    // The learner of an unfinished step may still receive its snapshot.
+    if (state !== "running" && (step.type === "addLearner" ? at > currentStep : at >= currentStep)) continue
+    const change = into.get(step.storeId) ?? { arrivingBytes: 0, leavingBytes: 0 }
+    change[step.type === "addLearner" ? "arrivingBytes" : "leavingBytes"] += region.approximateBytes
+    into.set(step.storeId, change)
+  }
 }
 
 /** Adds the effects of the operator's unfinished steps to `into`. */

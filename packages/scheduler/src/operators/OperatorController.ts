@@ -9,11 +9,13 @@ import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import type { Influence, OperatorKind, RunningOperators } from "../cluster/ClusterView.ts"
 import { catchUpOf, describeCatchUp } from "../cluster/catchUps.ts"
 import { confVerOf, covers, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
+import type { SpaceChange } from "../cluster/space.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { SchedulerEventSink } from "../contract/SchedulerEvent.ts"
 import type { OperatorState, OperatorStatus } from "../contract/SchedulerService.ts"
 import {
   addInfluence,
+  addSpaceChanges,
   kindText,
   mergeTargetOf,
   type Operator,
@@ -56,6 +58,7 @@ export interface OperatorControllerOptions {
   readonly whyNotStore: (storeId: StoreId, gets: "leader" | "replica") => string | undefined
   /** Sends a step to the store that leads the region. */
   readonly send: (storeId: StoreId, response: pdpb.RegionHeartbeatResponse) => void
+  readonly onEnded?: (operator: Operator) => void
 }
 
 export class OperatorController implements RunningOperators {
@@ -74,13 +77,17 @@ export class OperatorController implements RunningOperators {
   get size(): number {
     return this.running.size
   }
+  all(): Iterable<Operator> {
+    return this.running.values()
+  }
   has(regionId: RegionId): boolean {
     return this.of(regionId) !== undefined
   }
   descOf(regionId: RegionId): string | undefined {
     return this.of(regionId)?.plan.desc
   }
-  private of(regionId: RegionId): Operator | undefined {
+  /** The operator that runs for the region, or the merge that has reserved it. */
+  of(regionId: RegionId): Operator | undefined {
     return this.running.get(regionId) ?? this.reserved.get(regionId)
   }
   endedMs(regionId: RegionId, kind: OperatorKind, state?: OperatorState): number | undefined {
@@ -106,6 +113,16 @@ export class OperatorController implements RunningOperators {
     for (const operator of this.running.values()) {
       const region = this.options.region(operator.plan.regionId)
       if (region !== undefined) addInfluence(operator, region, byStore)
+    }
+    return byStore
+  }
+
+  spaceChanges(sinceMs: number): ReadonlyMap<StoreId, SpaceChange> {
+    const byStore = new Map<StoreId, SpaceChange>()
+    const recent = this.ended.slice(this.ended.findLastIndex(({ endedMs = 0 }) => endedMs < sinceMs) + 1)
+    for (const operator of [...recent, ...this.running.values()]) {
+      const region = this.options.region(operator.plan.regionId)
+      if (region !== undefined) addSpaceChanges(operator, region, byStore)
     }
     return byStore
   }
@@ -367,6 +384,7 @@ export class OperatorController implements RunningOperators {
     const excess = this.ended.length - this.options.config().operatorHistoryMax
     if (excess > 0) this.ended.splice(0, excess)
     const elapsedMs = operator.endedMs - operator.createdMs
+    this.options.onEnded?.(operator)
     this.emit(operator, (of) => ({ type: "OperatorEnded", ...of, outcome: state, reason, elapsedMs }))
   }
 

@@ -36,6 +36,8 @@ export type Built =
   | { readonly _tag: "Steps"; readonly steps: ReadonlyArray<OperatorStep> }
   | { readonly _tag: "Impossible"; readonly reason: string }
 
+export const noLeaderReason = "no store that keeps a voter may lead the region"
+
 const impossible = (reason: string): Built => ({ _tag: "Impossible", reason })
 
 export const buildSteps = (region: RegionInfo, target: TargetReplicas, options: BuildOptions): Built => {
@@ -56,7 +58,7 @@ export const buildSteps = (region: RegionInfo, target: TargetReplicas, options: 
   const remove = region.meta.peers.filter((peer) => !target.roles.has(peer.storeId))
 
   const leaderStoreId = chooseLeader(region, leader, target, options)
-  if (leaderStoreId === undefined) return impossible("no store that keeps a voter may lead the region")
+  if (leaderStoreId === undefined) return impossible(noLeaderReason)
   const steps =
     options.useJointConsensus || demote.length > 0
       ? jointSteps({ add, promote, demote, remove, origin, from: leader.storeId, to: leaderStoreId })

@@ -5,11 +5,11 @@
 import { findPeer, metapb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { exceedsShare } from "../cluster/extras.ts"
-import { mayLead } from "../cluster/filters.ts"
+import { findLeaderHindrance, mayLead } from "../cluster/filters.ts"
 import { type Role, rolesWithout } from "../cluster/locations.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
-import { buildSteps, type TargetReplicas } from "./build.ts"
-import { type Decision, nothing, type OperatorPlan, planFor } from "./Operator.ts"
+import { buildSteps, noLeaderReason, type TargetReplicas } from "./build.ts"
+import { type Decision, hindered, nothing, type OperatorPlan, planFor } from "./Operator.ts"
 
 export type PlanWords = Pick<OperatorPlan, "desc" | "kind" | "priority">
 
@@ -26,9 +26,11 @@ export const planTarget = (
     useJointConsensus: view.config.useJointConsensus,
     mayLead: mayLead(view, region)
   })
-  return built._tag === "Impossible"
-    ? nothing(`region ${region.meta.id}: ${built.reason}`)
-    : planFor(region, { ...words, steps: built.steps })
+  if (built._tag === "Steps") return planFor(region, { ...words, steps: built.steps })
+  const reason = `region ${region.meta.id}: ${built.reason}`
+  if (built.reason !== noLeaderReason) return nothing(reason)
+  const voters = [...target.roles].flatMap(([storeId, role]) => (role === "voter" ? [storeId] : []))
+  return hindered(findLeaderHindrance(view, region, voters), reason)
 }
 
 /** `leads`: the new replica also becomes the leader. */
@@ -49,7 +51,10 @@ export const planReplace = (
   // Outside a joint change both replicas vote for a moment. A quorum would then need one of the two extra stores.
   const bothVote = decision._tag === "Plan" && decision.plan.steps.some(({ type }) => type === "promoteLearner")
   return fitsOnlyInstead && bothVote
-    ? nothing(`region ${region.meta.id} would have too many voters on extra nodes during the move`)
+    ? hindered({
+        reason: `region ${region.meta.id} would have too many voters on extra nodes during the move`,
+        obstacles: ["extra"]
+      })
     : decision
 }
 

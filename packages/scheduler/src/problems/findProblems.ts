@@ -5,9 +5,11 @@
 
 import type { RegionId, StoreId } from "@reefkv/wire"
 import { type BackupReport, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { isExtra } from "../cluster/extras.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { votersAmong } from "../cluster/replicaCounts.ts"
-import { isDiskFull, isOffline, isTombstone, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
+import { isOffline, isTombstone, type StoreInfo } from "../cluster/StoreInfo.ts"
+import type { Change, Stall } from "../cluster/wanted.ts"
 import { count, duration, listOf } from "../common/words.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { CollectionStatus } from "../contract/CollectionStatus.ts"
@@ -22,6 +24,8 @@ import { foldProblems } from "./foldProblems.ts"
 import { findGcProblem } from "./gcProblems.ts"
 import { findLocationProblems } from "./locationProblems.ts"
 import { findRegionProblems } from "./regionProblems.ts"
+import { findFullDisks, findLowSpace, type SpaceNow } from "./spaceProblems.ts"
+import { adviceIfStalled, findStallProblems } from "./stallProblems.ts"
 import { findStoreFaults, machineOf } from "./storeFaults.ts"
 
 export interface ClusterNow {
@@ -38,12 +42,16 @@ export interface ClusterNow {
   readonly livenessOf: (store: StoreInfo) => Liveness
   readonly regions: Iterable<RegionInfo>
   readonly verdict?: Verdict
+  /** What the checkers and balancers know. Without it, each change counts as making progress. */
+  readonly stalls?: ReadonlyArray<Stall>
+  readonly mayLead?: SpaceNow["mayLead"]
+  readonly reliefOf?: SpaceNow["reliefOf"]
   /** The name and notices of a scheduler that runs alone. A group reports those of its members itself. */
   readonly scheduler?: (Named & { readonly notices: ReadonlyArray<Notice> }) | undefined
 }
 
 export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
-  const { config, livenessOf, nowMs } = now
+  const { config, livenessOf, nowMs, stalls = [] } = now
   const found: Array<Problem> = []
   const add = (
     kind: ProblemKind,
@@ -52,12 +60,12 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     of: {
       readonly count?: number
       readonly machine?: string
+      readonly severity?: Problem["severity"]
       readonly storeIds?: ReadonlyArray<StoreId>
       readonly regionIds?: ReadonlyArray<RegionId>
     } = {}
   ) => {
-    const { count = 1, machine, regionIds = [], storeIds = [] } = of
-    const severity = problemSeverities[kind]
+    const { count = 1, machine, regionIds = [], severity = problemSeverities[kind], storeIds = [] } = of
     found.push({ kind, severity, count, text, advice, storeIds, regionIds, ...(machine !== undefined && { machine }) })
   }
 
@@ -71,10 +79,17 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   const allRegions = [...now.regions]
   const isOutOfService = (id: StoreId): boolean => takesNoWrites(now.verdict?.faultOf(id))
   const serviceOf = (store: StoreInfo): Liveness => (isOutOfService(store.meta.id) ? "disconnected" : livenessOf(store))
-  const regions = findRegionProblems(allRegions, now.stores, serviceOf, {
-    replicas: replicasWanted,
-    voters: votersAmong(replicasWanted)
-  })
+  const isHeardByPeers = (id: StoreId): boolean => {
+    const fault = now.verdict?.faultOf(id)
+    return fault?.kind === "unreachable" && fault.direction === "scheduler"
+  }
+  const wanted = { replicas: replicasWanted, voters: votersAmong(replicasWanted) }
+  const regions = findRegionProblems(allRegions, now.stores, serviceOf, wanted, isHeardByPeers)
+  /** Replaces advice that says that the scheduler makes the change by itself. */
+  const unlessHeldUp = (change: Change, advice: string, storeId?: StoreId): string =>
+    config.haltScheduling
+      ? "Scheduling is halted, so no replica is replaced."
+      : (adviceIfStalled(stalls, config, change, storeId) ?? advice)
   const addressOf = (id: StoreId): string => {
     const store = members.find(({ meta }) => meta.id === id)
     return store === undefined ? `store ${id}` : `store ${id} (${store.meta.address})`
@@ -104,15 +119,14 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       "Keep applications away until it ends. If it was interrupted, run it again."
     )
   }
-  for (const store of members) {
-    if (!isDiskFull(store)) continue
-    add(
-      "disk-full",
-      `the disk of store ${store.meta.id} is full: the store refuses writes`,
-      "Delete data, which the store still accepts, or free space on this disk. More stores take over a part of the data.",
-      { storeIds: [store.meta.id] }
-    )
+  const space: SpaceNow = {
+    config,
+    regions: allRegions,
+    stalls,
+    mayLead: now.mayLead ?? ((_, id) => members.some((store) => store.meta.id === id && serviceOf(store) === "alive")),
+    reliefOf: now.reliefOf ?? (() => undefined)
   }
+  found.push(...findFullDisks(members, space))
   for (const store of members) {
     const liveness = livenessOf(store)
     if (liveness === "alive") {
@@ -127,10 +141,18 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     }
     const silentMs = nowMs - store.heardMs + store.silentBeforeMs
     const others = staying.filter((other) => other !== store && livenessOf(other) === "alive").length
+    const outlook =
+      others < config.maxReplicas && !isOffline(store)
+        ? "Its replicas stay where they are, because no other store is free for them."
+        : unlessHeldUp(
+            isOffline(store) ? "removal" : "replacement",
+            whatHappens(store, liveness, config, silentMs),
+            store.meta.id
+          )
     add(
       "silent-store",
       `store ${store.meta.id} has sent no heartbeat for ${duration(silentMs)}`,
-      `Start it again, or check the network to ${store.meta.address}. ${whatHappens(liveness, config, silentMs, others)}`,
+      `Start it again, or check the network to ${store.meta.address}. ${outlook}`,
       { storeIds: [store.meta.id], machine: machineOf(store) }
     )
   }
@@ -151,14 +173,19 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       "damaged-replica",
       `${count(damagedAlone, "region has", "regions have")} damaged data on ${listOf(damagedAlone.stores.map((id) => `store ${id}`))}, and no other voter: calls that need this data fail or return wrong results`,
       "Keep the store's directory. Restore a backup, or stop the store and copy what is readable with `reefkv ctl --data DIR salvage NEW_DIR`.",
-      { count: damagedAlone.total, storeIds: damagedAlone.stores, regionIds: damagedAlone.regionIds }
+      {
+        severity: "critical",
+        count: damagedAlone.total,
+        storeIds: damagedAlone.stores,
+        regionIds: damagedAlone.regionIds
+      }
     )
   }
   if (damaged.total > 0) {
     add(
       "damaged-replica",
       `${count(damaged, "region has", "regions have")} a damaged replica on ${listOf(damaged.stores.map((id) => `store ${id}`))}`,
-      "The scheduler replaces them from the other replicas, if their region still has a quorum. Check the disk: damage is often the first sign of a failure.",
+      `${unlessHeldUp("repair", "The scheduler replaces them from the other replicas, if their region still has a quorum.")} Check the disk: damage is often the first sign of a failure.`,
       { count: damaged.total, storeIds: damaged.stores, regionIds: damaged.regionIds }
     )
   }
@@ -166,7 +193,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     add(
       "older-copy",
       `${count(forgotten, "region has", "regions have")} a halted replica on ${listOf(forgotten.stores.map((id) => `store ${id}`))}: the data directory is an older copy`,
-      "The scheduler replaces them from the other replicas. Keep the other stores running until then.",
+      `${unlessHeldUp("repair", "The scheduler replaces them from the other replicas.")} Keep the other stores running until then.`,
       { count: forgotten.total, storeIds: forgotten.stores, regionIds: forgotten.regionIds }
     )
   }
@@ -203,12 +230,16 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       `${count(missing, "region has", "regions have")} fewer replicas than wanted`,
       config.haltScheduling
         ? "Scheduling is halted, so none are added."
-        : config.isolationLevel === ""
-          ? "The scheduler adds them by itself."
-          : `The scheduler adds them by itself, but only one in each ${config.isolationLevel}, because of isolation-level.`,
+        : unlessHeldUp(
+            "missing",
+            config.isolationLevel === ""
+              ? "The scheduler adds them by itself."
+              : `The scheduler adds them by itself, but only one in each ${config.isolationLevel}, because of isolation-level.`
+          ),
       { count: missing.total, regionIds: missing.regionIds }
     )
   }
+  found.push(...findStallProblems(stalls, config))
   for (const { advice, kind, text, ...of } of findLocationProblems(config, now.stores, staying, allRegions)) {
     add(kind, text, advice, of)
   }
@@ -220,15 +251,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       { count: unreported.total, regionIds: unreported.regionIds }
     )
   }
-  for (const store of members) {
-    if (usedRatioOf(store) <= config.lowSpaceRatio || isDiskFull(store)) continue
-    add(
-      "low-space",
-      `the disk of store ${store.meta.id} is ${Math.floor(usedRatioOf(store) * 100)} % full`,
-      "It gets no more replicas. Free space, or add a store.",
-      { storeIds: [store.meta.id] }
-    )
-  }
+  found.push(...findLowSpace(members, space))
   for (const report of now.backups ?? []) {
     const ofBackup = findBackupProblem(report, "cluster")
     if (ofBackup !== undefined) add(ofBackup.kind, ofBackup.text, ofBackup.advice)
@@ -249,9 +272,9 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   return foldProblems(found)
 }
 
-const whatHappens = (liveness: Liveness, config: SchedulerConfig, silentMs: number, others: number): string => {
-  if (others < config.maxReplicas) return "Its replicas stay where they are, because no other store is free for them."
-  if (liveness === "down") return "Its replicas are being replaced on other stores."
+const whatHappens = (store: StoreInfo, liveness: Liveness, config: SchedulerConfig, silentMs: number): string => {
+  if (liveness === "down" || isOffline(store) || isExtra(store.meta))
+    return "Its replicas are being replaced on other stores."
   const leftMs = Math.max(0, config.maxStoreDownMs - silentMs)
   return `Without it, its replicas are replaced on other stores in ${duration(leftMs)}.`
 }

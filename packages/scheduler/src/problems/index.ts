@@ -1,6 +1,6 @@
 /** The entry `@reefkv/scheduler/health`: the verdict and its problems, for the group of schedulers and the servers. */
 
-export type { Problem } from "../contract/Problem.ts"
+export { kindsOfBothSeverities, type Problem } from "../contract/Problem.ts"
 export { type Fault, type Floors, runningFaultKinds, type Subject } from "../health/Fault.ts"
 export { ownFaults } from "../health/judge.ts"
 export type { Notice } from "../health/Notices.ts"

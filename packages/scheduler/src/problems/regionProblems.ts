@@ -39,7 +39,9 @@ export const findRegionProblems = (
   regions: Iterable<RegionInfo>,
   stores: ReadonlyArray<StoreInfo>,
   livenessOf: (store: StoreInfo) => Liveness,
-  wanted: { readonly replicas: number; readonly voters: number }
+  wanted: { readonly replicas: number; readonly voters: number },
+  /** True for a store whose heartbeats do not arrive, but which its peers still hear. It counts for a quorum. */
+  isHeardByPeers: (storeId: StoreId) => boolean = () => false
 ) => {
   const noQuorum = new Affected()
   const down = new Affected()
@@ -87,7 +89,7 @@ export const findRegionProblems = (
     }
     if (reported.length > 0) damaged.add(id, reported)
     if (older.length > 0) forgotten.add(id, older)
-    const lost = [...silent, ...corrupt, ...older]
+    const lost = [...silent.filter((storeId) => !isHeardByPeers(storeId)), ...corrupt, ...older]
     const isServing = quorumsOf(peers).every(
       (group) => group.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > group.length
     )

@@ -1,7 +1,7 @@
 /**
  * The scheduler's timers:
  *
- * - patrol: runs the checkers on all regions in key order, one batch at a time
+ * - patrol: runs the checkers on all regions in key order, one batch at a time, and notes what waits (Stalls.ts)
  * - merges: runs the merge checker in the same way (mergePatrol.ts)
  * - balancers: each balancer has its own pause, which doubles after a run without a plan, and is short again after a plan
  *   or a change of the stores
@@ -19,10 +19,12 @@ import { storesToEvict } from "../balancers/evictLeader.ts"
 import { balancers } from "../balancers/index.ts"
 import { checkRegion } from "../checkers/index.ts"
 import { isMergeEnabled } from "../checkers/merge.ts"
+import { withoutRandomness } from "../cluster/ClusterView.ts"
 import { isExtra } from "../cluster/extras.ts"
 import { regionCountOf } from "../cluster/Regions.ts"
 import { isOffline, isTombstone, livenessOf, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { storeSubjects } from "../cluster/storeSubjects.ts"
+import { halted } from "../cluster/wanted.ts"
 import type { SchedulerError } from "../common/SchedulerError.ts"
 import type { Liveness, SchedulerStatus } from "../contract/SchedulerService.ts"
 import { runningKindOf } from "../health/Fault.ts"
@@ -30,6 +32,8 @@ import type { Decision } from "../operators/Operator.ts"
 import { heardTickMs } from "../state/HeardTimes.ts"
 import type { Parts } from "../state/Parts.ts"
 import { makeMergePatrol, mergeTurnMs } from "./mergePatrol.ts"
+import type { Stalls } from "./Stalls.ts"
+import { findStoreChanges } from "./storeChanges.ts"
 
 const operatorTickMs = 200
 const storeTickMs = 500
@@ -41,6 +45,7 @@ const sleepMsMax = 5_000
 const peerIdsReady = 16
 
 export interface CoordinatorOptions extends Parts {
+  readonly stalls: Stalls
   /** Persists the state, then changes it in memory. */
   readonly setStoreState: (store: StoreInfo, state: metapb.StoreState) => Effect.Effect<void, SchedulerError>
   readonly forgetIfLeft: (storeId: StoreId) => Effect.Effect<void, SchedulerError>
@@ -62,7 +67,7 @@ export interface Coordinator {
 }
 
 export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
-  const { cluster, config, events, ids, log, nowMs, operators } = options
+  const { cluster, config, events, ids, log, nowMs, operators, stalls } = options
   const openedMs = nowMs()
   let started = false
   let cursor = 0
@@ -95,25 +100,32 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
   }
 
   const patrol = Effect.gen(function* () {
-    if (!mayStart() || config().haltScheduling) return
-    const { patrolBatch } = config()
-    yield* ids.ensure(patrolBatch + peerIdsReady)
+    if (!mayStart()) return
+    const { haltScheduling, patrolBatch, replicaScheduleLimit } = config()
+    if (!haltScheduling) yield* ids.ensure(patrolBatch + peerIdsReady)
     const batch = cluster.regions.tree.slice(cursor, patrolBatch)
     cursor = batch.length < patrolBatch ? 0 : cursor + patrolBatch
-    let view = options.view()
+    // While scheduling is halted the patrol only looks, so that the status can name what waits.
+    let view = haltScheduling ? withoutRandomness(options.view()) : options.view()
     isPatrolBusy = false
     for (const region of batch) {
+      const running = operators.of(region.meta.id)
       const decision = checkRegion(view, region)
-      const refusal = begin(decision)
-      if (refusal !== undefined) {
-        patrolDiagnostic = refusal
+      const refusal = haltScheduling ? halted.reason : begin(decision)
+      if (refusal === undefined) {
+        stalls.onDecision(view, region, decision)
+        isPatrolBusy = true
+        patrolDiagnostic = `started an operator for region ${region.meta.id}`
+        // The next check must consider this operator, or one store would receive all new replicas.
+        view = options.view()
         continue
       }
-      isPatrolBusy = true
-      patrolDiagnostic = `started an operator for region ${region.meta.id}`
-      // The next check must consider this operator, or one store would receive all new replicas.
-      view = options.view()
+      patrolDiagnostic = refusal
+      const obstacle = haltScheduling ? "halted" : replicaScheduleLimit === 0 ? "replica-limit" : "queue"
+      if (running === undefined) stalls.onDecision(view, region, decision, { reason: refusal, obstacles: [obstacle] })
+      else stalls.onRunning(view, region, running)
     }
+    if (cursor === 0) stalls.sweep(view, operators.all())
   })
 
   const isEnabled = (name: string): boolean => {
@@ -180,6 +192,9 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
       if (now !== "alive" && isExtra(store.meta)) yield* options.forgetIfLeft(id)
       if (cluster.store(id) === undefined) liveness.delete(id)
     }
+    if (!started) return
+    const view = withoutRandomness(options.view())
+    stalls.onStores(view, findStoreChanges(view))
   })
   /** True if no region has a replica on the store. A live store must also report that it has none. */
   const isEmptied = (store: StoreInfo, now: Liveness): boolean =>

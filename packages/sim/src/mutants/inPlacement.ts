@@ -5,7 +5,7 @@ export const inPlacement: MutantsByName = {
   "balance-ignores-zones": {
     what: "balance moves a replica into a zone that has one, and the checker moves it back",
     workload: "scenario/zone-dies",
-    in: "moveTargets",
+    in: "targetsAsFarApart",
     from: "staysApart(view, rolesWithout(region), storeId, meta.id)",
     to: "meta.id > 0"
   },

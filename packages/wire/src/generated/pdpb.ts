@@ -5120,6 +5120,10 @@ export interface StoreStats {
   run: metapb.StoreRun | undefined
   health: metapb.HealthReport | undefined
   cpu: metapb.CpuReport | undefined
+  /** The part of used_size that the engine expects to give back to the disk, and that `available` does not include. */
+  reclaimableSize: number
+  /** The store has no disk, so capacity and available are nominal. */
+  isInMemory: boolean
 }
 
 function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
@@ -5158,11 +5162,21 @@ function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
     isStopping: partial.isStopping ?? false,
     run: partial.run,
     health: partial.health,
-    cpu: partial.cpu
+    cpu: partial.cpu,
+    reclaimableSize: partial.reclaimableSize ?? 0,
+    isInMemory: partial.isInMemory ?? false
   }
 }
 
 export function writeStoreStats(m: StoreStats, w: Writer): void {
+  if (m.isInMemory) {
+    w.bool(m.isInMemory)
+    w.tag(16088)
+  }
+  if (m.reclaimableSize !== 0) {
+    w.uint53(m.reclaimableSize)
+    w.tag(16080)
+  }
   if (m.cpu !== undefined) {
     const start = w.mark()
     metapb.writeCpuReport(m.cpu, w)
@@ -5376,7 +5390,9 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
     isStopping: false,
     run: undefined,
     health: undefined,
-    cpu: undefined
+    cpu: undefined,
+    reclaimableSize: 0,
+    isInMemory: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -5549,8 +5565,14 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
         r.leave(to)
         break
       }
+      case 16080:
+        m.reclaimableSize = r.uint53()
+        break
+      case 16088:
+        m.isInMemory = r.bool()
+        break
       default:
-        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000, 2001, 2002])
+        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000, 2001, 2002, 2010, 2011])
     }
   }
   return m

@@ -35,6 +35,8 @@ export const heartbeatStore = (store: StoreState): void => {
   store.reportedKeysRead = counters.keysRead
   store.reportedBytesRead = counters.bytesRead
   const roomBytes = checkDiskRoom(store, stats)
+  // Free space inside the files may already count as room.
+  const reusedBytes = (roomBytes ?? 0) - (stats.availableBytes ?? 0)
   const { isAlone, report } = store.services.run
   if (isAlone) return
   const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
@@ -46,6 +48,8 @@ export const heartbeatStore = (store: StoreState): void => {
     // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
     available: Math.max(0, (roomBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.disk.reserveBytes),
     usedSize: stats.sizeBytes,
+    reclaimableSize: Math.max(0, (stats.reclaimableBytes ?? 0) - reusedBytes),
+    isInMemory: stats.capacityBytes === undefined,
     regionCount: store.regions.size,
     sendingSnapCount: store.outgoing.size,
     receivingSnapCount: receiving + staged,

@@ -9,7 +9,8 @@ import {
   type RegionStatus,
   type SchedulerConfig,
   type SchedulerServiceShape,
-  type StoreStatus
+  type StoreStatus,
+  schedulerNames
 } from "@reefkv/scheduler"
 import { isFragile, isOnOneMachine } from "@reefkv/scheduler/internal/health"
 import { metapb } from "@reefkv/wire"
@@ -52,6 +53,7 @@ export const clusterStatusJson = ({
 }: ClusterFacts) => {
   const members = stores.filter(({ store }) => store.state !== metapb.StoreState.Tombstone)
   const alive = members.filter(({ liveness }) => liveness === "alive")
+  const paused = schedulerNames.filter((name) => !config.schedulers.includes(name))
   const sum = (of: (store: StoreStatus) => number | undefined): number =>
     members.reduce((total, store) => total + (of(store) ?? 0), 0)
   return {
@@ -75,6 +77,7 @@ export const clusterStatusJson = ({
     })),
     schedulers: schedulers.map(({ address, isSilent, name, role }) => ({ name, address, role, is_silent: isSilent })),
     backups,
+    ...(paused.length > 0 && { paused_balancers: paused }),
     stores: {
       count: members.length,
       alive: alive.length,

@@ -12,7 +12,7 @@ import {
   type SchedulerConfig,
   type StoreStatus
 } from "@reefkv/scheduler"
-import { unfoldProblems } from "@reefkv/scheduler/internal/health"
+import { kindsOfBothSeverities, unfoldProblems } from "@reefkv/scheduler/internal/health"
 import { metapb, type StoreId } from "@reefkv/wire"
 import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import type { MemberRow } from "../../contract/dashboard.ts"
@@ -73,17 +73,24 @@ export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
 /** The problems of `ctl status`. It counts regions without a quorum too, which have no leader to report them. */
 const problemMetrics = ({ problems }: MetricsInput): ReadonlyArray<Family> => {
   const all = unfoldProblems(problems)
-  const countOf = (kind: string) => all.reduce((sum, one) => (one.kind === kind ? sum + one.count : sum), 0)
+  const countOf = (kind: string, severity: string) =>
+    all.reduce((sum, one) => (one.kind === kind && one.severity === severity ? sum + one.count : sum), 0)
   return [
     gauge(
       "reefkv_cluster_problems",
       "The number of regions or stores that have each kind of problem in `ctl status`.",
-      Object.entries(problemSeverities).map(([kind, severity]) => ({
-        labels: { kind, severity },
-        value: countOf(kind)
-      }))
+      Object.entries(problemSeverities).flatMap(([kind, usual]) =>
+        (kindsOfBothSeverities.some((one) => one === kind) ? ["critical", "warning"] : [usual]).map((severity) => ({
+          labels: { kind, severity },
+          value: countOf(kind, severity)
+        }))
+      )
     ),
-    gauge("reefkv_regions_without_quorum", "Regions that can be neither read nor written.", countOf("no-quorum"))
+    gauge(
+      "reefkv_regions_without_quorum",
+      "Regions that can be neither read nor written.",
+      countOf("no-quorum", "critical")
+    )
   ]
 }
 

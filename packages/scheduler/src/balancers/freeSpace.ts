@@ -1,0 +1,70 @@
+/** Moves replicas off a store that is low on space, to stores that have room (cluster/space.ts). A part of `balance-region`. */
+import type { ClusterView } from "../cluster/ClusterView.ts"
+import { findTargetHindrance, targetsAsFarApart } from "../cluster/filters.ts"
+import { regionCountOf } from "../cluster/Regions.ts"
+import { isOffline, isUp, type StoreInfo } from "../cluster/StoreInfo.ts"
+import { canRelieve, needsSpace, type Relief } from "../cluster/space.ts"
+import { halted } from "../cluster/wanted.ts"
+import { type Decision, hindered, nothing, Priority } from "../operators/Operator.ts"
+import { planReplace } from "../operators/plans.ts"
+import { sampleRegions, whyNotMovable } from "./movable.ts"
+
+/** For the status. `view` must have no randomness. */
+export const reliefOf = (view: ClusterView, store: StoreInfo): Relief => {
+  const { config } = view
+  if (regionCountOf(view.regionsOf(store.meta.id)) === 0) return "no-replicas"
+  if (config.haltScheduling) return halted
+  // The checkers empty a store that is being removed.
+  if (isOffline(store)) return "moving"
+  if (!needsSpace(view, store)) return "settling"
+  const decision = freeSpace(view, store)
+  if (decision._tag === "Nothing" && decision.obstacles?.includes("queue") !== true) {
+    return { reason: decision.reason, obstacles: decision.obstacles ?? [] }
+  }
+  if (!config.schedulers.includes("balance-region"))
+    return { reason: "balance-region is paused", obstacles: ["paused"] }
+  return config.regionScheduleLimit === 0
+    ? { reason: "region-schedule-limit is 0", obstacles: ["region-limit"] }
+    : "moving"
+}
+
+/** Without a plan, the obstacles say what keeps the replicas on the store. There are none if it has no replicas. */
+export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
+  const storeId = source.meta.id
+  const { followers, leaders, learners } = view.regionsOf(storeId)
+  let unmovable: Decision | undefined
+  let unplaced: Decision | undefined
+  for (const set of [learners, followers, leaders]) {
+    for (const region of sampleRegions(view, set)) {
+      const { id } = region.meta
+      const refusal = whyNotMovable(view, region, source, true)
+      if (refusal !== undefined) {
+        const obstacle = view.hasOperator(id)
+          ? "queue"
+          : view.stores.filter(isUp).length > region.meta.peers.length
+            ? "unwell"
+            : "no-store"
+        unmovable = hindered({ reason: `region ${id} ${refusal}`, obstacles: [obstacle] })
+        continue
+      }
+      const target = targetsAsFarApart(view, region, storeId).find((one) => canRelieve(view, source, one, region))
+      const decision =
+        target === undefined
+          ? hindered(
+              findTargetHindrance(view, region, storeId, {
+                staysApart: true,
+                hasRoom: (one) => canRelieve(view, source, one, region)
+              }),
+              `no store can take region ${id} from store ${storeId}`
+            )
+          : planReplace(view, region, storeId, target.meta.id, {
+              desc: "free-space",
+              kind: "region",
+              priority: Priority.normal
+            })
+      if (decision._tag === "Plan") return decision
+      unplaced = decision
+    }
+  }
+  return unplaced ?? unmovable ?? nothing(`store ${storeId} has no replicas`)
+}

@@ -1,0 +1,124 @@
+/**
+ * How full the stores' disks are once the moves that are under way have taken effect, and which moves that allows.
+ *
+ * The model is PD's region score (`regionScoreV2` in pd `pkg/core/store.go`): sizes decide while there is space, free space
+ * decides beyond `lowSpaceRatio`, and a move is judged by the scores that it would leave. PD blends the two into one curve. Here
+ * they are separate rules, so that disks with ample space play no part in the balance:
+ *
+ * - A store above `lowSpaceRatio` gives replicas away, to stores that stay below it.
+ * - Any other optional move must leave its target a margin below `lowSpaceRatio`.
+ *
+ * So no optional move turns its target into a store that gives replicas away, and a store that has given just enough away gets
+ * none back.
+ */
+import type { StoreId } from "@reefkv/wire"
+import type { ClusterView } from "./ClusterView.ts"
+import type { RegionInfo } from "./RegionInfo.ts"
+import { isTombstone, type StoreInfo, usedRatioOf } from "./StoreInfo.ts"
+import type { Hindrance } from "./wanted.ts"
+
+/** The margin, as a share of a disk. */
+const marginRatio = 0.05
+/** A replica may take this many times the estimated space, for example because its rows compress badly. */
+const estimateErrorMax = 2
+/** The files of a nearly empty store are many times as large as its regions, which says nothing about a further replica. */
+const amplificationMax = 4
+/** A move counts for this long after its end, because a store deletes a replica in the background and reports its disk later. */
+export const spaceSettleMs = 120_000
+
+/** The sizes of the regions that running and recent operators add to a store, and remove from it. */
+export interface SpaceChange {
+  arrivingBytes: number
+  leavingBytes: number
+}
+
+export interface SpaceFacts {
+  readonly changes: ReadonlyMap<StoreId, SpaceChange>
+  /** Bytes on disk per byte of a region. */
+  readonly amplification: number
+  /** The mean size on disk of the stores that have data. */
+  readonly storeBytes: number
+}
+
+/** What the balancer does for a store that is low on space. `settling`: the moves so far, or the engine, are about to free enough. */
+export type Relief = "moving" | "settling" | "no-replicas" | Hindrance
+
+export const hasDisk = ({ stats }: StoreInfo): boolean => stats !== undefined && stats.capacity > 0 && !stats.isInMemory
+
+export const spaceFactsOf = (
+  stores: ReadonlyArray<StoreInfo>,
+  regionBytesOf: (storeId: StoreId) => number,
+  changes: SpaceFacts["changes"]
+): SpaceFacts => {
+  let onDisk = 0
+  let inRegions = 0
+  let count = 0
+  for (const store of stores) {
+    const { meta, stats } = store
+    if (stats === undefined || isTombstone(store) || !hasDisk(store) || regionBytesOf(meta.id) === 0) continue
+    onDisk += Math.max(0, (stats.usedSize || stats.capacity - stats.available) - stats.reclaimableSize)
+    inRegions += regionBytesOf(meta.id)
+    count++
+  }
+  if (count === 0) return { changes, amplification: 0, storeBytes: 0 }
+  const amplification = Math.min(amplificationMax, onDisk / inRegions)
+  return { changes, amplification, storeBytes: (amplification * inRegions) / count }
+}
+
+/**
+ * Stores do not name their disks, and containers hide which machine they are on. So all stores that report nearly the same figures
+ * count as being on one disk. For separate disks that only delays some moves by `spaceSettleMs`.
+ */
+const mayShareDisk = ({ stats: a }: StoreInfo, { stats: b }: StoreInfo): boolean =>
+  a !== undefined &&
+  b !== undefined &&
+  a.capacity === b.capacity &&
+  a.isInMemory === b.isInMemory &&
+  Math.abs(a.available - b.available) <= marginRatio * a.capacity
+
+/** The bytes by which moves change the store's disk, and that its last report may not show. */
+const unsettledBytes = (view: ClusterView, store: StoreInfo, direction: keyof SpaceChange): number => {
+  const { amplification, changes } = view.space()
+  let bytes = 0
+  for (const [storeId, change] of changes) {
+    const other = view.store(storeId)
+    if (other !== undefined && mayShareDisk(store, other)) bytes += change[direction]
+  }
+  return bytes * amplification
+}
+
+/** The used share of the disk without the space that is about to be freed. */
+const leastUsedRatio = (view: ClusterView, store: StoreInfo): number => {
+  const { capacity = 0, reclaimableSize = 0 } = store.stats ?? {}
+  return usedRatioOf(store) - (reclaimableSize + unsettledBytes(view, store, "leavingBytes")) / capacity
+}
+
+/** The used share of the disk with a replica of the region and all others that arrive. Space counts as free only when it is. */
+const mostUsedRatio = (view: ClusterView, store: StoreInfo, region: RegionInfo): number => {
+  const replicaBytes = estimateErrorMax * view.space().amplification * region.approximateBytes
+  return usedRatioOf(store) + (replicaBytes + unsettledBytes(view, store, "arrivingBytes")) / store.stats!.capacity
+}
+
+export const isLowOnSpace = (store: StoreInfo, lowSpaceRatio: number): boolean => usedRatioOf(store) > lowSpaceRatio
+
+/** True if the store is low on space, and will still be after the replicas that are leaving it have been deleted. */
+export const needsSpace = (view: ClusterView, store: StoreInfo): boolean =>
+  hasDisk(store) &&
+  isLowOnSpace(store, view.config.lowSpaceRatio) &&
+  leastUsedRatio(view, store) > view.config.lowSpaceRatio
+
+/** True if the store keeps its margin with a replica of the region. */
+export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionInfo): boolean => {
+  if (!hasDisk(store)) return true
+  // A small cluster on a large disk that other files have nearly filled must still be balanced.
+  const margin = Math.min(marginRatio, view.space().storeBytes / store.stats!.capacity)
+  return mostUsedRatio(view, store, region) <= view.config.lowSpaceRatio - margin
+}
+
+/**
+ * True if `target` may take the region's replica from a store that needs space. It must stay emptier than that store by the margin,
+ * which also rules out a store on the same disk. The size that a store in memory reports is nominal, so it takes none.
+ */
+export const canRelieve = (view: ClusterView, source: StoreInfo, target: StoreInfo, region: RegionInfo): boolean =>
+  hasDisk(target) &&
+  mostUsedRatio(view, target, region) <= Math.min(view.config.lowSpaceRatio, leastUsedRatio(view, source) - marginRatio)
