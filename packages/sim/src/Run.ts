@@ -7,6 +7,7 @@ import type { Rng, World } from "@reefkv/sim-world/internal"
 import { Cluster } from "@reefkv/sim-world/internal"
 import { whyLeftOver, whyPending } from "./checkers/Leftovers.ts"
 import { PendingCounts } from "./checkers/PendingCounts.ts"
+import { untilFinishedOrNamed } from "./checkers/wantedChanges.ts"
 import { KvClient, keyName, type Outcome } from "./workloads/KvClient.ts"
 import { Nemesis } from "./workloads/nemesis.ts"
 import type { RunOptions } from "./workloads/options.ts"
@@ -116,6 +117,7 @@ export class Run {
       () => whyNotSettled(cluster) ?? whyLeftOver(cluster.stores),
       lastOperationsMaxMs
     )
+    untilFinishedOrNamed(this)
     // Requests that a workload sent directly to a store can still wait for their deadline.
     this.until(
       "every request is answered",

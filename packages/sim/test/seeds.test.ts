@@ -7,6 +7,7 @@ const fixed: Readonly<Record<string, ReadonlyArray<number>>> = {
   mix: [4, 8, 12, 13, 15, 16, 19, 20],
   small: [1, 2, 3],
   lifecycle: [1, 3, 20],
+  changes: [1, 2, 3, 4],
   raw: [1, 2, 3, 4],
   ttl: [1, 2, 3, 4],
   watch: [3, 72],

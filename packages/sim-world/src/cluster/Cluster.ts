@@ -150,6 +150,7 @@ export class Cluster {
         i + 1
       )
     })
+    for (const [i, { disk }] of this.stores.entries()) disk.capacityBytes = options.diskBytes?.[i] ?? disk.capacityBytes
     this.byHost = new Map(this.stores.map((store) => [store.host, store]))
     const ofScheduler: SchedulerEnvironment = {
       world,

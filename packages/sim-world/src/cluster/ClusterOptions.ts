@@ -40,6 +40,8 @@ export interface ClusterOptions {
   /** Without it the scheduler is a single process. */
   readonly group?: GroupOptions | undefined
   readonly disk: { readonly syncMaxMs: number; readonly writeMaxMs: number; readonly hasDigests?: boolean }
+  /** For each store: the size of its disk. Default: 1 GiB. */
+  readonly diskBytes?: ReadonlyArray<number>
   /** Largest deviation of a clock's rate. */
   readonly clockDrift: number
   /** Default: V1. V1TTL stores an expiry behind each value. */

@@ -6,6 +6,7 @@
  * many. `crashAt` crashes the store during its next write, which finds more bugs than crashes at random times.
  */
 import { type ColumnFamily, EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
+import { reserveOf } from "@reefkv/engine/internal"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"
@@ -32,13 +33,15 @@ export interface OpenDisk {
   readonly raftLog: RaftLogService
 }
 
-const capacityBytes = 1024 ** 3
 const hungPollMs = 100
 /** Each store has one of these node sizes in its trees. With the normal size a run's data would fit into one leaf. */
 const nodeSizes = [4, 4, 8, undefined]
 
 export class SimDisk {
   disk: MemoryDisk
+  capacityBytes = 1024 ** 3
+  /** The space that files of other programs take. */
+  otherBytes = 0
   /** If true, the disk reports no free space. */
   full = false
   /** Additional latency of appends to the log, and of all other calls. */
@@ -77,6 +80,15 @@ export class SimDisk {
     this.rng = world.rng(`disk ${name}`)
     this.nodeSize = world.rng(`trees ${name}`).pick(nodeSizes)
     this.disk = new MemoryDisk({ nodeSize: this.nodeSize })
+  }
+
+  /** The share that is used, or that a store with the default settings reserves. The engine must be open. */
+  get usedRatio(): number {
+    if (this.files === undefined) throw new Error("the disk has no open engine")
+    return 1 - (this.availableBytes(this.files) - reserveOf(this, 0)) / this.capacityBytes
+  }
+  private availableBytes(engine: EngineService): number {
+    return this.full ? 0 : Math.max(0, this.capacityBytes - this.otherBytes - engine.stats().sizeBytes)
   }
 
   /** Power loss: removes the latest unsynced writes. The host must be down. */
@@ -219,8 +231,8 @@ export class SimDisk {
           sync: this.during(host, "sync", this.recorded({ type: "sync" }, engine.sync)),
           stats: () => ({
             ...engine.stats(),
-            capacityBytes,
-            availableBytes: this.full ? 0 : capacityBytes - engine.stats().sizeBytes
+            capacityBytes: this.capacityBytes,
+            availableBytes: this.availableBytes(engine)
           })
         },
         raftLog: {

@@ -3,6 +3,7 @@
 import type { Workload } from "../Workload.ts"
 import { append } from "./append.ts"
 import { bank } from "./bank.ts"
+import { changes } from "./changes.ts"
 import { dual } from "./dual.ts"
 import { genericWorkloads } from "./generic/index.ts"
 import { group } from "./group/index.ts"
@@ -32,6 +33,7 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   mix,
   small,
   lifecycle,
+  changes,
   raw,
   ttl,
   bank,

@@ -92,7 +92,7 @@ export const lifecycle: Workload = {
 const notJoined = (store: SimStore): string | undefined => (store.storeId === 0 ? "it has no id" : undefined)
 
 /** Removes the store and waits until it is a tombstone. Then starts it again: the scheduler must reject it. */
-const drain = (run: Run, store: SimStore): void => {
+export const drain = (run: Run, store: SimStore): void => {
   const { cluster, rng, world } = run
   const { storeId } = store
   world.log(`${store.host.name} is drained`)

@@ -106,6 +106,12 @@ const drawGroupTrouble = (seed: number): GroupTrouble => {
   }
 }
 
+/** All have ample space for the data of a run. */
+const drawDiskBytes = (seed: number): ReadonlyArray<number> => {
+  const rng = new Rng(`disk sizes ${seed}`)
+  return Array.from({ length: 5 }, () => rng.pick([2 ** 30, 2 ** 33, 2 ** 40]))
+}
+
 export const drawOptions = (seed: number): RunOptions => {
   const rng = new Rng(`options ${seed}`)
   const coin = (): boolean => rng.chance(0.5)
@@ -196,6 +202,7 @@ export const drawOptions = (seed: number): RunOptions => {
       schedulers: coin() ? ["balance-leader", "balance-region"] : []
     },
     disk: { syncMaxMs: rng.pick([0, 1, 4]), writeMaxMs: rng.pick([0, 1, 5]) },
+    diskBytes: drawDiskBytes(seed),
     clockDrift: drift,
     group: drawGroup(seed, drift),
     groupTrouble: drawMembers(seed) === 0 ? undefined : drawGroupTrouble(seed)
