@@ -155,7 +155,10 @@ export const schedulerKeys = {
       d.maxPendingPeerCount,
       "A store with this many pending peers (replicas without current data) gets no new replicas."
     ),
-    lowSpaceRatio: ratio(d.lowSpaceRatio, "A store that uses more than this share of its space gets no new replicas."),
+    lowSpaceRatio: ratio(
+      d.lowSpaceRatio,
+      "A store that uses more than this share of its space gets no new replicas, and gives replicas to stores that have room."
+    ),
     slowDiskMs: durationMs(
       d.slowDiskMs,
       "A disk is slow if a write takes this long and also four times as long as on the fastest other disk. A disk is always slow if a write takes five times this long."

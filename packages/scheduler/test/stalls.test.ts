@@ -1,11 +1,15 @@
 /** The status names each wanted change that makes no progress, and no other. */
 import { describe, expect, test } from "bun:test"
-import { metapb } from "@reefkv/wire"
+import { metapb, pdpb } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
+import { checkRegion } from "../src/checkers/index.ts"
+import type { CatchUp } from "../src/cluster/catchUps.ts"
 import type { Stall } from "../src/cluster/wanted.ts"
 import { defaultSchedulerConfig, type SchedulerConfig, type SchedulerError } from "../src/index.ts"
 import { problemRegionsMax } from "../src/problems/regionProblems.ts"
 import { findStallProblems, stallLinesPerChangeMax } from "../src/problems/stallProblems.ts"
+import { Stalls } from "../src/timers/Stalls.ts"
+import { DecisionWorld } from "./decisions.ts"
 import { bootstrap, FakeCluster, MemoryDisk, makePeer, makeRegion, run, startScheduler } from "./support.ts"
 
 const { DemotingVoter, IncomingVoter, Learner, Voter } = metapb.PeerRole
@@ -225,6 +229,44 @@ describe("no change has stalled", () => {
         expect(passedMs).toBeGreaterThan(3 * timeoutMs)
       })
     ))
+})
+
+describe("with the default times and a leader that reports its snapshot", () => {
+  /** The obstacles of the stalled changes after each minute. `reportAt` gets the time of the first and of the current report. */
+  const minutesWith = (reportAt: (firstMs: number, nowMs: number) => Partial<CatchUp>) => {
+    const world = new DecisionWorld().stores(1, 2, 3)
+    const { meta, ...region } = world.region({ stores: [1, 2, 3], pending: [3] })
+    const stalls = new Stalls()
+    const firstMs = world.nowMs
+    return Array.from({ length: 30 }, () => {
+      const report = {
+        ...pdpb.CatchUp.create({ peerId: 103 }),
+        progressMs: world.nowMs,
+        ...reportAt(firstMs, world.nowMs)
+      }
+      const now = { ...region, meta, catchUps: [report] }
+      stalls.onDecision(world.view, now, checkRegion(world.view, now))
+      const obstacles = stalls
+        .list(world.view)
+        .flatMap((stall) => stall.obstacles)
+        .join()
+      world.nowMs += 60_000
+      world.stores(1, 2, 3)
+      return obstacles
+    })
+  }
+
+  test("a slow transfer is never named, even after a failure", () => {
+    expect(minutesWith(() => ({})).join("")).toBe("")
+    expect(minutesWith(() => ({ failures: 1 })).join("")).toBe("")
+  })
+  test("one that stands still is named after ten minutes, and one that fails after a minute", () => {
+    expect(minutesWith((firstMs) => ({ progressMs: firstMs })).indexOf("snapshot")).toBe(10)
+    expect(minutesWith((firstMs) => ({ progressMs: firstMs, failures: 4 })).indexOf("transfer")).toBe(1)
+  })
+  test("a link that is slower than the writes is named although bytes arrive", () => {
+    expect(minutesWith(() => ({ failures: 1, slowerThanWrites: true })).indexOf("slow-link")).toBe(1)
+  })
 })
 
 test("the lines are bounded for any number of regions and stores", () => {

@@ -1,20 +1,34 @@
 /** A pending replica needs no operator, because its leader sends it the data. This checker only says that the region waits for it. */
 import type { metapb } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import type { RegionInfo } from "../cluster/RegionInfo.ts"
+import { catchUpOf, describeCatchUp } from "../cluster/catchUps.ts"
+import { isPending, type RegionInfo } from "../cluster/RegionInfo.ts"
 import type { Hindrance } from "../cluster/wanted.ts"
 import { type Decision, hindered, wanting } from "../operators/Operator.ts"
 
-export const snapshotHindrance = (region: RegionInfo, peer: Pick<metapb.Peer, "id" | "storeId">): Hindrance => ({
-  reason: `peer ${peer.id} of region ${region.meta.id} on store ${peer.storeId} has no snapshot yet`,
-  obstacles: ["snapshot"]
-})
+export const snapshotHindrance = (region: RegionInfo, peer: Pick<metapb.Peer, "id" | "storeId">): Hindrance => {
+  const name = `peer ${peer.id} of region ${region.meta.id} on store ${peer.storeId}`
+  const catchUp = catchUpOf(region, peer.id)
+  if (catchUp === undefined) return { reason: `${name} has no snapshot yet`, obstacles: ["snapshot"] }
+  const reason = `${name} is behind: ${describeCatchUp(catchUp)}`
+  // The bytes of a further attempt are no progress while the writes outrun them.
+  if (catchUp.slowerThanWrites) return { reason, obstacles: ["slow-link"] }
+  return { reason, obstacles: [catchUp.failures > 0 ? "transfer" : "snapshot"], progressMs: catchUp.progressMs }
+}
 
-/** Undefined if no replica is pending. One on a silent store is left out: it is replaced when that store is down. */
+/**
+ * Undefined if no replica is behind. Of several, the one that has gone longest without progress counts. One on a silent store is left
+ * out: it is replaced when that store is down.
+ */
 export const checkCatchUp = (view: ClusterView, region: RegionInfo): Decision | undefined => {
-  const peer = region.pendingPeers.find(({ storeId }) => {
-    const store = view.store(storeId)
-    return store !== undefined && view.livenessOf(store) === "alive"
-  })
-  return peer && wanting({ change: "catch-up", storeId: peer.storeId }, hindered(snapshotHindrance(region, peer)))
+  if (region.pendingPeers.length === 0 && region.catchUps === undefined) return undefined
+  const [worst] = region.meta.peers
+    .filter(({ id, storeId }) => {
+      const store = view.store(storeId)
+      const isBehind = isPending(region, id) || catchUpOf(region, id) !== undefined
+      return isBehind && store !== undefined && view.livenessOf(store) === "alive"
+    })
+    .map((peer) => ({ storeId: peer.storeId, hindrance: snapshotHindrance(region, peer) }))
+    .sort((a, b) => (a.hindrance.progressMs ?? 0) - (b.hindrance.progressMs ?? 0))
+  return worst && wanting({ change: "catch-up", storeId: worst.storeId }, hindered(worst.hindrance))
 }

@@ -99,7 +99,7 @@ export interface SchedulerConfig {
   readonly maxSnapshotCount: number
   /** A store gets no new replica while this many of its replicas are pending or planned. */
   readonly maxPendingPeerCount: number
-  /** A store that uses a larger share of its disk gets no new replica. PD `low-space-ratio`. */
+  /** A store that uses a larger share of its disk gets no new replica, and gives some away (cluster/space.ts). PD `low-space-ratio`. */
   readonly lowSpaceRatio: number
   /** A disk is slow if a write takes this long and four times as long as on the best other one, or five times this long. */
   readonly slowDiskMs: number
