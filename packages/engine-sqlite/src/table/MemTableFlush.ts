@@ -12,7 +12,6 @@
  * 4. While `Engine.checkpoint` copies the file, a flush is one transaction, because the copy has no journal.
  */
 import { allFamilies } from "@reefkv/engine"
-import { deleted } from "@reefkv/engine/table"
 import type { FileWorker } from "../FileWorker.ts"
 import { failureOf, type WorkerAnswer } from "../workerProtocol.ts"
 import type { NumberedMemTable } from "./NumberedMemTable.ts"
@@ -41,8 +40,6 @@ export interface MemTableFlushOptions {
   readonly onEnd: (failure: Error | undefined) => void
 }
 
-const everything = { start: new Uint8Array(0), end: undefined, reverse: false }
-
 interface Piece {
   readonly ops: Uint8Array
   /** The share of the memtable's keys in this piece and those before it. */
@@ -58,15 +55,18 @@ function* piecesOf({ buffers, memtable: { families } }: MemTableFlushOptions): G
   let writer = writers[0]!
   for (const cf of allFamilies) {
     for (const { end, start } of families[cf].ranges.ranges) writer.deleteRange(cf, start, end)
-    for (const cursor = families[cf].cursor(everything); cursor.key !== undefined; cursor.next()) {
-      const value = cursor.valueView()
-      if (value === deleted) writer.delete(cf, cursor.key)
-      else writer.put(cf, cursor.key, value)
-      keys++
-      if (writer.length < pieceBytes) continue
-      yield { ops: writer.written(), share: keys / allKeys }
-      writer = writers[++sent % piecesAhead]!
-      writer.reset()
+    // The memtable is frozen, so its leaves do not change between the pieces.
+    const { leaves, writes } = families[cf].sorted
+    for (const leaf of leaves) {
+      for (const write of leaf) {
+        if (writes.isForgotten(write)) continue
+        writer.copy(cf, writes, write)
+        keys++
+        if (writer.length < pieceBytes) continue
+        yield { ops: writer.written(), share: keys / allKeys }
+        writer = writers[++sent % piecesAhead]!
+        writer.reset()
+      }
     }
   }
   yield { ops: writer.written(), share: 1 }

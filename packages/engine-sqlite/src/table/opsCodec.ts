@@ -6,11 +6,14 @@
  * Numbers are little-endian. In the first byte, bits 2 and 3 are the type; bits 0, 1 and 4 are the family.
  */
 import type { ColumnFamily, WriteOp } from "@reefkv/engine"
+import type { Writes } from "@reefkv/engine/table"
 import { assertBytes, ByteWriter } from "../journal/ByteWriter.ts"
 
 const types = ["put", "delete", "deleteRange", "deleteFrom"] as const
 /** Bytes of an operation besides its keys and its value. */
 const opHeadBytes = 9
+/** See `Writes.copyKey`. */
+const keyPaddingBytes = 3
 const nothing = new Uint8Array(0)
 const typeBits = 0b1100
 const bitsOf: Record<ColumnFamily, number> = {
@@ -36,6 +39,15 @@ export class OpsWriter extends ByteWriter {
   deleteRange(cf: ColumnFamily, start: Uint8Array, end: Uint8Array | undefined): void {
     this.add(end === undefined ? 3 : 2, cf, start, end ?? nothing)
   }
+  /** A put or delete of a memtable, whose key is copied without an array in between. */
+  copy(cf: ColumnFamily, writes: Writes, write: number): void {
+    const isDeleted = writes.isDeleted(write)
+    const value = isDeleted ? nothing : writes.valueView(write)
+    const keyLength = writes.keyLength(write)
+    const at = this.head(isDeleted ? 1 : 0, cf, keyLength, value.length, keyPaddingBytes)
+    writes.copyKey(write, this.view, at)
+    this.bytes.set(value, at + keyLength)
+  }
   write(op: WriteOp): void {
     if (op.type === "put") this.put(op.cf, op.key, op.value)
     else if (op.type === "delete") this.delete(op.cf, op.key)
@@ -45,13 +57,19 @@ export class OpsWriter extends ByteWriter {
   private add(type: number, cf: ColumnFamily, first: Uint8Array, second: Uint8Array): void {
     assertBytes(first)
     assertBytes(second)
-    let at = this.skip(opHeadBytes + first.length + second.length)
-    this.bytes[at] = (type << 2) | bitsOf[cf]
-    this.view.setUint32(at + 1, first.length, true)
-    this.view.setUint32(at + 5, second.length, true)
-    at += opHeadBytes
+    const at = this.head(type, cf, first.length, second.length)
     this.bytes.set(first, at)
     this.bytes.set(second, at + first.length)
+  }
+
+  /** Adds an operation without its content, and returns the position of that. `spareBytes` after it may be overwritten. */
+  private head(type: number, cf: ColumnFamily, firstLength: number, secondLength: number, spareBytes = 0): number {
+    const at = this.skip(opHeadBytes + firstLength + secondLength + spareBytes)
+    this.length -= spareBytes
+    this.bytes[at] = (type << 2) | bitsOf[cf]
+    this.view.setUint32(at + 1, firstLength, true)
+    this.view.setUint32(at + 5, secondLength, true)
+    return at + opHeadBytes
   }
 }
 

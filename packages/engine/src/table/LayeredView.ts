@@ -132,10 +132,10 @@ export class LayeredView implements ReadView {
     const { file } = this
     if (file.firstRows === undefined) return keys.map((key) => this.scanFirstVersion(key))
     const families = familiesIn(this.memtables(), "write")
-    const onlyInFile =
-      families.length === 0
-        ? keys
-        : keys.filter((key) => Overlay.of(families, key, afterVersions(key), false) === undefined)
+    const isOnlyInFile = (key: Uint8Array): boolean =>
+      families.every(({ ranges, sorted }) => ranges.count === 0 && !sorted.hasPrefix(key)) ||
+      Overlay.of(families, key, afterVersions(key), false) === undefined
+    const onlyInFile = families.length === 0 ? keys : keys.filter(isOnlyInFile)
     const inFile = file.firstRows("write", onlyInFile)
     const rows: Array<VersionRow | undefined> = []
     for (let i = 0, next = 0; i < keys.length; i++) {

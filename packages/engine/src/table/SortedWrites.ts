@@ -59,6 +59,17 @@ export class SortedWrites {
     return [index, at < 0 ? ~at : at]
   }
 
+  /** True if a key with this prefix was ever written, even if it was deleted or is newer than some snapshot. */
+  hasPrefix(prefix: Uint8Array): boolean {
+    const wanted = this.writes.stage(prefix)
+    const index = this.leafOf(wanted)
+    const leaf = this.leaves[index]!
+    const at = this.search(leaf, wanted)
+    if (at >= 0) return true
+    const next = ~at < leaf.length ? leaf[~at] : this.bounds[index]
+    return next !== undefined && this.writes.startsWith(next, wanted)
+  }
+
   /** The number of keys in `[start, end)`, with deleted ones. */
   countOf(start: Uint8Array, end: Uint8Array): number {
     const [first, from] = this.find(start)

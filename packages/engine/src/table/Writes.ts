@@ -102,6 +102,27 @@ export class Writes {
     return key
   }
 
+  keyLength(write: Write): number {
+    return this.words[write]!
+  }
+
+  /** Copies the key to `at`. It writes whole words, so up to three bytes after the key are overwritten. */
+  copyKey(write: Write, target: DataView, at: number): void {
+    const { words } = this
+    const count = wordsOf(words[write]!)
+    for (let i = 0; i < count; i++) target.setInt32(at + 4 * i, words[write + keyAt + i]! ^ signBit)
+  }
+
+  /** True if the key of `write` begins with that of `prefix`. */
+  startsWith(write: Write, prefix: Write): boolean {
+    const { words } = this
+    const length = words[prefix]!
+    if (words[write]! < length) return false
+    const last = keyAt + (length >> 2)
+    for (let i = keyAt; i < last; i++) if (words[write + i] !== words[prefix + i]) return false
+    return (length & 3) === 0 || (words[write + last]! ^ words[prefix + last]!) >>> (32 - 8 * (length & 3)) === 0
+  }
+
   /** For a result of `before`. */
   value(write: Write): Uint8Array {
     const length = this.words[write + lengthAt]!
@@ -112,6 +133,11 @@ export class Writes {
   valueView(write: Write): Uint8Array {
     const length = this.words[write + lengthAt]!
     return length === deletedLength ? deleted : this.values.view(this.words[write + placeAt]!, length)
+  }
+
+  /** True if the write has removed its key from the memtable; see `add`. */
+  isForgotten(write: Write): boolean {
+    return this.words[write + lengthAt] === forgottenLength
   }
 
   isDeleted(write: Write): boolean {
