@@ -233,6 +233,33 @@ describe("KeyLatches", () => {
     expect(() => releases[4]?.()).toThrow("released twice")
   })
 
+  test("a command names its keys only when another one arrives, and then holds them as usual", () => {
+    const latches = new KeyLatches(100, () => 0)
+    const named: Array<number> = []
+    const releases = new Map<number, () => void>()
+    const run = (id: number, keys: ReadonlyArray<string>) => {
+      const names = () => {
+        named.push(id)
+        return keys
+      }
+      latches.acquire(names, (release) => void releases.set(id, release))
+    }
+    run(0, ["a"])
+    releases.get(0)?.()
+    run(1, ["a", "b", "a"])
+    expect(named).toEqual([])
+    run(2, ["b"])
+    run(3, ["c"])
+    expect([named, [...releases.keys()]]).toEqual([
+      [1, 2, 3],
+      [0, 1, 3]
+    ])
+    for (const id of [1, 2, 3]) releases.get(id)?.()
+    expect([[...releases.keys()], latches.size]).toEqual([[0, 1, 3, 2], 0])
+    run(4, ["a", "b"])
+    expect(latches.size).toBe(2)
+  })
+
   test("a command waits until it is the first in the queues of all its keys", () => {
     const latches = new KeyLatches(100, () => 0)
     const releases: Array<() => void> = []

@@ -100,9 +100,9 @@ export const inTransactions: MutantsByName = {
   "one-phase-below-reads": {
     what: "a calculated commit timestamp can be below that of a read that was served",
     workload: "bank",
-    in: "lockKey",
-    from: "max(memory.maxTs, max(startTs, request.forUpdateTs))",
-    to: "max(startTs, request.forUpdateTs)"
+    in: "prewrite",
+    from: "max(memory.maxTs, max(txn.startTs, request.forUpdateTs))",
+    to: "max(txn.startTs, request.forUpdateTs)"
   },
   "commit-under-way-unseen": {
     what: "a read does not wait for a commit below its timestamp that is proposed and not applied",
@@ -314,7 +314,7 @@ export const inTransactions: MutantsByName = {
     what: "two transactions can lock a key at the same time",
     workload: "append",
     in: "txnCommand",
-    from: "keys: keys.map((key) => mvccKey(key).stored)",
+    from: "keys: mvccKeys.map((key) => key.stored)",
     to: "keys: []"
   }
 }

@@ -80,9 +80,10 @@ export class AtomicWrites {
     waitEndsMs?: number
   ): void {
     const { isAllowedOnFullDisk, isExclusive, keys, run } = plan
-    const names = keys.map(mapKey)
+    let named: ReadonlyArray<string> | undefined
+    const names = (): ReadonlyArray<string> => (named ??= keys.map(mapKey))
     const latched = (unlatch: () => void): void => {
-      const release = isExclusive ? this.close(names, unlatch) : unlatch
+      const release = isExclusive ? this.close(names(), unlatch) : unlatch
       const releaseAndRefuse = (error: errorpb.Error): void => {
         release()
         refuse(error)

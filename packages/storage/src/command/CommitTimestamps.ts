@@ -18,6 +18,7 @@ import { Effect, Exit, Schedule } from "effect"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { Fork } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
+import type { KeyNames } from "./KeyLatches.ts"
 
 /** A new timestamp of the scheduler, above all that it gave before. */
 export type TakeTimestamp = Effect.Effect<bigint, unknown>
@@ -36,8 +37,8 @@ const retries = Schedule.min([Schedule.exponential("50 millis", 2), Schedule.spa
 /** A write with a calculated commit timestamp that is proposed and not applied yet. */
 export interface CommitUnderWay {
   readonly regionId: RegionId
-  /** The `mapKey` of its keys in stored form, in ascending order. */
-  readonly names: ReadonlyArray<string>
+  /** The `mapKey` of its keys in stored form, in ascending order. They are made when the first read needs them. */
+  readonly names: () => ReadonlyArray<string>
   /** Reads after this timestamp may have to see the write. */
   readonly startTs: bigint
   readonly waiting: Array<() => void>
@@ -100,10 +101,11 @@ export class CommitTimestamps implements RegionObserver {
   }
 
   /** The keys, as `mapKey` gives them, are latched until `end` is called. */
-  begin(regionId: RegionId, names: ReadonlyArray<string>, startTs: bigint): CommitUnderWay {
+  begin(regionId: RegionId, names: KeyNames, startTs: bigint): CommitUnderWay {
+    let sorted: ReadonlyArray<string> | undefined
     const commit: CommitUnderWay = {
       regionId,
-      names: names.length > 1 ? names.toSorted() : names,
+      names: () => (sorted ??= (typeof names === "function" ? names() : names).toSorted()),
       startTs,
       waiting: []
     }
@@ -134,7 +136,7 @@ export class CommitTimestamps implements RegionObserver {
         const first = firstFrom(names, start)
         return first !== undefined && (end === "" || first < end)
       })
-    return all.find(({ names, startTs }) => startTs < ts && isRead(names))
+    return all.find(({ names, startTs }) => startTs < ts && isRead(names()))
   }
 
   // ---- as an observer of regions

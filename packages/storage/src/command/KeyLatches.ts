@@ -10,18 +10,23 @@ import { Histogram } from "@reefkv/core"
 import { ChurnMap } from "@reefkv/wire/internal"
 
 interface Waiter {
-  readonly keys: ReadonlyArray<string>
+  keys: ReadonlyArray<string>
   /** Queues in which it is not first yet. */
   behind: number
   queuedMs: number
   readonly run: (release: () => void) => void
 }
 
+/** Names of keys, or a function that makes them. The function is called only if another command may need the same keys. */
+export type KeyNames = ReadonlyArray<string> | (() => ReadonlyArray<string>)
+
 export class KeyLatches {
   private readonly queues = new ChurnMap<string, Array<Waiter>>()
   private readonly waitersMax: number
   private readonly runnable: Array<Waiter> = []
   private draining = false
+  /** A command that holds its keys without queues, because it is the only one. While it is set, `queues` is empty. */
+  private sole: { readonly waiter: Waiter; readonly names: () => ReadonlyArray<string> } | undefined
   /** The clock is read only for commands that wait. */
   private readonly monotonicMs: () => number
   /** How long each command has waited; 0 for most. In TiKV's buckets: 0.5 ms to 4 minutes. */
@@ -34,6 +39,7 @@ export class KeyLatches {
 
   /** Keys with a holder; for metrics and tests. */
   get size(): number {
+    this.queueSole()
     return this.queues.size
   }
 
@@ -44,7 +50,15 @@ export class KeyLatches {
    * `hasWaited`: the command has been first before, and has then waited for a lock. With a single key it goes right behind the holder.
    * With several keys that could close a circle of waits.
    */
-  acquire(keys: ReadonlyArray<string>, run: (release: () => void) => void, { hasWaited = false } = {}): boolean {
+  acquire(names: KeyNames, run: (release: () => void) => void, { hasWaited = false } = {}): boolean {
+    if (typeof names === "function" && this.sole === undefined && this.queues.size === 0) {
+      this.sole = { waiter: { keys: [], behind: 0, queuedMs: 0, run }, names }
+      this.waits.observe(0)
+      this.start(this.sole.waiter)
+      return true
+    }
+    this.queueSole()
+    const keys = typeof names === "function" ? names() : names
     const unique = keys.length === 1 ? keys : [...new Set(keys)]
     for (const key of unique) {
       if ((this.queues.get(key)?.length ?? 0) > this.waitersMax) return false
@@ -64,6 +78,14 @@ export class KeyLatches {
       this.start(waiter)
     } else waiter.queuedMs = this.monotonicMs()
     return true
+  }
+
+  private queueSole(): void {
+    if (this.sole === undefined) return
+    const { names, waiter } = this.sole
+    this.sole = undefined
+    waiter.keys = [...new Set(names())]
+    for (const key of waiter.keys) this.queues.set(key, [waiter])
   }
 
   // A released waiter may release in its turn before it returns: a loop here keeps a long queue off the stack.
@@ -87,6 +109,7 @@ export class KeyLatches {
   }
 
   private release(waiter: Waiter): void {
+    if (this.sole?.waiter === waiter) this.sole = undefined
     for (const key of waiter.keys) {
       const queue = this.queues.get(key)
       if (queue === undefined || queue[0] !== waiter)

@@ -16,6 +16,11 @@ const slotBits = 16
 /** The high bits of this hash depend on all bytes. */
 const slotOf = (key: Uint8Array, length: number): number => hashOf(key, length) >>> (32 - slotBits)
 
+const haveSameTimestamp = (a: Uint8Array, b: Uint8Array): boolean => {
+  for (let i = 1; i <= TIMESTAMP_BYTES; i++) if (a[a.length - i] !== b[b.length - i]) return false
+  return true
+}
+
 /** What a command knows about the versions of its region. Its keys are latched, and in memcomparable form. */
 export interface RegionBounds {
   /** The key has no version at `ts` or later. False: it may have one. */
@@ -24,21 +29,33 @@ export interface RegionBounds {
 
 export class VersionBounds {
   private slots: BigUint64Array | undefined
+  /** The highest of all slots. A transaction that began after it needs no hash. */
+  private highest = 0n
 
   /** `floor` is undefined if the store knows nothing about the versions of earlier leaders. */
   above(floor: bigint | undefined): RegionBounds {
     return {
-      isBefore: (key, ts) => floor !== undefined && floor < ts && (this.slots?.[slotOf(key, key.length)] ?? 0n) < ts
+      isBefore: (key, ts) =>
+        floor !== undefined && floor < ts && (this.highest < ts || (this.slots?.[slotOf(key, key.length)] ?? 0n) < ts)
     }
   }
 
   /** To be called for all writes before they are proposed. It does not matter whether they fail. */
   onWrites(writes: ReadonlyArray<WriteCommand>): void {
+    let previous: Uint8Array | undefined
+    let ts = 0n
+    let isHighest = false
     for (const write of writes) {
       if (write.type !== "put" || write.cf !== "write" || write.key.length < TIMESTAMP_BYTES) continue
       this.slots ??= new BigUint64Array(2 ** slotBits)
-      const [slot, ts] = [slotOf(write.key, write.key.length - TIMESTAMP_BYTES), timestampOf(write.key)]
-      if (ts > (this.slots[slot] ?? 0n)) this.slots[slot] = ts
+      if (previous === undefined || !haveSameTimestamp(previous, write.key)) {
+        previous = write.key
+        ts = timestampOf(previous)
+        isHighest = ts >= this.highest
+        if (isHighest) this.highest = ts
+      }
+      const slot = slotOf(write.key, write.key.length - TIMESTAMP_BYTES)
+      if (isHighest || ts > (this.slots[slot] ?? 0n)) this.slots[slot] = ts
     }
   }
 }

@@ -10,6 +10,7 @@
  */
 import type { RowCursor } from "@reefkv/engine/internal"
 import { Reader } from "@reefkv/wire"
+import { newBytes } from "@reefkv/wire/internal"
 import { RecordWriter, readByte, readLetter, readRaw, unknownLetter } from "./recordBytes.ts"
 
 export type WriteType = "put" | "delete" | "lock" | "rollback"
@@ -33,6 +34,7 @@ const types: ReadonlyMap<string, WriteType> = new Map([
 const [putLetter, deleteLetter] = [letters.put.charCodeAt(0), letters.delete.charCodeAt(0)]
 /** `isChange` for a record that is not decoded. */
 export const isStoredChange = (bytes: Uint8Array): boolean => bytes[0] === putLetter || bytes[0] === deleteLetter
+export const isStoredDelete = (bytes: Uint8Array): boolean => bytes[0] === deleteLetter
 
 const protectedMark = Uint8Array.of("p".charCodeAt(0))
 
@@ -49,17 +51,35 @@ export const isProtectedRollback = ({ shortValue, type }: WriteRecord): boolean 
 /** Puts and deletes change what a read finds; locks and rollbacks do not. */
 export const isChange = ({ type }: WriteRecord): boolean => type === "put" || type === "delete"
 
-export const encodeWrite = (write: WriteRecord): Uint8Array => {
-  const out = new RecordWriter()
-  out.letter(letters[write.type])
-  out.varint(write.startTs)
-  if (write.shortValue !== undefined) {
-    out.letter("v")
-    out.byte(write.shortValue.length)
-    out.raw(write.shortValue)
+const [valueLetter, overlapLetter] = ["v".charCodeAt(0), "R".charCodeAt(0)]
+
+/** The type and start timestamp of the last record, with their bytes. Most records of a commit begin alike. */
+let last: { readonly type: WriteType; readonly startTs: bigint; readonly head: Uint8Array } | undefined
+
+const headOf = (type: WriteType, startTs: bigint): Uint8Array => {
+  if (last?.type !== type || last.startTs !== startTs) {
+    const out = new RecordWriter()
+    out.letter(letters[type])
+    out.varint(startTs)
+    last = { type, startTs, head: out.finish() }
   }
-  if (write.hasOverlappedRollback) out.letter("R")
-  return out.finish()
+  return last.head
+}
+
+/** The result must not be changed, because equal records can share it. */
+export const encodeWrite = ({ hasOverlappedRollback, shortValue, startTs, type }: WriteRecord): Uint8Array => {
+  const head = headOf(type, startTs)
+  if (shortValue === undefined && !hasOverlappedRollback) return head
+  const record = newBytes(head.length + (shortValue ? 2 + shortValue.length : 0) + (hasOverlappedRollback ? 1 : 0))
+  let at = 0
+  for (; at < head.length; at++) record[at] = head[at] as number
+  if (shortValue !== undefined) {
+    record[at] = valueLetter
+    record[at + 1] = shortValue.length
+    record.set(shortValue, at + 2)
+  }
+  if (hasOverlappedRollback) record[record.length - 1] = overlapLetter
+  return record
 }
 
 /** Throws WireError for bytes that are no write record. */

@@ -11,6 +11,7 @@
  * `src/storage/txn/{actions,commands}/prewrite.rs`.
  */
 import { equalBytes, kvrpcpb } from "@reefkv/wire"
+import { freeKeys } from "./freeKeys.ts"
 import {
   aborted,
   alreadyExists,
@@ -40,29 +41,36 @@ export interface PrewriteOptions {
   readonly memory: TxnMemory
   /** The highest commit timestamp that can be calculated. With 0n every transaction commits in two phases; clients accept this. */
   readonly commitTsMax: bigint
+  /** The key of each mutation, if the caller has converted them already. */
+  readonly keys?: ReadonlyArray<MvccKey>
 }
 
 export type Prewritten = Pick<kvrpcpb.PrewriteResponse, "errors" | "minCommitTs" | "onePcCommitTs">
 
-/** What a mutation adds, if it adds anything. */
-interface NewLock {
-  readonly key: MvccKey
-  readonly type: Exclude<LockType, "pessimistic">
-  readonly lock: LockRecord
-  readonly replacesPessimistic: boolean
-}
-
 interface KeyResult {
   /** 0n: this key cannot be part of a transaction whose commit timestamp is calculated. */
   readonly minCommitTs: bigint
-  readonly locked?: NewLock
+}
+
+/** The result for a mutation that adds a lock, or a version in a commit in one phase. */
+interface NewLock extends KeyResult {
+  readonly key: MvccKey
+  readonly type: Exclude<LockType, "pessimistic">
+  readonly shortValue: Uint8Array | undefined
+  /** The lock that it replaces. */
+  readonly pessimistic: LockRecord | undefined
 }
 
 interface Request extends PrewriteOptions {
-  readonly calculatesCommitTs: boolean
+  calculatesCommitTs: boolean
+  /** The lowest commit timestamp that can be calculated, unless a pessimistic lock demands a higher one. */
+  readonly calculatedTs: bigint
   readonly txn: MvccTxn
   readonly request: kvrpcpb.PrewriteRequest
   readonly isRetry: boolean
+  readonly isPessimistic: boolean
+  /** The result of `freeKeys`. */
+  readonly free: Uint8Array | undefined
 }
 
 /** What the checks of a key need to know of its request. */
@@ -94,17 +102,26 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
     return { errors: [failure.keyError], minCommitTs: 0n, onePcCommitTs: 0n }
   }
 
-  for (const [index, mutation] of request.mutations.entries()) {
-    const key = mvccKey(mutation.key)
+  const { mutations } = request
+  const keys = options.keys ?? mutations.map(({ key }) => mvccKey(key))
+  const r: Request = {
+    memory,
+    commitTsMax,
+    txn,
+    request,
+    isRetry,
+    isPessimistic,
+    calculatesCommitTs: calculates,
+    calculatedTs: max(request.minCommitTs, max(memory.maxTs, max(txn.startTs, request.forUpdateTs)) + 1n),
+    free: isPessimistic || request.skipConstraintCheck ? undefined : freeKeys(txn, mutations, keys)
+  }
+  for (let index = 0; index < mutations.length; index++) {
+    const key = keys[index] as MvccKey
     let failure: KeyFailure | undefined
     try {
-      const one = prewriteKey(
-        { memory, commitTsMax, txn, request, isRetry, calculatesCommitTs: calculates },
-        key,
-        mutation,
-        index
-      )
-      if (one.locked !== undefined) locks.push(one.locked)
+      r.calculatesCommitTs = calculates
+      const one = prewriteKey(r, key, mutations[index] as kvrpcpb.Mutation, index)
+      if ("key" in one) locks.push(one)
       if (!calculates) continue
       if (one.minCommitTs > commitTs) commitTs = one.minCommitTs
       if (one.minCommitTs !== 0n) continue
@@ -136,23 +153,22 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   }
   txn.isCommitTsCalculated = calculates
   if (calculates && request.tryOnePc) {
-    for (const { key, lock, replacesPessimistic, type } of locks) {
-      txn.putWrite(key, commitTs, { type, startTs: txn.startTs, shortValue: lock.shortValue })
-      if (replacesPessimistic) txn.unlock(key)
+    for (const { key, pessimistic, shortValue, type } of locks) {
+      txn.putWrite(key, commitTs, { type, startTs: txn.startTs, shortValue })
+      if (pessimistic !== undefined) txn.unlock(key)
     }
     // The version shows it if an optimistic transaction arrives again.
     if (isPessimistic) memory.onCommitted(txn.startTs)
   } else {
-    for (const { key, lock } of locks) txn.putLock(key, calculates ? lock : { ...lock, secondaries: undefined })
+    for (const one of locks) txn.putLock(one.key, lockOf(r, one, calculates && request.useAsyncCommit))
   }
   return result()
 }
 
 /** Throws KeyFailure. */
-const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index: number): KeyResult => {
-  const { memory, request, txn } = r
+const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index: number): KeyResult | NewLock => {
+  const { isPessimistic, memory, request, txn } = r
   const { startTs } = txn
-  const isPessimistic = request.forUpdateTs !== 0n
   const action = isPessimistic
     ? (request.pessimisticActions[index] ?? Action.SKIP_PESSIMISTIC_CHECK)
     : Action.SKIP_PESSIMISTIC_CHECK
@@ -186,7 +202,7 @@ const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index
   const skipsVersions = isPessimistic
     ? action === Action.DO_PESSIMISTIC_CHECK || (action === Action.SKIP_PESSIMISTIC_CHECK && !r.isRetry)
     : request.skipConstraintCheck
-  const isKnown = !skipsVersions && isUnchanged(r, key, mutation)
+  const isKnown = !skipsVersions && (r.free?.[index] === 1 || isUnchanged(r, key, mutation))
   const newest = skipsVersions || isKnown ? undefined : checkVersions(r, key, mutation, action)
   if (!isAmended) checkAssertion(r, key, mutation, action, newest, !skipsVersions)
 
@@ -215,40 +231,37 @@ export const exclusiveLock = (txn: MvccTxn, key: MvccKey): LockRecord | undefine
 }
 
 const lockKey = (
-  { calculatesCommitTs, commitTsMax, memory, request, txn }: Request,
+  { calculatedTs, calculatesCommitTs, commitTsMax, txn }: Request,
   key: MvccKey,
   type: NewLock["type"],
   value: Uint8Array,
   pessimistic: LockRecord | undefined
-): KeyResult => {
-  const { startTs } = txn
-  const forUpdateTs = max(request.forUpdateTs, pessimistic?.forUpdateTs ?? 0n)
-  // Heartbeats and readers may have raised both in the pessimistic lock.
-  const ttlMs = Math.max(request.lockTtl, pessimistic?.ttlMs ?? 0)
-  let minCommitTs = max(request.minCommitTs, pessimistic?.minCommitTs ?? 0n)
-  let isCalculated = calculatesCommitTs
-  if (calculatesCommitTs) {
-    const calculated = max(minCommitTs, max(memory.maxTs, max(startTs, request.forUpdateTs)) + 1n)
-    isCalculated = calculated <= commitTsMax
-    if (isCalculated) minCommitTs = calculated
-  }
+): NewLock => {
+  const calculated = pessimistic === undefined ? calculatedTs : max(calculatedTs, pessimistic.minCommitTs)
   const isShort = value.length <= shortValueMaxBytes
   if (type === "put" && !isShort) txn.putValue(key, value)
-  const isPrimary = equalBytes(key.user, request.primaryLock)
-  const lock: LockRecord = {
+  return {
+    minCommitTs: calculatesCommitTs && calculated <= commitTsMax ? calculated : 0n,
+    key,
+    type,
+    shortValue: type === "put" && isShort ? value : undefined,
+    pessimistic
+  }
+}
+
+const lockOf = ({ request, txn }: Request, added: NewLock, isAsyncCommit: boolean): LockRecord => {
+  const { key, minCommitTs, pessimistic, shortValue, type } = added
+  return {
     type,
     primary: request.primaryLock,
-    startTs,
-    ttlMs,
-    shortValue: type === "put" && isShort ? value : undefined,
-    forUpdateTs,
+    startTs: txn.startTs,
+    // Heartbeats and readers may have raised the TTL and `minCommitTs` of the pessimistic lock.
+    ttlMs: Math.max(request.lockTtl, pessimistic?.ttlMs ?? 0),
+    shortValue,
+    forUpdateTs: max(request.forUpdateTs, pessimistic?.forUpdateTs ?? 0n),
     txnSize: request.txnSize,
-    minCommitTs,
-    secondaries: isCalculated && request.useAsyncCommit ? (isPrimary ? request.secondaries : []) : undefined
-  }
-  return {
-    minCommitTs: isCalculated ? minCommitTs : 0n,
-    locked: { key, type, lock, replacesPessimistic: pessimistic !== undefined }
+    minCommitTs: minCommitTs === 0n ? max(request.minCommitTs, pessimistic?.minCommitTs ?? 0n) : minCommitTs,
+    secondaries: isAsyncCommit ? (equalBytes(key.user, request.primaryLock) ? request.secondaries : []) : undefined
   }
 }
 

@@ -36,13 +36,14 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => PrewriteResponse.create({ regionError }),
   failed: (error) => PrewriteResponse.create({ errors: [error] }),
-  run: (txn, request, env) => {
+  run: (txn, request, env, keys) => {
     const { context, reads } = request
     const memory = env.txnMemory
     const mayCommit = reads === undefined || areReadsUnchanged(env, txn.reader, context, reads)
     // Also after a failed check, a repeated request must learn that the first one has committed.
     const asked = reads === undefined ? request : { ...request, tryOnePc: true }
     const result = prewrite(txn, asked, {
+      keys,
       memory,
       commitTsMax: mayCommit ? env.commitTsMax(context?.regionId ?? 0) : 0n
     })

@@ -4,7 +4,7 @@ import type { Command, CommandRequest, Environment, Outcome } from "../command/C
 import type { Needs } from "../command/Needs.ts"
 import { errorText, type TransactionStepName, type TxnResponse } from "../command/TransactionSteps.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
-import { mvccKey } from "../mvcc/MvccKey.ts"
+import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { MvccTxn } from "../mvcc/MvccTxn.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
@@ -26,8 +26,8 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
   readonly isOnePhase?: (response: Response) => boolean
   /** For a command that can write values, which a full disk refuses. */
   readonly mutationsOf?: (request: Request) => ReadonlyArray<kvrpcpb.Mutation>
-  /** Adds writes to `txn` and returns the reply. If it throws KeyFailure, nothing is written. */
-  readonly run: (txn: MvccTxn, request: Request, env: Environment) => Response
+  /** Adds writes to `txn` and returns the reply. If it throws KeyFailure, nothing is written. `keys` are those of `keysOf`. */
+  readonly run: (txn: MvccTxn, request: Request, env: Environment, keys: ReadonlyArray<MvccKey>) => Response
 }
 
 const hasValue = ({ op }: kvrpcpb.Mutation): boolean => op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Insert
@@ -55,15 +55,16 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
     const keys = command.keysOf(request)
     const refusal = refusalOf(env.config, request.context, keys) ?? command.refusalOf?.(request, env.config)
     if (refusal !== undefined) return { type: "answer", reply: command.failed(refusal) }
+    const mvccKeys = keys.map(mvccKey)
     return {
       type: "atomic",
-      keys: keys.map((key) => mvccKey(key).stored),
+      keys: mvccKeys.map((key) => key.stored),
       isAllowedOnFullDisk: command.mutationsOf?.(request).some(hasValue) !== true,
       run: (view, bounds) => {
         const txn = new MvccTxn(new MvccReader(view), command.startTsOf(request), [], bounds)
         return orKeyError<Outcome<Response>>(
           () => {
-            const reply = command.run(txn, request, env)
+            const reply = command.run(txn, request, env, mvccKeys)
             return { reply, writes: txn.writes, commitsAfterTs: txn.isCommitTsCalculated ? txn.startTs : undefined }
           },
           (error) => ({ reply: command.failed(error), writes: [] })

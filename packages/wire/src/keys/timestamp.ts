@@ -59,9 +59,17 @@ export function timestampOf(versioned: Uint8Array): bigint {
   return TIMESTAMP_MAX - getUint64(versioned, timestampAt(versioned))
 }
 
+/** The last timestamp that was written, and its stored form. All keys of a commit get the same one. */
+let lastTs = TIMESTAMP_MAX
+const lastStored = new Uint8Array(TIMESTAMP_BYTES)
+
 export function putTimestamp(out: Uint8Array, at: number, ts: bigint): void {
-  if (ts < 0n || ts > TIMESTAMP_MAX) throw new WireError("out-of-range", `${ts} is no timestamp`, -1, "versioned key")
-  putUint64(out, at, TIMESTAMP_MAX - ts)
+  if (ts !== lastTs) {
+    if (ts < 0n || ts > TIMESTAMP_MAX) throw new WireError("out-of-range", `${ts} is no timestamp`, -1, "versioned key")
+    putUint64(lastStored, 0, TIMESTAMP_MAX - ts)
+    lastTs = ts
+  }
+  for (let i = 0; i < TIMESTAMP_BYTES; i++) out[at + i] = lastStored[i] as number
 }
 
 function timestampAt(versioned: Uint8Array): number {
