@@ -8,9 +8,11 @@ import {
   ownTransaction,
   presumeAbsenceIn,
   type Snapshot,
+  stopPresumingIn,
   type Transaction,
   type TxnClientService,
-  toText
+  toText,
+  writtenIn
 } from "@reefkv/network-client/internal"
 import type { Isolation, TransactionOptions } from "@reefkv/network-client/internal/types"
 import { Effect } from "effect"
@@ -77,8 +79,10 @@ class PromisedTransaction implements KvTransaction {
     return { ...snapshotOf(reads), release: reads.release }
   }
 
-  static presumeAbsence(promised: KvTransaction): boolean {
-    return promised instanceof PromisedTransaction && presumeAbsenceIn(promised.txn)
+  static presumeAbsence(promised: KvTransaction): Presumption | undefined {
+    if (!(promised instanceof PromisedTransaction && presumeAbsenceIn(promised.txn))) return undefined
+    const { txn } = promised
+    return { written: (key) => writtenIn(txn, key), stop: () => stopPresumingIn(txn) }
   }
 
   private get snapshot(): KvSnapshot {
@@ -164,8 +168,15 @@ export const frozenView = (txn: KvTransaction): FrozenView => (txn as PromisedTr
 export const unrecordedView = (txn: KvTransaction): KvSnapshot & { release(): void } =>
   (txn as PromisedTransaction).unrecorded()
 
-/** See `presumeAbsenceIn`. */
-export const presumeAbsence = (txn: KvTransaction): boolean => PromisedTransaction.presumeAbsence(txn)
+export interface Presumption {
+  /** See `writtenIn`. */
+  readonly written: (key: Uint8Array) => Uint8Array | undefined
+  /** See `stopPresumingIn`. */
+  readonly stop: () => void
+}
+
+/** See `presumeAbsenceIn`. Returns undefined if the transaction has to read. */
+export const presumeAbsence = (txn: KvTransaction): Presumption | undefined => PromisedTransaction.presumeAbsence(txn)
 
 type PromisedLimit = Parameters<KvTransaction["limitCommit"]>[0]
 type Limit = Parameters<Transaction["limitCommit"]>[0]

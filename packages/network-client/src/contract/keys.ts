@@ -4,12 +4,14 @@ import { compareBytes, type KeyCodec } from "@reefkv/wire"
 export interface KeyItem {
   readonly key: Uint8Array
   readonly value?: Uint8Array | undefined
+  /** The result of `sizeOf`, for an item whose key and value are costly to get. */
+  readonly size?: number
 }
 export interface PairItem extends KeyItem {
   readonly value: Uint8Array
 }
 /** The size of key and value in bytes. */
-export const sizeOf = ({ key, value }: KeyItem): number => key.length + (value?.length ?? 0)
+export const sizeOf = (item: KeyItem): number => item.size ?? item.key.length + (item.value?.length ?? 0)
 
 /** The keys of the items, in the form that requests have. */
 export const encodeKeys = (codec: KeyCodec, items: ReadonlyArray<KeyItem>): Array<Uint8Array> =>

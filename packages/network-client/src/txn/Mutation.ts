@@ -9,4 +9,6 @@ export interface Mutation extends KeyItem {
    * start of the transaction and the lock, so the store must still compare its version.
    */
   readonly isLocked: boolean
+  /** The key as requests have it, if that needs no copy. */
+  readonly requestKey?: Uint8Array
 }

@@ -29,7 +29,7 @@ import { type ReadOptions, SnapshotReads } from "./SnapshotReads.ts"
 import type { TimeLimit } from "./TimeLimit.ts"
 import type { Turn } from "./Turn.ts"
 import type { CommitLimit, Snapshot, Transaction } from "./TxnClient.ts"
-import { conflictAt, hasEnded, type TxnParts } from "./TxnParts.ts"
+import { conflictAt, hasEnded, mustRead, type TxnParts } from "./TxnParts.ts"
 import { type BufferView, WriteBuffer } from "./WriteBuffer.ts"
 
 /** The heartbeats of a large transaction wait behind its own requests, so its locks last longer, up to this time. */
@@ -59,8 +59,18 @@ export const presumeAbsenceIn = (txn: Transaction): boolean => {
   return open.isPresuming
 }
 
+/** Returns the value that the transaction has written to the key, without a read. The caller must not change it. */
+export const writtenIn = (txn: Transaction, key: Uint8Array): Uint8Array | undefined =>
+  (txn as OpenTransaction).writes.find(key)?.value
+
+/** Gives up a run for which `presumeAbsenceIn` has returned true. However its function ends, it runs again and gets false. */
+export const stopPresumingIn = (txn: Transaction): void => {
+  const open = txn as OpenTransaction
+  open.conflict ??= mustRead()
+}
+
 export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
-  readonly writes = new WriteBuffer()
+  readonly writes: WriteBuffer
   readonly nesting: Nesting
   innerKeys: Run["innerKeys"]
   hasInner = false
@@ -104,6 +114,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, turn?: Turn) {
     const { isolation, nesting, signal, time } = call
     this.begunMs = call.contention.attempts++ === 0 ? time.startMs : parts.routing.runner.nowMs()
+    this.writes = new WriteBuffer(parts.routing.codec)
     this.call = call
     this.turn = turn
     this.givenSignal = signal

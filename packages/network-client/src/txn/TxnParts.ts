@@ -126,3 +126,6 @@ export const conflictAt = (key: Uint8Array | undefined, why: string): KvError =>
     ...(key === undefined ? {} : { keyHex: hex(key) })
   })
 }
+
+/** Ends a run that has presumed keys absent; see `presumeAbsenceIn`. */
+export const mustRead = (): KvError => conflictAt(undefined, "must read the keys that it has presumed absent")

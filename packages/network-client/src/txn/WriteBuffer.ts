@@ -1,13 +1,12 @@
 /** What a transaction will write, by key, until it commits. */
 
-import { mapKey } from "@reefkv/wire"
-import { slabCopy } from "@reefkv/wire/internal"
+import { EMPTY, type KeyCodec, mapKey } from "@reefkv/wire"
 import { own } from "../contract/Bytes.ts"
 import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
 import { BufferHistory, type Known } from "./BufferHistory.ts"
 import type { Mutation } from "./Mutation.ts"
-import { PackedMutations } from "./PackedMutations.ts"
+import { type BufferedMutation, MutationBlocks } from "./MutationBlocks.ts"
 import { endId, nextId, RangeSet } from "./RangeSet.ts"
 import { SortedIds } from "./SortedIds.ts"
 
@@ -36,13 +35,6 @@ export interface BufferView {
   release(): void
 }
 
-/** A buffer packs its mutations once it has this many, so a small transaction allocates no block. */
-export const unpackedMax = 1_024
-
-/** A slab would stay in memory for as long as one of its keys, so only the first mutations use one. */
-const copyOf = ({ isLocked, key, op, value }: Mutation, copy: (bytes: Uint8Array) => Uint8Array): Mutation =>
-  value === undefined ? { key: copy(key), op, isLocked } : { key: copy(key), op, isLocked, value: copy(value) }
-
 /** `mayHaveKey` looks at each key, unless there are more. */
 const searchedMax = 1_024
 
@@ -58,7 +50,7 @@ type Places = ReadonlyMap<string, number>
 const placesOf = (ids: Iterable<string>): Places => new Map(Array.from(ids, (id, place) => [id, place]))
 
 export class WriteBuffer {
-  private readonly items = new Map<string, Mutation>()
+  private readonly items = new Map<string, BufferedMutation>()
   /** Keys that are locked, with their values at that time; undefined for a key that does not exist. */
   private readonly locked = new Map<string, Known>()
   /** The ids of both maps that have a value, from the first scan on. Ids have the order of their keys. */
@@ -78,20 +70,23 @@ export class WriteBuffer {
   private places: { readonly written: Places; readonly locked: Places } | undefined
   /** The result of `mutations`, until the next change. */
   private ordered: ReadonlyArray<Mutation> | undefined
-  private packed: PackedMutations | undefined
+  private readonly codec: KeyCodec | undefined
+  /** The bytes of `items`, from the first write on. */
+  private blocks: MutationBlocks | undefined
+
+  /** `codec` is the one with which the mutations will be sent. */
+  constructor(codec?: KeyCodec) {
+    this.codec = codec
+  }
 
   /** Copies the key and the value. */
-  set(op: "put" | "insert" | "delete", key: Uint8Array, value?: Uint8Array): void {
+  set(op: "put" | "insert" | "delete", key: Uint8Array, value: Uint8Array = EMPTY): void {
     const id = mapKey(key)
     this.history?.keep(id, this.known(id), this.version)
     const before = this.items.get(id)
-    const isLocked = before?.isLocked ?? this.locked.has(id)
     const kept = op === "put" && before?.op === "insert" ? before.op : op
-    const mutation = value === undefined ? { key, op: kept, isLocked } : { key, op: kept, isLocked, value }
-    if (this.items.size === unpackedMax) this.packed ??= new PackedMutations()
-    // Only the first write of a key is packed. Otherwise a loop that changes a few keys could fill block after block.
-    const packed = before === undefined ? this.packed?.pack(mutation) : undefined
-    this.items.set(id, packed ?? copyOf(mutation, this.packed === undefined ? slabCopy : own))
+    this.blocks ??= new MutationBlocks(this.codec)
+    this.items.set(id, before?.replacedBy(kept, value) ?? this.blocks.add(op, this.locked.has(id), key, value))
     this.onChange(id)
   }
 
@@ -136,6 +131,7 @@ export class WriteBuffer {
 
   /** An insert of a locked key that exists. Stores do not look for it: they check inserts only of keys that were not locked. */
   insertOfExisting(): KeyItem | undefined {
+    if (this.locked.size === 0) return undefined
     for (const [id, item] of this.items) {
       if (item.op === "insert" && item.isLocked && this.locked.get(id)?.value !== undefined) return item
     }

@@ -269,6 +269,13 @@ const checkedReads = (
 
 const ops = { put: Op.Put, insert: Op.Insert, delete: Op.Del, lock: Op.Lock }
 
+const inRequest = (codec: KeyCodec, mutation: Mutation): kvrpcpb.Mutation => ({
+  op: ops[mutation.op],
+  key: mutation.requestKey ?? codec.encodeKey(mutation.key),
+  value: mutation.value ?? EMPTY,
+  assertion: kvrpcpb.Assertion.None
+})
+
 /**
  * A small transaction asks for a commit in one phase if all its mutations are in one request, and otherwise for async commit: then
  * the lock of the primary key names all other keys. A large one needs the second phase, so an unanswered prewrite has not committed.
@@ -287,9 +294,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
       const expected = txn.lockedAt ? taken.map(({ key }, i) => guards?.[i] || txn.lockedAt?.get(mapKey(key))) : guards
       return kvrpcpb.PrewriteRequest.create({
         context: isRetryRequest ? { ...context, isRetryRequest } : context,
-        mutations: taken.map(({ key, op, value }) =>
-          kvrpcpb.Mutation.create({ op: ops[op], key: codec.encodeKey(key), value: value ?? EMPTY })
-        ),
+        mutations: taken.map((one) => inRequest(codec, one)),
         primaryLock: codec.encodeKey(txn.primary),
         startVersion: txn.startTs,
         lockTtl: txn.lockTtlMs,

@@ -34,7 +34,7 @@ import type { OpenTransaction } from "./OpenTransaction.ts"
 import { keyOfRerun, lockLate, mustGiveWay } from "./prewriteConflicts.ts"
 import { checkRecordsKept, settleSmall, undetermined } from "./settleCommit.ts"
 import { timeForWrites } from "./TimeLimit.ts"
-import { conflictAt, existsAlready, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
+import { conflictAt, existsAlready, isAboutRequest, mustRead, refusalOf, type TxnParts } from "./TxnParts.ts"
 
 /**
  * Returns the conflict that prevented the commit, or undefined after success. Must not be interrupted. `begun` is what
@@ -135,13 +135,12 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
         )
       }
       known = undefined
+      const { commitTs, hasLocks, refused } = round
+      if (refused.length === 0 && round.answered >= txn.mutations.length)
+        return { commitTs, hasLocks, failure: undefined }
       for (const one of round.locked) locked.add(one)
       progress.mayHaveAllLocks = locked.size === txn.mutations.length
-      const { commitTs, hasLocks, refused } = round
-      if (refused.length === 0) {
-        if (round.answered < txn.mutations.length) continue
-        return { commitTs, hasLocks, failure: undefined }
-      }
+      if (refused.length === 0) continue
       if (open.isPresuming) return failed(mustRead())
       const errors: Array<kvrpcpb.KeyError> = []
       for (const one of refused)
@@ -341,8 +340,6 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   return (open, begun) =>
     open.recorded === undefined && isReefKv(parts.routing) ? commit(open, begun) : open.holding(commit(open, begun))
 }
-
-const mustRead = (): KvError => conflictAt(undefined, "must read the keys that it has presumed absent")
 
 /** For the failed prewrite of a transaction that cannot commit any more. The error of a request does not know that. */
 const notCommitted = (error: KvError): KvError => {
