@@ -149,6 +149,17 @@ const tuplesOf = ({ field: name, isLiteral = false }: Omit<Index, "isUnique">, r
   return { tuples, isComplete }
 }
 
+/** The only tuple of a row that has all fields, if none of them is a path. Most rows are such, and this allocates far less. */
+const plainTupleOf = ({ field: name }: Index, row: unknown): Array<Uint8Array> | undefined => {
+  const parts: Array<Uint8Array> = []
+  for (const field of fieldsIn(name)) {
+    const value = field.steps === undefined ? valuesAt(row, field.name)[0] : undefined
+    if (value === undefined) return undefined
+    parts.push(partOf(field, value))
+  }
+  return parts
+}
+
 /**
  * The keys of the entries of a row that is to be written, in ascending order. `packed` is the row's key. A row that lacks the first
  * field has none, unless the index has `nulls`. As in SQL, rows that lack a field are not the same for a unique index; an empty array
@@ -160,8 +171,11 @@ export const newEntriesOf = (
   row: unknown,
   packed: Uint8Array
 ): ReadonlyArray<Uint8Array> => {
-  const { isComplete, tuples } = tuplesOf(index, row)
   const head = headOf(collection, index.field)
+  const plain = plainTupleOf(index, row)
+  const entry = plain && entryOf(head, plain, index.isUnique ? undefined : packed)
+  if (entry !== undefined && entry.length <= keyBytesMax) return [entry]
+  const { isComplete, tuples } = tuplesOf(index, row)
   const entries = tuples.map((tuple) => entryOf(head, tuple, index.isUnique && isComplete ? undefined : packed))
   for (const { length } of entries) {
     if (length <= keyBytesMax) continue

@@ -1,5 +1,6 @@
 /** Reads rows, without those that have expired. */
-import type { KvSnapshot } from "@reefkv/client/facade"
+import type { Entry, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { frozenView } from "@reefkv/client/internal"
 import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
 import { onRowsRead } from "./CallMeter.ts"
 import { type ExpiryReader, onAlive } from "./expiries.ts"
@@ -29,7 +30,23 @@ export const rowIn = async (
 /** The first rows of the range with their whole keys, also expired ones, and what is left of it. */
 export const readPage = async (reader: KvSnapshot, range: Range, size: PageSize) => {
   const limit = size.rows
-  const found = await reader.scan({ ...storable(range), limit }).toArray()
+  return pageOf(reader, range, size, limit, await reader.scan({ ...storable(range), limit }).toArray())
+}
+
+/** As `readPage`, for work that ends with its transaction. The rows are views of the store's reply, and must not be changed. */
+export const viewPage = async (txn: KvTransaction, range: Range, size: PageSize) => {
+  const limit = size.rows
+  const found: Array<Entry> = []
+  const view = frozenView(txn)
+  try {
+    for await (const entries of entryPages(view, range, limit, false)) found.push(...entries)
+  } finally {
+    view.release()
+  }
+  return pageOf(txn, range, size, limit, found)
+}
+
+const pageOf = (reader: KvSnapshot, range: Range, size: PageSize, limit: number, found: ReadonlyArray<Entry>) => {
   onRowsRead(reader, found.length)
   const page = size.cut(found, ([key, bytes]) => key.length + bytes.length)
   const last = page.length === found.length && found.length < limit ? undefined : page.at(-1)

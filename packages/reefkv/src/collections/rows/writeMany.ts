@@ -33,17 +33,24 @@ const valuesIn = async (txn: KvTransaction, keys: ReadonlyArray<Uint8Array>) => 
   }
 }
 
+export const allowTimeForRows = (txn: KvTransaction, { indexes }: Target, rows: PackedRows): void => {
+  // Each row can have an expiry and an entry in each index.
+  const keysOfRow = 2 + indexes.length
+  txn.allowTimeFor(keysOfRow * rows.length, keysOfRow * rows.keyBytes + rows.valueBytes)
+}
+
 /**
  * Calls `write` for each row, after what it will read was read in pages. If it throws, nothing is written. A program may
  * catch the error and go on with its transaction, so such a transaction gets the writes only at the end.
  */
 export const writeMany = async (
   txn: KvTransaction,
-  { collection, indexes }: Target,
+  target: Target,
   writes: PackedRows,
   { isOwn, readsRows }: ManyOptions,
   write: (store: RowStore, one: PackedRow) => Promise<void>
 ): Promise<void> => {
+  const { collection, indexes } = target
   const unique = indexes.filter(({ isUnique }) => isUnique)
   const keysOf = ({ encoded, packed }: PackedRow): Array<Uint8Array> => {
     const value = unique.length > 0 && encoded.length > 0 ? decodeValue(encoded) : undefined
@@ -73,9 +80,7 @@ export const writeMany = async (
     // A cleared map would keep its entries in memory for longer; see `ChurnMap`.
     written = new Map()
   }
-  // Each row can have an expiry and an entry in each index.
-  const keysOfRow = 2 + indexes.length
-  txn.allowTimeFor(keysOfRow * writes.length, keysOfRow * writes.keyBytes + writes.valueBytes)
+  allowTimeForRows(txn, target, writes)
   // The rows were encoded in this turn.
   const turns = new Turns(writes.length)
   const size = new PageSize(pageRowsMax)

@@ -7,7 +7,7 @@ import { type Range, type Row, restOf, rowsOf, tuplesWith } from "@reefkv/format
 import { partOfBytes } from "@reefkv/wire"
 import { KvError } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
-import { hasExpired, readPage } from "../../common/storedRows.ts"
+import { hasExpired, viewPage } from "../../common/storedRows.ts"
 
 /** The most rows in one transaction, if each visit may wait for a request. */
 const pageRowsMax = 128
@@ -42,15 +42,14 @@ export const forEachRow = async (
     const asked = size.rows
     const visitPage = async (txn: KvTransaction) => {
       size.rows = asked
-      const page = await readPage(txn, range, size)
-      await prepare?.(
-        txn,
-        page.rows.map(([key, row]) => [partOfBytes(key, prefix.length), row])
-      )
+      const page = await viewPage(txn, range, size)
+      const rows = page.rows.map(([key, row]) => [partOfBytes(key, prefix.length), row] as const)
+      await prepare?.(txn, rows)
       let keys = 0
-      for (const [key, row] of page.rows) {
+      for (const [at, [packed, row]] of rows.entries()) {
+        const [key] = page.rows[at] as readonly [Uint8Array, Row]
         const visitRow = (await hasExpired(key, row, txn)) ? visitExpired : visit
-        const written = await visitRow?.(txn, partOfBytes(key, prefix.length), row)
+        const written = await visitRow?.(txn, packed, row)
         keys += typeof written === "number" ? written : 0
         if (keys >= pageKeysMax) return restOf(range, key)
       }

@@ -16,7 +16,7 @@ import { CollectionError, type CollectionErrorDetails, errorIn } from "../../com
 import { PageSize } from "../../common/PageSize.ts"
 import { afterDeletes } from "../../common/rowsChanged.ts"
 import { partsOf } from "../../common/storedKey.ts"
-import { hasExpired, readPage } from "../../common/storedRows.ts"
+import { hasExpired, viewPage } from "../../common/storedRows.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { freshIn } from "../../schemas/rewritten.ts"
 import { encoded, inTime } from "../../schemas/validated.ts"
@@ -41,7 +41,7 @@ import { createRow } from "../writes/createRow.ts"
 import { droppedCount, forgetDropped } from "../writes/droppedFieldEvents.ts"
 import { encodeRows } from "../writes/encodeRows.ts"
 import { areFinal, finalRows } from "../writes/finalRows.ts"
-import { insertRow } from "../writes/insertRow.ts"
+import { insertRow, insertRows } from "../writes/insertRow.ts"
 import { type PutValue, putValue } from "../writes/putValue.ts"
 import type { Body, Mode, RowWriter } from "../writes/RowWriter.ts"
 import { changing, patching } from "../writes/rewriteRow.ts"
@@ -182,6 +182,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
           areFinal(definition, shape) && writes.withBases.size === 0
             ? writes
             : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
+        if (mode === "insert") return insertRows(writer, txn, shape, written, ttlMs)
         await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
           putRow(store, shape, mode, row, ttlMs)
         )
@@ -303,7 +304,7 @@ const deleteRow = async (txn: RowStore, target: Target, packed: Uint8Array): Pro
 
 const clearPage = async (txn: KvTransaction, target: Target, range: Range, size: PageSize) => {
   const keyStart = rowsOf(target.collection).length
-  const { rest, rows } = await readPage(txn, range, size)
+  const { rest, rows } = await viewPage(txn, range, size)
   let count = 0
   for (const [key, row] of rows) {
     if (!(await hasExpired(key, row, txn))) count += 1

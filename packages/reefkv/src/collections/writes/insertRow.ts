@@ -1,37 +1,99 @@
 /**
- * An insert in a transaction of its own reads nothing first. It presumes that its row and its unique entries are absent, and the
+ * An insert in a transaction of its own reads nothing first. It presumes that its rows and their unique entries are absent, and the
  * store checks that in the commit. If not, the transaction runs again and reads, which tells an expired row from a living one.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { presumeAbsence } from "@reefkv/client/internal"
-import { mapKey } from "@reefkv/wire"
-import type { PackedRow } from "../rows/PackedRows.ts"
+import { onePhaseKeysMax, type Presumption, presumeAbsence } from "@reefkv/client/internal"
+import { equalBytes } from "@reefkv/wire"
+import { Turns } from "../../common/Turns.ts"
+import type { PackedRow, PackedRows } from "../rows/PackedRows.ts"
+import { allowTimeForRows, writeMany } from "../rows/writeMany.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { Shape } from "../shapes/shapes.ts"
 import type { RowWriter } from "./RowWriter.ts"
 
+/** `insertRows` can let the event loop run after so many rows. */
+const pageRows = 128
+
+/** A program's transaction needs the error at the call. A standby has its own check of duplicates (forceCommit.ts). */
+const presumptionOf = ({ access }: RowWriter, txn: KvTransaction): Presumption | undefined =>
+  access.calls !== undefined || access.isStandby?.() === true ? undefined : presumeAbsence(txn)
+
 /** The write of a new row puts every key that it has found absent, so the store checks them all. */
-const withoutReads = (txn: KvTransaction): RowStore => {
-  const presumed = new Set<string>()
-  return {
-    inner: txn,
-    timestamp: () => txn.timestamp(),
-    get: async (key) => void presumed.add(mapKey(key)),
-    put: (key, value) => (presumed.has(mapKey(key)) ? txn.insert(key, value) : txn.put(key, value)),
-    delete: (key) => txn.delete(key)
+class WithoutReads implements RowStore {
+  readonly inner: KvTransaction
+  private readonly presumption: Presumption
+  /** The keys that the current row has found absent. */
+  private presumed: Array<Uint8Array> = []
+
+  constructor(txn: KvTransaction, presumption: Presumption) {
+    this.inner = txn
+    this.presumption = presumption
+  }
+
+  timestamp(): Promise<bigint> {
+    return this.inner.timestamp()
+  }
+  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
+    const written = this.presumption.written(key)
+    if (written === undefined) this.presumed.push(key)
+    return written
+  }
+  put(key: Uint8Array, value: Uint8Array): void {
+    const at = this.presumed.findIndex((one) => equalBytes(one, key))
+    if (at < 0) this.inner.put(key, value)
+    else {
+      this.presumed.splice(at, 1)
+      this.inner.insert(key, value)
+    }
+  }
+  delete(key: Uint8Array): void {
+    this.inner.delete(key)
   }
 }
 
 export const insertRow = (
-  { access, putRow }: RowWriter,
+  writer: RowWriter,
   txn: KvTransaction,
   shape: Shape,
   row: PackedRow,
   ttlMs: number | undefined
 ): Promise<void> => {
-  const insertIn = (store: RowStore): Promise<void> => putRow(store, shape, "insert", row, ttlMs)
-  // A program's transaction needs the error at the call. A standby has its own check of duplicates (forceCommit.ts).
-  if (access.calls !== undefined || access.isStandby?.() === true || !presumeAbsence(txn)) return insertIn(txn)
+  const insertIn = (store: RowStore): Promise<void> => writer.putRow(store, shape, "insert", row, ttlMs)
+  const presumption = presumptionOf(writer, txn)
+  if (presumption === undefined) return insertIn(txn)
   // A row that is refused has written nothing. Only the reads can tell whether `exists` or `taken` comes before its error.
-  return insertIn(withoutReads(txn)).catch(() => insertIn(txn))
+  return insertIn(new WithoutReads(txn, presumption)).catch(() => insertIn(txn))
+}
+
+export const insertRows = async (
+  writer: RowWriter,
+  txn: KvTransaction,
+  shape: Shape,
+  rows: PackedRows,
+  ttlMs: number | undefined
+): Promise<void> => {
+  const { target } = shape
+  const insertIn = (store: RowStore, row: PackedRow): Promise<void> => writer.putRow(store, shape, "insert", row, ttlMs)
+  // A larger commit has two phases. If one of its rows existed, it would lock all others only to roll them back.
+  const mayPresume = rows.length * (1 + target.indexes.length) <= onePhaseKeysMax
+  const presumption = mayPresume ? presumptionOf(writer, txn) : undefined
+  if (presumption === undefined) {
+    return writeMany(txn, target, rows, { isOwn: writer.access.calls === undefined, readsRows: true }, insertIn)
+  }
+  allowTimeForRows(txn, target, rows)
+  const store = new WithoutReads(txn, presumption)
+  // The rows were encoded in this turn.
+  const turns = new Turns(rows.length)
+  try {
+    for (let at = 0; at < rows.length; at += pageRows) {
+      const page = rows.slice(at, at + pageRows)
+      await turns.before(page.length * (1 + target.indexes.length))
+      for (const row of page) await insertIn(store, row)
+    }
+  } catch (error) {
+    // An earlier row may exist already, and then the call must report that. The next run finds the first error.
+    presumption.stop()
+    throw error
+  }
 }
