@@ -169,6 +169,19 @@ describe("problems", () => {
     expect(severities(world)).toEqual(["damaged-replica critical", "damaged-replica warning"])
   })
 
+  test("no new store is advised for a region that has no intact copy", () => {
+    const world = new DecisionWorld().store(1, { stats: { ...roomy, damagedRegionsId: [1] } })
+    const regions = [world.region({ stores: [1] })]
+    const { livenessOf, nowMs, stores } = world.view
+    const stalls = [
+      { change: "repair", storeId: 1, regionId: 1, reason: "", obstacles: ["no-store"], forMs: 0 }
+    ] as const
+    const config = { ...world.config, maxReplicas: 1 }
+    expect(findProblems({ bootstrapped: true, config, livenessOf, nowMs, regions, stalls, stores })).toMatchObject([
+      { kind: "damaged-replica" }
+    ])
+  })
+
   test("stores that are cut off only from the scheduler still make a quorum", () => {
     const world = three().store(2, { stats: roomy, silentMs }).store(3, { stats: roomy, silentMs })
     const region = world.region({ stores: [1, 2, 3] })

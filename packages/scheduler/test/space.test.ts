@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { metapb, type pdpb } from "@reefkv/wire"
 import { balanceRegion } from "../src/balancers/balanceRegion.ts"
+import { evictLeader } from "../src/balancers/evictLeader.ts"
 import { reliefOf } from "../src/balancers/freeSpace.ts"
 import { checkReplica } from "../src/checkers/replica.ts"
 import type { Operator } from "../src/operators/Operator.ts"
@@ -38,6 +39,16 @@ describe("a store that is low on space", () => {
     // 2% of 10 GiB is 3.2 regions.
     expect(world.operators.size).toBe(4)
     expect(relief(world)).toBe("settling")
+  })
+
+  test("with a full disk first loses its leaders, because a move would keep them there until its snapshot has arrived", () => {
+    const world = new DecisionWorld().store(1, disk(10, 1))
+    for (const id of [2, 3, 4]) world.store(id, disk(1_000, 0.1))
+    world.region({ stores: [1, 2, 3], bytes: 64 * mib })
+    expect(descOf(balanceRegion(world.view))).toBe("nothing")
+    const eviction = evictLeader(world.view)
+    if (eviction._tag === "Plan") world.carryOut(eviction.plan)
+    expect(descOf(balanceRegion(world.view))).toBe("free-space")
   })
 
   test("keeps its replicas if the engine is about to return enough space", () => {

@@ -1,8 +1,9 @@
 /** Moves replicas off a store that is low on space, to stores that have room (cluster/space.ts). A part of `balance-region`. */
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import { findTargetHindrance, targetsAsFarApart } from "../cluster/filters.ts"
+import { findTargetHindrance, targetsAsFarApart, whyNotLeaderOf } from "../cluster/filters.ts"
+import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { regionCountOf } from "../cluster/Regions.ts"
-import { isOffline, isUp, type StoreInfo } from "../cluster/StoreInfo.ts"
+import { isDiskFull, isOffline, isUp, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { canRelieve, needsSpace, type Relief } from "../cluster/space.ts"
 import { halted } from "../cluster/wanted.ts"
 import { type Decision, hindered, nothing, Priority } from "../operators/Operator.ts"
@@ -28,6 +29,10 @@ export const reliefOf = (view: ClusterView, store: StoreInfo): Relief => {
     : "moving"
 }
 
+const canEvict = (view: ClusterView, region: RegionInfo): boolean =>
+  view.config.leaderScheduleLimit > 0 &&
+  region.meta.peers.some(({ storeId }) => whyNotLeaderOf(view, region, storeId) === undefined)
+
 /** Without a plan, the obstacles say what keeps the replicas on the store. There are none if it has no replicas. */
 export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
   const storeId = source.meta.id
@@ -45,6 +50,11 @@ export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
             ? "unwell"
             : "no-store"
         unmovable = hindered({ reason: `region ${id} ${refusal}`, obstacles: [obstacle] })
+        continue
+      }
+      // The region takes no writes while this store leads it, and the leader is not evicted during a move.
+      if (set === leaders && isDiskFull(source) && canEvict(view, region)) {
+        unmovable = hindered({ reason: `the leader of region ${id} moves first`, obstacles: ["queue"] })
         continue
       }
       const target = targetsAsFarApart(view, region, storeId).find((one) => canRelieve(view, source, one, region))

@@ -25,7 +25,7 @@ import { findGcProblem } from "./gcProblems.ts"
 import { findLocationProblems } from "./locationProblems.ts"
 import { findRegionProblems } from "./regionProblems.ts"
 import { findFullDisks, findLowSpace, type SpaceNow } from "./spaceProblems.ts"
-import { adviceIfStalled, findStallProblems } from "./stallProblems.ts"
+import { adviceIfStalled, findStallProblems, stallsBesideLosses } from "./stallProblems.ts"
 import { findStoreFaults, machineOf } from "./storeFaults.ts"
 
 export interface ClusterNow {
@@ -51,7 +51,7 @@ export interface ClusterNow {
 }
 
 export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
-  const { config, livenessOf, nowMs, stalls = [] } = now
+  const { config, livenessOf, nowMs } = now
   const found: Array<Problem> = []
   const add = (
     kind: ProblemKind,
@@ -85,6 +85,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   }
   const wanted = { replicas: replicasWanted, voters: votersAmong(replicasWanted) }
   const regions = findRegionProblems(allRegions, now.stores, serviceOf, wanted, isHeardByPeers)
+  const stalls = stallsBesideLosses(now.stalls ?? [], regions.beyondRepair)
   /** Replaces advice that says that the scheduler makes the change by itself. */
   const unlessHeldUp = (change: Change, advice: string, storeId?: StoreId): string =>
     config.haltScheduling

@@ -3,6 +3,8 @@ import type { Obstacle } from "../cluster/wanted.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 
 const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
+  const { isolationLevel } = config
+  const where = isolationLevel === "" ? "" : ` in a ${isolationLevel} that has no other replica of these regions`
   switch (obstacle) {
     case "queue":
       return "It waits for other changes that do not finish: `ctl operators` lists them."
@@ -14,15 +16,15 @@ const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
     case "step":
       return "Repair the other problems first. If there are none, see `ctl operators` and the log of the region's leader."
     case "no-store":
-      return "Add a store on another machine, or start one that is silent."
+      return `Add a store${where}, or start one that is silent.`
     case "silent":
       return "Start the stores that are silent or stopping."
     case "space":
-      return "Free space on the stores that lack it, or add a store on another disk."
+      return `Free space on the stores that lack it, or add a store on another disk${where}.`
     case "isolation":
-      return config.isolationLevel === ""
+      return isolationLevel === ""
         ? `Add a store in a ${config.locationLabels[0] ?? "host"} that has no other replica of these regions.`
-        : `Add a store in a ${config.isolationLevel} that has no other replica of these regions, or clear isolation-level.`
+        : `Add a store${where}, or clear isolation-level.`
     case "extra":
       return "Extra nodes cannot take more: add a permanent node."
     case "damage":
@@ -32,7 +34,7 @@ const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
         ? "Repair one of these stores, so that it can lead."
         : "Take a store out of the list with `ctl config evict-leader-stores`, or repair one that cannot lead."
     case "unwell":
-      return "Replicas move only in regions whose other replicas are well: repair the other problems first."
+      return "Replicas move only in regions whose replicas are well: repair the other problems first."
     case "stale-peers":
       return "Stop the store. Its data is on other stores, and the removal ends when it is silent."
     case "halted":

@@ -50,6 +50,8 @@ export const findRegionProblems = (
   const forgotten = new Affected()
   const missing = new Affected()
   const unreported = new Affected()
+  /** The regions without a quorum or without an intact copy. The scheduler cannot change them, whatever stores it has. */
+  const beyondRepair = new Set<RegionId>()
   const isSilent = (store: StoreInfo): boolean => isTombstone(store) || livenessOf(store) !== "alive"
   /** Stores on which a replica may be lost, with true if all are. */
   const suspects = new Map<StoreId, { readonly store: StoreInfo; readonly isSilent: boolean }>()
@@ -93,6 +95,9 @@ export const findRegionProblems = (
     const isServing = quorumsOf(peers).every(
       (group) => group.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > group.length
     )
+    if (!isServing || (onlyVoter !== undefined && suspects.get(onlyVoter.storeId)?.store.damage.has(id) === true)) {
+      beyondRepair.add(id)
+    }
     if (!isServing) noQuorum.add(id, lost)
     else if (silent.length > 0) down.add(id, silent)
     return !isServing || silent.length > 0
@@ -111,5 +116,5 @@ export const findRegionProblems = (
     if (peers.length < wanted.replicas || voters < wanted.voters) missing.add(id, [])
     if (!region.reported) unreported.add(id, [])
   }
-  return { noQuorum, down, damaged, damagedAlone, forgotten, missing, unreported, unknownStores }
+  return { noQuorum, down, damaged, damagedAlone, forgotten, missing, unreported, unknownStores, beyondRepair }
 }

@@ -31,7 +31,12 @@ const adviceOn = (store: StoreInfo, now: SpaceNow): string => {
   if (relief === undefined || relief === "no-replicas") return `It gets no more replicas. ${byHand}`
   if (relief === "moving") return `The scheduler is moving its replicas to stores that have room. ${byHand}`
   if (relief === "settling") return `The space of moved replicas and deleted data is about to be freed. ${byHand}`
-  return `${byHand} Its replicas cannot move: ${shortened(relief.reason)}. ${obstacleAdvice(relief.obstacles, now.config)}`
+  const [place] = now.config.locationLabels
+  const needsStore = relief.obstacles.some((one) => one === "no-store" || one === "space")
+  const where = needsStore
+    ? ` A new store needs a disk of its own${place === undefined ? "" : `, in the same ${place} as this one`}.`
+    : ""
+  return `${byHand} Its replicas cannot move: ${shortened(relief.reason)}. ${obstacleAdvice(relief.obstacles, now.config)}${where}`
 }
 
 const movesLeaders = (config: SchedulerConfig): boolean => !config.haltScheduling && config.leaderScheduleLimit > 0

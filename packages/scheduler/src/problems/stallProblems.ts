@@ -1,5 +1,5 @@
 /** The wanted changes that make no progress: one line for each kind of change and store, with the reason of its oldest region. */
-import { type StoreId, terminalLine } from "@reefkv/wire"
+import { type RegionId, type StoreId, terminalLine } from "@reefkv/wire"
 import type { Change, Stall } from "../cluster/wanted.ts"
 import { count, duration } from "../common/words.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
@@ -44,6 +44,16 @@ const problemOf = (stalls: ReadonlyArray<Stall>, config: SchedulerConfig): Probl
     regionIds: regionIds.slice(0, problemRegionsMax)
   }
 }
+
+/** A region that is beyond repair has a critical problem, whose advice comes first. Only a removal that it holds up is news. */
+export const stallsBesideLosses = (
+  stalls: ReadonlyArray<Stall>,
+  beyondRepair: ReadonlySet<RegionId>
+): ReadonlyArray<Stall> =>
+  stalls.flatMap((stall): Stall | ReadonlyArray<Stall> => {
+    if (stall.regionId === undefined || !beyondRepair.has(stall.regionId)) return stall
+    return stall.change === "removal" ? { ...stall, obstacles: ["unwell"] } : []
+  })
 
 export const findStallProblems = (stalls: ReadonlyArray<Stall>, config: SchedulerConfig): ReadonlyArray<Problem> =>
   [...Map.groupBy(stalls, ({ change }) => change).values()].flatMap((ofChange) => {
