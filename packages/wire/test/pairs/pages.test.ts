@@ -1,0 +1,152 @@
+/** An encoded list of pairs is the same on the wire, and for its readers, as an array of pairs. */
+import { expect, test } from "bun:test"
+import fc from "fast-check"
+import {
+  concatBytes,
+  decode,
+  decodeMemcomparable,
+  encode,
+  encodeMemcomparable,
+  kvrpcpb,
+  WireError
+} from "../../src/index.ts"
+import {
+  decodedLength,
+  encodedListOf,
+  KeyForm,
+  PairPage,
+  PairsField,
+  PairWriter,
+  withEncodedList
+} from "../../src/internal/index.ts"
+
+const { KeyError, KvPair, RawBatchGetResponse, RawScanResponse, ReadResponse, ScanResponse } = kvrpcpb
+const runs = { seed: 70, numRuns: 100 }
+const bytes = (...codes: Array<number>) => Uint8Array.from(codes)
+const pairOf = (key: number, value: number) => KvPair.create({ key: bytes(7, key), value: bytes(value) })
+const outcomeOf = (call: () => unknown) => {
+  try {
+    return call()
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error
+    return error.reason
+  }
+}
+
+/** The lengths include those at which a length takes another byte. */
+const values = fc
+  .constantFrom(0, 1, 49, 120, 127, 128, 16_383, 16_384)
+  .map((length) => new Uint8Array(length).fill(length))
+const pairs = fc.array(
+  fc.oneof(
+    { weight: 8, arbitrary: fc.record({ key: fc.uint8Array({ maxLength: 18 }), value: values }).map(KvPair.create) },
+    { weight: 1, arbitrary: fc.constant(KvPair.create({ error: KeyError.create({ abort: "no" }) })) }
+  ),
+  { maxLength: 8 }
+)
+
+test("a written page has the bytes of the encoded array, and reads as that array", () => {
+  fc.assert(
+    fc.property(pairs, fc.nat(7), (all, stepAt) => {
+      const writer = new PairWriter(PairsField.scan)
+      for (const [i, pair] of all.entries()) {
+        const { error, key, value } = pair
+        if (i === stepAt) writer.copyPending()
+        if (error !== undefined || i % 2 === 0) writer.add(pair)
+        else {
+          const at = writer.addKey(
+            KeyForm.memcomparable,
+            concatBytes(bytes(9), encodeMemcomparable(key)),
+            1,
+            key.length
+          )
+          writer.setValue(at, concatBytes(bytes(9, 9), value), 2, 2 + value.length)
+        }
+      }
+      const expected = ScanResponse.create({ pairs: all, showsReadable: true })
+      const reply = withEncodedList(ScanResponse.create({ showsReadable: true }), "pairs", writer.list())
+      const sent = encode(ScanResponse, reply)
+      expect(sent).toEqual(encode(ScanResponse, expected))
+      const errorAt = all.findIndex(({ error }) => error !== undefined)
+      for (const one of [reply, decode(ScanResponse, sent), expected]) {
+        const page = PairPage.ofReply(one)
+        expect(page.views()).toEqual((errorAt < 0 ? all : all.slice(0, errorAt)).map(({ key, value }) => [key, value]))
+        expect(page.endsAtError).toBe(errorAt >= 0)
+        expect(one).toEqual(expected)
+      }
+    }),
+    runs
+  )
+})
+
+test("a damaged page fails to decode exactly when a list of objects does", () => {
+  const sent = encode(
+    ScanResponse,
+    ScanResponse.create({ pairs: [pairOf(1, 2), KvPair.create({ commitTs: 300n }), pairOf(3, 4)] })
+  )
+  fc.assert(
+    fc.property(fc.nat(sent.length - 1), fc.nat(255), (at, byte) => {
+      const damaged = sent.with(at, byte)
+      // The two messages have the same fields.
+      const expected = outcomeOf(() => decode(RawBatchGetResponse, damaged).pairs)
+      const reply = outcomeOf(() => decode(RawScanResponse, damaged))
+      if (typeof expected === "string") expect(reply).toBe(expected)
+      else expect((reply as kvrpcpb.RawScanResponse).kvs).toEqual(expected)
+    }),
+    { ...runs, numRuns: 500 }
+  )
+})
+
+test("other fields can stand between the pairs", () => {
+  const parts = [{ pairs: [pairOf(1, 2)], showsReadable: true }, { pairs: [pairOf(3, 4), pairOf(5, 6)] }]
+  const reply = decode(
+    ScanResponse,
+    concatBytes(
+      encode(ScanResponse, ScanResponse.create(parts[0])),
+      encode(ScanResponse, ScanResponse.create(parts[1]))
+    )
+  )
+  expect(encodedListOf(reply)?.count).toBe(3)
+  expect(reply.pairs).toEqual([pairOf(1, 2), pairOf(3, 4), pairOf(5, 6)])
+})
+
+test("a change of the array counts, and a list of another field number is encoded anew", () => {
+  const received = () => decode(ScanResponse, encode(ScanResponse, ScanResponse.create({ pairs: [pairOf(1, 2)] })))
+  const [pushed, replaced] = [received(), received()]
+  pushed.pairs.push(pairOf(3, 4))
+  replaced.pairs = []
+  expect(decode(ScanResponse, encode(ScanResponse, pushed)).pairs).toHaveLength(2)
+  expect(PairPage.ofReply(replaced).length).toBe(0)
+  const read = withEncodedList(ReadResponse.create(), "pairs", encodedListOf(received())!)
+  expect(decode(ReadResponse, encode(ReadResponse, read)).pairs).toEqual([pairOf(1, 2)])
+})
+
+test("a page removes the keyspace's prefix, and its copies share no memory with it", () => {
+  const reply = ScanResponse.create({ pairs: [pairOf(1, 2)] })
+  const [key, value] = PairPage.ofReply(reply, bytes(7)).copies()[0]!
+  expect([key, value]).toEqual([bytes(1), bytes(2)])
+  expect([key.buffer.byteLength, value.buffer.byteLength]).toEqual([1, 1])
+  for (const prefix of [bytes(8), bytes(7, 1, 26)])
+    expect(() => PairPage.ofReply(reply, prefix)).toThrow("outside the client's keyspace")
+})
+
+test("decodedLength accepts the same keys as decodeMemcomparable", () => {
+  fc.assert(
+    fc.property(
+      fc.uint8Array({ maxLength: 17 }),
+      fc.nat(30),
+      fc.constantFrom(0, 1, 0xf6, 0xf7, 0xfe, 0xff),
+      fc.constantFrom(0, 0, 0, 1, 9),
+      (key, at, byte, cut) => {
+        const whole = encodeMemcomparable(key)
+        whole[at] = byte
+        const encoded = whole.subarray(0, whole.length - cut)
+        const framed = concatBytes(concatBytes(bytes(0xff), encoded), bytes(0xf7))
+        expect(outcomeOf(() => decodedLength(framed, 1, 1 + encoded.length))).toBe(
+          outcomeOf(() => decodeMemcomparable(encoded).length)
+        )
+      }
+    ),
+    { ...runs, numRuns: 500 }
+  )
+})
