@@ -57,12 +57,18 @@ export const unpackShort = (packed: Uint8Array, start: number): Array<number | s
       parts.push(view.getFloat64(0))
       at += numberBytes
     } else if (packed[at] === stringCode) {
-      const length = packed.indexOf(0, ++at) - at
+      const first = ++at
+      const limit = Math.min(packed.length, first + bytes.length)
+      let bits = 0
+      for (; at < limit; at++) {
+        const byte = packed[at] as number
+        if (byte === 0) break
+        bytes[at - first] = byte
+        bits |= byte
+      }
       // 0xff after a zero makes it a part of the string.
-      if (length < 0 || length > bytes.length || packed[at + length + 1] === 0xff) return undefined
-      for (let i = 0; i < length; i++) bytes[i] = packed[at + i] as number
-      parts.push(bytes.toString("utf8", 0, length))
-      at += length + 1
+      if (at === limit || (++at < packed.length && packed[at] === 0xff)) return undefined
+      parts.push(bytes.toString(bits < 0x80 ? "latin1" : "utf8", 0, at - 1 - first))
     } else return undefined
   }
   return parts

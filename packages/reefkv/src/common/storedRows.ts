@@ -5,7 +5,7 @@ import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
 import { onRowsRead } from "./CallMeter.ts"
 import { type ExpiryReader, onAlive } from "./expiries.ts"
 import type { PageSize } from "./PageSize.ts"
-import { entryPages, storable } from "./storedEntries.ts"
+import { entryPages, storable, storedPages } from "./storedEntries.ts"
 
 /** A row expires at the timestamp of its reader. So a snapshot does not change with the time, and no clock of a machine counts. */
 export const hasExpired = async (key: Uint8Array, { expiresMs }: Row, reader: ExpiryReader): Promise<boolean> => {
@@ -91,14 +91,15 @@ export const scanRows = async function* (
     const asked = wanted + expired
     let last: Uint8Array | undefined
     let seen = 0
-    for await (const page of entryPages(reader, range, asked, reverse)) {
+    for await (const page of storedPages(reader, range, asked, reverse)) {
       const rows: Array<readonly [Uint8Array, Row]> = []
-      for (const [key, bytes] of page) {
-        const row = decodeRow(bytes)
+      for (let i = 0; i < page.length; i++) {
+        const key = page.key(i)
+        const row = decodeRow(page.value(i))
         if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(key, row, reader))) expired += 1
         else if (rows.push([key, row]) === wanted) break
       }
-      last = page.at(-1)?.[0]
+      last = page.key(page.length - 1)
       seen += page.length
       onRowsRead(reader, page.length)
       wanted -= rows.length
