@@ -14,207 +14,214 @@ export const plainBytesMax = 1_024
 /** The size of the longest value that can be decoded here. */
 export const longBytesMax = 32_768
 const depthMax = 256
-
-/** Decoding is synchronous, so one buffer is enough. The longest head may be read past the end. */
-const bytes = Buffer.alloc(longBytesMax + headBytesMax)
-const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-let at = 0
-let end = 0
-/** The bytes from `charactersStart` up to `charactersEnd` as characters. A slice of them is quicker to make than a new string. */
-let characters = ""
-let charactersStart = 0
-let charactersEnd = 0
-
 /** A power of two. */
 const namesMax = 1_024
-/** A cache of property names, by a hash of their bytes. A hash has two places, or two names of a row could replace each other. */
-const names: Array<string> = Array.from({ length: namesMax }, () => "")
-/** For each hash, that of the name which came next the last time. Rows mostly have the same names in the same order. */
-const followers = new Uint16Array(namesMax)
-let lastHash = 0
 
-/** Decodes the bytes from `from` up to `to`. The result refers to nothing of `source`. */
-export const decodePlain = (
-  source: Uint8Array,
-  from = 0,
-  to = source.length,
-  bytesMax: typeof plainBytesMax | typeof longBytesMax = plainBytesMax
-): unknown => {
-  if (to - from > bytesMax) return notPlain
-  bytes.set(to - from === source.length ? source : source.subarray(from, to))
-  at = 0
-  end = to - from
-  charactersEnd = 0
-  const value = item(0)
-  return at === end ? value : notPlain
-}
+/** Bundlers turn the constants of a module into variables, which V8 checks at each use. In a function they stay constants. */
+const makeDecoder = () => {
+  /** Decoding is synchronous, so one buffer is enough. The longest head may be read past the end. */
+  const bytes = Buffer.alloc(longBytesMax + headBytesMax)
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  let at = 0
+  let end = 0
+  /** The bytes from `charactersStart` up to `charactersEnd` as characters. A slice of them is quicker to make than a new string. */
+  let characters = ""
+  let charactersStart = 0
+  let charactersEnd = 0
 
-const item = (depth: number): unknown => {
-  if (at >= end || depth > depthMax) return notPlain
-  const initial = bytes[at++] as number
-  const majorType = initial >> 5
-  const argument = majorType > majorTypes.map ? -1 : argumentOf(initial)
-  if (argument < 0) return special(initial, depth)
-  if (majorType === majorTypes.positive) return argument
-  if (majorType === majorTypes.negative) return -1 - argument
-  if (argument > end - at) return notPlain
-  if (majorType === majorTypes.text) return text(argument)
-  if (majorType === majorTypes.map) return object(argument, depth + 1)
-  if (majorType === majorTypes.array) return array(argument, depth + 1)
-  return majorType === majorTypes.bytes ? byteString(argument) : notPlain
-}
+  /** A cache of property names, by a hash of their bytes. A hash has two places, or two names of a row could replace each other. */
+  const names: Array<string> = Array.from({ length: namesMax }, () => "")
+  /** For each hash, that of the name which came next the last time. Rows mostly have the same names in the same order. */
+  const followers = new Uint16Array(namesMax)
+  let lastHash = 0
 
-const byteString = (length: number): Uint8Array => {
-  at += length
-  return new Uint8Array(bytes.subarray(at - length, at))
-}
+  const decode = (
+    source: Uint8Array,
+    from = 0,
+    to = source.length,
+    bytesMax: typeof plainBytesMax | typeof longBytesMax = plainBytesMax
+  ): unknown => {
+    if (to - from > bytesMax) return notPlain
+    bytes.set(to - from === source.length ? source : source.subarray(from, to))
+    at = 0
+    end = to - from
+    charactersEnd = 0
+    const value = item(0)
+    return at === end ? value : notPlain
+  }
 
-/** A number or a length. -1 if it has 64 bits, or for an indefinite length. */
-const argumentOf = (initial: number): number => {
-  const bits = initial & 0x1f
-  if (bits < argumentFollows) return bits
-  if (bits > argumentFollows + 2) return -1
-  let argument = 0
-  for (let left = 1 << (bits - argumentFollows); left > 0; left--) argument = argument * 256 + (bytes[at++] as number)
-  return argument
-}
+  const item = (depth: number): unknown => {
+    if (at >= end || depth > depthMax) return notPlain
+    const initial = bytes[at++] as number
+    const majorType = initial >> 5
+    const argument = majorType > majorTypes.map ? -1 : argumentOf(initial)
+    if (argument < 0) return special(initial, depth)
+    if (majorType === majorTypes.positive) return argument
+    if (majorType === majorTypes.negative) return -1 - argument
+    if (argument > end - at) return notPlain
+    if (majorType === majorTypes.text) return text(argument)
+    if (majorType === majorTypes.map) return object(argument, depth + 1)
+    if (majorType === majorTypes.array) return array(argument, depth + 1)
+    return majorType === majorTypes.bytes ? byteString(argument) : notPlain
+  }
 
-const special = (initial: number, depth: number): unknown => {
-  switch (initial) {
-    case initialBytes.false:
-      return false
-    case initialBytes.true:
-      return true
-    case initialBytes.null:
-      return null
-    case initialBytes.undefined:
-      return undefined
-    case initialBytes.single:
-      at += 4
-      return view.getFloat32(at - 4)
-    case initialBytes.double:
-      at += 8
-      return view.getFloat64(at - 8)
-    case initialBytes.positive64:
-    case initialBytes.negative64:
-      at += 8
-      return initial === initialBytes.positive64 ? view.getBigUint64(at - 8) : -1n - view.getBigUint64(at - 8)
-    case initialBytes.time: {
-      const seconds = item(depth + 1)
-      return typeof seconds === "number" ? new Date(Math.round(seconds * 1_000)) : notPlain
+  const byteString = (length: number): Uint8Array => {
+    at += length
+    return new Uint8Array(bytes.subarray(at - length, at))
+  }
+
+  /** A number or a length. -1 if it has 64 bits, or for an indefinite length. */
+  const argumentOf = (initial: number): number => {
+    const bits = initial & 0x1f
+    if (bits < argumentFollows) return bits
+    if (bits > argumentFollows + 2) return -1
+    let argument = 0
+    for (let left = 1 << (bits - argumentFollows); left > 0; left--) argument = argument * 256 + (bytes[at++] as number)
+    return argument
+  }
+
+  const special = (initial: number, depth: number): unknown => {
+    switch (initial) {
+      case initialBytes.false:
+        return false
+      case initialBytes.true:
+        return true
+      case initialBytes.null:
+        return null
+      case initialBytes.undefined:
+        return undefined
+      case initialBytes.single:
+        at += 4
+        return view.getFloat32(at - 4)
+      case initialBytes.double:
+        at += 8
+        return view.getFloat64(at - 8)
+      case initialBytes.positive64:
+      case initialBytes.negative64:
+        at += 8
+        return initial === initialBytes.positive64 ? view.getBigUint64(at - 8) : -1n - view.getBigUint64(at - 8)
+      case initialBytes.time: {
+        const seconds = item(depth + 1)
+        return typeof seconds === "number" ? new Date(Math.round(seconds * 1_000)) : notPlain
+      }
+      default:
+        return notPlain
     }
-    default:
-      return notPlain
   }
-}
 
-/** Decoders differ in what they make of invalid UTF-8. */
-const utf8From = (start: number): string | typeof notPlain => {
-  const found = bytes.toString("utf8", start, at)
-  return found.includes("\ufffd") ? notPlain : found
-}
-
-const text = (length: number): string | typeof notPlain => {
-  const start = at
-  at += length
-  let bits = 0
-  let i = start
-  for (const last = start + length - 4; i <= last; i += 4) bits |= view.getInt32(i, true)
-  bits |= view.getInt32(i, true) & ((1 << (8 * (length & 3))) - 1)
-  if ((bits & 0x80808080) !== 0) return utf8From(start)
-  if (length > plainBytesMax) return bytes.toString("latin1", start, at)
-  if (at > charactersEnd) {
-    charactersStart = start
-    charactersEnd = Math.min(end, start + plainBytesMax)
-    characters = bytes.toString("latin1", start, charactersEnd)
+  /** Decoders differ in what they make of invalid UTF-8. */
+  const utf8From = (start: number): string | typeof notPlain => {
+    const found = bytes.toString("utf8", start, at)
+    return found.includes("\ufffd") ? notPlain : found
   }
-  return characters.slice(start - charactersStart, at - charactersStart)
-}
 
-const isAt = (known: string, start: number, length: number): boolean => {
-  if (known.length !== length) return false
-  for (let i = 0; i < length; i++) if (known.charCodeAt(i) !== bytes[start + i]) return false
-  return true
-}
-
-const name = (): string | typeof notPlain => {
-  if (at >= end) return notPlain
-  const initial = bytes[at++] as number
-  const length = initial >> 5 === majorTypes.text ? argumentOf(initial) : -1
-  if (length < 0 || length > end - at) return notPlain
-  const start = at
-  at += length
-  const expected = followers[lastHash] as number
-  if (isAt(names[expected] as string, start, length)) {
-    lastHash = expected
-    return names[expected] as string
+  const text = (length: number): string | typeof notPlain => {
+    const start = at
+    at += length
+    let bits = 0
+    let i = start
+    for (const last = start + length - 4; i <= last; i += 4) bits |= view.getInt32(i, true)
+    bits |= view.getInt32(i, true) & ((1 << (8 * (length & 3))) - 1)
+    if ((bits & 0x80808080) !== 0) return utf8From(start)
+    if (length > plainBytesMax) return bytes.toString("latin1", start, at)
+    if (at > charactersEnd) {
+      charactersStart = start
+      charactersEnd = Math.min(end, start + plainBytesMax)
+      characters = bytes.toString("latin1", start, charactersEnd)
+    }
+    return characters.slice(start - charactersStart, at - charactersStart)
   }
-  let hash = 0
-  for (let i = start; i < at; i++) hash = (hash * 31 + (bytes[i] as number)) & (namesMax - 1)
-  const other = names[hash ^ 1] as string
-  if (isAt(other, start, length)) hash ^= 1
-  followers[lastHash] = hash
-  lastHash = hash
-  const known = names[hash] as string
-  if (isAt(known, start, length)) return known
-  const found = utf8From(start)
-  if (found === notPlain || found === "__proto__") return notPlain
-  // The comparison above works only for ASCII, and long names would make the cache large.
-  if (found.length !== length || length > shapeNameBytesMax) return found
-  if (known !== "") names[hash ^ 1] = known
-  names[hash] = found
-  return found
-}
 
-const isNext = ({ lastMask, length, words }: ShapeField): boolean => {
-  if (length > end - at) return false
-  const last = length >> 2
-  for (let i = 0; i < last; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false
-  return (view.getInt32(at + 4 * last, true) & lastMask) === words[last]
-}
+  const isAt = (known: string, start: number, length: number): boolean => {
+    if (known.length !== length) return false
+    for (let i = 0; i < length; i++) if (known.charCodeAt(i) !== bytes[start + i]) return false
+    return true
+  }
 
-/** Follows the known shapes as far as the names match. No byte is decoded twice if they stop matching. */
-const object = (size: number, depth: number): unknown => {
-  let field = firstFieldOf(size)
-  if (field === undefined) return withFields({}, 0, size, depth)
-  const values = new Array<unknown>(size)
-  let matched: ShapeField | undefined
-  let count = 0
-  while (field !== undefined) {
-    if (isNext(field)) {
-      at += field.length
+  const name = (): string | typeof notPlain => {
+    if (at >= end) return notPlain
+    const initial = bytes[at++] as number
+    const length = initial >> 5 === majorTypes.text ? argumentOf(initial) : -1
+    if (length < 0 || length > end - at) return notPlain
+    const start = at
+    at += length
+    const expected = followers[lastHash] as number
+    if (isAt(names[expected] as string, start, length)) {
+      lastHash = expected
+      return names[expected] as string
+    }
+    let hash = 0
+    for (let i = start; i < at; i++) hash = (hash * 31 + (bytes[i] as number)) & (namesMax - 1)
+    const other = names[hash ^ 1] as string
+    if (isAt(other, start, length)) hash ^= 1
+    followers[lastHash] = hash
+    lastHash = hash
+    const known = names[hash] as string
+    if (isAt(known, start, length)) return known
+    const found = utf8From(start)
+    if (found === notPlain || found === "__proto__") return notPlain
+    // The comparison above works only for ASCII, and long names would make the cache large.
+    if (found.length !== length || length > shapeNameBytesMax) return found
+    if (known !== "") names[hash ^ 1] = known
+    names[hash] = found
+    return found
+  }
+
+  const isNext = ({ lastMask, length, words }: ShapeField): boolean => {
+    if (length > end - at) return false
+    const last = length >> 2
+    for (let i = 0; i < last; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false
+    return (view.getInt32(at + 4 * last, true) & lastMask) === words[last]
+  }
+
+  /** Follows the known shapes as far as the names match. No byte is decoded twice if they stop matching. */
+  const object = (size: number, depth: number): unknown => {
+    let field = firstFieldOf(size)
+    if (field === undefined) return withFields({}, 0, size, depth)
+    const values = new Array<unknown>(size)
+    let matched: ShapeField | undefined
+    let count = 0
+    while (field !== undefined) {
+      if (isNext(field)) {
+        at += field.length
+        const value = item(depth)
+        if (value === notPlain) return notPlain
+        values[count++] = value
+        matched = field
+        field = field.next
+      } else field = field.alternative
+    }
+    if (matched?.create !== undefined) return matched.create(values)
+    const properties: Record<string, unknown> = {}
+    for (let i = 0; i < count; i++) properties[matched?.names[i] as string] = values[i]
+    return withFields(properties, count, size, depth)
+  }
+
+  /** Reads the remaining fields of an object that has `count` of them. */
+  const withFields = (properties: Record<string, unknown>, count: number, size: number, depth: number): unknown => {
+    for (let i = count; i < size; i++) {
+      const key = name()
+      if (key === notPlain) return notPlain
       const value = item(depth)
       if (value === notPlain) return notPlain
-      values[count++] = value
-      matched = field
-      field = field.next
-    } else field = field.alternative
+      properties[key] = value
+    }
+    onUnknownShape(properties, size)
+    return properties
   }
-  if (matched?.create !== undefined) return matched.create(values)
-  const properties: Record<string, unknown> = {}
-  for (let i = 0; i < count; i++) properties[matched?.names[i] as string] = values[i]
-  return withFields(properties, count, size, depth)
+
+  const array = (length: number, depth: number): unknown => {
+    const elements: Array<unknown> = []
+    for (let i = 0; i < length; i++) {
+      const value = item(depth)
+      if (value === notPlain) return notPlain
+      elements.push(value)
+    }
+    return elements
+  }
+
+  return decode
 }
 
-/** Reads the remaining fields of an object that has `count` of them. */
-const withFields = (properties: Record<string, unknown>, count: number, size: number, depth: number): unknown => {
-  for (let i = count; i < size; i++) {
-    const key = name()
-    if (key === notPlain) return notPlain
-    const value = item(depth)
-    if (value === notPlain) return notPlain
-    properties[key] = value
-  }
-  onUnknownShape(properties, size)
-  return properties
-}
-
-const array = (length: number, depth: number): unknown => {
-  const elements: Array<unknown> = []
-  for (let i = 0; i < length; i++) {
-    const value = item(depth)
-    if (value === notPlain) return notPlain
-    elements.push(value)
-  }
-  return elements
-}
+/** Decodes the bytes from `from` up to `to`. The result refers to nothing of `source`. */
+export const decodePlain = makeDecoder()

@@ -107,10 +107,14 @@ const checkOf = (outline: Outline): Check => {
   const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
   /** Those of the last value, in its order. They are prepared at their first use, because an outline can contain itself. */
   const lastFields: Array<FieldCheck | undefined> = []
+  let elementCheck: Check | undefined
   return (value) => {
     if ((typeof value !== "object" || value === null) && (literals.has(value) || types.includes(typeof value)))
       return false
-    if (elements !== undefined && Array.isArray(value)) return value.some(unknownsCheckOf(elements))
+    if (elements !== undefined && Array.isArray(value)) {
+      elementCheck ??= unknownsCheckOf(elements)
+      return value.some(elementCheck)
+    }
     const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(outline, value) : objects
     const object = variants?.length === 1 ? variants[0] : undefined
     if (object === undefined) return unknownsIn(outline, value).length > 0

@@ -26,7 +26,12 @@ const stepsTo = (trail: Trail): Array<string> => (trail === undefined ? [] : [..
  * transform. With `computes`, the transforms of objects run anyway, for the fields that they add.
  */
 export const withDefaults = (schema: Schema, row: unknown, added?: Added, computes = false): unknown => {
-  if (isUnchecked(schema) || !mayHaveDefaults(partOf(schema))) return row
+  if (isCompleteCheckOf(schema)(row)) return row
+  return filled(schema, row, added, computes)
+}
+
+/** It is a function of its own, because a call allocates the variables of its closures before its first line. */
+const filled = (schema: Schema, row: unknown, added: Added | undefined, computes: boolean): unknown => {
   const pending: Array<unknown> = []
   let needsWhole = false
   const add = (value: unknown, output: unknown, parent: Trail): void => {
@@ -53,6 +58,47 @@ export const withDefaults = (schema: Schema, row: unknown, added?: Added, comput
   fill(partOf(schema), row, undefined)
   if (needsWhole) add(row, outputFor(schema, copyOf(row)), undefined)
   return pending.length === 0 ? row : Promise.all(pending).then(() => row)
+}
+
+type Check = (value: unknown) => boolean
+
+const always: Check = () => true
+
+const isCompleteCheckOf = memoized((schema: Schema) => (isUnchecked(schema) ? always : completeCheckOf(partOf(schema))))
+
+/** True if `withDefaults` certainly has nothing to add, as for nearly all rows. The check allocates nothing. */
+const completeCheckOf = memoized((part: Part): Check => {
+  if (!mayHaveDefaults(part)) return always
+  const { element, fields = [], inner = [], items, rest } = part
+  if (runsAsWhole(part) || items !== undefined || rest !== undefined) return (value) => typeof value !== "object"
+  const defaulted = defaultedFieldsOf(part)
+  const innerChecks = inner.map(lazyCheckOf)
+  const fieldChecks = fields.flatMap(({ name, part }) =>
+    mayHaveDefaults(part()) ? [{ name, check: lazyCheckOf(part) }] : []
+  )
+  const elementCheck = element === undefined ? always : lazyCheckOf(element)
+  return (value) => {
+    if (typeof value !== "object" || value === null) return true
+    for (const check of innerChecks) if (!check(value)) return false
+    if (Array.isArray(value)) return value.every(elementCheck)
+    if (value instanceof Map) return elementCheck === always
+    if (fields.length === 0) return true
+    for (const { name } of defaulted) if ((value as Fields)[name] === undefined) return false
+    for (const { check, name } of fieldChecks) {
+      const child = (value as Fields)[name]
+      if (typeof child === "object" && !check(child)) return false
+    }
+    return true
+  }
+})
+
+/** Prepared at its first use, because a part can contain itself. */
+const lazyCheckOf = (part: LazyPart): Check => {
+  let check: Check | undefined
+  return (value) => {
+    check ??= completeCheckOf(part())
+    return check(value)
+  }
 }
 
 /** Only the library can choose the member of a union, or tell what a transform makes of a default. */

@@ -41,7 +41,7 @@ export const listOf = <Key, Value>(
   const cursorAt = (keyed: Keyed) => cursorOf(query.scope, keyed[2] ?? keyed[0].subarray(keyStart))
   // The collection's types hold for everything that was written through it.
   const keyOf = (keyed: Keyed) => unpackKey(keyed[0], keyTypes, keyStart) as Key
-  const valueOf = ([key, row]: Listed) => handedOut(access, definition, row, key) as Value | Promise<Value>
+  const valueOf = (listed: Listed) => handedOut(access, definition, listed[1], listed[0]) as Value | Promise<Value>
   const entryOf = (listed: Listed, value: Value): readonly [Key, Value] => [keyOf(listed), value]
 
   const open = async (view: KvSnapshot): Promise<Finder> => {
@@ -57,7 +57,8 @@ export const listOf = <Key, Value>(
     const all: Array<A> = []
     // Without the iterator, whose promises would take as long as the rows.
     for await (const page of pages) {
-      for (const listed of page) {
+      for (let i = 0; i < page.length; i++) {
+        const listed = page[i]!
         const value = valueOf(listed)
         all.push(make(listed, value instanceof Promise ? await value : value))
       }

@@ -2,7 +2,6 @@
 import { rowsOf, shown, unpackKey } from "@reefkv/format"
 import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
 import { Turns } from "../../common/Turns.ts"
-import { andThen } from "../../schemas/Part.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Finder, Keyed, Listed, Pages } from "../queries/Query.ts"
@@ -43,22 +42,25 @@ const testOf = (definition: AnyCollection, where: (value: never, key: never) => 
   // The mistake must also show while the list is empty.
   if (Reflect.get(where, Symbol.toStringTag) === "AsyncFunction") throw notSynchronous()
   const keyStart = rowsOf(collection).length
-  return ([stored, row]) =>
-    andThen(readValue(definition, row, stored), (value) => {
-      const key = unpackKey(stored, keyTypes, keyStart)
-      let result: unknown
-      try {
-        result = where(value as never, key as never)
-      } catch (cause) {
-        const problem = `where has thrown: ${messageOfThrown(cause)}`
-        throw new CollectionError("invalid-value", problem, { collection, key, cause })
-      }
-      if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== "function")
-        return Boolean(result)
-      // The refusal replaces a rejection, which would end the process as an unhandled one.
-      void Promise.allSettled([result])
-      throw notSynchronous()
-    })
+  const test = (value: unknown, stored: Uint8Array): boolean => {
+    const key = unpackKey(stored, keyTypes, keyStart)
+    let result: unknown
+    try {
+      result = where(value as never, key as never)
+    } catch (cause) {
+      const problem = `where has thrown: ${messageOfThrown(cause)}`
+      throw new CollectionError("invalid-value", problem, { collection, key, cause })
+    }
+    if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== "function") return Boolean(result)
+    // The refusal replaces a rejection, which would end the process as an unhandled one.
+    void Promise.allSettled([result])
+    throw notSynchronous()
+  }
+  const testLater = async (value: Promise<unknown>, stored: Uint8Array) => test(await value, stored)
+  return ({ 0: stored, 1: row }) => {
+    const value = readValue(definition, row, stored)
+    return value instanceof Promise ? testLater(value, stored) : test(value, stored)
+  }
 }
 
 /** Leaves `offset` at what the finder could not skip. */
@@ -91,7 +93,8 @@ const selected = async function* <Item>(
     } else {
       const kept: Array<Item> = []
       try {
-        for (const item of page) {
+        for (let i = 0; i < page.length; i++) {
+          const item = page[i] as Item
           const result = where(item)
           if ((result instanceof Promise ? await result : result) && seen++ >= offset) kept.push(item)
           if (seen === end) break

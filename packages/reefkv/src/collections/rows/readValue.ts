@@ -16,11 +16,24 @@ export const readValue = (
   shapes?: { readonly unstored: UnstoredValues }
 ): unknown => {
   const added: Added = []
-  return andThen(valueToStore(definition, row, key, added), (value) => {
-    if (added.length === 0 && row.version === definition.migrations.length) return value
-    return andThen(shapes?.unstored.onRead(definition, row.version, added), () => value)
-  })
+  const value = valueToStore(definition, row, key, added)
+  if (shapes === undefined || (!(value instanceof Promise) && isAsStored(definition, row, added))) return value
+  return reported(shapes.unstored, definition, row, added, value)
 }
+
+const isAsStored = (definition: AnyCollection, row: Row, added: Added): boolean =>
+  added.length === 0 && row.version === definition.migrations.length
+
+const reported = (
+  unstored: UnstoredValues,
+  definition: AnyCollection,
+  row: Row,
+  added: Added,
+  read: unknown
+): unknown =>
+  andThen(read, (value) =>
+    isAsStored(definition, row, added) ? value : andThen(unstored.onRead(definition, row.version, added), () => value)
+  )
 
 /** The same without a warning, for a caller that stores the result or does not hand it to the program. */
 export const valueToStore = (
@@ -33,12 +46,12 @@ export const valueToStore = (
   const { migrations, schema } = definition
   const stored = decodeValue(encoded)
   if (version !== migrations.length) return upgraded(definition, stored, version, detailsOf(definition, key), added)
-  return withDefaults(
-    schema,
-    stored,
-    added,
-    computes || computedOf(definition).some((field) => lacksField(stored, field))
-  )
+  return withDefaults(schema, stored, added, computes || lacksAny(stored, computedOf(definition)))
+}
+
+const lacksAny = (stored: unknown, fields: ReadonlyArray<string>): boolean => {
+  for (let i = 0; i < fields.length; i++) if (lacksField(stored, fields[i]!)) return true
+  return false
 }
 
 /** The indexed fields that a transform may add. A row without one of them is not complete. */
