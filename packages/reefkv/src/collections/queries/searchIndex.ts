@@ -20,7 +20,7 @@ import {
   tuplesWith
 } from "@reefkv/format/internal"
 import { equalBytes, partOfBytes } from "@reefkv/wire"
-import { slabJoin } from "@reefkv/wire/internal"
+import { copyBytes, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
 import { onRowsRead } from "../../common/CallMeter.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { directOf, firstEntries, storable, valuesOf } from "../../common/storedEntries.ts"
@@ -108,6 +108,23 @@ const pageSizeOf = (definition: AnyCollection): PageSize => {
   return size
 }
 
+/** The stored keys of the rows that a page of entries names. */
+const rowKeysIn = (page: PairPage, rowPrefix: Uint8Array): Array<Uint8Array> => {
+  const keys: Array<Uint8Array> = []
+  for (let i = 0; i < page.length; i++) {
+    const start = page.valueStart(i)
+    const length = page.valueEnd(i) - start
+    const key = slabCopy(rowPrefix, length)
+    copyBytes(page.bytes, start, length, key, rowPrefix.length)
+    keys.push(key)
+  }
+  return keys
+}
+
+/** The place of a row in an index that is not unique, as a cursor holds it. */
+const placeIn = (page: PairPage, i: number, placeStart: number): Uint8Array =>
+  viewOf(page.bytes, page.keyStart(i) + placeStart, page.keyEnd(i))
+
 interface FirstPage {
   readonly found: ReadonlyArray<Listed>
   readonly rest: Range | undefined
@@ -138,11 +155,12 @@ const firstPage = async (
   const answer = direct?.lookUpNow(lookup) ?? (await direct?.lookUpLater(lookup))
   if (answer === undefined || (isPoint && answer.values.length === 0)) return undefined
   const [packed] = answer.values
-  const hits = hitsOf(search, isPoint && packed !== undefined ? [[all.start, packed]] : answer.entries, index.isUnique)
-  const rowKeys: Array<Uint8Array> = []
-  for (let i = 0; i < hits.length; i++) rowKeys.push(join(rowPrefix, hits[i]!.packed))
+  const hits = index.isUnique
+    ? hitsOf(search, isPoint && packed !== undefined ? [[all.start, packed]] : answer.entries, true)
+    : undefined
+  const rowKeys = hits?.map((hit) => join(rowPrefix, hit.packed)) ?? rowKeysIn(answer.page, rowPrefix)
   let { values } = answer
-  if (values.length < keys.length + hits.length)
+  if (values.length < keys.length + rowKeys.length)
     values = [...values, ...(await valuesOf(reader, [...keys, ...rowKeys].slice(values.length)))]
   const shapeBytes = values[keys.length - 1]
   if (shapeBytes === undefined || !equalBytes(shapeBytes, index.shapeBytes)) {
@@ -151,15 +169,15 @@ const firstPage = async (
   }
   const stored = values.slice(keys.length)
   if (!isPoint && stored.length > 0) size.cut(stored, (bytes) => bytes?.length ?? 0)
-  onRowsRead(reader, hits.length)
+  onRowsRead(reader, rowKeys.length)
   const found: Array<Listed> = []
-  for (let i = 0; i < hits.length; i++) {
-    const { place } = hits[i]!
+  for (let i = 0; i < rowKeys.length; i++) {
+    const place = hits?.[i]?.place
     const bytes = stored[i]
-    if (bytes === undefined || (index.isUnique && !isPoint && !isIn(range, place))) continue
+    if (bytes === undefined || (place !== undefined && !isPoint && !isIn(range, place))) continue
     const row = decodeRow(bytes)
     if (Number.isFinite(row.expiresMs) && (await hasExpired(rowKeys[i]!, row, reader))) continue
-    found.push([rowKeys[i]!, row, partOfBytes(place, placeStart)])
+    found.push([rowKeys[i]!, row, place ? partOfBytes(place, placeStart) : placeIn(answer.page, i, placeStart)])
   }
   return {
     found,
