@@ -184,7 +184,7 @@ export const storeKeys = {
     peerDownMs: durationMs(d.peerDownMs, "A follower that does not answer for this long is reported as down."),
     consistencyCheckIntervalMs: durationMs(
       d.consistencyCheckIntervalMs,
-      "How often the store compares the replicas of a region by hash. Each check takes one of the regions that the store leads. 0ms turns this off."
+      "How often the store compares the replicas of a region by hash. Each check takes one of the regions that the store leads and that have changed since their last check. After a large region the store waits longer, so that hashing takes at most 2% of its time. 0ms turns this off."
     ),
     scrubIntervalMs: durationMs(
       d.scrubIntervalMs,

@@ -2,7 +2,14 @@
 import { expect, test } from "bun:test"
 import { Engine, WriteBatch } from "@reefkv/engine"
 import { layerStoppedStore } from "@reefkv/process"
-import { awaitReplicated, leaderOf, startCluster, steadyLeaderFlags, storeRegions } from "@reefkv/process/testing"
+import {
+  awaitCondition,
+  awaitReplicated,
+  leaderOf,
+  startCluster,
+  steadyLeaderFlags,
+  storeRegions
+} from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { runAt } from "./support/runCtl.ts"
 
@@ -17,6 +24,16 @@ const plant = (directory: string, key: string) =>
     batch.put("raw", at, changed)
     yield* engine.write(batch, { sync: true })
   }).pipe(Effect.provide(layerStoppedStore(directory)), Effect.runPromise)
+
+/** Writes the damage record of a replica whose hash has differed from that of a leader of 0.6. */
+const haltAsOlderRelease = (directory: string, regionId: number) => {
+  const key = Buffer.from(`region/${String(regionId).padStart(16, "0")}/damaged`)
+  const record = Buffer.from("at index 9 the data of this replica has hash 0A1B, that of the leader 2C3D")
+  return Engine.use((engine) => engine.write(new WriteBatch().put("raft", key, record), { sync: true })).pipe(
+    Effect.provide(layerStoppedStore(directory)),
+    Effect.runPromise
+  )
+}
 
 /** Forwards to the scheduler, but its list of regions names a follower as the leader. */
 const withOldLeaders = (pd: string) =>
@@ -54,4 +71,36 @@ test("replicas are equal, also after their leader has moved, until a value is ch
   const found = String(await runAt(pd, "consistency-check", String(region!.id)))
   expect(found).toMatch(/^REGION {2}RESULT/)
   expect(found).toContain(`different  store ${other.storeId} differs from the leader`)
+}, 120_000)
+
+test("two replicas that 0.6 has halted are resumed, and then outvote the leader that differs", async () => {
+  const storeFlags = { "raftstore.consistency-check-interval": "0ms" }
+  await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags })
+  const pd = cluster.scheduler.address
+  await runAt(pd, "put", "city/delft", "Delft")
+  await awaitReplicated(cluster.stores)
+  const odd = cluster.stores[0]!
+  const healthy = cluster.stores.slice(1)
+  const [region] = await storeRegions(odd.statusAddress)
+  for (const store of cluster.stores) await store.stop()
+  await plant(odd.directory, "city/delft")
+  expect(await runAt(pd, "unsafe", "resume-replicas", "--data-dir", odd.directory)).toEqual([
+    "nothing was changed: no replica of this store was halted for differing from its leader"
+  ])
+  for (const store of healthy) {
+    await haltAsOlderRelease(store.directory, region!.id)
+    expect(String(await runAt(pd, "unsafe", "resume-replicas", "--data-dir", store.directory))).toStartWith("1 replica")
+    await store.restart()
+  }
+  await leaderOf(healthy, region!.id)
+  await odd.restart()
+  await awaitCondition("the changed replica leads", async () => {
+    await runAt(pd, "transfer-leader", String(region!.id), String(odd.storeId))
+    return (await leaderOf(cluster.stores, region!.id)) === odd ? true : undefined
+  })
+  // On a busy machine the leadership can move again, so the note may name the leader or the majority.
+  expect(String(await runAt(pd, "consistency-check"))).toMatch(
+    new RegExp(`different {2}store ${odd.storeId} differs from the .*; it is halted`)
+  )
+  expect(await runAt(pd, "get", "city/delft")).toEqual(["Delft"])
 }, 120_000)

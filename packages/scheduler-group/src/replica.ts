@@ -30,6 +30,8 @@ export const replicaConfig: StoreConfig = {
   regionMaxKeys: never,
   regionSplitKeys: never,
   hibernateAfterTicks: 0,
+  // No scheduler would replace a member that the check halts.
+  consistencyCheckIntervalMs: 0,
   // One write of the scheduler is one entry, such as a batch of etcd's transactions or all changed regions.
   raftEntryMaxBytes: 48 * mib,
   // Without writes there are no timestamps, so the disk is used to its end.

@@ -200,7 +200,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
       .storeHeartbeat({
         ...stats,
         isStopping: stats.isStopping || closeAtMs !== undefined,
-        health: stats.health && { ...stats.health, notices: [...notices.all()] }
+        health: stats.health && { ...stats.health, notices: [...stats.health.notices, ...notices.all()] }
       })
       .pipe(
         Effect.tap(() =>

@@ -1,7 +1,7 @@
 /**
  * `consistency-check`: compares the replicas of regions by a hash of their data at the same log index, as tikv-ctl
- * does. The leader starts it; every replica computes its hash, and one that differs from the leader's is halted and
- * replaced.
+ * does. The leader starts it; every replica computes its hash, and one that differs from a majority of the voters is
+ * halted and replaced.
  */
 
 import { plural } from "@reefkv/backup/internal/data"
@@ -21,6 +21,8 @@ const ANSWER_MS = 10_000
 const lookMs = 200
 /** A large region takes some seconds: each replica reads all of its data. */
 const hashMs = 120_000
+/** How long the replicas get to halt after their hashes are known to differ. */
+const verdictMs = 3_000
 const regionsAtOnce = 4
 /** The scheduler learns of a new leader by its heartbeat, so these attempts together outlast an election. */
 const attemptsMax = 8
@@ -30,6 +32,8 @@ interface Hash {
   readonly store_id: number
   readonly index: number
   readonly hash: string
+  /** Why the replica is halted, or null if it runs. */
+  readonly damage: string | null
 }
 interface Checked {
   readonly region_id: number
@@ -60,10 +64,27 @@ const hashesOf = (region: PdRegion, silent: Silent) =>
               Effect.tapError((error) => Effect.sync(() => isUnanswered(error) && silent.set(store_id, error)))
             )
         ),
-        Effect.map(({ checked }): Hash => ({ store_id, index: checked?.index ?? 0, hash: checked?.hash ?? "" }))
+        Effect.map(
+          ({ checked, damage }): Hash => ({ store_id, index: checked?.index ?? 0, hash: checked?.hash ?? "", damage })
+        )
       ),
     { concurrency: "unbounded" }
   )
+
+const isRunning = ({ damage }: Hash): boolean => damage === null
+const areEqual = (hashes: ReadonlyArray<Hash>): boolean => new Set(hashes.map(({ hash }) => hash)).size <= 1
+
+/** Adds to the hashes which replicas the check has halted. The stores decide that, so that the note is true for every release. */
+const awaitVerdict = Effect.fnUntraced(function* (region: PdRegion, silent: Silent, found: ReadonlyArray<Hash>) {
+  let hashes = found
+  for (let ms = 0; ms < verdictMs && !areEqual(hashes.filter(isRunning)); ms += lookMs) {
+    yield* Effect.sleep(lookMs)
+    // The difference is known, and must be printed even if a replica has been removed or its store has stopped meanwhile.
+    const now = yield* Effect.orElseSucceed(hashesOf(region, silent), () => hashes)
+    hashes = hashes.map((one, i) => ({ ...one, damage: one.damage ?? now[i]!.damage }))
+  }
+  return hashes
+})
 
 const check = Effect.fnUntraced(function* (region: PdRegion, silent: Silent) {
   const leaderId = region.leader?.store_id
@@ -81,11 +102,18 @@ const check = Effect.fnUntraced(function* (region: PdRegion, silent: Silent) {
   const untilMs = performance.now() + hashMs
   for (;;) {
     const hashes = yield* hashesOf(region, silent)
-    const [first] = hashes
+    const unreadable = hashes.find(({ damage }) => damage !== null && !damage.startsWith("at index "))
+    if (unreadable !== undefined) {
+      return yield* new CtlError({ message: `store ${unreadable.store_id} has damaged data: ${unreadable.damage}` })
+    }
+    const running = hashes.filter(isRunning)
+    const [first] = running
     // The store may have started another check meanwhile: then its index counts.
-    if (first !== undefined && first.index > before && hashes.every(({ index }) => index === first.index)) return hashes
+    if (first !== undefined && first.index > before && running.every(({ index }) => index === first.index)) {
+      return yield* awaitVerdict(region, silent, hashes)
+    }
     if (performance.now() > untilMs) {
-      const late = hashes.filter(({ index }) => index <= before).map(({ store_id }) => store_id)
+      const late = running.filter(({ index }) => index <= before).map(({ store_id }) => store_id)
       return yield* new CtlError({ message: `no hash from store ${late.join(", ")} within ${hashMs / 1000} s` })
     }
     yield* Effect.sleep(lookMs)
@@ -112,17 +140,27 @@ const checkedOf = (listed: PdRegion, silent: Silent) => {
     problem
   })
   return Effect.match(attempts, {
-    onSuccess: (hashes) =>
-      resultOf(new Set(hashes.map(({ hash }) => hash)).size === 1 ? "equal" : "different", hashes, null),
+    onSuccess: (hashes) => resultOf(areEqual(hashes) && hashes.every(isRunning) ? "equal" : "different", hashes, null),
     onFailure: ({ message }) => resultOf("unchecked", [], message)
   })
 }
 
 const noteOf = ({ hashes, leader_store_id, problem }: Checked): string => {
   if (problem !== null) return problem
-  const expected = hashes.find(({ store_id }) => store_id === leader_store_id)?.hash
-  const others = hashes.filter(({ hash }) => hash !== expected).map(({ store_id }) => `store ${store_id}`)
-  return `${others.join(" and ")} differs from the leader on store ${leader_store_id}; it is halted, and the scheduler replaces it`
+  const named = (some: ReadonlyArray<Hash>) => some.map(({ store_id }) => `store ${store_id}`).join(" and ")
+  const halted = hashes.filter((one) => !isRunning(one))
+  const guide = 'see docs/guide/recovery.md, "Replicas that differ"'
+  if (!areEqual(hashes.filter(isRunning))) {
+    const groups = [...Map.groupBy(hashes, ({ hash }) => hash)].map(([hash, same]) => `${hash} on ${named(same)}`)
+    const outcome = halted.length === 0 ? "no replica is halted" : `only ${named(halted)} is halted`
+    return `the hash is ${groups.join(", ")}; ${outcome}, because the stores have found no majority: ${guide}`
+  }
+  if (halted.length >= hashes.length - halted.length) {
+    return `${named(halted)} halted, so the region may have no quorum: ${guide}`
+  }
+  const isLeaderHalted = halted.some(({ store_id }) => store_id === leader_store_id)
+  const others = isLeaderHalted ? "the majority of the voters" : `the leader on store ${leader_store_id}`
+  return `${named(halted)} differs from ${others}; it is halted, and the scheduler replaces it`
 }
 
 const show = (all: ReadonlyArray<Checked>): string => {

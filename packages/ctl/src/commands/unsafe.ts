@@ -14,6 +14,7 @@ import { describePlan, lostText } from "../recovery/describePlan.ts"
 import { type Kept, type Lost, planRecovery } from "../recovery/plan.ts"
 import { checkFailed, readSituation } from "../recovery/situation.ts"
 import { clusterHealth, pdApi, print } from "../root.ts"
+import { resumeReplicas } from "./resumeReplicas.ts"
 
 const lookMs = 300
 /** Without any progress for so long, the command fails. It can be repeated. */
@@ -134,5 +135,5 @@ const removeFailedStores = Command.make(
 
 export const unsafe = Command.make("unsafe").pipe(
   Command.withDescription("Recover a cluster when nothing else helps. These commands may lose data"),
-  Command.withSubcommands([removeFailedStores])
+  Command.withSubcommands([removeFailedStores, resumeReplicas])
 )

@@ -18,17 +18,19 @@ interface StoppedStore extends StoredStore {
 
 /** Opens the files, calls `read`, and closes them. */
 export const readStopped = <A>(directory: string, read: (store: StoppedStore) => A): Effect.Effect<A, CtlError> =>
+  withStopped(directory, (store) => Effect.try({ try: () => read(store), catch: (error) => error }))
+
+/** Opens the files, runs `use`, and closes them. */
+export const withStopped = <A>(
+  directory: string,
+  use: (store: StoppedStore) => Effect.Effect<A, unknown>
+): Effect.Effect<A, CtlError> =>
   Effect.gen(function* () {
     const engine = yield* Engine
     const raftLog = yield* RaftLog
-    return yield* Effect.try({
-      try: () => {
-        const stored = readStoredStore(engine, raftLog)
-        if (stored === undefined) throw new CtlError({ message: `${directory}: no store has written here` })
-        return read({ ...stored, engine, raftLog })
-      },
-      catch: (error) => error
-    })
+    const stored = yield* Effect.try({ try: () => readStoredStore(engine, raftLog), catch: (error) => error })
+    if (stored === undefined) return yield* new CtlError({ message: `${directory}: no store has written here` })
+    return yield* use({ ...stored, engine, raftLog })
   }).pipe(
     Effect.provide(layerStoppedStore(directory)),
     Effect.mapError((error) =>

@@ -25,6 +25,7 @@ const optionsOf = (seed: number, latencyMaxMs: number): ClusterOptions => ({
     storeHeartbeatIntervalMs: 5_000,
     splitCheckIntervalMs: 10_000,
     logGcIntervalMs: 10_000,
+    consistencyCheckIntervalMs: 0,
     scrubIntervalMs: 0
   },
   scheduler: {

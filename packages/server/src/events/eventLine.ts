@@ -111,6 +111,11 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
         "debug",
         `region ${event.regionId} on store ${event.storeId}: log compacted up to index ${event.index}`
       )
+    case "ReplicasDiffer":
+      return line(
+        "error",
+        `region ${event.regionId}: the replicas differ at index ${event.index}, and none is halted because no majority is known: ${event.hashes}`
+      )
     case "PeerDamaged":
       return line(
         "error",

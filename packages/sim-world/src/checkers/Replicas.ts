@@ -42,8 +42,8 @@ interface Progress {
 export class Replicas implements Checker {
   statesCompared = 0
   entriesCompared = 0
-  /** Set by a scenario that changes the data of a replica: this store is not compared. */
-  ignored: SimStore | undefined
+  /** The stores on which a scenario has changed the data of a replica. They are not compared. */
+  readonly ignored: Set<SimStore> = new Set()
   private readonly shown = new Map<number, Shown>()
   private readonly progress = new Map<
     SimStore,
@@ -56,7 +56,7 @@ export class Replicas implements Checker {
   }
 
   probe(store: SimStore): void {
-    if (store === this.ignored) return
+    if (this.ignored.has(store)) return
     const { running, host } = store
     // While a batch is applied, the engine contains more than the peers' applied indexes show.
     if (running === undefined || running.handle.phase !== "running" || running.handle.applying !== undefined) return

@@ -106,6 +106,32 @@ export const inRepair: MutantsByName = {
     in: "isEpochStale",
     from: "|| epoch.confVer < than.confVer"
   },
+  "leader-hash-as-verdict": {
+    what: "the leader proposes its own hash as that of the majority",
+    workload: "scenario/majority/idle-leader-differs",
+    in: "proposeVerdict",
+    from: "verdictCommand(round.index, majority)",
+    to: "verdictCommand(round.index, store.checks.last(peer.regionId)?.hash ?? majority)"
+  },
+  "check-wakes-idle-region": {
+    what: "the periodic check puts an entry into the log of a hibernating region",
+    workload: "scenario/majority/idle-region-is-checked-once",
+    in: "startCheckIfDue",
+    from: "if (isIdle(store, peer))",
+    to: "if (false)"
+  },
+  "check-beside-older-store": {
+    what: "the periodic check takes a region although one of its stores does not announce the protocol",
+    workload: "scenario/majority/older-store",
+    in: "canAllAnswer",
+    from: "!reportsHashes(store, storeId) ||"
+  },
+  "verdict-after-split": {
+    what: "hashes from before a split halt a replica",
+    workload: "scenario/majority/reports-from-before-a-split",
+    in: "isEpochUnchanged",
+    from: "epochOf(region).version === epochOf(then).version &&"
+  },
   "moved-without-a-vote": {
     what: "a replica that is moved by request arrives as a learner, so the region has one voter less for some time",
     workload: "rot",

@@ -49,7 +49,10 @@ export const ExtraMessageType = {
   MsgMergeFrozenResponse: 2003,
   MsgMergeTargetGone: 2004,
   MsgCommitMerge: 2005,
-  MsgAbortMerge: 2006
+  MsgAbortMerge: 2006,
+  /** ReefKV's own: core/src/raftstore/command/consistency/protocol.ts. */
+  MsgHashRequest: 2010,
+  MsgHashReport: 2011
 } as const
 /** Open, as in proto3: a newer peer may send a number that has no name here. */
 export type ExtraMessageType = (typeof ExtraMessageType)[keyof typeof ExtraMessageType] | (number & {})
@@ -267,6 +270,8 @@ export interface Probe {
   isAnswer: boolean
   /** How long the sender's disk or network delays a write: core/src/raftstore/health/Pace.ts. 0: do not compare it with other stores. */
   delayMs: number
+  /** The method of the hashes that the sender reports in consistency checks. 0: it reports none, and does not wait for a majority. */
+  hashMethod: number
 }
 
 function makeProbe(partial: Partial<Probe> = {}): Probe {
@@ -278,11 +283,16 @@ function makeProbe(partial: Partial<Probe> = {}): Probe {
     echoSentMs: partial.echoSentMs ?? 0,
     echoHeldMs: partial.echoHeldMs ?? 0,
     isAnswer: partial.isAnswer ?? false,
-    delayMs: partial.delayMs ?? 0
+    delayMs: partial.delayMs ?? 0,
+    hashMethod: partial.hashMethod ?? 0
   }
 }
 
 export function writeProbe(m: Probe, w: Writer): void {
+  if (m.hashMethod !== 0) {
+    w.uint32(m.hashMethod)
+    w.tag(168)
+  }
   if (m.delayMs !== 0) {
     w.uint53(m.delayMs)
     w.tag(160)
@@ -326,7 +336,8 @@ export function readProbe(r: Reader, end: number): Probe {
     echoSentMs: 0,
     echoHeldMs: 0,
     isAnswer: false,
-    delayMs: 0
+    delayMs: 0,
+    hashMethod: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -355,8 +366,11 @@ export function readProbe(r: Reader, end: number): Probe {
       case 160:
         m.delayMs = r.uint53()
         break
+      case 168:
+        m.hashMethod = r.uint32()
+        break
       default:
-        r.unknown(tag, "raft_serverpb.Probe", [1, 2, 3, 4, 5, 6, 7, 20])
+        r.unknown(tag, "raft_serverpb.Probe", [1, 2, 3, 4, 5, 6, 7, 20, 21])
     }
   }
   return m
@@ -367,6 +381,70 @@ export const Probe: Codec<Probe> = {
   create: makeProbe,
   encode: writeProbe,
   decode: readProbe
+}
+
+/** ReefKV's own: the hash of a replica at the index of its ExtraMessage. */
+export interface HashReport {
+  method: number
+  /** Empty if the replica cannot compute a hash for that index. */
+  hash: Uint8Array
+  /** How long the hash has used the store's thread. */
+  busyMs: number
+}
+
+function makeHashReport(partial: Partial<HashReport> = {}): HashReport {
+  return {
+    method: partial.method ?? 0,
+    hash: partial.hash ?? EMPTY,
+    busyMs: partial.busyMs ?? 0
+  }
+}
+
+export function writeHashReport(m: HashReport, w: Writer): void {
+  if (m.busyMs !== 0) {
+    w.uint53(m.busyMs)
+    w.tag(24)
+  }
+  if (m.hash.length > 0) {
+    w.bytes(m.hash)
+    w.tag(18)
+  }
+  if (m.method !== 0) {
+    w.uint32(m.method)
+    w.tag(8)
+  }
+}
+
+export function readHashReport(r: Reader, end: number): HashReport {
+  const m: HashReport = {
+    method: 0,
+    hash: EMPTY,
+    busyMs: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.method = r.uint32()
+        break
+      case 18:
+        m.hash = r.bytes()
+        break
+      case 24:
+        m.busyMs = r.uint53()
+        break
+      default:
+        r.unknown(tag, "raft_serverpb.HashReport", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const HashReport: Codec<HashReport> = {
+  name: "raft_serverpb.HashReport",
+  create: makeHashReport,
+  encode: writeHashReport,
+  decode: readHashReport
 }
 
 export interface RaftTruncatedState {
@@ -2342,6 +2420,8 @@ export interface ExtraMessage {
   availabilityContext: AvailabilityContext | undefined
   refreshBuckets: RefreshBuckets | undefined
   snapGenPrecheckPassed: boolean
+  /** ReefKV's own. */
+  hashReport: HashReport | undefined
 }
 
 function makeExtraMessage(partial: Partial<ExtraMessage> = {}): ExtraMessage {
@@ -2355,11 +2435,18 @@ function makeExtraMessage(partial: Partial<ExtraMessage> = {}): ExtraMessage {
     flushMemtable: partial.flushMemtable,
     availabilityContext: partial.availabilityContext,
     refreshBuckets: partial.refreshBuckets,
-    snapGenPrecheckPassed: partial.snapGenPrecheckPassed ?? false
+    snapGenPrecheckPassed: partial.snapGenPrecheckPassed ?? false,
+    hashReport: partial.hashReport
   }
 }
 
 export function writeExtraMessage(m: ExtraMessage, w: Writer): void {
+  if (m.hashReport !== undefined) {
+    const start = w.mark()
+    writeHashReport(m.hashReport, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.snapGenPrecheckPassed) {
     w.bool(m.snapGenPrecheckPassed)
     w.tag(80)
@@ -2423,7 +2510,8 @@ export function readExtraMessage(r: Reader, end: number): ExtraMessage {
     flushMemtable: undefined,
     availabilityContext: undefined,
     refreshBuckets: undefined,
-    snapGenPrecheckPassed: false
+    snapGenPrecheckPassed: false,
+    hashReport: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -2473,8 +2561,14 @@ export function readExtraMessage(r: Reader, end: number): ExtraMessage {
       case 80:
         m.snapGenPrecheckPassed = r.bool()
         break
+      case 16002: {
+        const to = r.enter()
+        m.hashReport = readHashReport(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "raft_serverpb.ExtraMessage", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+        r.unknown(tag, "raft_serverpb.ExtraMessage", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 2000])
     }
   }
   return m

@@ -553,6 +553,7 @@ export const codecs: readonly Codec<object>[] = [
   raft_cmdpb.RaftCmdResponse,
   raft_serverpb.RaftMessage,
   raft_serverpb.Probe,
+  raft_serverpb.HashReport,
   raft_serverpb.RaftTruncatedState,
   raft_serverpb.SnapshotCFFile,
   raft_serverpb.SnapshotMeta,

@@ -28,7 +28,7 @@ import { type Proposal, undetermined } from "../state/proposals.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { applyCompactLog } from "./compactLog.ts"
 import { applyConfChange, publishConfChange } from "./confChange.ts"
-import { applyComputeHash, applyVerifyHash, publishComputeHash } from "./consistency.ts"
+import { applyComputeHash, applyVerifyHash, publishComputeHash, publishVerifyHash } from "./consistency/replica.ts"
 import { applyAbortMerge, applyCommitMerge, publishAbortMerge, publishCommitMerge } from "./merge/commit.ts"
 import { applyPrepareMerge, applyRollbackMerge, publishFreeze } from "./merge/prepare.ts"
 import { applySplit, publishSplit } from "./split.ts"
@@ -142,7 +142,7 @@ const applyAdmin = (
     case "computeHash":
       return applyComputeHash(apply, entry, admin)
     case "verifyHash":
-      return applyVerifyHash(store, apply, admin)
+      return applyVerifyHash(apply, admin)
     case "changePeers":
       throw new CommandError({ message: "a membership change in a normal entry" })
   }
@@ -252,6 +252,9 @@ const publishPeer = (store: StoreState, apply: PeerApply, writtenMs: number): vo
         break
       case "computeHash":
         publishComputeHash(store, peer, after)
+        break
+      case "verifyHash":
+        publishVerifyHash(store, peer, after)
         break
       case "damaged":
         markDamaged(store, peer, after.message)

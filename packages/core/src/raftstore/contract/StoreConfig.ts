@@ -72,7 +72,7 @@ export interface StoreConfig {
   readonly stalePeerCheckMs: number
   /** A leader reports a peer as down after this time without a message from it. */
   readonly peerDownMs: number
-  /** In each interval the replicas of one region that this store leads are compared by hash. 0 disables the check. */
+  /** In each interval the replicas of at most one changed region that this store leads are compared by hash. 0 disables the check. */
   readonly consistencyCheckIntervalMs: number
   /**
    * In each interval one replica on this store is read completely, so that corrupt data is found while the other replicas are
@@ -124,7 +124,7 @@ export const defaultStoreConfig: StoreConfig = {
   snapshotTimeoutMs: 120_000,
   stalePeerCheckMs: 60_000,
   peerDownMs: 300_000,
-  consistencyCheckIntervalMs: 0,
+  consistencyCheckIntervalMs: 10_000,
   scrubIntervalMs: 60_000,
   hibernateAfterTicks: 100
 }

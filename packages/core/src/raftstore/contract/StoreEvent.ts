@@ -76,6 +76,8 @@ export type StoreEvent =
   | (AtRegion & { readonly type: "SnapshotRefused"; readonly reason: string; readonly wasReceiving?: true })
   | (AtRegion & { readonly type: "LogCompacted"; readonly index: number })
   | (AtRegion & { readonly type: "ConsistencyChecked"; readonly index: number; readonly hash: string })
+  /** No majority is known, so no replica is halted. `hashes` says which store has which hash. */
+  | (AtRegion & { readonly type: "ReplicasDiffer"; readonly index: number; readonly hashes: string })
   | (AtRegion & { readonly type: "OperatorStepReceived"; readonly step: string })
   | (AtRegion & {
       readonly type: "PeerDamaged"

@@ -44,7 +44,7 @@ export class Link {
   }
 
   /** Begins a round. */
-  nextProbe(nowMs: number): Omit<raft_serverpb.Probe, "delayMs"> {
+  nextProbe(nowMs: number): Omit<raft_serverpb.Probe, "delayMs" | "hashMethod"> {
     if (this.unheardRounds === 0 && this.last !== undefined) this.unconfirmedRounds++
     this.unheardRounds++
     this.unaskedRounds++

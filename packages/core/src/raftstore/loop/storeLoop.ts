@@ -32,7 +32,8 @@ import { Idleness } from "@reefkv/engine/internal"
 import { Effect, Exit, Scope } from "effect"
 import type { Ready } from "../../raft/index.ts"
 import { applyPeer, failPass, publish } from "../command/apply.ts"
-import { startHash } from "../command/consistency.ts"
+import { isHashMessage } from "../command/consistency/protocol.ts"
+import { onHashMessage, startHash } from "../command/consistency/replica.ts"
 import { continueStop, startStop } from "../command/gracefulStop.ts"
 import { releaseHeld } from "../command/heldRequests.ts"
 import { isMergeMessage, onMergeMessage } from "../command/merge/messages.ts"
@@ -212,6 +213,10 @@ const dispatch = (store: StoreState, message: StoreMessage): void => {
       for (const one of message.messages) {
         if (isMergeMessage(one)) {
           onMergeMessage(store, one)
+          continue
+        }
+        if (isHashMessage(one)) {
+          onHashMessage(store, one)
           continue
         }
         const peer = onRaftMessage(store, one)
@@ -396,7 +401,7 @@ const cleanUp = Effect.fnUntraced(function* (store: StoreState) {
     const view = yield* Scope.provide(store.engine.snapshot, scope).pipe(
       Effect.onError(() => Scope.close(scope, Exit.void))
     )
-    startHash(store, { ...due, view, scope })
+    startHash(store, due, { view, scope })
   }
   // One that fails stays in the list, and `rejectOpenRequests` answers it.
   for (; store.recoveriesDue.length > 0; store.recoveriesDue.shift()) yield* recover(store, store.recoveriesDue[0]!)

@@ -2,7 +2,8 @@
 import { Idleness } from "@reefkv/engine/internal"
 import { Cause, Effect } from "effect"
 import { proposeCompactLog } from "../command/compactLog.ts"
-import { startConsistencyCheck } from "../command/consistency.ts"
+import { startCheckIfDue } from "../command/consistency/periodic.ts"
+import { driveRounds } from "../command/consistency/rounds.ts"
 import { announceStop } from "../command/gracefulStop.ts"
 import { campaignDelayTicks, handOverIfMismatched, handOverIfSlow } from "../command/handOver.ts"
 import { onHeldTime } from "../command/heldRequests.ts"
@@ -114,10 +115,8 @@ export const onTick = (store: StoreState): void => {
     store.nextStoreHeartbeatMs = nowMs + config.storeHeartbeatIntervalMs
     onStoreHeartbeatDue(store)
   }
-  if (config.consistencyCheckIntervalMs > 0 && isDue(store.nextConsistencyCheckMs, nowMs)) {
-    store.nextConsistencyCheckMs = nowMs + config.consistencyCheckIntervalMs
-    startConsistencyCheck(store)
-  }
+  driveRounds(store)
+  startCheckIfDue(store)
   if (config.scrubIntervalMs > 0 && isDue(store.nextScrubMs, nowMs)) {
     store.nextScrubMs = nowMs + config.scrubIntervalMs
     scrubNext(store)

@@ -1,5 +1,5 @@
 /**
- * Halts a peer if its log, its data or its snapshot is corrupt, or if its data differs from the leader's, or if it has lost
+ * Halts a peer if its log, its data or its snapshot is corrupt, or if its data differs from the majority's, or if it has lost
  * entries that it acknowledged.
  *
  *   a read throws "corrupt" (client, worker, log) ─▶ the region is identified by key or group id ─▶ its peer is halted

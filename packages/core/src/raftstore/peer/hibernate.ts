@@ -28,6 +28,7 @@ import { isJoint } from "../codec/confState.ts"
 import { ticksPerRound } from "../health/Health.ts"
 import { heardFrom, type Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { hashMethod } from "../workers/hashRegion.ts"
 import { runIdOf } from "./probes.ts"
 import { sendExtra } from "./send.ts"
 
@@ -213,7 +214,7 @@ export const exchangeKeepAlives = (store: StoreState): void => {
         fromPeer: { id: 0, storeId: store.storeId, role: 0, isWitness: false },
         toPeer: { id: 0, storeId, role: 0, isWitness: false },
         regionEpoch: { confVer: 0, version: 0 },
-        probe: { ...probe, delayMs: store.pace.announcedMs(nowMs) }
+        probe: { ...probe, delayMs: store.pace.announcedMs(nowMs), hashMethod }
       })
     )
   }

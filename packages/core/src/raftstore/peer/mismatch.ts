@@ -61,6 +61,12 @@ export const containMismatches = (store: StoreState, mismatches = mismatchesOf(s
   }
 }
 
+/** A majority of the voters has other data than this peer (command/consistency). Only a new replica ends that. */
+export const containDifference = (store: StoreState, peer: Peer, message: string): void => {
+  if (mustKeepRunning(store, peer)) reportMismatch(store, peer, new EngineError({ reason: "corrupt", message }))
+  else markDamaged(store, peer, message)
+}
+
 /** The peers that have rows in the range of the mismatch, and will keep them. */
 export const ownersOf = (store: StoreState, { cf, range }: EngineError): ReadonlyArray<Peer> => {
   if (range === undefined || !dataFamiliesOf(store.engine).some((family) => family === cf)) return []

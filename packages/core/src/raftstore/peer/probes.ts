@@ -2,6 +2,7 @@
 import { isVoter, type metapb, type raft_serverpb } from "@reefkv/wire"
 import type { LedRegion } from "../health/Lag.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { hashNotices } from "./undecided.ts"
 
 const lagCheckMs = 1_000
 
@@ -37,5 +38,7 @@ function* ledRegions(store: StoreState): Iterable<LedRegion> {
   }
 }
 
-export const healthReport = (store: StoreState): metapb.HealthReport =>
-  store.health.report(store.clock.currentTimeMillisUnsafe())
+export const healthReport = (store: StoreState): metapb.HealthReport => ({
+  ...store.health.report(store.clock.currentTimeMillisUnsafe()),
+  notices: hashNotices(store)
+})

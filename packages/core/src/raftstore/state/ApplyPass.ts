@@ -44,6 +44,7 @@ export type AfterApply =
       readonly summary: string
     }
   | { readonly type: "computeHash"; readonly index: number; readonly context: Uint8Array }
+  | { readonly type: "verifyHash"; readonly index: number; readonly hash: Uint8Array; readonly isMajority: boolean }
   | { readonly type: "damaged"; readonly message: string }
 
 /** One peer's part of a pass: its region and positions after the entries that were applied so far. */

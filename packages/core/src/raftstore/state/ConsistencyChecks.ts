@@ -1,66 +1,104 @@
-import type { RegionId } from "@reefkv/wire"
+import { equalBytes, type metapb, type RegionId } from "@reefkv/wire"
+import type { HashRound } from "./HashRound.ts"
 
 export type Verdict =
   | { readonly _tag: "Match"; readonly index: number }
+  /** `leader` is the hash that the leader has put into the log. */
   | { readonly _tag: "Mismatch"; readonly index: number; readonly own: Uint8Array; readonly leader: Uint8Array }
 
-interface RegionCheck {
-  /** Index of the last applied `computeHash` entry. */
-  computedIndex: number
-  /** This replica's hash; undefined until the worker has computed it. */
+/** This replica's part in the last check of its region. */
+export interface RegionCheck {
+  readonly index: number
+  /** The region as of `index`. Undefined until the hash is started. */
+  region: metapb.Region | undefined
+  /** Undefined until the worker has computed it. */
   hash: Uint8Array | undefined
-  /** The leader's hash, from a `verifyHash` entry that was applied before this replica's hash was ready. */
-  expected: { readonly index: number; readonly hash: Uint8Array } | undefined
+  /** Set when the worker has ended, with or without a hash: how long it has used the thread. */
+  busyMs: number | undefined
+  /** From a `verifyHash` entry that was applied before this replica's hash was ready. */
+  expected: Uint8Array | undefined
+  /** True if the hash in the `verifyHash` entry is marked as that of a majority. */
+  hasMajority: boolean
 }
 
-/**
- * Compares this store's replicas with those of the leaders (command/consistency.ts). The own hash and the leader's can arrive
- * in either order. One record per region that was checked, until its peer is destroyed or receives a snapshot.
- */
+/** The last check that this store has led for a region. */
+export interface LedCheck {
+  /** What the replicas had at that time; see `stateOf` in command/consistency/rounds.ts. */
+  readonly state: string
+  /** Checks that were started in this state. */
+  readonly attempts: number
+  isComplete: boolean
+}
+
+/** The consistency checks of a store (command/consistency). A region's records last until its peer is destroyed or receives a snapshot. */
 export class ConsistencyChecks {
+  /** The comparisons that are in progress. */
+  readonly rounds: Map<RegionId, HashRound> = new Map()
+  readonly led: Map<RegionId, LedCheck> = new Map()
+  /** Regions whose replicas differ without a majority, each with the replicas that were compared. */
+  readonly undecided: Map<RegionId, ReadonlyArray<metapb.Peer>> = new Map()
+  /** The next periodic check starts no earlier than this. Undefined until the first tick. */
+  nextMs: number | undefined
+  /** The region of the last periodic check. The next check takes a region with a higher id. */
+  lastRegionId: RegionId = 0
+  /** True while the `computeHash` entry of a periodic check waits to be applied. */
+  isProposing = false
   private readonly checks = new Map<RegionId, RegionCheck>()
 
-  /** `computeHash` was applied at `index`. A hash for an older index that is not ready yet will be ignored. */
-  onComputeHash(regionId: RegionId, index: number): void {
-    this.checks.set(regionId, { computedIndex: index, hash: undefined, expected: undefined })
+  /** A hash is wanted at `index`. A hash for an older index that is not ready yet will be ignored. */
+  onComputeHash(regionId: RegionId, index: number): RegionCheck {
+    const check: RegionCheck = {
+      index,
+      region: undefined,
+      hash: undefined,
+      busyMs: undefined,
+      expected: undefined,
+      hasMajority: false
+    }
+    this.checks.set(regionId, check)
+    return check
   }
 
-  /** This replica's hash is ready. Returns a verdict if the leader's hash is known already. */
+  /** Undefined if the replica has restarted or received a snapshot since `index`, or if a newer check has begun. */
+  at(regionId: RegionId, index: number): RegionCheck | undefined {
+    const check = this.checks.get(regionId)
+    return check?.index === index ? check : undefined
+  }
+
+  /** This replica's hash is ready. Returns a verdict if the `verifyHash` entry was applied already. */
   onHashed(regionId: RegionId, index: number, hash: Uint8Array): Verdict | undefined {
-    const check = this.checks.get(regionId)
-    if (check === undefined || check.computedIndex !== index) return undefined
+    const check = this.at(regionId, index)
+    if (check === undefined) return undefined
     check.hash = hash
-    return this.verdict(check)
+    return verdictOf(check)
   }
 
-  /**
-   * `verifyHash` with the leader's hash was applied. Undefined if this replica's hash is not ready yet (`onHashed` then returns
-   * the verdict), or if there is none for `index`: the replica restarted or received a snapshot, or a newer check has begun.
-   */
-  onVerifyHash(regionId: RegionId, index: number, hash: Uint8Array): Verdict | undefined {
-    const check = this.checks.get(regionId)
-    if (check === undefined || check.computedIndex !== index) return undefined
-    check.expected = { index, hash }
-    return this.verdict(check)
+  /** `verifyHash` was applied. Undefined if this replica has no hash for `index`, or none yet: `onHashed` then returns the verdict. */
+  onVerifyHash(regionId: RegionId, index: number, hash: Uint8Array, isMajority = false): Verdict | undefined {
+    const check = this.at(regionId, index)
+    if (check === undefined || (check.hasMajority && !isMajority)) return undefined
+    check.expected = hash
+    check.hasMajority = isMajority
+    return verdictOf(check)
   }
 
   /** The last hash of this replica, and the index at which it was computed. */
   last(regionId: RegionId): { readonly index: number; readonly hash: Uint8Array } | undefined {
     const check = this.checks.get(regionId)
-    return check?.hash === undefined ? undefined : { index: check.computedIndex, hash: check.hash }
+    return check?.hash === undefined ? undefined : { index: check.index, hash: check.hash }
   }
 
   /** The peer was destroyed, or a snapshot replaced its data. */
   forget(regionId: RegionId): void {
-    this.checks.delete(regionId)
+    for (const records of [this.checks, this.rounds, this.led, this.undecided]) records.delete(regionId)
   }
+}
 
-  private verdict(check: RegionCheck): Verdict | undefined {
-    const { expected, hash } = check
-    if (hash === undefined || expected === undefined) return undefined
-    check.expected = undefined
-    return Buffer.compare(hash, expected.hash) === 0
-      ? { _tag: "Match", index: expected.index }
-      : { _tag: "Mismatch", index: expected.index, own: hash, leader: expected.hash }
-  }
+const verdictOf = (check: RegionCheck): Verdict | undefined => {
+  const { expected, hash, index } = check
+  if (hash === undefined || expected === undefined) return undefined
+  check.expected = undefined
+  return equalBytes(hash, expected)
+    ? { _tag: "Match", index }
+    : { _tag: "Mismatch", index, own: hash, leader: expected }
 }

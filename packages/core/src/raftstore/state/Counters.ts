@@ -30,6 +30,12 @@ export class Counters {
   peersDestroyed = 0
   peersDamaged = 0
   scrubs = 0
+  regionsHashed = 0
+  /** Of the checks that this store has led: those that compared all replicas, and those that did not. */
+  consistencyChecks = 0
+  consistencyChecksIncomplete = 0
+  /** Replicas differed, and no majority was known. */
+  consistencyChecksUndecided = 0
   hibernations = 0
   bytesWritten = 0
   keysWritten = 0

@@ -1,10 +1,34 @@
-import type { StoreId } from "@reefkv/wire"
+import type { raft_serverpb, StoreId } from "@reefkv/wire"
+
+/** One run of another store, from its start to its stop, as its keep-alive messages describe it. */
+export interface NeighbourRun {
+  readonly id: number
+  /** The method of the hashes that it reports in consistency checks. 0: it reports none. */
+  readonly hashMethod: number
+  /** When the first and the last of these messages arrived. */
+  readonly sinceMs: number
+  heardMs: number
+}
 
 /** The stores that have a region in common with this one, and when each last sent a message. See peer/hibernate.ts. */
 export class Neighbours {
   private readonly heardMs = new Map<StoreId, number>()
   /** Stores that `takeSilent` returned and that have sent nothing since. */
   private readonly silent = new Set<StoreId>()
+  private readonly runs = new Map<StoreId, NeighbourRun>()
+
+  get count(): number {
+    return this.heardMs.size
+  }
+  onProbe(storeId: StoreId, { hashMethod, runId }: raft_serverpb.Probe, nowMs: number): void {
+    if (!this.heardMs.has(storeId)) return
+    const run = this.runs.get(storeId)
+    if (run?.id === runId && run.hashMethod === hashMethod) run.heardMs = nowMs
+    else this.runs.set(storeId, { id: runId, hashMethod, sinceMs: nowMs, heardMs: nowMs })
+  }
+  runOf(storeId: StoreId): NeighbourRun | undefined {
+    return this.runs.get(storeId)
+  }
 
   onHeard(storeId: StoreId, nowMs: number): void {
     if (!this.heardMs.has(storeId)) return
@@ -22,6 +46,7 @@ export class Neighbours {
       if (storeIds.has(id)) continue
       this.heardMs.delete(id)
       this.silent.delete(id)
+      this.runs.delete(id)
     }
   }
   /** Stores that have sent nothing since `sinceMs`. Each is returned once, until it sends a message again. */

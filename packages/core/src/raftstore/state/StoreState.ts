@@ -35,7 +35,7 @@ import type { StoreWorkers } from "../workers/storeWorkers.ts"
 import type { Worker, WorkerAnswer } from "../workers/Worker.ts"
 import { AppliedSafePoints } from "./AppliedSafePoints.ts"
 import type { ApplyPass } from "./ApplyPass.ts"
-import { ConsistencyChecks } from "./ConsistencyChecks.ts"
+import { ConsistencyChecks, type RegionCheck } from "./ConsistencyChecks.ts"
 import { Counters } from "./Counters.ts"
 import { EarlyVotes } from "./earlyVotes.ts"
 import { GarbageRanges } from "./GarbageRanges.ts"
@@ -69,6 +69,14 @@ export interface StoreServices {
   /** A random number, drawn at each start. It distinguishes this store's read contexts from those before a restart. */
   readonly incarnation: number
   readonly run: Run
+}
+
+export interface HashDue {
+  readonly peer: Peer
+  /** The region as of the check's index. */
+  readonly region: metapb.Region
+  readonly check: RegionCheck
+  readonly isPeriodic: boolean
 }
 
 export type StorePhase = "starting" | "running" | "stopped"
@@ -106,12 +114,9 @@ export class StoreState {
   nextLogGcMs = 0
   /** Intervals of log GC that have ended while `logGcDue` waited. */
   logGcRounds = 0
-  nextConsistencyCheckMs = 0
   nextScrubMs = 0
   /** Undefined until the first tick. */
   nextSlowMeasureMs: number | undefined
-  /** The region of the last consistency check. The next check takes the region with the next id. */
-  lastCheckedRegionId: RegionId = 0
   nextStoreHeartbeatMs = 0
   /** Unix seconds, for the scheduler. */
   readonly startedAtSeconds: number
@@ -184,7 +189,7 @@ export class StoreState {
   /** Logs of destroyed peers, which the loop deletes at the end of the pass. */
   readonly logDestroys: Array<RegionId> = []
   /** Regions to hash for a consistency check. The loop takes an engine snapshot for each at the end of the pass. */
-  readonly hashesDue: Array<{ readonly region: metapb.Region; readonly index: number }> = []
+  readonly hashesDue: Array<HashDue> = []
   /** Regions to recover without their quorum. The loop does it at the end of the pass. */
   readonly recoveriesDue: Array<RecoveryDue> = []
   /** Scopes of engine snapshots whose task was rejected by its worker. */

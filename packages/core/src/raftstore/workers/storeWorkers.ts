@@ -3,7 +3,7 @@
  * return to the loop through the mailbox.
  */
 
-import type { EngineError, EngineService, KeyRange, RaftLogService, ReadView } from "@reefkv/engine"
+import type { EngineError, EngineService, KeyRange, RaftLogService } from "@reefkv/engine"
 import type { metapb, pdpb, RegionId } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import type { RegionWithLeader, SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
@@ -12,7 +12,7 @@ import type { TransportService } from "../contract/Transport.ts"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import type { ApplyState } from "../disk/records.ts"
 import { registerAgain } from "../disk/register.ts"
-import { hashRegion } from "./hashRegion.ts"
+import { type HashResult, type HashTask, runHashTask } from "./hashRegion.ts"
 import { compactLogs, type LogGcTask } from "./logGc.ts"
 import { type ScrubTask, scrub } from "./scrub.ts"
 import { type ApplySnapshotOptions, applySnapshot, clearRange } from "./snapshot/applySnapshot.ts"
@@ -24,13 +24,6 @@ import { Worker } from "./Worker.ts"
 
 export interface ApplySnapshotTask extends ApplySnapshotOptions {
   readonly staged: StagedSnapshot
-}
-export interface HashTask {
-  readonly region: metapb.Region
-  readonly index: number
-  /** An engine snapshot of the state at `index`. The worker closes its scope. */
-  readonly view: ReadView
-  readonly scope: Scope.Closeable
 }
 
 export interface StoreWorkers {
@@ -50,7 +43,7 @@ export interface StoreWorkers {
   readonly sendSnapshot: Worker<SendSnapshotTask, number, SendSnapshotError>
   readonly applySnapshot: Worker<ApplySnapshotTask, ApplyState, EngineError | SnapshotFormatError>
   readonly clearGarbage: Worker<KeyRange, void, EngineError>
-  readonly hash: Worker<HashTask, Uint8Array, EngineError>
+  readonly hash: Worker<HashTask, HashResult, EngineError>
   readonly scrub: Worker<ScrubTask, ReadonlyArray<EngineError>, EngineError>
 }
 
@@ -96,8 +89,8 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
     applySnapshot: yield* Worker.make((task: ApplySnapshotTask) => applySnapshot(engine, task.staged, task), waits),
     clearGarbage: yield* Worker.make((range: KeyRange) => clearRange(engine, range), waits),
     hash: yield* Worker.make(
-      ({ view, region, scope }: HashTask) =>
-        hashRegion(view, region, config.scanSliceEntries, dataFamiliesOf(engine)).pipe(
+      ({ scope, ...task }: HashTask) =>
+        runHashTask(task, config.scanSliceEntries, dataFamiliesOf(engine)).pipe(
           Effect.onExit(() => Scope.close(scope, Exit.void))
         ),
       waits

@@ -33,9 +33,13 @@ test("truncations that wait for the engine are not pending work until they are o
   Effect.gen(function* () {
     // Consistency checks fill the log without any client, so the next truncation waits as soon as one is handed over.
     const store = yield* startOneStore({
-      config: { logGcIntervalMs: intervalMs, logGcThreshold: 2, consistencyCheckIntervalMs: 10 },
+      config: { logGcIntervalMs: intervalMs, logGcThreshold: 2 },
       engine: (engine) => ({ ...engine, prefersLaterSync: () => true })
     })
+    const { id: regionId, regionEpoch } = store.region("a")
+    const header = { regionId, epoch: regionEpoch!, peer: undefined, term: 0, deadlineMs: 0 }
+    const check = store.router.adminEffect({ header, command: { type: "consistencyCheck" } })
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(check, Effect.sleep(10))))
     yield* store.until("a truncation waits", () => store.state.logGcDue.size === 1)
     for (let look = 0; look < 70; look++) {
       yield* store.forMs(intervalMs)

@@ -4,6 +4,7 @@ import { weakOptions, workloadsOf } from "./calm.ts"
 import { damage } from "./damage/detection.ts"
 import { lostQuorum } from "./damage/lostQuorum.ts"
 import { lostWrites } from "./damage/lostWrites.ts"
+import { majority } from "./damage/majority.ts"
 import { olderCopies } from "./damage/olderCopies.ts"
 import { replacement } from "./damage/replacement.ts"
 import { failover } from "./group/failover.ts"
@@ -89,6 +90,7 @@ const files = [
   severalLeaders,
   damage,
   lostWrites,
+  majority,
   olderCopies,
   balance,
   placement,

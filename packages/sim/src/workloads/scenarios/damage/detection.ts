@@ -36,11 +36,13 @@ export const damage: Scenarios = {
       const store = victim(s, s.followers("k")[0])
       const { peerId } = s.status(store, id)!
       s.holds(store, "k", "1")
-      s.cluster.replicas.ignored = store
+      s.cluster.replicas.ignored.add(store)
       s.world.after(0, store.host, () => {
         const other = new WriteBatch().put("default", bytesOf("k"), bytesOf("other"))
         store.host.fork(store.running!.engine.write(other, { sync: true }))
       })
+      // An unchanged region is not checked again.
+      s.put("l", "1")
       s.until("the replica is found", () => isDamaged(s, store, id))
       // The checksums are right, so after a restart only the store's record shows that the data is wrong.
       s.forMs(50)
@@ -50,7 +52,7 @@ export const damage: Scenarios = {
       s.mustGet("k", "1")
       s.haltScheduling(false)
       s.until("another peer has taken its place", () => isWholeWithout(s, "k", peerId), 20_000)
-      s.cluster.replicas.ignored = undefined
+      s.cluster.replicas.ignored.clear()
     }
   },
   "damaged-snapshot": {

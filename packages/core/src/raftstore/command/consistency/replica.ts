@@ -1,0 +1,156 @@
+/**
+ * What each replica does in a consistency check (protocol.ts): it computes its hash, reports it, and compares it with the verdict.
+ * None of this wakes a hibernating peer.
+ */
+
+import { copyBytes, findPeerById, hex, type metapb, raft_serverpb } from "@reefkv/wire"
+import { Cause } from "effect"
+import type { Entry } from "../../../raft/index.ts"
+import type { AdminCommand } from "../../codec/commandCodec.ts"
+import { containReadDamage } from "../../peer/damage.ts"
+import { containDifference } from "../../peer/mismatch.ts"
+import { reportUndecided } from "../../peer/undecided.ts"
+import type { AdminOutcome, AfterApply, PeerApply } from "../../state/ApplyPass.ts"
+import type { RegionCheck, Verdict } from "../../state/ConsistencyChecks.ts"
+import type { Peer } from "../../state/Peer.ts"
+import type { HashDue, StoreState } from "../../state/StoreState.ts"
+import { type HashResult, type HashTask, hashMethod, periodicHashMsMax } from "../../workers/hashRegion.ts"
+import { isEpochUnchanged, isMajorityContext, isPeriodicContext, ownsItsData, sendReport } from "./protocol.ts"
+import { onReport, openRound } from "./rounds.ts"
+
+/** The entries after `computeHash` wait for the next pass, because the engine snapshot must not contain them. */
+export const applyComputeHash = (
+  apply: PeerApply,
+  entry: Entry,
+  { context }: Extract<AdminCommand, { type: "computeHash" }>
+): AdminOutcome => {
+  apply.after.push({ type: "computeHash", index: entry.index, context })
+  return { result: { _tag: "AdminDone", regions: [apply.region] }, stop: true }
+}
+
+export const publishComputeHash = (
+  store: StoreState,
+  peer: Peer,
+  { index, context }: Extract<AfterApply, { type: "computeHash" }>
+): void => {
+  const isPeriodic = isPeriodicContext(context)
+  // A check that an operator has started must survive a change of the leader, so each replica is ready to finish it.
+  if (peer.isLeader || !isPeriodic) openRound(store, peer, index, isPeriodic)
+  wantHash(store, peer, index, isPeriodic)
+}
+
+/** The loop takes the engine snapshot at the end of this pass. */
+export const wantHash = (store: StoreState, peer: Peer, index: number, isPeriodic: boolean): void => {
+  const check = store.checks.onComputeHash(peer.regionId, index)
+  check.region = peer.region
+  // The leader of this check reports the difference if it still exists.
+  if (!peer.isLeader) store.checks.undecided.delete(peer.regionId)
+  store.hashesDue.push({ peer, region: peer.region, check, isPeriodic })
+}
+
+/** Called in the loop with an engine snapshot that was taken at the end of the pass. */
+export const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTask, "view" | "scope">): void => {
+  const { check, isPeriodic, peer, region } = due
+  const isWanted = () => store.checks.at(region.id, check.index) === check
+  const end = (result: HashResult): void => {
+    if (isWanted()) onHashEnded(store, peer, check, result)
+  }
+  const noHash = { hash: undefined, busyMs: 0 }
+  // After a request by message, the same pass may have applied more entries.
+  if (peer.appliedIndex !== check.index || !ownsItsData(store, peer)) {
+    store.viewsToClose.push(snapshot.scope)
+    store.mailbox.put({ type: "result", run: () => end(noHash) })
+    return
+  }
+  const deadlineMs = isPeriodic ? store.nowMs + periodicHashMsMax : undefined
+  store.offLoop(store.services.workers.hash, { ...snapshot, region, isWanted, deadlineMs }, (answer) => {
+    if (answer._tag === "Cancelled") store.viewsToClose.push(snapshot.scope)
+    if (answer._tag === "Failed") {
+      const error = Cause.squash(answer.cause)
+      if (!containReadDamage(store, error, region.id)) throw error
+    }
+    end(answer._tag === "Done" ? answer.value : noHash)
+  })
+}
+
+const onHashEnded = (store: StoreState, peer: Peer, check: RegionCheck, { busyMs, hash }: HashResult): void => {
+  const { index } = check
+  const { regionId } = peer
+  check.busyMs = busyMs
+  if (peer.damaged !== undefined) return
+  if (hash !== undefined) {
+    store.counters.regionsHashed++
+    store.emit({ type: "ConsistencyChecked", storeId: store.storeId, regionId, index, hash: hex(hash) })
+    onVerdict(store, peer, store.checks.onHashed(regionId, index, hash))
+  }
+  onReport(store, peer, peer.id, index, { hash, busyMs })
+  const { leader } = peer
+  if (leader !== undefined && leader.id !== peer.id) sendReport(store, peer, leader, index, check)
+}
+
+// ---- messages
+
+export const onHashMessage = (store: StoreState, message: raft_serverpb.RaftMessage): void => {
+  const { extraMsg: extra, fromPeer, regionId, toPeer } = message
+  store.counters.raftMessagesReceived++
+  const peer = store.peers.get(regionId)
+  const from = peer && fromPeer && findPeerById(peer.region, fromPeer.id)
+  if (extra === undefined || peer === undefined || from === undefined || peer.id !== toPeer?.id) {
+    store.counters.raftMessagesDropped++
+    return
+  }
+  const { hashReport: report, index, type } = extra
+  if (type === raft_serverpb.ExtraMessageType.MsgHashRequest) onRequest(store, peer, from, index)
+  else if (report !== undefined) {
+    const isComparable = report.method === hashMethod && report.hash.length > 0
+    const hash = isComparable ? copyBytes(report.hash) : undefined
+    onReport(store, peer, from.id, index, { hash, busyMs: report.busyMs })
+  }
+}
+
+/** A replica that is behind or still hashing does not answer now. The leader repeats its request. */
+const onRequest = (store: StoreState, peer: Peer, from: metapb.Peer, index: number): void => {
+  const check = store.checks.at(peer.regionId, index)
+  if (!ownsItsData(store, peer)) sendReport(store, peer, from, index, undefined)
+  else if (check !== undefined && (check.hash !== undefined || check.busyMs === undefined)) {
+    if (check.hash !== undefined) sendReport(store, peer, from, index, check)
+  } else if (peer.appliedIndex === index) wantHash(store, peer, index, true)
+  else if (peer.appliedIndex > index) sendReport(store, peer, from, index, undefined)
+}
+
+// ---- the verdict
+
+/** The entries after `verifyHash` wait for the next pass, so that a replica that halts does not apply them. */
+export const applyVerifyHash = (
+  apply: PeerApply,
+  { context, hash, index }: Extract<AdminCommand, { type: "verifyHash" }>
+): AdminOutcome => {
+  apply.after.push({ type: "verifyHash", index, hash: copyBytes(hash), isMajority: isMajorityContext(context) })
+  return { result: { _tag: "AdminDone", regions: [apply.region] }, stop: true }
+}
+
+export const publishVerifyHash = (
+  store: StoreState,
+  peer: Peer,
+  { hash, index, isMajority }: Extract<AfterApply, { type: "verifyHash" }>
+): void => {
+  const round = store.checks.rounds.get(peer.regionId)
+  if (isMajority && round?.index === index) round.verdict = "applied"
+  onVerdict(store, peer, store.checks.onVerifyHash(peer.regionId, index, hash, isMajority))
+}
+
+const onVerdict = (store: StoreState, peer: Peer, verdict: Verdict | undefined): void => {
+  if (verdict?._tag !== "Mismatch") return
+  const { index, leader: expected, own } = verdict
+  const check = store.checks.at(peer.regionId, index)
+  // After a split the difference may be in another region, and after a conf change the majority may have left. The region counts as
+  // changed, so it is checked again.
+  if (check?.region === undefined || !isEpochUnchanged(peer, check.region) || !ownsItsData(store, peer)) return
+  if (check.hasMajority) {
+    const hashes = `has hash ${hex(own)}, but a majority of the voters has ${hex(expected)}`
+    containDifference(store, peer, `at index ${index} the data of this replica ${hashes}`)
+  } else {
+    const hashes = `store ${store.storeId} has hash ${hex(own)}, and a leader of an older release has ${hex(expected)}`
+    reportUndecided(store, peer, index, hashes)
+  }
+}

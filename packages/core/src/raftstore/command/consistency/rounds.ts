@@ -1,0 +1,124 @@
+/**
+ * What the leader does in a consistency check (protocol.ts): it collects the hashes, and proposes the majority's.
+ *
+ * A round ends when every replica that can answer has answered and the verdict, if one is needed, is applied. It also ends when the
+ * region's epoch changes, or after a timeout. Ending a round never halts a replica, so safety does not depend on any timeout.
+ */
+import { epochOf, hex, type PeerId } from "@reefkv/wire"
+import { wake } from "../../peer/hibernate.ts"
+import { reportUndecided } from "../../peer/undecided.ts"
+import { HashRound } from "../../state/HashRound.ts"
+import type { Peer } from "../../state/Peer.ts"
+import type { StoreState } from "../../state/StoreState.ts"
+import { type HashResult, periodicHashMsMax } from "../../workers/hashRegion.ts"
+import { proposeAdmin } from "../propose.ts"
+import { isEpochUnchanged, ownsItsData, reportsHashes, sendRequest, verdictCommand } from "./protocol.ts"
+
+/** The share of a store's time that the periodic checks of all leaders together may use for hashing. */
+export const hashTimeShare = 0.02
+const periodicRoundMsMax = periodicHashMsMax + 5_000
+/** As long as `ctl consistency-check` waits. */
+const manualRoundMsMax = 120_000
+
+/**
+ * Differs from an earlier result if the region's data may have changed since: by a write, a split, a merge, a new replica, or while
+ * another of its stores was not running. Entries without writes, such as those of the check itself, do not change it.
+ */
+export const stateOf = ({ neighbours }: StoreState, { lastWriteIndex, region }: Peer): string => {
+  const { confVer, version } = epochOf(region)
+  return [lastWriteIndex, version, confVer, ...region.peers.map(({ storeId }) => neighbours.runOf(storeId)?.id)].join()
+}
+
+export const openRound = (store: StoreState, peer: Peer, index: number, isPeriodic: boolean): HashRound => {
+  const { led, rounds } = store.checks
+  const round = new HashRound(peer.region, index, isPeriodic, store.tick)
+  rounds.set(peer.regionId, round)
+  if (peer.isLeader) {
+    const state = stateOf(store, peer)
+    const last = led.get(peer.regionId)
+    led.set(peer.regionId, { state, attempts: last?.state === state ? last.attempts + 1 : 1, isComplete: false })
+  }
+  return round
+}
+
+/** The replica `from`, which may be `peer` itself, has finished its hash. */
+export const onReport = (store: StoreState, peer: Peer, from: PeerId, index: number, result: HashResult): void => {
+  if (peer.isLeader) pauseChecks(store, result.busyMs)
+  const round = store.checks.rounds.get(peer.regionId)
+  if (round?.index !== index) return
+  round.add(from, result.hash)
+  advance(store, peer, round)
+}
+
+/** A store also hashes for the leaders on each of its neighbours, so each store may cause only its part of `hashTimeShare`. */
+const pauseChecks = ({ checks, neighbours, nowMs }: StoreState, busyMs: number): void => {
+  const pauseMs = (Math.min(busyMs, periodicHashMsMax) * (neighbours.count + 1)) / hashTimeShare
+  checks.nextMs = Math.max(checks.nextMs ?? 0, nowMs + pauseMs)
+}
+
+export const requestHashes = (store: StoreState, peer: Peer, round: HashRound): void => {
+  for (const to of round.unanswered) if (to.id !== peer.id) sendRequest(store, peer, to, round.index)
+}
+
+/** Called at each tick. */
+export const driveRounds = (store: StoreState): void => {
+  for (const [regionId, round] of store.checks.rounds) {
+    const peer = store.peers.get(regionId)
+    if (peer === undefined) {
+      store.checks.rounds.delete(regionId)
+      continue
+    }
+    const isRepeatDue = (store.tick - round.sinceTick) % store.config.electionTicks === 0
+    if (peer.isLeader && peer.damaged === undefined && isRepeatDue) requestHashes(store, peer, round)
+    advance(store, peer, round)
+  }
+}
+
+const advance = (store: StoreState, peer: Peer, round: HashRound): void => {
+  const { checks, config } = store
+  const ageTicks = store.tick - round.sinceTick
+  const isLate = ageTicks * config.raftTickMs >= (round.isPeriodic ? periodicRoundMsMax : manualRoundMsMax)
+  const isVoid = !isEpochUnchanged(peer, round.region) || !ownsItsData(store, peer)
+  if (isVoid || !peer.isLeader) {
+    if (isVoid || isLate || round.isPeriodic) checks.rounds.delete(peer.regionId)
+    return
+  }
+  const { majority, unanswered } = round
+  // A store of 0.6 reports no hash, so it needs the verdict even if all reports are equal.
+  const isVerdictNeeded =
+    majority !== undefined && (round.differs || unanswered.some(({ storeId }) => !reportsHashes(store, storeId)))
+  if (isVerdictNeeded && round.verdict !== "applied" && !isLate) {
+    if (round.verdict === "none") proposeVerdict(store, peer, round, majority)
+    return
+  }
+  // A store that has just started may not have announced itself yet.
+  const mayAnswer = ageTicks <= config.electionTicks
+  if (!isLate && unanswered.some(({ storeId }) => mayAnswer || reportsHashes(store, storeId))) return
+  endRound(store, peer, round)
+}
+
+const proposeVerdict = (store: StoreState, peer: Peer, round: HashRound, majority: Uint8Array): void => {
+  round.verdict = "proposed"
+  wake(store, peer)
+  const deadlineMs = store.nowMs + store.config.requestTimeoutMs
+  proposeAdmin(store, peer, verdictCommand(round.index, majority), deadlineMs, () => {
+    // The entry was rejected or lost, so the next tick proposes it again.
+    if (round.verdict === "proposed") round.verdict = "none"
+  })
+}
+
+const endRound = (store: StoreState, peer: Peer, round: HashRound): void => {
+  const { checks, counters } = store
+  const { differs, majority, reports } = round
+  checks.rounds.delete(peer.regionId)
+  const isVerdictMissing = differs && majority !== undefined && round.verdict !== "applied"
+  const isComplete = reports.length === round.region.peers.length && !isVerdictMissing
+  if (isComplete) counters.consistencyChecks++
+  else counters.consistencyChecksIncomplete++
+  const led = checks.led.get(peer.regionId)
+  if (led !== undefined) led.isComplete = isComplete
+  if (differs && majority === undefined) {
+    const hashes = reports.map((one) => `store ${one.peer.storeId} has hash ${hex(one.hash)}`)
+    reportUndecided(store, peer, round.index, hashes.join(", "))
+  } else if (isComplete) checks.undecided.delete(peer.regionId)
+}

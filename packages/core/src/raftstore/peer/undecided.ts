@@ -1,0 +1,50 @@
+/** Reports the differences between replicas that halt no replica, and the replicas that an older release has halted without a majority. */
+import { findPeerById, type metapb, type RegionId } from "@reefkv/wire"
+import { isHaltedByLeaderHash } from "../disk/resumeHalted.ts"
+import type { Peer } from "../state/Peer.ts"
+import type { StoreState } from "../state/StoreState.ts"
+
+const namedRegionsMax = 5
+
+/** The replicas differ at `index`, and no majority is known. `hashes` says which store has which hash. */
+export const reportUndecided = (store: StoreState, peer: Peer, index: number, hashes: string): void => {
+  const { regionId } = peer
+  store.checks.undecided.set(regionId, peer.region.peers)
+  store.counters.consistencyChecksUndecided++
+  store.nextStoreHeartbeatMs = store.nowMs
+  store.emit({ type: "ReplicasDiffer", storeId: store.storeId, regionId, index, hashes })
+}
+
+/** For the store's heartbeat. The status shows them, also with a scheduler of an older release. */
+export const hashNotices = (store: StoreState): Array<metapb.Notice> => {
+  const undecided = [...store.checks.undecided].flatMap(([regionId, compared]) => {
+    const region = store.peers.get(regionId)?.region
+    // A replica that was removed since may have been the one that differed.
+    return region !== undefined && compared.every(({ id }) => findPeerById(region, id)) ? [regionId] : []
+  })
+  const halted = [...store.damagedRegionIds].filter((id) => isHaltedByLeaderHash(store.peers.get(id)?.damaged))
+  return [
+    ...noticeOf(
+      undecided,
+      (regions) => `the replicas of ${regions} differ, and no majority of the voters has reported the same data`,
+      'No replica is halted, so reads can depend on which one leads. Upgrade any store of 0.6, and run `reefkv ctl consistency-check`. If that finds no majority, move the leader to the replica that you trust with `ctl transfer-leader`, and remove one that differs with `ctl remove-peer`: docs/guide/recovery.md, "Replicas that differ".'
+    ),
+    ...noticeOf(
+      halted,
+      (regions) =>
+        `an older release has halted this store's replica of ${regions}, because it differed from the leader`,
+      'The leader may have been the damaged one. If the region has no quorum, see docs/guide/recovery.md, "Resume replicas that 0.6 has halted".'
+    )
+  ]
+}
+
+const noticeOf = (
+  ids: ReadonlyArray<RegionId>,
+  textOf: (regions: string) => string,
+  advice: string
+): Array<metapb.Notice> => {
+  if (ids.length === 0) return []
+  const more = ids.length > namedRegionsMax ? ` and ${ids.length - namedRegionsMax} more` : ""
+  const regions = `${ids.length === 1 ? "region" : "regions"} ${ids.slice(0, namedRegionsMax).join(", ")}${more}`
+  return [{ kind: "damaged-replica", text: textOf(regions), advice }]
+}

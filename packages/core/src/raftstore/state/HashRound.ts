@@ -1,0 +1,57 @@
+import { equalBytes, type metapb, type PeerId } from "@reefkv/wire"
+import { confStateOf } from "../codec/confState.ts"
+
+/** The hashes that the replicas of a region have reported for one log index. See command/consistency/rounds.ts. */
+export class HashRound {
+  /** The region as of `index`. Its voters decide. */
+  readonly region: metapb.Region
+  readonly index: number
+  readonly isPeriodic: boolean
+  readonly sinceTick: number
+  /** Whether the majority's hash is in the log. */
+  verdict: "none" | "proposed" | "applied" = "none"
+  /** Undefined for a replica that has answered that it has no hash for this index. */
+  private readonly answers = new Map<PeerId, Uint8Array | undefined>()
+
+  constructor(region: metapb.Region, index: number, isPeriodic: boolean, sinceTick: number) {
+    this.region = region
+    this.index = index
+    this.isPeriodic = isPeriodic
+    this.sinceTick = sinceTick
+  }
+
+  /** Only members count, each with the first hash that it reports. */
+  add(peerId: PeerId, hash: Uint8Array | undefined): void {
+    if (this.answers.get(peerId) === undefined && this.region.peers.some(({ id }) => id === peerId)) {
+      this.answers.set(peerId, hash)
+    }
+  }
+
+  get unanswered(): ReadonlyArray<metapb.Peer> {
+    return this.region.peers.filter(({ id }) => !this.answers.has(id))
+  }
+
+  /** The members that have reported a hash. */
+  get reports(): ReadonlyArray<{ readonly peer: metapb.Peer; readonly hash: Uint8Array }> {
+    return this.region.peers.flatMap((peer) => {
+      const hash = this.answers.get(peer.id)
+      return hash === undefined ? [] : [{ peer, hash }]
+    })
+  }
+
+  get differs(): boolean {
+    const { reports } = this
+    return reports.some(({ hash }) => !equalBytes(hash, reports[0]!.hash))
+  }
+
+  /** The hash of more than half of all voters; in a joint configuration, of both the old and the new voters. */
+  get majority(): Uint8Array | undefined {
+    const { voters, votersOutgoing } = confStateOf(this.region)
+    const { reports } = this
+    const isShared = (hash: Uint8Array, ids: ReadonlyArray<PeerId>): boolean =>
+      reports.filter((one) => ids.includes(one.peer.id) && equalBytes(one.hash, hash)).length * 2 > ids.length
+    return reports.find(
+      ({ hash }) => isShared(hash, voters) && (votersOutgoing.length === 0 || isShared(hash, votersOutgoing))
+    )?.hash
+  }
+}

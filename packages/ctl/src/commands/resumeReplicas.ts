@@ -1,0 +1,24 @@
+/** `unsafe resume-replicas`: the way back for replicas that 0.6 has halted because they differed from their leader. */
+import { plural } from "@reefkv/backup/internal/data"
+import { resumeHalted } from "@reefkv/core/internal"
+import { Effect } from "effect"
+import { Command, Flag } from "effect/cli"
+import { withStopped } from "../raft/stopped.ts"
+import { print } from "../root.ts"
+
+export const resumeReplicas = Command.make(
+  "resume-replicas",
+  { dataDir: Flag.String("data-dir").pipe(Flag.withDescription("The directory of a stopped store")) },
+  Effect.fnUntraced(function* ({ dataDir }) {
+    const ids = yield* withStopped(dataDir, ({ engine }) => resumeHalted(engine))
+    yield* print({ region_ids: ids }, () =>
+      ids.length === 0
+        ? "nothing was changed: no replica of this store was halted for differing from its leader"
+        : `${plural(ids.length, "replica")} will run again at the next start, of region ${ids.join(", ")}. Then run \`ctl consistency-check\``
+    )
+  })
+).pipe(
+  Command.withDescription(
+    "Resume the replicas of a stopped store that release 0.6 or older has halted because they differed from their leader. Their data is not verified"
+  )
+)
