@@ -131,7 +131,7 @@ export const schedulerKeys = {
     ),
     regionOperatorTimeoutMs: durationMs(
       d.regionOperatorTimeoutMs,
-      "The timeout of an operator that does more than transfer a leader."
+      "The timeout of an operator that does more than transfer a leader. It starts again whenever the snapshot that the operator waits for makes progress."
     ),
     operatorResendMs: durationMs(
       d.operatorResendMs,

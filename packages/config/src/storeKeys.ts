@@ -170,13 +170,16 @@ export const storeKeys = {
     snapshotChunkBytes: sizeBytes(d.snapshotChunkBytes, "A snapshot is sent in chunks of this size."),
     snapshotSendsMax: integer(
       d.snapshotSendsMax,
-      "The maximum number of snapshots that the store sends at the same time."
+      "The maximum number of snapshots that the store sends at the same time. If it is above 1, a single other store cannot take all of them."
     ),
     snapshotReceivesMax: integer(
       d.snapshotReceivesMax,
-      "The maximum number of snapshots that the store receives at the same time."
+      "The maximum number of snapshots that the store receives at the same time. If it is above 1, a single other store cannot take all of them."
     ),
-    snapshotTimeoutMs: durationMs(d.snapshotTimeoutMs, "The timeout for sending or receiving one snapshot."),
+    snapshotTimeoutMs: durationMs(
+      d.snapshotTimeoutMs,
+      "A snapshot is abandoned when no bytes of it have been transferred for this long. The whole transfer may take longer."
+    ),
     stalePeerCheckMs: durationMs(
       d.stalePeerCheckMs,
       "A peer without a leader for this long asks the scheduler if it is still a member of its region."

@@ -60,6 +60,8 @@ export interface Sink<Response> {
 export interface Flow {
   pause(): void
   resume(): void
+  /** Registers the one listener that is called whenever bytes of a request arrive, also within a message. */
+  watchBytes?(onBytes: () => void): void
 }
 
 /** Receives the requests of a stream. */

@@ -1,5 +1,5 @@
 /**
- * A connection with one long stream of requests, for raft messages between stores. It sends each request to the socket
+ * A connection with one long stream of requests, for raft messages and snapshots between stores. It sends each request to the socket
  * before `write` returns, so the other store works on it while this one writes its log. `GrpcChannel` sends it some
  * turns later, and uses several times the CPU time.
  *
@@ -62,6 +62,23 @@ export interface RequestLinkOptions extends ClientSessionOptions {
   readonly headers?: { readonly [name: string]: string }
 }
 
+export interface RequestLink<Request> extends Pick<RequestStream<Request>, "write" | "end" | "cancel"> {
+  /** Like `write`, for the next part of the bytes that `frameRequest` has returned. */
+  writePart(bytes: Uint8Array): boolean
+  /** Calls back when the server has received everything that was written, except for what waits for `writable`. */
+  ping(onAnswer: () => void): void
+}
+
+/** A request as it appears in its stream. Throws WireError. */
+export const frameRequest = <Request, Response>(method: Method<Request, Response>, request: Request): Uint8Array => {
+  const body = encodeBorrowed(method.request, request)
+  const head = Buffer.alloc(5)
+  head.writeUInt32BE(body.length, 1)
+  return Buffer.concat([head, body])
+}
+
+const noBytes = new Uint8Array(0)
+
 /** The largest response; the methods of this link answer with an empty message. */
 const responseBytesMax = 64 * 1024
 
@@ -71,7 +88,7 @@ export const openRequestLink = <Request, Response>(
   method: Method<Request, Response>,
   listener: StreamListener<Response>,
   options: RequestLinkOptions
-): Pick<RequestStream<Request>, "write" | "cancel"> => {
+): RequestLink<Request> => {
   let ended = false
   const end = (error: GrpcError | undefined) => {
     if (ended) return
@@ -133,6 +150,17 @@ export const openRequestLink = <Request, Response>(
       const sent = session.stream.send(head, bytes)
       session.flush()
       return sent
+    },
+    writePart: (bytes) => {
+      const sent = ended || session.stream.send(bytes, noBytes)
+      // A `ping` usually follows, and the two leave together.
+      if (!sent) session.flush()
+      return sent
+    },
+    ping: (onAnswer) => session.ping(onAnswer),
+    end: () => {
+      session.stream.end()
+      session.flush()
     },
     cancel: () => {
       end(new GrpcError({ code: GrpcCode.cancelled, message: "the call was cancelled" }))

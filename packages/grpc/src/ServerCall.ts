@@ -250,6 +250,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   private isPausedByHandler = false
   /** The client is over its share, so the requests wait until it has read this stream's responses. */
   private isHeldBack = false
+  private onBytes: (() => void) | undefined
   private messages = noMessages
   /** What was received of a request that has not begun, and responses that the client has not read. */
   private requestHeld = 0
@@ -308,6 +309,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     if (this.paused) this.withheld += content.length
     else this.stream.taken(content.length)
     if (this.finished) return
+    this.onBytes?.()
     this.reader.read(content, this)
     const held = this.reader.heldBytes + (this.request?.length ?? 0)
     if (held !== this.requestHeld) this.holdRequest(held)
@@ -474,6 +476,10 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     if (notStarted) status.push(notStartedHeader)
     if (this.headersSent) this.stream.trailers(headerBlock(status))
     else this.stream.headers(headerBlock([...responseHeaders, ...status]), true)
+  }
+
+  watchBytes(onBytes: () => void): void {
+    this.onBytes = onBytes
   }
 
   pause(): void {

@@ -27,6 +27,7 @@ import { Sender } from "./Sender.ts"
 /** The first stream that a client may open, and here the only one. */
 const streamId = 1
 const pingPayload = Buffer.from("reefkv-1", "latin1")
+const markPayload = Buffer.from("reefkv-2", "latin1")
 
 export interface ClientHandler {
   /** The response's headers, and later its trailers. */
@@ -40,7 +41,7 @@ export interface ClientHandler {
 }
 
 export interface ClientSessionOptions {
-  /** A connection on which the server sends nothing for this long gets a ping. */
+  /** A connection on which the server sends nothing for this long gets a ping. Infinity: never. */
   readonly keepaliveMs: number
   /** It is closed if the server sends nothing for this long after the ping. */
   readonly keepaliveTimeoutMs: number
@@ -60,6 +61,8 @@ export class ClientSession implements StreamOwner {
   /** The server has sent something since the last look. */
   private heard = false
   private pinged = false
+  /** The callers of `ping` that wait for their answers, oldest first. */
+  private readonly marks: Array<() => void> = []
   private timer: ReturnType<typeof setTimeout> | undefined
 
   /** `socket` must be connected; for TLS, after its handshake. The session closes it. */
@@ -100,6 +103,14 @@ export class ClientSession implements StreamOwner {
 
   /** Passes everything that was sent to the socket, without waiting for the end of the turn. */
   flush(): void {
+    this.sender.flush()
+  }
+
+  /** Calls back when the server has received all data that has been passed to the socket. */
+  ping(onAnswer: () => void): void {
+    if (this.closed) return
+    this.marks.push(onAnswer)
+    this.sender.ping(markPayload)
     this.sender.flush()
   }
 
@@ -155,6 +166,7 @@ export class ClientSession implements StreamOwner {
       case Frame.ping:
         if (payload.length !== 8) throw new ConnectionError(ErrorCode.frameSize, "PING")
         if ((flags & Flag.ack) === 0) this.sender.pong(payload)
+        else if (payload.equals(markPayload)) this.marks.shift()?.()
         return
       case Frame.windowUpdate:
         this.onWindowUpdate(id, payload)
@@ -225,6 +237,7 @@ export class ClientSession implements StreamOwner {
   private watch(): void {
     this.heard = false
     this.pinged = false
+    if (this.options.keepaliveMs === Number.POSITIVE_INFINITY) return
     this.after(this.options.keepaliveMs, () => {
       if (this.heard) {
         this.watch()

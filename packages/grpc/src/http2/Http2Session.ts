@@ -46,6 +46,11 @@ import { Sender } from "./Sender.ts"
 export const headerBytesMax = 64 * 1024
 /** The most frames of one header block. Without this limit a client could send empty ones for ever. */
 const headerFramesMax = 64
+/**
+ * While data arrives, the connection's window is refilled at least this often. On a slow link a client's ping waits behind its
+ * data, and the client would otherwise hear nothing and close the connection.
+ */
+const windowUpdateMs = 1_000
 /** A client that sends pings or settings but does not read the answers is disconnected at this many unsent bytes. */
 const unreadBytesMax = 16 * 1024 * 1024
 
@@ -76,6 +81,7 @@ export class Http2Session implements StreamOwner {
   private goodHeaders: HeaderList | undefined
   private goodLength: number | undefined
   private receiveWindow = receiveWindow
+  private nextUpdateMs = performance.now() + windowUpdateMs
   private credit = 0
   /** An incomplete header block; only its CONTINUATION frames may follow. */
   private block: { readonly streamId: number; readonly endStream: boolean; bytes: Buffer; frames: number } | undefined
@@ -391,7 +397,9 @@ export class Http2Session implements StreamOwner {
 
   private giveBack(bytes: number): void {
     this.credit += bytes
-    if (this.credit < receiveWindow / 2) return
+    const nowMs = performance.now()
+    if (this.credit === 0 || (this.credit < receiveWindow / 2 && nowMs < this.nextUpdateMs)) return
+    this.nextUpdateMs = nowMs + windowUpdateMs
     this.receiveWindow += this.credit
     this.sender.windowUpdate(0, this.credit)
     this.credit = 0

@@ -39,8 +39,8 @@ export const memberBindings = Effect.fnUntraced(function* (
         storeId: () => view.self.id,
         // Before the replica runs they are dropped, and Raft sends them again.
         onRaftMessages: (messages) => member.router()?.onRaftMessages(messages),
-        onSnapshot: (head, chunks) =>
-          member.router()?.onSnapshot(head, chunks) ??
+        onSnapshot: (head, chunks, watchBytes) =>
+          member.router()?.onSnapshot(head, chunks, watchBytes) ??
           Effect.fail({ _tag: "SnapshotRefused", reason: "the scheduler is starting" })
       }
     }

@@ -132,14 +132,16 @@ class SnapshotStream implements Inbound<raft_serverpb.SnapshotChunk> {
     if (chunk.data.length > 0) this.offer(chunks, chunk.data)
     const taken = Stream.fromQueue(chunks).pipe(Stream.tap(() => Effect.sync(() => this.resumeWhenEmpty(chunks))))
     this.fork(
-      this.calls.parts.router.onSnapshot(head, taken).pipe(
-        Effect.matchCause({
-          onSuccess: () => this.reply.send({}),
-          onFailure: (cause) => this.reply.fail(GrpcCode.failedPrecondition, refusalText(cause))
-        }),
-        // The router may reject the snapshot before its end; drop the chunks that still arrive.
-        Effect.ensuring(Effect.sync(() => Queue.shutdownUnsafe(chunks)))
-      )
+      this.calls.parts.router
+        .onSnapshot(head, taken, (onBytes) => this.flow.watchBytes?.(onBytes))
+        .pipe(
+          Effect.matchCause({
+            onSuccess: () => this.reply.send({}),
+            onFailure: (cause) => this.reply.fail(GrpcCode.failedPrecondition, refusalText(cause))
+          }),
+          // The router may reject the snapshot before its end; drop the chunks that still arrive.
+          Effect.ensuring(Effect.sync(() => Queue.shutdownUnsafe(chunks)))
+        )
     )
   }
 

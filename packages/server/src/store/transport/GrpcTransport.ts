@@ -9,10 +9,8 @@ import { type AddressBook, makeAddressBook } from "./AddressBook.ts"
 import { makeRaftLink, type RaftLink, type RaftLinkOptions } from "./RaftLink.ts"
 import { sendSnapshotTo } from "./sendSnapshot.ts"
 
-/** The timeout of one snapshot, from the first chunk to the receiver's reply. */
-export const SNAPSHOT_TIMEOUT_MS = 120_000
-
 export interface GrpcTransportOptions {
+  /** Fails a snapshot after this time without progress. A store leaves it out, because it has that timeout itself. */
   readonly snapshotTimeoutMs?: number
   /** Default: a new, empty one. */
   readonly addresses?: AddressBook
@@ -53,18 +51,14 @@ export const make = Effect.fnUntraced(function* (
     send: (toStoreId, messages) => {
       if (messages.length > 0) linkTo(toStoreId).send(messages)
     },
-    sendSnapshot: Effect.fnUntraced(function* (toStoreId, head, chunks) {
+    sendSnapshot: Effect.fnUntraced(function* (toStoreId, head, chunks, onSent) {
       const address = yield* Effect.mapError(
         addresses.addressOf(toStoreId),
         ({ message }) => new TransportError({ reason: "unreachable", message })
       )
-      yield* sendSnapshotTo(
-        address,
-        head,
-        chunks,
-        options.snapshotTimeoutMs ?? SNAPSHOT_TIMEOUT_MS,
-        router.clusterId?.()
-      ).pipe(Effect.tapError(() => addresses.forget(toStoreId)))
+      const sending = { timeoutMs: options.snapshotTimeoutMs, clusterId: router.clusterId?.(), onSent }
+      // The store interrupts a transfer that stalls, so the address is also forgotten then.
+      yield* Effect.onError(sendSnapshotTo(address, head, chunks, sending), () => addresses.forget(toStoreId))
     }),
     link: (storeId) => links.get(storeId),
     counters: () => {

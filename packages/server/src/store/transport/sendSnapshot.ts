@@ -2,18 +2,22 @@
  * Sends one snapshot to another store, on a /tikvpb.Tikv/Snapshot stream with a connection of its own, so that it does
  * not delay heartbeats.
  *
- * The raft message is sent first, then the chunks in order, each when the transport has space. The receiver replies
- * once it has checked the whole snapshot, or earlier if it rejects it, which stops the sender. One timeout applies to
- * all of this.
+ * The raft message is sent first, then the chunks in order, at the pace of the link (PacedWriter.ts). The receiver replies
+ * once it has checked the whole snapshot, or earlier if it rejects it, which stops the sender. The call has no deadline
+ * and the connection no keepalive, because only the lack of progress may end a transfer.
  *
  * If the sender cancels, a receiver on Bun may see a normal end of the stream. So a snapshot is complete only if its
  * end chunk has arrived. Source: tikv `src/server/snap.rs`.
  */
 import { TransportError } from "@reefkv/core"
-import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
+import { StallTimer } from "@reefkv/core/internal"
+import { connectTcp, GrpcCode, type GrpcError, openRequestLink } from "@reefkv/grpc"
+import { frameRequest } from "@reefkv/grpc/internal"
 import { type ClusterId, EMPTY, type raft_serverpb } from "@reefkv/wire"
-import { Deferred, Effect, Latch, Stream } from "effect"
+import { Clock, Deferred, Effect, Latch, type Scope, Stream } from "effect"
+import { parseAddress } from "../../port/OnePort.ts"
 import { clusterHeaders } from "./clusterHeader.ts"
+import { PacedWriter } from "./PacedWriter.ts"
 import { sealedSnapshot, sealHeaders } from "./raftSeal.ts"
 
 const reasonOf = (code: number): TransportError["reason"] => {
@@ -34,68 +38,87 @@ const reasonOf = (code: number): TransportError["reason"] => {
 const transportError = (reason: TransportError["reason"], message: string): TransportError =>
   new TransportError({ reason, message })
 
-export const sendSnapshotTo = (
+export interface SendSnapshotOptions {
+  /** The longest time without progress. Default: no limit. */
+  readonly timeoutMs?: number | undefined
+  readonly clusterId?: ClusterId | undefined
+  readonly onSent?: ((bytes: number) => void) | undefined
+}
+
+export const sendSnapshotTo = Effect.fnUntraced(function* (
   address: string,
   head: raft_serverpb.RaftMessage,
   chunks: Stream.Stream<Uint8Array, unknown>,
-  timeoutMs: number,
-  clusterId?: ClusterId
-): Effect.Effect<void, TransportError> =>
-  Effect.gen(function* () {
-    const channel = yield* makeGrpcChannel(address)
-    const outcome = Deferred.makeUnsafe<void, TransportError>()
-    const room = Latch.makeUnsafe(true)
-    let sentAll = false
-    let done = false
-    const ended = (error: GrpcError | undefined) => {
-      if (error !== undefined) {
-        const { code, message } = error
-        return Effect.fail(transportError(reasonOf(code), `snapshot to ${address}: ${message}`))
-      }
-      return done && sentAll
-        ? Effect.void
-        : Effect.fail(
-            transportError("rejected", `snapshot to ${address}: the receiver replied before the end of the snapshot`)
-          )
-    }
-    const call = yield* Effect.acquireRelease(
-      Effect.sync(() =>
-        channel.clientStream(
-          sealedSnapshot,
-          {
-            message: () => {
-              done = true
-            },
-            writable: () => room.openUnsafe(),
-            ended: (error) => {
-              Deferred.doneUnsafe(outcome, ended(error))
-            }
+  { clusterId, onSent, timeoutMs }: SendSnapshotOptions
+): Effect.fn.Return<void, TransportError, Scope.Scope> {
+  const failure = (reason: TransportError["reason"], message: string): TransportError =>
+    transportError(reason, `snapshot to ${address}: ${message}`)
+  const target = parseAddress(address)
+  if (target === undefined) return yield* failure("unreachable", "the address must have the form host:port")
+  const socket = yield* Effect.mapError(connectTcp(target.host, target.port), ({ message }) =>
+    transportError("unreachable", `snapshot to ${message}`)
+  )
+  const outcome = Deferred.makeUnsafe<void, TransportError>()
+  const room = Latch.makeUnsafe(true)
+  let sentAll = false
+  let done = false
+  const ended = (error: GrpcError | undefined) => {
+    if (error !== undefined) return Effect.fail(failure(reasonOf(error.code), error.message))
+    return done && sentAll
+      ? Effect.void
+      : Effect.fail(failure("rejected", "the receiver replied before the end of the snapshot"))
+  }
+  const call = yield* Effect.acquireRelease(
+    Effect.sync(() =>
+      openRequestLink(
+        socket,
+        sealedSnapshot,
+        {
+          message: () => {
+            done = true
           },
-          { timeoutMs, headers: { ...sealHeaders, ...clusterHeaders(clusterId) } }
-        )
-      ),
-      (opened) => Effect.sync(() => opened.cancel())
-    )
-    const write = (chunk: raft_serverpb.SnapshotChunk): Effect.Effect<void> =>
-      Effect.suspend(() => {
-        if (call.write(chunk)) return Effect.void
-        room.closeUnsafe()
-        return room.await
-      })
-    const pump = Effect.gen(function* () {
-      yield* write({ message: head, data: EMPTY })
-      yield* Stream.runForEach(chunks, (data) => write({ message: undefined, data })).pipe(
-        Effect.mapError((error) =>
-          transportError("closed", `snapshot to ${address}: its chunks cannot be read: ${textOf(error)}`)
-        )
+          writable: () => room.openUnsafe(),
+          ended: (error) => {
+            Deferred.doneUnsafe(outcome, ended(error))
+          }
+        },
+        {
+          authority: address,
+          headers: { ...sealHeaders, ...clusterHeaders(clusterId) },
+          keepaliveMs: Number.POSITIVE_INFINITY,
+          keepaliveTimeoutMs: Number.POSITIVE_INFINITY
+        }
       )
-      sentAll = true
-      call.end()
-      return yield* Deferred.await(outcome)
+    ),
+    (opened) => Effect.sync(() => opened.cancel())
+  )
+  const clock = yield* Clock.Clock
+  const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const timer = timeoutMs === undefined ? undefined : new StallTimer(timeoutMs, nowMs)
+  const writePart = (bytes: Uint8Array): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      if (call.writePart(bytes)) return Effect.void
+      room.closeUnsafe()
+      return room.await
     })
-    // If the receiver rejects the snapshot, stop sending.
-    return yield* Effect.raceFirst(pump, Deferred.await(outcome))
-  }).pipe(Effect.scoped)
+  const writer = new PacedWriter({ write: writePart, ping: call.ping, nowMs }, (bytes) => {
+    timer?.onProgress()
+    onSent?.(bytes)
+  })
+  const write = (chunk: raft_serverpb.SnapshotChunk) => writer.write(frameRequest(sealedSnapshot, chunk))
+  const pump = Effect.gen(function* () {
+    yield* write({ message: head, data: EMPTY })
+    yield* Stream.runForEach(chunks, (data) => write({ message: undefined, data })).pipe(
+      Effect.mapError((error) => failure("closed", `its chunks cannot be read: ${textOf(error)}`))
+    )
+    sentAll = true
+    call.end()
+    return yield* Deferred.await(outcome)
+  })
+  const stalled = Effect.flatMap(timer?.expired ?? Effect.never, (reason) => Effect.fail(failure("timeout", reason)))
+  // If the receiver rejects the snapshot, stop sending.
+  return yield* Effect.raceAllFirst([pump, Deferred.await(outcome), stalled])
+}, Effect.scoped)
 
 const textOf = (error: unknown): string => {
   if (error instanceof Error) return error.message

@@ -1,0 +1,97 @@
+/**
+ * Writes a snapshot's bytes no faster than the link carries them. Otherwise they would fill the queue in front of a slow link, and
+ * the Raft heartbeats in the same queue would arrive seconds late.
+ *
+ * Each piece is followed by an HTTP/2 ping, which servers of every release answer. The answer confirms that the piece has
+ * arrived, and its delay shows how long the piece has waited in a queue. The window of unconfirmed bytes grows while that time is
+ * short, and shrinks when it exceeds `queueMsMax`. Source: LEDBAT (RFC 6817).
+ */
+import { Deferred, Effect } from "effect"
+
+/** The delay that a snapshot may add to other traffic. It is far below the election timeout. */
+export const queueMsMax = 100
+const windowBytesMin = 2 * 1024
+/** HTTP/2 flow control allows no more than this. */
+const windowBytesMax = 1024 * 1024
+/** Progress is seen in steps of at most this size. */
+const pieceBytesMax = 64 * 1024
+
+export interface PacedLink {
+  /** Returns when the bytes have been passed to the socket. */
+  readonly write: (bytes: Uint8Array) => Effect.Effect<void>
+  /** Calls back when everything that was written before has arrived. */
+  readonly ping: (onAnswer: () => void) => void
+  readonly nowMs: () => number
+}
+
+interface Piece {
+  readonly bytes: number
+  readonly roundTripMs: Deferred.Deferred<number>
+}
+
+export class PacedWriter {
+  private readonly link: PacedLink
+  private readonly onSent: (bytes: number) => void
+  private readonly unconfirmed: Array<Piece> = []
+  private unconfirmedBytes = 0
+  private windowBytes = 2 * windowBytesMin
+  private leastRoundTripMs = Number.POSITIVE_INFINITY
+
+  /** `onSent` gets the size of each piece that has arrived. */
+  constructor(link: PacedLink, onSent: (bytes: number) => void) {
+    this.link = link
+    this.onSent = onSent
+  }
+
+  /** Only one call may run at a time. */
+  write(bytes: Uint8Array): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      for (let at = 0; at < bytes.length; ) {
+        while (this.unconfirmedBytes + this.pieceBytes > this.windowBytes) yield* this.confirmOldest()
+        const piece = bytes.subarray(at, at + this.pieceBytes)
+        at += piece.length
+        yield* this.link.write(piece)
+        this.unconfirmed.push({ bytes: piece.length, roundTripMs: this.ping(piece.length) })
+        this.unconfirmedBytes += piece.length
+      }
+    })
+  }
+
+  private get pieceBytes(): number {
+    return Math.min(pieceBytesMax, Math.floor(this.windowBytes / 2))
+  }
+
+  private ping(afterBytes: number): Deferred.Deferred<number> {
+    const roundTripMs = Deferred.makeUnsafe<number>()
+    const sentMs = this.link.nowMs()
+    this.link.ping(() => {
+      if (afterBytes > 0) this.onSent(afterBytes)
+      Deferred.doneUnsafe(roundTripMs, Effect.succeed(this.link.nowMs() - sentMs))
+    })
+    return roundTripMs
+  }
+
+  private confirmOldest(): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      const piece = this.unconfirmed.shift()!
+      const roundTripMs = yield* Deferred.await(piece.roundTripMs)
+      this.unconfirmedBytes -= piece.bytes
+      this.leastRoundTripMs = Math.min(this.leastRoundTripMs, roundTripMs)
+      const queuedMs = roundTripMs - this.leastRoundTripMs
+      if (queuedMs < queueMsMax / 2) this.resize(this.windowBytes + piece.bytes)
+      if (queuedMs <= queueMsMax) return
+      // Other traffic or a busy process can cause the delay too, and yielding to that would starve the snapshot. So compare
+      // with a ping that has none of our bytes in front of it.
+      for (const { roundTripMs } of this.unconfirmed.splice(0)) yield* Deferred.await(roundTripMs)
+      this.unconfirmedBytes = 0
+      const emptyMs = yield* Deferred.await(this.ping(0))
+      this.leastRoundTripMs = Math.min(this.leastRoundTripMs, emptyMs)
+      const ownMs = Math.max(1, roundTripMs - emptyMs)
+      this.resize(this.windowBytes * Math.min(2, Math.max(1 / 4, queueMsMax / 2 / ownMs)))
+    })
+  }
+
+  private resize(bytes: number): void {
+    this.windowBytes = Math.min(windowBytesMax, Math.max(windowBytesMin, Math.floor(bytes)))
+  }
+}
