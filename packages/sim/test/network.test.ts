@@ -150,3 +150,14 @@ test("a call of a killed process does not end, not even by a refusal that arrive
   world.run(4_000)
   expect(ends).toEqual(["Refused"])
 })
+
+test("frames on a link with limited bandwidth wait for each other, and a full queue drops them", () => {
+  const { world, network, a, b, arrived, send } = twoHosts()
+  // An empty frame takes 100 ms.
+  network.limitBandwidth(a, b, 100)
+  send(a, b, 50)
+  world.run(550)
+  expect(arrived).toEqual([0, 1, 2, 3, 4])
+  world.run(10_000)
+  expect([arrived.length, network.counts.lost]).toEqual([21, 29])
+})

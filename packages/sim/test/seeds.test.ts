@@ -13,6 +13,7 @@ const fixed: Readonly<Record<string, ReadonlyArray<number>>> = {
   watch: [3, 72],
   backup: [11, 12],
   swaps: [1, 2],
+  "narrow-links": [1],
   group: [1, 4, 6],
   snapshots: [1797504794001]
 }

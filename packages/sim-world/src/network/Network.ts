@@ -1,8 +1,8 @@
 /**
  * The network between the hosts. Frames contain encoded bytes, and arrive as events of the receiving host.
  *
- * Faults: loss, duplication, latency with rare long delays, reordering, one-way cuts, slow links, resets. The nemesis can
- * change them at any time. A cut is checked when a frame is sent and when it arrives, so frames that are under way are lost
+ * Faults: loss, duplication, latency with rare long delays, reordering, one-way cuts, slow links, limited bandwidth,
+ * resets. The nemesis can change them at any time. A cut is checked when a frame is sent and when it arrives, so frames that are under way are lost
  * too. A frame for a host that is down is lost, and the sender may be notified (a refused connection). A reset loses all
  * frames under way between two hosts, and notifies the callers that wait for an answer.
  */
@@ -36,6 +36,8 @@ export interface Frame {
   readonly kind: "stream" | "datagram" | "call"
   /** The bytes of a request, for workloads that look into it. */
   readonly request?: Uint8Array
+  /** The bytes that it takes on a link with limited bandwidth. Default: those of `request`. */
+  readonly size?: number
   /** Runs on the receiving host. */
   readonly deliver: () => void
   /** Runs on the sending host if the receiving host is down. */
@@ -51,6 +53,10 @@ export type Hand = "pass" | "lose" | "hold"
 const heldMax = 1_000
 /** Most frames under way at the same time. More are a leak, in the store or in the simulator. */
 const inFlightMax = 20_000
+/** A link with limited bandwidth drops a frame that would wait for longer than this, as a router with a full queue does. */
+const queueMsMax = 2_000
+/** What every frame takes on such a link besides its content. */
+const headerBytes = 10
 
 export class Network {
   readonly faults: NetworkFaults
@@ -64,6 +70,8 @@ export class Network {
   private readonly rng: Rng
   private readonly cuts = new Set<Link>()
   private readonly slow = new Map<Link, number>()
+  /** All frames of such a link wait in one queue, which is empty at `freeAtMs`. */
+  private readonly narrow = new Map<Link, { readonly bytesPerSecond: number; freeAtMs: number }>()
   /** Number of resets per link. */
   private readonly resets = new Map<Link, number>()
   private readonly lastArrivalMs = new Map<Link, number>()
@@ -89,6 +97,7 @@ export class Network {
   heal(): void {
     this.cuts.clear()
     this.slow.clear()
+    this.narrow.clear()
   }
   /** Breaks the connections between two hosts. Later frames use new ones. */
   reset(a: Host, b: Host): void {
@@ -97,6 +106,16 @@ export class Network {
   /** Adds to the latency of one direction. */
   slowDown(from: Host, to: Host, ms: number): void {
     this.slow.set(linkOf(from, to), ms)
+  }
+  /** Limits the bandwidth of one direction. Undefined removes the limit. */
+  limitBandwidth(from: Host, to: Host, bytesPerSecond: number | undefined): void {
+    const link = linkOf(from, to)
+    if (bytesPerSecond === undefined) this.narrow.delete(link)
+    else this.narrow.set(link, { bytesPerSecond, freeAtMs: this.narrow.get(link)?.freeAtMs ?? 0 })
+  }
+  /** In bytes per second. Undefined if it is not limited. */
+  bandwidthOf(from: Host, to: Host): number | undefined {
+    return this.narrow.get(linkOf(from, to))?.bytesPerSecond
   }
   isCut(from: Host, to: Host): boolean {
     return this.cuts.size > 0 && this.cuts.has(linkOf(from, to))
@@ -146,7 +165,18 @@ export class Network {
   private carry(frame: Frame): void {
     const { world } = this
     const link = linkOf(frame.from, frame.to)
-    let atMs = world.nowMs + this.latencyMs() + (this.delayMsOf?.(frame) ?? 0)
+    let leavesMs = world.nowMs
+    const narrow = this.narrow.size > 0 ? this.narrow.get(link) : undefined
+    if (narrow !== undefined) {
+      if (narrow.freeAtMs - world.nowMs > queueMsMax) {
+        this.counts.lost++
+        return
+      }
+      const bytes = headerBytes + (frame.size ?? frame.request?.length ?? 0)
+      leavesMs = Math.max(leavesMs, narrow.freeAtMs) + (1_000 * bytes) / narrow.bytesPerSecond
+      narrow.freeAtMs = leavesMs
+    }
+    let atMs = leavesMs + this.latencyMs() + (this.delayMsOf?.(frame) ?? 0)
     if (this.slow.size > 0) atMs += this.slow.get(link) ?? 0
     if (frame.kind === "stream" || (frame.kind === "datagram" && !this.faults.reorder)) {
       atMs = Math.max(atMs, (this.lastArrivalMs.get(link) ?? 0) + 0.001)

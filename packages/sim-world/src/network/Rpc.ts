@@ -77,7 +77,7 @@ export class Rpc {
       const served = this.handlers.get(to.index)
       if (served?.generation === to.generation) served.byMethod.get(method)?.(from, bytes, noReply, headers)
     }
-    this.network.send({ from, to, label, mark, kind, onRefused, onReset, deliver })
+    this.network.send({ from, to, label, mark, kind, size: bytes.length, onRefused, onReset, deliver })
   }
 
   /** Call it from an event of `from`. `done` runs in a later event of `from`, or never if its incarnation ends before. */
@@ -140,6 +140,7 @@ export class Rpc {
             label: labels.answer.label,
             mark: markAlso(labels.answer.mark, answer.length),
             kind: "call",
+            size: answer.length,
             onRefused: undefined,
             onReset,
             deliver: () => finish({ _tag: "Answered", bytes: answer })

@@ -1,6 +1,7 @@
 /**
  * Core's Transport over the simulated network. The Raft messages of one pass to one store are one frame. A snapshot is sent
- * chunk by chunk, and the next chunk only after the acknowledgement of the one before.
+ * chunk by chunk, and the next chunk only after the acknowledgement of the one before. On a link with limited bandwidth a
+ * chunk is sent in parts, as the real transport paces it, so that other frames need not wait for all of it.
  */
 import { type RouterService, TransportError, type TransportService } from "@reefkv/core"
 import { decode, encode, raft_serverpb, type StoreId, tikvpb } from "@reefkv/wire"
@@ -41,6 +42,11 @@ const chunkTimeoutMs = 500
 const lastTimeoutMs = 2_000
 /** Interval at which the workload is asked again about a snapshot on `hold`. */
 const gateEveryMs = 5
+/** A part takes this long on its link. Like the real transport's bound, it is a tenth of the usual election timeout. */
+const partMs = 10
+const partBytesMin = 64
+/** On a link with limited bandwidth only the store's own timeout ends a snapshot. */
+const narrowTimeoutMs = 3_600_000
 
 export const makeTransport = (host: Host, net: StoreNetwork): TransportService => ({
   send: (toStoreId, messages) => {
@@ -54,7 +60,7 @@ export const makeTransport = (host: Host, net: StoreNetwork): TransportService =
     if (passing.length === 0) return
     net.network.send(new RaftFrame(net, host, to, toStoreId, passing))
   },
-  sendSnapshot: (toStoreId, head, chunks) => sendSnapshot(host, net, toStoreId, head, chunks)
+  sendSnapshot: (toStoreId, head, chunks, onSent) => sendSnapshot(host, net, toStoreId, head, chunks, onSent)
 })
 
 const raftMark = markOfText("raft")
@@ -87,6 +93,9 @@ class RaftFrame implements Frame {
     this.mark = mark
   }
 
+  get size(): number {
+    return this.bytes.length
+  }
   get label(): string {
     return labelOf(decode(tikvpb.BatchRaftMessage, this.bytes).msgs)
   }
@@ -113,14 +122,30 @@ const sendSnapshot = (
   net: StoreNetwork,
   toStoreId: StoreId,
   head: raft_serverpb.RaftMessage,
-  chunks: Stream.Stream<Uint8Array, unknown>
+  chunks: Stream.Stream<Uint8Array, unknown>,
+  onSent: (bytes: number) => void = () => {}
 ): Effect.Effect<void, TransportError> =>
   Effect.suspend(() => {
     const to = net.hostOf(toStoreId)
     if (to === undefined) return failed("unreachable", `no address of store ${toStoreId}`)
     const stream = net.nextStreamId()
     const ask = (method: string, body: Uint8Array, timeoutMs: number): Effect.Effect<void, TransportError> =>
-      Effect.flatMap(net.rpc.ask(host, to, method, withStream(stream, body), timeoutMs), verdictOf)
+      Effect.suspend(() => {
+        const waitMs = net.network.bandwidthOf(host, to) === undefined ? timeoutMs : narrowTimeoutMs
+        return Effect.flatMap(net.rpc.ask(host, to, method, withStream(stream, body), waitMs), verdictOf)
+      })
+    const sendChunk = (rest: Uint8Array): Effect.Effect<void, TransportError> => {
+      const bytesPerSecond = net.network.bandwidthOf(host, to) ?? Number.POSITIVE_INFINITY
+      const bytes = Math.min(rest.length, Math.max(partBytesMin, Math.floor((bytesPerSecond * partMs) / 1_000)))
+      const isLast = bytes === rest.length
+      return Effect.flatMap(
+        ask(isLast ? "snapshot.chunk" : "snapshot.part", rest.subarray(0, bytes), chunkTimeoutMs),
+        () => {
+          onSent(bytes)
+          return isLast ? Effect.void : sendChunk(rest.subarray(bytes))
+        }
+      )
+    }
     const gate = (): Effect.Effect<void, TransportError> => {
       switch (net.wires.gateOf(host, to, head)) {
         case "pass":
@@ -134,7 +159,7 @@ const sendSnapshot = (
     return gate().pipe(
       Effect.andThen(ask("snapshot.open", encode(raft_serverpb.RaftMessage, head), chunkTimeoutMs)),
       Effect.andThen(
-        Stream.runForEach(chunks, (chunk) => ask("snapshot.chunk", chunk, chunkTimeoutMs)).pipe(
+        Stream.runForEach(chunks, sendChunk).pipe(
           Effect.mapError((error) =>
             error instanceof TransportError
               ? error
@@ -162,6 +187,9 @@ const streamOf = (bytes: Uint8Array): number => new DataView(bytes.buffer, bytes
 
 interface Receiving {
   readonly queue: Queue.Queue<Uint8Array, Cause.Done>
+  /** The parts of the next chunk. */
+  readonly parts: Array<Uint8Array>
+  onBytes: (() => void) | undefined
   /** The store's answer to the whole snapshot; empty for a success. */
   verdict: Uint8Array | undefined
   onVerdict: ((verdict: Uint8Array) => void) | undefined
@@ -174,6 +202,19 @@ const receivingMax = 64
 export const snapshotHandlers = (host: Host, router: RouterService): Readonly<Record<string, Handler>> => {
   const receiving = new Map<number, Receiving>()
   const text = new TextEncoder()
+  const receivePart =
+    (isLast: boolean): Handler =>
+    (_from, bytes, reply) => {
+      const one = receiving.get(streamOf(bytes))
+      if (one === undefined) reply(text.encode("no such stream"))
+      else if (one.verdict !== undefined) reply(one.verdict.length > 0 ? one.verdict : text.encode("already ended"))
+      else {
+        one.onBytes?.()
+        one.parts.push(bytes.slice(4))
+        if (isLast) Queue.offerUnsafe(one.queue, joined(one.parts.splice(0)))
+        reply(new Uint8Array(0))
+      }
+    }
   return {
     "snapshot.open": (_from, bytes, reply) => {
       const head = decode(raft_serverpb.RaftMessage, bytes.slice(4))
@@ -181,26 +222,22 @@ export const snapshotHandlers = (host: Host, router: RouterService): Readonly<Re
       host.fork(
         Effect.gen(function* () {
           const queue = yield* Queue.unbounded<Uint8Array, Cause.Done>()
-          const one: Receiving = { queue, verdict: undefined, onVerdict: undefined }
+          const one: Receiving = { queue, parts: [], onBytes: undefined, verdict: undefined, onVerdict: undefined }
           receiving.set(stream, one)
           for (const old of receiving.keys()) if (receiving.size > receivingMax) receiving.delete(old)
           reply(new Uint8Array(0))
-          const exit = yield* Effect.exit(router.onSnapshot(head, Stream.fromQueue(queue)))
+          const watchBytes = (onBytes: () => void): void => {
+            one.onBytes = onBytes
+          }
+          const exit = yield* Effect.exit(router.onSnapshot(head, Stream.fromQueue(queue), watchBytes))
           const verdict = Exit.isSuccess(exit) ? new Uint8Array(0) : text.encode(`refused: ${reasonOf(exit.cause)}`)
           one.verdict = verdict
           one.onVerdict?.(verdict)
         })
       )
     },
-    "snapshot.chunk": (_from, bytes, reply) => {
-      const one = receiving.get(streamOf(bytes))
-      if (one === undefined) reply(text.encode("no such stream"))
-      else if (one.verdict !== undefined) reply(one.verdict.length > 0 ? one.verdict : text.encode("already ended"))
-      else {
-        Queue.offerUnsafe(one.queue, bytes.slice(4))
-        reply(new Uint8Array(0))
-      }
-    },
+    "snapshot.part": receivePart(false),
+    "snapshot.chunk": receivePart(true),
     "snapshot.end": (_from, bytes, reply) => {
       const stream = streamOf(bytes)
       const one = receiving.get(stream)
@@ -219,6 +256,16 @@ export const snapshotHandlers = (host: Host, router: RouterService): Readonly<Re
       }
     }
   }
+}
+
+const joined = (parts: ReadonlyArray<Uint8Array>): Uint8Array => {
+  const whole = new Uint8Array(parts.reduce((bytes, { length }) => bytes + length, 0))
+  let at = 0
+  for (const part of parts) {
+    whole.set(part, at)
+    at += part.length
+  }
+  return whole
 }
 
 const reasonOf = (cause: Cause.Cause<{ readonly reason: string }>): string => {

@@ -11,6 +11,7 @@ import { health } from "./health/index.ts"
 import { lifecycle } from "./lifecycle.ts"
 import { lookups } from "./lookups.ts"
 import { mix, small } from "./mix.ts"
+import { narrowLinks } from "./narrowLinks.ts"
 import { olderClients } from "./olderClients.ts"
 import { raw } from "./raw.ts"
 import { reshape } from "./reshape.ts"
@@ -54,6 +55,7 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   rot,
   group,
   health,
+  narrowLinks,
   ...scenarios,
   ...genericWorkloads,
   ...workloadsOf("aging", longChurn)

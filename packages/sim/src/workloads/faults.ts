@@ -179,6 +179,22 @@ export const faults = {
       return () => cluster.network.heal()
     }
   },
+  /** The links to a store, or from it, carry few bytes per second. */
+  narrowLink: {
+    lastsMs: [500, 5_000],
+    begin: (cluster, rng) => {
+      const { host } = someStore(cluster, rng)
+      const isInbound = rng.chance(0.5)
+      const limit = (bytesPerSecond: number | undefined): void => {
+        for (const { host: other } of cluster.stores) {
+          if (other !== host)
+            cluster.network.limitBandwidth(isInbound ? other : host, isInbound ? host : other, bytesPerSecond)
+        }
+      }
+      limit(rng.pick([2_000, 10_000, 50_000]))
+      return () => limit(undefined)
+    }
+  },
   /** The connections between a store and another host break. */
   reset: {
     lastsMs: [0, 0],

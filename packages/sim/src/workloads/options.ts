@@ -112,10 +112,13 @@ const drawDiskBytes = (seed: number): ReadonlyArray<number> => {
   return Array.from({ length: 5 }, () => rng.pick([2 ** 30, 2 ** 33, 2 ** 40]))
 }
 
+/** Narrow links are left to the workloads that add them, such as `narrow-links`. */
+const commonFaults = faultNames.filter((name) => name !== "narrowLink")
+
 export const drawOptions = (seed: number): RunOptions => {
   const rng = new Rng(`options ${seed}`)
   const coin = (): boolean => rng.chance(0.5)
-  const faults = faultNames.filter(coin).map((name) => [name, 0.2 + rng.double()] as const)
+  const faults = commonFaults.filter(coin).map((name) => [name, 0.2 + rng.double()] as const)
   const admin = adminNames.filter(coin).map((name) => [name, 0.2 + rng.double()] as const)
   const splitBytes = rng.pick([300, 600, 1_200])
   const calm = coin()

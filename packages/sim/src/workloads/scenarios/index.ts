@@ -41,6 +41,7 @@ import { severalLeaders } from "./serving/severalLeaders.ts"
 import { storage } from "./serving/storage.ts"
 import { serving } from "./serving/underLoad.ts"
 import { snapshotLogs } from "./snapshots/logs.ts"
+import { slowLinks } from "./snapshots/slowLinks.ts"
 import { staging } from "./snapshots/staging.ts"
 import { transfers } from "./snapshots/transfers.ts"
 import { earlyChildren } from "./splits/earlyChild.ts"
@@ -81,6 +82,7 @@ const files = [
   operators,
   staging,
   snapshotLogs,
+  slowLinks,
   tombstones,
   replacement,
   repair,
