@@ -389,6 +389,26 @@ describe("controller", () => {
     expect(world.ended()).toEqual(["cancelled: its region is gone"])
   })
 
+  test("operators whose slow snapshots to one store make progress keep running, and count as one", () => {
+    const world = new ControllerWorld()
+    const regions = [1, 2].map(() => world.region({ stores: [1, 2], learners: [3], pending: [3] }))
+    const learnerOf = (region: RegionInfo) => region.meta.peers.find(({ storeId }) => storeId === 3)!.id
+    for (const region of regions) {
+      world.controller.add(world.plan(region, [{ type: "addLearner", storeId: 3, peerId: learnerOf(region) }]))
+    }
+    expect(world.controller.count("region")).toBe(2)
+    world.nowMs += 2 * world.config.regionOperatorTimeoutMs
+    for (const region of regions) {
+      const report = { peerId: learnerOf(region), state: pdpb.CatchUpState.Sending, sentBytes: 1, totalBytes: 4 }
+      world.report(region, { catchUps: [{ ...pdpb.CatchUp.create(report), progressMs: world.nowMs }] })
+    }
+    world.controller.tick()
+    expect([world.ended(), world.controller.count("region")]).toEqual([[], 1])
+    world.nowMs += world.config.regionOperatorTimeoutMs
+    world.controller.tick()
+    expect(world.ended()[0]).toContain("makes no progress; its snapshot is 25% sent")
+  })
+
   test("a split whose child reports before the parent does not end the parent's operator", () => {
     const world = new ControllerWorld()
     const region = world.region({ stores: [1, 2, 3] })

@@ -72,6 +72,27 @@ test("a snapshot without data is only a raft message", () =>
     }
   ))
 
+test("both ends see progress before a chunk is complete", () => {
+  const steps = { sent: 0, received: 0 }
+  let atChunk = steps
+  return withReceiver(
+    (_taken, reply, flow) => {
+      flow.watchBytes?.(() => steps.received++)
+      return {
+        message: () => {
+          atChunk = { ...steps }
+        },
+        halfClosed: () => reply.send({})
+      }
+    },
+    async (sender) => {
+      await within("sent", Effect.runPromise(sender.transport.sendSnapshot(2, head, chunksOf(MIB), () => steps.sent++)))
+      expect(atChunk.sent).toBeGreaterThan(4)
+      expect(atChunk.received).toBeGreaterThan(16)
+    }
+  )
+})
+
 describe("failures", () => {
   test("a rejection before the end: the sender gets the reason at once and stops reading the source", () =>
     withReceiver(

@@ -6,6 +6,7 @@ import { type IncomingProgress, IncomingSnapshots } from "../../../src/raftstore
 import { OutgoingSnapshots } from "../../../src/raftstore/state/OutgoingSnapshots.ts"
 import { StoreState } from "../../../src/raftstore/state/StoreState.ts"
 import { refuseOverlap } from "../../../src/raftstore/workers/snapshot/overlap.ts"
+import { slowTransferMs, Transfer } from "../../../src/raftstore/workers/snapshot/Transfer.ts"
 import { runTest } from "../support/run.ts"
 import { headOf, stagedOf } from "../support/snapshots.ts"
 import { bytes, regionOf } from "../support/values.ts"
@@ -29,6 +30,25 @@ test("one snapshot per receiving peer, and snapshotSendsMax in total", () => {
   expect([sends.maySend(1, 11), sends.maySend(1, 12), sends.size]).toEqual([true, false, 1])
 })
 
+test("one store gets all slots but one, and a single slot until a transfer to it has been fast again", () => {
+  const sends = new OutgoingSnapshots({ snapshotSendsMax: 4 })
+  let nowMs = 0
+  const begin = (regionId: number) => {
+    expect(sends.begin(regionId, 1, undefined, 7)).toBe(true)
+    return sends.track(regionId, 1, 1, new Transfer(1, () => nowMs))
+  }
+  for (const regionId of [1, 2, 3]) begin(regionId)
+  expect([sends.maySend(9, 1, 7), sends.maySend(9, 2, 8)]).toEqual([false, true])
+  nowMs = slowTransferMs
+  for (const regionId of [1, 2, 3]) sends.end(regionId, 1)
+  const next = begin(4)
+  expect([sends.maySend(9, 1, 7), sends.queueProgressMs(7)]).toEqual([false, nowMs])
+  next.onArrived(nowMs)
+  sends.end(4, 1)
+  begin(5)
+  expect(sends.maySend(9, 1, 7)).toBe(true)
+})
+
 describe("incoming snapshots", () => {
   const make = (): IncomingSnapshots => new IncomingSnapshots({ snapshotReceivesMax: 2 }, () => {})
 
@@ -40,6 +60,13 @@ describe("incoming snapshots", () => {
     expect(incoming.open(headOf(third))).toContain("no more are allowed")
     incoming.move(1, staged())
     expect(incoming.open(headOf(third))).toMatchObject({ regionId: 3 })
+  })
+
+  test("one store cannot take all slots", () => {
+    const incoming = make()
+    incoming.open(headOf(first), 7)
+    expect(incoming.open(headOf(second), 7)).toContain("from store 7, no more are allowed")
+    expect(incoming.open(headOf(second), 8)).toMatchObject({ regionId: 2 })
   })
 
   test("the range is reserved from the start of the stream until the new data is published", () => {

@@ -26,6 +26,8 @@ export interface PacedLink {
 
 interface Piece {
   readonly bytes: number
+  /** The unconfirmed bytes when it was written, including its own. */
+  readonly inFlightBytes: number
   readonly roundTripMs: Deferred.Deferred<number>
 }
 
@@ -51,14 +53,16 @@ export class PacedWriter {
         const piece = bytes.subarray(at, at + this.pieceBytes)
         at += piece.length
         yield* this.link.write(piece)
-        this.unconfirmed.push({ bytes: piece.length, roundTripMs: this.ping(piece.length) })
         this.unconfirmedBytes += piece.length
+        const roundTripMs = this.ping(piece.length)
+        this.unconfirmed.push({ bytes: piece.length, inFlightBytes: this.unconfirmedBytes, roundTripMs })
       }
     })
   }
 
   private get pieceBytes(): number {
-    return Math.min(pieceBytesMax, Math.floor(this.windowBytes / 2))
+    // Several pieces per window keep the link busy while the answers travel back.
+    return Math.min(pieceBytesMax, Math.max(windowBytesMin / 2, Math.floor(this.windowBytes / 8)))
   }
 
   private ping(afterBytes: number): Deferred.Deferred<number> {
@@ -86,8 +90,8 @@ export class PacedWriter {
       this.unconfirmedBytes = 0
       const emptyMs = yield* Deferred.await(this.ping(0))
       this.leastRoundTripMs = Math.min(this.leastRoundTripMs, emptyMs)
-      const ownMs = Math.max(1, roundTripMs - emptyMs)
-      this.resize(this.windowBytes * Math.min(2, Math.max(1 / 4, queueMsMax / 2 / ownMs)))
+      const wantedMs = emptyMs + queueMsMax / 2
+      this.resize(roundTripMs <= wantedMs ? 2 * this.windowBytes : (piece.inFlightBytes * wantedMs) / roundTripMs)
     })
   }
 
