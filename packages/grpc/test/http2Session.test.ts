@@ -1,5 +1,5 @@
 /** Tests the session with single frames, over a socket in memory. */
-import { describe, expect, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import fc from "fast-check"
 import { ErrorCode, Flag, Frame, frameBytesMax, preface, receiveWindow, Setting } from "../src/http2/frames.ts"
 import { Http2Session, headerBytesMax } from "../src/http2/Http2Session.ts"
@@ -353,6 +353,20 @@ describe("flow control", () => {
 })
 
 describe("the connection", () => {
+  test("a client whose data arrives slowly hears from the server each second, so its keepalive holds", async () => {
+    const now = spyOn(performance, "now").mockReturnValue(0)
+    try {
+      const one = serve()
+      await one.send(hello, request(1), frame(Frame.data, 0, 1, body(100)))
+      now.mockReturnValue(1_000)
+      await one.send(frame(Frame.data, 0, 1, body(100)), frame(Frame.data, 0, 1, body(100)))
+      const updates = one.sent().filter(({ type }) => type === Frame.windowUpdate)
+      expect(updates.slice(1).map(({ payload }) => payload.readUInt32BE(0))).toEqual([200])
+    } finally {
+      now.mockRestore()
+    }
+  })
+
   test("pings and settings are acknowledged; unknown frames and priorities are ignored", async () => {
     const one = serve()
     const ping = Buffer.from([1, 2, 3, 4, 5, 6, 7, 8])

@@ -82,7 +82,12 @@ export class PacedWriter {
       this.unconfirmedBytes -= piece.bytes
       this.leastRoundTripMs = Math.min(this.leastRoundTripMs, roundTripMs)
       const queuedMs = roundTripMs - this.leastRoundTripMs
-      if (queuedMs < queueMsMax / 2) this.resize(this.windowBytes + piece.bytes)
+      // The window doubles with each round trip until a queue forms, and then grows only up to half the allowed delay.
+      const fittingBytes =
+        queuedMs < queueMsMax / 10
+          ? windowBytesMax
+          : (piece.inFlightBytes * (this.leastRoundTripMs + queueMsMax / 2)) / roundTripMs
+      if (fittingBytes > this.windowBytes) this.resize(Math.min(fittingBytes, this.windowBytes + piece.bytes))
       if (queuedMs <= queueMsMax) return
       // Other traffic or a busy process can cause the delay too, and yielding to that would starve the snapshot. So compare
       // with a ping that has none of our bytes in front of it.
