@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { keepMemoryTarget } from "../src/runtime/memoryTarget.ts"
@@ -30,4 +31,23 @@ test("garbage is collected above the target, within a share of the CPU time that
     expect(yield* after({ cpuMs: 2_000 })).toEqual({ full: 2, young: 4 })
     expect(yield* after({ cpuMs: 6_000 })).toEqual({ full: 3, young: 5 })
     expect(yield* after({ cpuMs: 90_000, objectBytes: 500e6 })).toEqual({ full: 3, young: 5 })
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))
+
+test("the garbage of large replies is collected before the next one is built, and that of small ones is not", () =>
+  Effect.gen(function* () {
+    const collections: Array<string> = []
+    const replies = new ReplyMemory(32e6, () => {})
+    const heap = { residentBytes: () => 300e6, objectBytes: () => 20e6, bufferBytes: () => 0, cpuMs: () => 0 }
+    yield* keepMemoryTarget(8e6, { ...heap, collect: (kind) => collections.push(kind) }, replies)
+    const account = replies.client("a client", () => {}).account({ progress: () => undefined, cutOff() {} })
+    const build = (bytes: number): void => {
+      const reservation = account.reserve()
+      reservation.take(bytes)
+      reservation.release()
+    }
+    for (let i = 0; i < 100; i++) build(1e6)
+    build(50e6)
+    expect(collections).toEqual([])
+    build(50e6)
+    expect(collections).toEqual(["replies"])
   }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))

@@ -2,6 +2,7 @@
  * One stream: passes received data to its listener, and sends the response. Data that does not fit the client's windows
  * waits here, in order, followed by the trailers.
  */
+import { keepBorrowed } from "@reefkv/wire/internal"
 import { frameBytesMax, receiveWindow } from "./frames.ts"
 import type { Sender, Waiter } from "./Sender.ts"
 
@@ -94,7 +95,7 @@ export class Http2Stream implements Waiter {
 
   private sendOrKeep(bytes: Uint8Array): void {
     const sent = this.waiting.length === 0 ? this.sender.sendUpTo(this, bytes) : 0
-    if (sent < bytes.length) this.waiting.push(new Uint8Array(bytes.subarray(sent)))
+    if (sent < bytes.length) this.waiting.push(keepBorrowed(bytes.subarray(sent)))
   }
 
   /** Sends the trailers, after all waiting data, and ends the stream. */

@@ -2,6 +2,7 @@
  * Keeps a process with stores near the memory that it needs. Bun starts a full garbage collection only when the heap has doubled,
  * and counts the buffers of caches as heap. So each byte of a cache would take two, although a GC does not visit buffers.
  */
+import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Effect, type Scope } from "effect"
 
 const mib = 1024 * 1024
@@ -30,8 +31,8 @@ export interface Heap {
   readonly bufferBytes: () => number
   /** The CPU time that the process has used since its start. */
   readonly cpuMs: () => number
-  /** `young` visits only what was made since the last GC, mostly the buffers of requests. */
-  readonly collect: (kind: GcKind) => void
+  /** `young` visits only what was made since the last GC, mostly the buffers of requests. `replies` is a full GC that frees the memory before it returns. */
+  readonly collect: (kind: GcKind | "replies") => void
 }
 
 /** Undefined on other runtimes, which do not let a program collect garbage. */
@@ -51,13 +52,18 @@ const bunHeap: Heap | undefined =
         },
         collect: (kind) => {
           const { edenGC, fullGC } = process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")
-          if (kind === "full") fullGC()
+          if (kind === "replies") Bun.gc(true)
+          else if (kind === "full") fullGC()
           else edenGC()
         }
       }
 
 /** Until the scope closes. `cacheBytes`: of all stores in the process. */
-export const keepMemoryTarget = (cacheBytes: number, heap = bunHeap): Effect.Effect<void, never, Scope.Scope> => {
+export const keepMemoryTarget = (
+  cacheBytes: number,
+  heap = bunHeap,
+  replies: Pick<ReplyMemory, "onGarbage"> = processReplies()
+): Effect.Effect<void, never, Scope.Scope> => {
   if (heap === undefined) return Effect.void
   const never = { startCpuMs: 0, cpuMs: 0, bufferBytes: 0 }
   /** The last GC of each kind, with the buffers that it left. */
@@ -78,5 +84,16 @@ export const keepMemoryTarget = (cacheBytes: number, heap = bunHeap): Effect.Eff
     last[kind] = { startCpuMs, cpuMs: heap.cpuMs() - startCpuMs, bufferBytes }
     last.young = { ...last.young, bufferBytes }
   })
-  return Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.delay(look, lookEveryMs))))
+  // Large replies make garbage faster than the timer looks. Building them takes much longer than this GC, so it needs no share.
+  const afterReplies = (): void => {
+    if (heap.residentBytes() > baseBytes + cacheBytes && heap.objectBytes() <= objectBytesMax) heap.collect("replies")
+  }
+  const listen = (listener: (() => void) | undefined) =>
+    Effect.sync(() => {
+      replies.onGarbage = listener
+    })
+  return Effect.acquireRelease(listen(afterReplies), () => listen(undefined)).pipe(
+    Effect.andThen(Effect.forkScoped(Effect.forever(Effect.delay(look, lookEveryMs)))),
+    Effect.asVoid
+  )
 }

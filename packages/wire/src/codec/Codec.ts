@@ -46,6 +46,11 @@ export function encodeBorrowed<T>(codec: Codec<T>, message: T): Uint8Array {
   return written(codec, message).since(0)
 }
 
+/** Returns bytes that stay valid, for a part of the result of `encodeBorrowed`. A very large message is not copied. */
+export function keepBorrowed(bytes: Uint8Array): Uint8Array {
+  return writer.givesUp(bytes) ? bytes : new Uint8Array(bytes)
+}
+
 function written<T>(codec: Codec<T>, message: T): Writer {
   writer.reset()
   try {

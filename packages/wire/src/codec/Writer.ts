@@ -44,6 +44,13 @@ export class Writer {
     this.alikeMessage = undefined
   }
 
+  /** True if `bytes` lie in a buffer that is too large to be used again. The writer has then given it up, so they stay valid. */
+  givesUp(bytes: Uint8Array): boolean {
+    if (this.buffer.length <= RETAINED_BYTES_MAX || bytes.buffer !== this.buffer.buffer) return false
+    this.reset()
+    return true
+  }
+
   /** A copy of the written bytes. */
   finish(): Uint8Array {
     return this.buffer.slice(this.pos)

@@ -19,6 +19,8 @@ const largestShare = 3 / 4
 /** The most requests that wait for memory, of one client and of all clients. Further ones are refused. */
 export const CLIENT_WAITERS_MAX = 4_096
 const WAITERS_MAX = 65_536
+/** A reply above this size leaves enough garbage to matter. See `onGarbage`. */
+const GARBAGE_REPLY_BYTES = 4 * 1024 * 1024
 export const STALLED_MS = 3_000
 /** Stalls are counted in checks and not by a clock, so a pause of this process does not count against its clients. */
 const CHECK_MS = 250
@@ -65,6 +67,12 @@ export type Later = (ms: number, task: () => void) => void
 
 export class ReplyMemory {
   limitBytes: number
+  /**
+   * Called before a reply is built, whenever large replies have gone through half of the budget. Their memory is only free
+   * after a garbage collection, which a runtime may put off until the heap has doubled.
+   */
+  onGarbage: (() => void) | undefined
+  private garbageBytes = 0
   private readonly later: Later
   private usedBytes = 0
   /** `builder` is set until the reply is built. After that the bytes are among the unsent ones of the account. */
@@ -126,6 +134,7 @@ export class ReplyMemory {
 
   release(reservation: Reservation): void {
     if (this.overflow?.builder === reservation) this.overflow.builder = undefined
+    if (reservation.bytes > GARBAGE_REPLY_BYTES) this.garbageBytes += reservation.bytes
     this.resize(reservation, 0)
   }
 
@@ -176,6 +185,10 @@ export class ReplyMemory {
   }
 
   private resize(reservation: Reservation, bytes: number): void {
+    if (reservation.bytes === 0 && this.garbageBytes >= this.limitBytes / 2) {
+      this.garbageBytes = 0
+      this.onGarbage?.()
+    }
     if (this.overflow?.builder === reservation) this.overflow.bytes = bytes
     this.count(reservation.account, bytes - reservation.bytes)
     reservation.bytes = bytes

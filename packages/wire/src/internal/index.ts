@@ -1,6 +1,7 @@
 export { asksForOnePhase, CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "../checkedReads.ts"
 export { CHECK_SOURCE } from "../checkSource.ts"
 export { ChurnMap, ChurnSet } from "../churn.ts"
+export { keepBorrowed } from "../codec/Codec.ts"
 export { EncodedList, encodedListOf, withEncodedList } from "../codec/EncodedList.ts"
 export { isUnknownPath } from "../errors/httpTexts.ts"
 export type { KvErrorCode } from "../errors/KvErrorCode.ts"
