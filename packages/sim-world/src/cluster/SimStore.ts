@@ -24,6 +24,7 @@ import { type DiskTimes, type OpenDisk, SimDisk } from "../disk/SimDisk.ts"
 import { connectOver, detectHandlers } from "../network/deadlockStreams.ts"
 import { feedHandlers } from "../network/feedStreams.ts"
 import { connectToPd } from "../network/pdChannel.ts"
+import { ReplyPort } from "../network/ReplyPort.ts"
 import type { Handler } from "../network/Rpc.ts"
 import { makeTransport, type StoreNetwork, snapshotHandlers } from "../network/storeTransport.ts"
 import { Host } from "../world/Host.ts"
@@ -105,6 +106,8 @@ export class SimStore {
   private readonly env: StoreEnvironment
   /** The scans that were answered from blocks. Each was compared with a plain scan. */
   scansCompared = 0
+  /** That of the last start. */
+  replies: ReplyPort | undefined
 
   constructor(env: StoreEnvironment, slot: number) {
     this.env = env
@@ -255,9 +258,10 @@ export class SimStore {
         detectHandlers(host, env.net, deadlockBinding({ router, monotonicMs: clocks.monotonicMs }))
       )
       if (self.running !== undefined) self.running.storage = storage
+      self.replies = new ReplyPort(env.world, host)
       env.net.rpc.serve(
         host,
-        kvHandlers(storage, (request) => env.onRequest(self, request))
+        kvHandlers(storage, self.replies, (request) => env.onRequest(self, request))
       )
       env.net.rpc.serve(host, {
         [GetHealthFeedback.path]: (_from, _bytes, reply) => reply(new Uint8Array()),
@@ -308,14 +312,30 @@ const isRefusal = (error: unknown): boolean =>
   error.reason === "refused"
 
 /** Handlers for all storage commands, by the path of their method. The store's own timeout applies to all requests. */
-const kvHandlers = (storage: Storage, onRequest: (request: object) => void): Readonly<Record<string, Handler>> =>
+const kvHandlers = (
+  storage: Storage,
+  replies: ReplyPort,
+  onRequest: (request: object) => void
+): Readonly<Record<string, Handler>> =>
   Object.fromEntries(
     everyCommand((command): readonly [string, Handler] => [
       command.method.path,
-      (_from, bytes, reply) => {
+      (from, bytes, reply) => {
         const request = decode(command.method.request, bytes)
         onRequest(request)
-        storage.run(command, request, 0, (response) => reply(encode(command.method.response, response)))
+        replies.serve(
+          from,
+          (reservation, done) =>
+            storage.run(
+              command,
+              request,
+              0,
+              (response) => done(encode(command.method.response, response)),
+              undefined,
+              reservation
+            ),
+          reply
+        )
       }
     ])
   )

@@ -38,6 +38,7 @@ export { type Holding, Interference, isAppend, isVote, type MessageTest, typeOf 
 export { memberChannel } from "../network/memberChannel.ts"
 export { type Frame, type Hand, Network, type NetworkFaults } from "../network/Network.ts"
 export { connectToPd, pdChannel, simClusterId } from "../network/pdChannel.ts"
+export type { ReplyPort } from "../network/ReplyPort.ts"
 export { Rpc } from "../network/Rpc.ts"
 export { guarded } from "../world/guard.ts"
 export { epochUnixMs, Host } from "../world/Host.ts"

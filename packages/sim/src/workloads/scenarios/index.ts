@@ -38,6 +38,7 @@ import { clients } from "./serving/clients.ts"
 import { proposals } from "./serving/proposals.ts"
 import { reads } from "./serving/reads.ts"
 import { severalLeaders } from "./serving/severalLeaders.ts"
+import { stalledReaders } from "./serving/stalledReaders.ts"
 import { storage } from "./serving/storage.ts"
 import { serving } from "./serving/underLoad.ts"
 import { snapshotLogs } from "./snapshots/logs.ts"
@@ -90,6 +91,7 @@ const files = [
   pendingChanges,
   serving,
   severalLeaders,
+  stalledReaders,
   damage,
   lostWrites,
   majority,
