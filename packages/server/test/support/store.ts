@@ -11,6 +11,7 @@ import {
 import { defaultStorageConfig, makeStorage, type StorageConfig } from "@reefkv/storage"
 import { MemoryRouter } from "@reefkv/storage/testing"
 import { kvrpcpb, metapb, services, tikvpb } from "@reefkv/wire"
+import type { ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Deferred, Effect, Exit, Queue, type Scope } from "effect"
 import type { Clients } from "../../src/access/Clients.ts"
 import { guardBindings, refusalOfCall } from "../../src/access/guardBindings.ts"
@@ -33,6 +34,7 @@ export const makeStore = Effect.fnUntraced(function* (
     readonly graceMs?: number
     readonly clients?: Clients
     readonly forwardTargets?: ForwardTargets
+    readonly replies?: ReplyMemory
   } = {}
 ) {
   const engine = makeMemoryEngine()
@@ -69,7 +71,8 @@ export const makeStore = Effect.fnUntraced(function* (
   const server = yield* makeGrpcServer({
     bindings: guardBindings({ clients: options.clients }, [...tikv.bindings, ...health.bindings]),
     refusalOf: refusalOfCall({ clients: options.clients }),
-    graceMs: options.graceMs ?? 2_000
+    graceMs: options.graceMs ?? 2_000,
+    ...(options.replies && { replies: options.replies })
   })
   const { port } = yield* server.listen("127.0.0.1", 0)
   const channel = yield* makeGrpcChannel(`127.0.0.1:${port}`)
