@@ -46,14 +46,14 @@ export const inStores: MutantsByName = {
     what: "the leader ignores snapshots that are being sent when it chooses how far to compact the log",
     workload: "scenario/safeguard/log-kept-after-a-snapshot-under-way",
     in: "compactIfWorth",
-    from: "if (snapshotIndex > 0) pendingSnapshotIndexes.push(snapshotIndex)"
+    from: "if (progress.pendingSnapshot > 0) pendingSnapshotIndexes.push(progress.pendingSnapshot)"
   },
   "compact-past-snapshot-that-arrived": {
     what: "the leader compacts the entries after a snapshot while its receiver still applies it",
     workload: "scenario/safeguard/log-kept-after-a-snapshot-under-way",
     in: "compactIfWorth",
-    from: "Math.max(progress.pendingSnapshot, progress.arrivedSnapshot)",
-    to: "progress.pendingSnapshot"
+    from: "replayIndexes(store, peer)",
+    to: "[]"
   },
   "compact-in-two-turns": {
     what: "a region can be destroyed between the check of its log and the compaction",

@@ -162,8 +162,7 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   for (const [id, progress] of peer.raft.status().progress) {
     if (id === peer.id) continue
     matchIndexes.push(progress.match)
-    const snapshotIndex = Math.max(progress.pendingSnapshot, progress.arrivedSnapshot)
-    if (snapshotIndex > 0) pendingSnapshotIndexes.push(snapshotIndex)
+    if (progress.pendingSnapshot > 0) pendingSnapshotIndexes.push(progress.pendingSnapshot)
   }
   const index = chooseCompactIndex(
     { firstIndex: truncatedIndex + 1, appliedIndex, matchIndexes, pendingSnapshotIndexes, logBytes: peer.logBytes },

@@ -90,6 +90,7 @@ export const snapshotLogs: Scenarios = {
       s.until("it has caught up", () => (s.status(spare, region.id)?.appliedIndex ?? 0) >= status.appliedIndex, 5_000)
       spare.disk.stallDataMs = 0
       s.assert(s.countOf("SnapshotApplied", (_, at) => at === spare) === 1, "a second snapshot was needed")
+      s.assert(s.countOf("SnapshotSent", (event) => "ok" in event && !event.ok) === 0, "a snapshot was abandoned")
     }
   },
 

@@ -132,7 +132,7 @@ export const slowLinks: Scenarios = {
       s.addPeer("w00", spare, Learner)
       s.forMs(500)
       // Above the limit, and below twice the limit.
-      s.fill("y", 7, value.length)
+      for (let i = 0; i < 7; i++) s.put(`y0${i}`, value)
       s.holds(spare, "y06", value, 15_000)
       const applied = s.countOf("SnapshotApplied", (_, at) => at === spare)
       s.assert(applied === 1, `${applied} snapshots were needed`)
