@@ -12,6 +12,7 @@ import type { Rows, Stage } from "./Rows.ts"
 import { rangesOf, type Swept, sweep } from "./Sweeper.ts"
 import { spaceOf } from "./spaces.ts"
 import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
+import type { VersionFilter } from "./VersionFilter.ts"
 
 /** Rows of one turn of the event loop: about 2 ms. A memtable with fewer is committed on the calling thread. */
 const rowsPerTurn = 512
@@ -23,6 +24,7 @@ const everything = { start: noKey, end: undefined, reverse: false }
 
 export interface MemTableCommitOptions {
   readonly rows: Rows
+  readonly filter: VersionFilter
   readonly memtable: MemTable
   /** The number of the memtable's last batch in the journal. */
   readonly lastBatch: number
@@ -127,9 +129,10 @@ export class MemTableCommit {
 
 function* fill(
   stage: Stage,
-  { tombstones: before, lastBatch, rows, sweepOps, swept, memtable }: MemTableCommitOptions
+  { tombstones: before, filter, lastBatch, rows, sweepOps, swept, memtable }: MemTableCommitOptions
 ): Attempt["steps"] {
   let tombstones = before
+  filter.beforeStaging()
   rows.setStamp(tombstones.number)
   // A sweep reads two rows for each operation.
   const opsPerTurn = rowsPerTurn / 2
@@ -158,6 +161,7 @@ function* fill(
       else {
         const range = ranges.list.length === 0 ? undefined : ranges.at(key)
         if (range !== undefined) notePut(range, key)
+        if (cf === "write") filter.add(key)
         stage.put(space, key, value)
       }
       yield 1

@@ -81,6 +81,8 @@ export class Reclaimer {
 
   /** Must not run twice at a time. */
   readonly step: Reclaim = Effect.suspend(() => {
+    // Without writes, the reader would keep the files that RocksDB has merged on its own, and count as a snapshot.
+    this.parts.rows.dropReader()
     this.countFreedBytes()
     const work = this.pass === undefined ? (this.sweepStep() ?? this.startPass()) : this.mergeNext(this.pass)
     return work === undefined ? Effect.succeed("idle" as const) : Effect.as(work, "worked" as const)

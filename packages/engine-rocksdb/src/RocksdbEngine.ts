@@ -9,6 +9,7 @@
  * - Writes are collected in memtables of our own, which RocksDB gets as a whole on one of its threads (RocksdbMemTables.ts). So the calling
  *   thread is never blocked while RocksDB delays writes.
  * - A journal of our own makes writes durable, instead of RocksDB's write-ahead log (RocksdbJournal.ts).
+ * - A filter of our own answers most searches for keys without versions (VersionFilter.ts).
  * - A snapshot is taken by the next commit (Snapshots.ts).
  * - After a failure of a background thread RocksDB refuses writes. Each write then tries once to continue, and fails with the
  *   cause if that remains.
@@ -54,6 +55,7 @@ import { Snapshots } from "./Snapshots.ts"
 import { rangesOf } from "./Sweeper.ts"
 import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
+import { VersionFilter } from "./VersionFilter.ts"
 
 export interface RocksdbEngineHandle extends EngineService, Syncing {
   /** One step of giving disk space back. */
@@ -81,6 +83,7 @@ export const openRocksdbEngine = (binding: Binding, options: RocksdbOptions): Ro
 class RocksdbEngineState {
   private readonly directory: string
   private readonly rows: Rows
+  private readonly filter: VersionFilter
   private readonly memtables: RocksdbMemTables
   private readonly journal: RocksdbJournal
   private readonly latest: LayeredView
@@ -114,6 +117,7 @@ class RocksdbEngineState {
       writeBufferBytes
     })
     try {
+      this.filter = new VersionFilter(this.rows, options.filterBytes ?? defaults.filterBytes)
       this.state = { tombstones: readTombstones(this.rows), pin: undefined }
       const tableBytes = options.tableBytes ?? bothMemTablesBytes * memtableShare
       const pool = new BlockPool(tableBytes)
@@ -135,7 +139,7 @@ class RocksdbEngineState {
         this.checkRead()
         return this.memtables.states
       }
-      this.latest = new LayeredView(openStates, new RocksdbView(this.rows, () => this.state))
+      this.latest = new LayeredView(openStates, new RocksdbView(this.rows, () => this.state, this.filter))
       this.cached = new CachedReads(this.latest, () => this.checkRead(), {
         versionBytes: options.versionCacheBytes ?? defaults.versionCacheBytes,
         rowBytes: options.rowCacheBytes ?? defaults.rowCacheBytes
@@ -246,6 +250,7 @@ class RocksdbEngineState {
     const lastBatch = this.lastBatch + memtable.batches
     return new MemTableCommit({
       rows: this.rows,
+      filter: this.filter,
       memtable,
       lastBatch,
       tombstones,

@@ -4,11 +4,12 @@
  */
 
 import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
-import { type FileView, restOfScan, type VisitCursor, visitAsCursor } from "@reefkv/engine/internal"
-import { compare, jumpOver } from "./RangeTombstones.ts"
+import { afterVersions, type FileRow, type FileView, restOfScan, type VisitCursor } from "@reefkv/engine/internal"
+import { compare, jumpOver, type RangeTombstones } from "./RangeTombstones.ts"
 import type { Cursor, Pin, Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 import type { Tombstones } from "./tombstoneRecords.ts"
+import type { VersionFilter } from "./VersionFilter.ts"
 
 /** What a view reads. `pin` is set by the first commit after the snapshot; until then the latest state is the same. */
 export interface State {
@@ -21,24 +22,54 @@ const deadRowsToJump = 8
 
 export class RocksdbView implements FileView {
   private readonly rows: Rows
+  private readonly filter: VersionFilter | undefined
   private readonly state: () => State
 
-  constructor(rows: Rows, state: () => State) {
+  /** Only the view of the latest state may have a filter. */
+  constructor(rows: Rows, state: () => State, filter?: VersionFilter) {
     this.rows = rows
+    this.filter = filter
     this.state = state
   }
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     const { pin, tombstones } = this.state()
-    const value = this.rows.get(spaceOf[cf], key, pin)
+    return this.unlessDead(tombstones.families[cf], key, this.rows.get(spaceOf[cf], key, pin))
+  }
+
+  getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
+    if (keys.length === 1) return [this.get(cf, keys[0]!)]
+    const { pin, tombstones } = this.state()
     const ranges = tombstones.families[cf]
+    const values: Array<Uint8Array | undefined> = []
+    this.rows.getMany(spaceOf[cf], keys, pin, (key, value) => values.push(this.unlessDead(ranges, key, value)))
+    return values
+  }
+
+  /** For the row that was read last. */
+  private unlessDead(ranges: RangeTombstones, key: Uint8Array, value: Uint8Array | undefined): Uint8Array | undefined {
     if (value === undefined || ranges.list.length === 0) return value
     const range = ranges.at(key)
     return range !== undefined && this.rows.stamp < range.number ? undefined : value
   }
 
-  cursor(cf: ColumnFamily, options: ScanOptions, visitRow: VisitCursor): void {
-    const visit = visitAsCursor(visitRow)
+  firstRows(cf: "write", keys: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
+    const { filter } = this
+    return keys.map((start) => {
+      // Without this bound, a seek for an absent key would pass all deleted rows that follow it.
+      const end = afterVersions(start)
+      if (filter?.lacks(start, end)) return undefined
+      let first: FileRow | undefined
+      this.cursor(cf, { start, end, limit: 1 }, (row) => {
+        first = { key: row.key(), value: row.value() }
+        return false
+      })
+      if (first === undefined) filter?.onMiss()
+      return first
+    })
+  }
+
+  cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
     if (options.end.length > 0 && compare(options.start, options.end) >= 0) return
     const state = this.state()
     // After a jump the scan goes on between narrower bounds.
@@ -47,12 +78,7 @@ export class RocksdbView implements FileView {
   }
 
   /** Returns what is left to scan after a jump over dead rows. */
-  private scanPart(
-    state: State,
-    cf: ColumnFamily,
-    options: ScanOptions,
-    visit: (key: Uint8Array, value: Uint8Array) => boolean
-  ): ScanOptions | undefined {
+  private scanPart(state: State, cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): ScanOptions | undefined {
     const { end, keyOnly = false, reverse = false, start } = options
     const ranges = state.tombstones.families[cf]
     const mayBeDead = ranges.touches(start, end)
@@ -62,17 +88,16 @@ export class RocksdbView implements FileView {
     let deadRows = 0
     try {
       while (cursor.next()) {
-        const { key, value } = cursor
-        const range = mayBeDead ? ranges.at(key) : undefined
+        const range = mayBeDead ? ranges.at(cursor.key) : undefined
         if (range !== undefined && this.rows.stamp < range.number) {
           if (++deadRows < deadRowsToJump) continue
           deadRows = 0
-          const to = jumpOver(range, key, reverse)
+          const to = jumpOver(range, cursor.key, reverse)
           if (to !== undefined) return restOfScan(options, to)
           continue
         }
         deadRows = 0
-        if (!visit(key, value)) return undefined
+        if (!visit(cursor.row)) return undefined
       }
       return undefined
     } finally {

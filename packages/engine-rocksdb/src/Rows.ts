@@ -10,11 +10,16 @@
  *
  * Keys and values pass through two buffers that RocksDB shares with this object, because creating a Buffer in native code
  * costs more than reading a row. Each result is copied out of them before the next call.
+ *
+ * The binding has no seek, but it reuses the iterators of a transaction. So scans of the latest state run in a read-only transaction,
+ * the reader, which is replaced after each commit. A reused iterator also keeps the block that it has read last from each file.
  */
+import { RowCursor } from "@reefkv/engine/internal"
 import type { Binding } from "./binding.ts"
 import { checkManifest } from "./checkManifest.ts"
 import { backgroundThreads, writeBuffersMax } from "./options.ts"
 import { toEngineError } from "./rocksdbError.ts"
+import { Slab } from "./Slab.ts"
 
 type Database = InstanceType<Binding["RocksDatabase"]>
 type Native = Database["store"]["db"]
@@ -35,11 +40,19 @@ export const stampBytes = 6
 /** The size of the first buffer for keys. A longer key, or two bounds that need more, replace it. */
 const keyBufferBytes = 16 * 1024
 const valueBufferBytes = 256 * 1024
+/** RocksDB divides a longer MultiGet into batches of this size anyway. */
+const keysPerCall = 32
 
 /** A state of the data that later writes do not change. */
 export interface Pin {
   readonly id: number
   readonly release: () => void
+}
+
+/** It is released when it has been replaced and its last cursor is closed. */
+interface Reader {
+  readonly pin: Pin
+  users: number
 }
 
 /** Changes that are applied together, or not at all. */
@@ -87,6 +100,12 @@ export class Rows {
   private readonly Iterator: NativeIteratorClass
   private keys = sharedBuffer(keyBufferBytes)
   private readonly values = sharedBuffer(valueBufferBytes)
+  private keyWords = wordsOf(this.keys)
+  private readonly valueWords = wordsOf(this.values)
+  private readonly keyEnds = new Int32Array(keysPerCall)
+  private readonly slab = new Slab()
+  private readonly readOnly: boolean
+  private reader: Reader | undefined
   /** RocksDB writes the lengths of an iterator's key and value here. */
   private readonly lengths = new Uint32Array(2)
   private readonly putKeys = new Scratch()
@@ -99,6 +118,7 @@ export class Rows {
   constructor(binding: Binding, { cacheBytes, path, readOnly = false, writeBufferBytes }: RowsOptions) {
     this.binding = binding
     this.path = path
+    this.readOnly = readOnly
     try {
       checkManifest(path)
       binding.RocksDatabase.config({ blockCacheSize: cacheBytes })
@@ -145,17 +165,53 @@ export class Rows {
       throw toEngineError(cause, "reading", this.path)
     }
     if (found === undefined) return undefined
-    return typeof found === "number" ? this.take(this.values, found) : this.take(found, found.length)
+    return typeof found === "number" ? this.take(this.values, 0, found) : this.take(found, 0, found.length)
   }
 
-  private take(row: Buffer, length: number): Uint8Array {
-    this.stamp = readStamp(row)
-    return copyOf(row, stampBytes, length)
+  /** Calls `visit` with the result of `get` for each key, in their order. `visit` must not read. Throws EngineError. */
+  getMany(
+    space: number,
+    keys: ReadonlyArray<Uint8Array>,
+    pin: Pin | undefined,
+    visit: (key: Uint8Array, value: Uint8Array | undefined) => void
+  ): void {
+    for (let first = 0; first < keys.length; first += keysPerCall) {
+      const batch = keys.slice(first, first + keysPerCall)
+      const packed = this.readPacked(space, batch, pin)
+      for (let i = 0, at = 4 * batch.length; i < batch.length; i++) {
+        const length = packed.readInt32LE(4 * i)
+        visit(batch[i]!, length < 0 ? undefined : this.take(packed, at, at + length))
+        at += Math.max(0, length)
+      }
+    }
+  }
+
+  /** The length of each row as an int32, negative for an absent one, and then the rows. Source: the binding's `readValues`. */
+  private readPacked(space: number, keys: ReadonlyArray<Uint8Array>, pin: Pin | undefined): Buffer {
+    try {
+      this.makeRoom(keys.reduce((bytes, key) => bytes + 1 + key.length, 0))
+      for (let i = 0, at = 0; i < keys.length; i++) {
+        this.keys[at] = space
+        this.keys.set(keys[i]!, at + 1)
+        at += 1 + keys[i]!.length
+        this.keyEnds[i] = at
+      }
+      const packed = this.native.getManySync(this.keys, this.keyEnds, keys.length, 0, pin?.id)
+      return typeof packed === "number" ? this.values : packed
+    } catch (cause) {
+      throw toEngineError(cause, "reading", this.path)
+    }
+  }
+
+  private take(rows: Buffer, start: number, end: number): Uint8Array {
+    this.stamp = readStamp(rows, start)
+    return copyOf(rows, start + stampBytes, end)
   }
 
   private makeRoom(keyBytes: number): void {
     if (keyBytes <= this.keys.length) return
-    this.keys = sharedBuffer(keyBytes * 2)
+    this.keys = sharedBuffer(Math.ceil(keyBytes / 2) * 4)
+    this.keyWords = wordsOf(this.keys)
     this.native.setDefaultKeyBuffer(this.keys)
   }
 
@@ -163,10 +219,12 @@ export class Rows {
   scan(space: number, bounds: Bounds, pin: Pin | undefined): Cursor {
     const { end, reverse, start, values } = bounds
     const { constants } = this.binding
+    const reader = pin === undefined && !this.readOnly ? this.latestReader() : undefined
+    const id = (pin ?? reader?.pin)?.id
     const flags =
       (reverse ? constants.ITERATOR_REVERSE_FLAG : 0) |
       (values ? constants.ITERATOR_INCLUDE_VALUES_FLAG : 0) |
-      (pin === undefined ? 0 : constants.ITERATOR_HAS_TRANSACTION_ID_FLAG)
+      (id === undefined ? 0 : constants.ITERATOR_HAS_TRANSACTION_ID_FLAG)
     const from = start.length + 1
     const to = from + end.length + 1
     this.makeRoom(to)
@@ -175,21 +233,44 @@ export class Rows {
     this.keys[from] = end.length > 0 ? space : space + 1
     this.keys.set(end, from + 1)
     try {
-      return new Cursor(this, new this.Iterator(this.native, flags, from, from, to, undefined, pin?.id), values)
+      const iterator = new this.Iterator(this.native, flags, from, from, to, undefined, id)
+      if (reader !== undefined) reader.users++
+      return new Cursor(this, iterator, values, reader)
     } catch (cause) {
       throw toEngineError(cause, "scanning", this.path)
     }
   }
 
+  private latestReader(): Reader {
+    this.reader ??= { pin: this.pin(), users: 1 }
+    return this.reader
+  }
+
+  /** The next scan gets a new reader. Until then, no idle iterator keeps flushed memtables or merged files alive. */
+  dropReader(): void {
+    const { reader } = this
+    this.reader = undefined
+    leave(reader)
+  }
+
   /** Called by a cursor: the row that its iterator has just read. */
-  readRow(cursor: Cursor, row: number | { readonly key: Buffer; readonly value?: Buffer }): void {
-    if (typeof row === "number") {
-      cursor.key = copyOf(this.keys, 1, this.lengths[0]!)
-      cursor.value = cursor.values ? this.take(this.values, this.lengths[1]!) : noValue
-    } else {
-      cursor.key = row.key.subarray(1)
-      cursor.value = row.value === undefined ? noValue : this.take(row.value, row.value.length)
+  readRow({ row, values }: Cursor, read: number | { readonly key: Buffer; readonly value?: Buffer }): void {
+    if (typeof read !== "number") {
+      row.setKey(read.key.subarray(1))
+      row.setValue(read.value === undefined ? noValue : this.take(read.value, 0, read.value.length))
+      return
     }
+    const { lengths, slab } = this
+    const keyAt = slab.add(this.keyWords, lengths[0]!)
+    row.keys = slab.bytes
+    row.keyStart = keyAt + 1
+    row.keyEnd = keyAt + lengths[0]!
+    if (!values) return
+    this.stamp = readStamp(this.values, 0)
+    const valueAt = slab.add(this.valueWords, lengths[1]!)
+    row.values = slab.bytes
+    row.valueStart = valueAt + stampBytes
+    row.valueEnd = valueAt + lengths[1]!
   }
 
   /** Keeps the current state readable until it is released. */
@@ -211,10 +292,21 @@ export class Rows {
     return {
       put: (space, key, value) => native.putSync(this.keyOf(space, key), this.rowOf(value)),
       delete: (space, key) => native.removeSync(this.keyOf(space, key)),
-      commit: () => native.commitSync(),
-      commitLater: (done) => native.commit(...afterCall(done)),
+      commit: () => {
+        this.dropReader()
+        native.commitSync()
+      },
+      commitLater: (done) => native.commit(...this.afterChange(done)),
       abort: () => transaction.abort()
     }
+  }
+
+  /** `afterCall` for work that outdates the reader. */
+  private afterChange(done: (cause: unknown) => void) {
+    return afterCall((cause) => {
+      this.dropReader()
+      done(cause)
+    })
   }
 
   private keyOf(space: number, key: Uint8Array): Buffer {
@@ -250,15 +342,16 @@ export class Rows {
 
   /** Writes the memtables to files, and syncs these. */
   flushNow(): void {
+    this.dropReader()
     this.db.flushSync(flushOptions)
   }
   flushLater(done: (cause: unknown) => void): void {
-    this.native.flush(...afterCall(done), flushOptions)
+    this.native.flush(...this.afterChange(done), flushOptions)
   }
   /** Merges the files that have keys from `first` to `last`, which include their space. Undefined: no bound. */
   mergeLater({ first, last, movesBlobs }: Merge, done: (cause: unknown) => void): void {
     // With `bottommost` the binding also moves the values of all blob files.
-    this.native.compact(...afterCall(done), first && Buffer.from(first), last && Buffer.from(last), movesBlobs)
+    this.native.compact(...this.afterChange(done), first && Buffer.from(first), last && Buffer.from(last), movesBlobs)
   }
   copyTo(path: string, done: (cause: unknown) => void): void {
     this.native.createCheckpoint(...afterCall(done), path)
@@ -288,22 +381,35 @@ export class Rows {
 
   /** Writes the memtables to files and closes the files. */
   close(): void {
+    this.dropReader()
     this.db.close()
   }
 }
 
-/** The rows of a scan. `next` moves to the next row; `key`, `value` and the stamp in `Rows` are then those of that row. */
+const leave = (reader: Reader | undefined): void => {
+  if (reader !== undefined && --reader.users === 0) reader.pin.release()
+}
+
+/** The rows of a scan. `next` moves to the next row; `row` and the stamp in `Rows` are then those of that row. Its bytes stay valid. */
 export class Cursor {
-  key: Uint8Array = noValue
-  value: Uint8Array = noValue
+  readonly row = new RowCursor()
   readonly values: boolean
   private readonly rows: Rows
   private readonly iterator: NativeIterator
+  private reader: Reader | undefined
 
-  constructor(rows: Rows, iterator: NativeIterator, values: boolean) {
+  constructor(rows: Rows, iterator: NativeIterator, values: boolean, reader: Reader | undefined) {
     this.rows = rows
     this.iterator = iterator
     this.values = values
+    this.reader = reader
+  }
+
+  get key(): Uint8Array {
+    return this.row.key()
+  }
+  get value(): Uint8Array {
+    return this.row.value()
   }
 
   /** False after the last row. Throws EngineError. */
@@ -312,6 +418,8 @@ export class Cursor {
     try {
       row = this.iterator.next()
     } catch (cause) {
+      // An iterator that has failed is not used for other ranges.
+      this.rows.dropReader()
       throw toEngineError(cause, "scanning", this.rows.path)
     }
     // 0 and 2 are both the end; 2 says that the iterator returned to a pool.
@@ -322,6 +430,8 @@ export class Cursor {
 
   close(): void {
     this.iterator.return()
+    leave(this.reader)
+    this.reader = undefined
   }
 }
 
@@ -356,6 +466,8 @@ const sharedBuffer = (size: number): SharedBuffer => {
   return Object.assign(buffer, { start: 0, end: 0, dataView: new DataView(buffer.buffer) })
 }
 
+const wordsOf = (shared: Buffer): Int32Array => new Int32Array(shared.buffer)
+
 const copyOf = (bytes: Buffer, from: number, to: number): Uint8Array => {
   const copy = Buffer.allocUnsafe(to - from)
   bytes.copy(copy, 0, from, to)
@@ -366,5 +478,6 @@ const writeStamp = (row: Buffer, stamp: number): void => {
   row.writeUInt16BE(Math.floor(stamp / wordSize), 0)
   row.writeUInt32BE(stamp % wordSize, 2)
 }
-const readStamp = (row: Uint8Array): number =>
-  ((row[0]! << 8) | row[1]!) * wordSize + (((row[2]! << 24) | (row[3]! << 16) | (row[4]! << 8) | row[5]!) >>> 0)
+const readStamp = (rows: Uint8Array, at: number): number =>
+  ((rows[at]! << 8) | rows[at + 1]!) * wordSize +
+  (((rows[at + 2]! << 24) | (rows[at + 3]! << 16) | (rows[at + 4]! << 8) | rows[at + 5]!) >>> 0)

@@ -5,9 +5,11 @@ export interface RocksdbOptions {
   readonly directory: string
   /**
    * Cache of uncompressed blocks, shared by all RocksDB engines of the process: the last one that is opened sets it. Default
-   * 18 MiB.
+   * 12 MiB.
    */
   readonly cacheBytes?: number
+  /** Memory for the filter of keys that have versions (`VersionFilter.ts`). Each byte serves up to two keys. Default 6 MiB. */
+  readonly filterBytes?: number
   /**
    * Memory for writes that are not in a file yet; up to `writeBuffersMax` times as much while files are written slower than
    * data arrives. Default 48 MiB. With half of it, files are merged twice as often; after a crash the engine replays about
@@ -31,7 +33,8 @@ const mib = 1024 * 1024
 
 /** How a store divides its memory for caches and memtables (`[storage] cache-size`). The raft log has a share of its own. */
 export const sharesOf = (bytes: number) => ({
-  cacheBytes: (bytes * 3) / 16,
+  cacheBytes: bytes / 8,
+  filterBytes: bytes / 16,
   rowCacheBytes: bytes / 8,
   writeBufferBytes: bytes / 2,
   versionCacheBytes: (bytes * 3) / 16

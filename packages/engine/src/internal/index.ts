@@ -15,6 +15,7 @@ export { scanWithCursor, visitAsCursor } from "../scanWithCursor.ts"
 export { sizeSource } from "../sizeSource.ts"
 export { newBytes } from "../slab.ts"
 export {
+  afterVersions,
   type FileRow,
   type FileValue,
   type FileView,

@@ -20,8 +20,8 @@ export interface FileRow {
 export interface FileView {
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined
   getMany?(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined>
-  /** The first row at or after each start. */
-  firstRows?(cf: ColumnFamily, starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined>
+  /** The first row at or after each start. It may be left out if it is not a version of that start. */
+  firstRows?(cf: "write", starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined>
   /**
    * Visits rows until `visit` returns false. `limit` is only the expected number of rows, because a memtable may hide some. The bytes
    * of keys and values must never be overwritten, because `scan` hands out views of them. With `keyOnly` the value is ignored.
@@ -32,7 +32,7 @@ export interface FileView {
 const noBytes = new Uint8Array(0)
 
 /** The end of the range with all versions of a key. */
-const afterVersions = (key: Uint8Array): Uint8Array => {
+export const afterVersions = (key: Uint8Array): Uint8Array => {
   const end = newBytes(key.length + versionBytes + 1)
   end.set(key)
   return end.fill(0xff, key.length, -1)
