@@ -10,6 +10,7 @@
  *   thread is never blocked while RocksDB delays writes.
  * - A journal of our own makes writes durable, instead of RocksDB's write-ahead log (RocksdbJournal.ts).
  * - A filter of our own answers most searches for keys without versions (VersionFilter.ts).
+ * - Scans remember where they have passed many deleted rows (Gaps.ts).
  * - A snapshot is taken by the next commit (Snapshots.ts).
  * - After a failure of a background thread RocksDB refuses writes. Each write then tries once to continue, and fails with the
  *   cause if that remains.
@@ -41,6 +42,7 @@ import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
 import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
 import { Flusher } from "./Flusher.ts"
+import { Gaps } from "./Gaps.ts"
 import { kind } from "./kind.ts"
 import { MemTableCommit } from "./MemTableCommit.ts"
 import { lowerMergePriority } from "./mergePriority.ts"
@@ -84,6 +86,7 @@ class RocksdbEngineState {
   private readonly directory: string
   private readonly rows: Rows
   private readonly filter: VersionFilter
+  private readonly gaps: Gaps
   private readonly memtables: RocksdbMemTables
   private readonly journal: RocksdbJournal
   private readonly latest: LayeredView
@@ -106,6 +109,7 @@ class RocksdbEngineState {
   constructor(binding: Binding, options: RocksdbOptions) {
     this.directory = options.directory
     this.threaded = options.syncThread ?? defaults.syncThread
+    this.gaps = new Gaps(options.slowSeekMs ?? defaults.slowSeekMs)
     const { blocks, bsize } = statfsSync(options.directory)
     // The journal has what these memtables have.
     const wantedBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
@@ -139,7 +143,8 @@ class RocksdbEngineState {
         this.checkRead()
         return this.memtables.states
       }
-      this.latest = new LayeredView(openStates, new RocksdbView(this.rows, () => this.state, this.filter))
+      const shortcuts = { filter: this.filter, gaps: this.gaps }
+      this.latest = new LayeredView(openStates, new RocksdbView(this.rows, () => this.state, shortcuts))
       this.cached = new CachedReads(this.latest, () => this.checkRead(), {
         versionBytes: options.versionCacheBytes ?? defaults.versionCacheBytes,
         rowBytes: options.rowCacheBytes ?? defaults.rowCacheBytes
@@ -261,6 +266,7 @@ class RocksdbEngineState {
       onCommitted: (after) => {
         this.state = { tombstones: after, pin: undefined }
         this.lastBatch = lastBatch
+        this.gaps.onCommitted(memtable)
         onEnd(undefined)
       },
       onFailed: (cause) => onEnd(this.failed(cause))

@@ -5,6 +5,7 @@
 
 import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
 import { afterVersions, type FileRow, type FileView, restOfScan, type VisitCursor } from "@reefkv/engine/internal"
+import type { Gaps } from "./Gaps.ts"
 import { compare, jumpOver, type RangeTombstones } from "./RangeTombstones.ts"
 import type { Cursor, Pin, Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
@@ -17,18 +18,23 @@ export interface State {
   readonly pin: Pin | undefined
 }
 
+/** What is known about the latest state. It does not hold for snapshots. */
+export interface Shortcuts {
+  readonly filter: VersionFilter
+  readonly gaps: Gaps
+}
+
 /** A scan that meets this many dead rows in a row tries to jump over the rest of them. */
 const deadRowsToJump = 8
 
 export class RocksdbView implements FileView {
   private readonly rows: Rows
-  private readonly filter: VersionFilter | undefined
+  private readonly shortcuts: Shortcuts | undefined
   private readonly state: () => State
 
-  /** Only the view of the latest state may have a filter. */
-  constructor(rows: Rows, state: () => State, filter?: VersionFilter) {
+  constructor(rows: Rows, state: () => State, shortcuts?: Shortcuts) {
     this.rows = rows
-    this.filter = filter
+    this.shortcuts = shortcuts
     this.state = state
   }
 
@@ -54,7 +60,7 @@ export class RocksdbView implements FileView {
   }
 
   firstRows(cf: "write", keys: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
-    const { filter } = this
+    const filter = this.shortcuts?.filter
     return keys.map((start) => {
       // Without this bound, a seek for an absent key would pass all deleted rows that follow it.
       const end = afterVersions(start)
@@ -79,15 +85,21 @@ export class RocksdbView implements FileView {
 
   /** Returns what is left to scan after a jump over dead rows. */
   private scanPart(state: State, cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): ScanOptions | undefined {
-    const { end, keyOnly = false, reverse = false, start } = options
+    const gaps = this.shortcuts?.gaps
+    const narrowed = gaps === undefined ? options : gaps.narrow(cf, options)
+    if (narrowed === undefined) return undefined
+    const { end, keyOnly = false, reverse = false, start } = narrowed
     const ranges = state.tombstones.families[cf]
     const mayBeDead = ranges.touches(start, end)
     // The stamp is in the value.
     const bounds = { start, end, reverse, values: !keyOnly || mayBeDead }
+    const startMs = performance.now()
     const cursor: Cursor = this.rows.scan(spaceOf[cf], bounds, state.pin)
     let deadRows = 0
     try {
-      while (cursor.next()) {
+      let hasRow = cursor.next()
+      if (gaps?.isSlow(performance.now() - startMs)) gaps.add(cf, options, hasRow ? cursor.key : undefined)
+      for (; hasRow; hasRow = cursor.next()) {
         const range = mayBeDead ? ranges.at(cursor.key) : undefined
         if (range !== undefined && this.rows.stamp < range.number) {
           if (++deadRows < deadRowsToJump) continue

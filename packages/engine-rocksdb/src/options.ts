@@ -22,6 +22,8 @@ export interface RocksdbOptions {
   readonly versionCacheBytes?: number
   /** Memory for single rows that `latest` has read, so that the next reads need no call to RocksDB. Default 12 MiB. */
   readonly rowCacheBytes?: number
+  /** After a seek that takes this long, later scans skip the range that it has passed (`Gaps.ts`). Default 0.5, about ten ordinary seeks. */
+  readonly slowSeekMs?: number
   /**
    * Syncs and commits wait on a thread, so that the calling thread is not blocked. False for callers on simulated time,
    * which must have the result in the same turn. Default true.
@@ -43,6 +45,7 @@ export const sharesOf = (bytes: number) => ({
 export const defaults = {
   // As in the configuration of a store.
   ...sharesOf(96 * mib),
+  slowSeekMs: 0.5,
   syncThread: true
 } as const
 

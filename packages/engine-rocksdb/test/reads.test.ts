@@ -1,17 +1,34 @@
-/** What saves calls to RocksDB: the filter of keys with versions, the reader's reused iterators, and reads of many keys. */
+/** What saves calls to RocksDB: the filter of keys with versions, gaps, the reader's reused iterators, and reads of many keys. */
 import { expect, spyOn, test } from "bun:test"
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { EngineError, type EngineService, type ReadView, versionBytes, WriteBatch } from "@reefkv/engine"
-import { bytes, everything, hex, runScoped } from "@reefkv/engine/testing"
+import {
+  columnFamilies,
+  EngineError,
+  type EngineService,
+  type ReadView,
+  versionBytes,
+  WriteBatch
+} from "@reefkv/engine"
+import {
+  batchArbitrary,
+  batchOf,
+  bytes,
+  everything,
+  hex,
+  keyArbitrary,
+  NaiveState,
+  runScoped
+} from "@reefkv/engine/testing"
 import { Effect } from "effect"
+import fc from "fast-check"
 import { makeRocksdbEngine } from "../src/index.ts"
 import { Rows } from "../src/Rows.ts"
 import { newPath } from "./temporary.ts"
 
 const noSync = { sync: false }
 /** RocksDB has each batch when the write returns, and no cache answers in its place. */
-const direct = { tableBytes: 1, syncThread: false, versionCacheBytes: 1, rowCacheBytes: 1 }
+const direct = { tableBytes: 1, syncThread: false, versionCacheBytes: 1, rowCacheBytes: 1, slowSeekMs: Infinity }
 
 const key = (n: number) => bytes(n >> 8, n & 255)
 const versioned = (n: number) => Uint8Array.of(...key(n), ...new Uint8Array(versionBytes).fill(7))
@@ -160,3 +177,51 @@ test("getMany and scans return rows of every size, also beyond the buffers that 
       expect(scanned.map(asBuffer)).toEqual(values.filter((value) => value !== undefined))
     })
   ))
+
+test("a scan starts behind the deleted rows that an earlier one has passed, and finds rows that are put there", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...direct, slowSeekMs: 0 })
+      yield* putVersions(engine, [1, 5, 9])
+      yield* engine.write(new WriteBatch().delete("write", versioned(1)).delete("write", versioned(9)), noSync)
+      const scanned = (reverse: boolean, range = everything) => {
+        const found: Array<number> = []
+        engine.latest.scan("write", { ...range, limit: 9, reverse }, (at) => void found.push(at[1]!))
+        return found
+      }
+      expect([scanned(false), scanned(true)]).toEqual([[5], [5]])
+      expect(seeksOf(() => scanned(false, { start: key(0), end: key(4) }))).toBe(0)
+      expect(seeksOf(() => scanned(true, { start: key(6), end: key(10) }))).toBe(0)
+      yield* putVersions(engine, [2, 8])
+      expect(scanned(false)).toEqual([2, 5, 8])
+      expect(scanned(true)).toEqual([8, 5, 2])
+    })
+  ))
+
+test("scans that keep every gap agree with a sorted array (seed 1)", async () => {
+  const range = fc.record({ start: keyArbitrary, end: keyArbitrary, reverse: fc.boolean() })
+  const step = fc.record({ ops: batchArbitrary, ranges: fc.array(range, { minLength: 4 }) })
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 15, maxLength: 20 }), (steps) =>
+      runScoped(
+        Effect.gen(function* () {
+          const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...direct, slowSeekMs: 0 })
+          const twin = new NaiveState()
+          for (const { ops, ranges } of steps) {
+            yield* engine.write(batchOf(ops), noSync)
+            twin.apply(ops)
+            for (const cf of columnFamilies) {
+              for (const options of ranges) {
+                const found: Array<string> = []
+                engine.latest.scan(cf, { ...options, limit: 1e6 }, (at) => void found.push(hex(at)))
+                const expected = twin.range(cf, options).map(([at]) => hex(at))
+                expect(found.sort()).toEqual(expected.sort())
+              }
+            }
+          }
+        })
+      )
+    ),
+    { seed: 1, numRuns: 8 }
+  )
+})

@@ -1,0 +1,70 @@
+/**
+ * Key ranges in which RocksDB's latest state has no row. RocksDB keeps a marker for each deleted row until a merge drops it, and a seek
+ * passes these one by one. A table whose first rows were deleted would pay for that in every scan. So a slow seek is remembered, and the
+ * next scan starts behind it. The time only decides which gaps are kept; results never depend on it.
+ *
+ * Invariant: a row in a gap is also in a memtable, which readers see first. `onCommitted` shortens the gaps before a memtable is dropped.
+ */
+import { allFamilies, type ColumnFamily, type KeyRange, type ScanOptions } from "@reefkv/engine"
+import { restOfScan } from "@reefkv/engine/internal"
+import type { MemTable } from "@reefkv/engine/table"
+import { compareBytes, successor } from "@reefkv/engine/tree"
+
+/** For each family. The gap that was used least recently is forgotten. */
+const gapsMax = 16
+
+/** An empty end is +∞. */
+const isBelow = (key: Uint8Array, end: Uint8Array): boolean => end.length === 0 || compareBytes(key, end) < 0
+
+const beginsIn = ({ end, reverse, start }: ScanOptions, gap: KeyRange): boolean =>
+  reverse === true
+    ? isBelow(gap.start, end) && (gap.end.length === 0 || !isBelow(gap.end, end))
+    : compareBytes(gap.start, start) <= 0 && isBelow(start, gap.end)
+
+export class Gaps {
+  private readonly slowSeekMs: number
+  /** The gap that was used last is the first. */
+  private readonly families = new Map<ColumnFamily, Array<KeyRange>>(allFamilies.map((cf) => [cf, []]))
+
+  constructor(slowSeekMs: number) {
+    this.slowSeekMs = slowSeekMs
+  }
+
+  /** The scan without a gap in which it begins. Undefined if nothing is left. */
+  narrow(cf: ColumnFamily, options: ScanOptions): ScanOptions | undefined {
+    const gaps = this.families.get(cf)!
+    const at = gaps.findIndex((gap) => beginsIn(options, gap))
+    if (at < 0) return options
+    const gap = gaps.splice(at, 1)[0]!
+    gaps.unshift(gap)
+    return restOfScan(options, options.reverse === true ? gap.start : gap.end)
+  }
+
+  isSlow(seekMs: number): boolean {
+    return seekMs >= this.slowSeekMs
+  }
+
+  /** `first` is the first key that RocksDB has for this scan, or undefined if it has none. */
+  add(cf: ColumnFamily, { end, reverse, start }: ScanOptions, first: Uint8Array | undefined): void {
+    const from = first !== undefined && reverse === true ? successor(first) : start
+    const to = first !== undefined && reverse !== true ? first : end
+    // As an end, the empty key would mean +∞.
+    if ((to === first && to.length === 0) || !isBelow(from, to)) return
+    const gaps = this.families.get(cf)!
+    if (gaps.unshift({ start: new Uint8Array(from), end: new Uint8Array(to) }) > gapsMax) gaps.pop()
+  }
+
+  /** Ends each gap at the first key that the memtable has put into it. */
+  onCommitted(memtable: MemTable): void {
+    for (const [cf, gaps] of this.families) {
+      if (gaps.length === 0) continue
+      const shortened = gaps.flatMap(({ end, start }) => {
+        const cursor = memtable.families[cf].cursor({ start, end: end.length === 0 ? undefined : end, reverse: false })
+        while (cursor.key !== undefined && cursor.isDeleted) cursor.next()
+        if (cursor.key === undefined) return { start, end }
+        return compareBytes(start, cursor.key) < 0 ? { start, end: new Uint8Array(cursor.key) } : []
+      })
+      this.families.set(cf, shortened)
+    }
+  }
+}
