@@ -50,9 +50,10 @@ test("new keys need no search of their own, but an assertion is still checked", 
   using searches = spyOn(MvccReader.prototype, "newest")
   expect((await w.prewrite(50, { k: "" }, { mutations: others })).errors).toEqual([])
   expect(searches).toHaveBeenCalledTimes(0)
+  await commit(w, 20, undefined)
   const mutations = [...others, insertOf("k", { assertion: Assertion.Exist })]
   const { errors } = await w.prewrite(50, { k: "" }, { mutations, assertionLevel: AssertionLevel.Fast })
-  expect(errors[0]?.assertionFailed?.key).toEqual(bytes("k"))
+  expect(errors[0]?.assertionFailed).toMatchObject({ key: bytes("k"), existingCommitTs: 20n })
   await w.close()
 })
 
