@@ -3,7 +3,7 @@ const firstBytes = 16 * 1024
 /** A buffer that one large record has made larger than this is not used again. */
 import { isBytes } from "@reefkv/engine"
 
-const keptBytesMax = 2 * 1024 * 1024
+const keptBytesMax = 4 * 1024 * 1024
 
 /** Builds a record of little-endian numbers and bytes, in a buffer that grows and is used again after `reset`. */
 export class ByteWriter {
