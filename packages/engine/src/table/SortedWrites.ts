@@ -42,7 +42,9 @@ export class SortedWrites {
       leaf[at] = write
       return
     }
-    leaf.splice(~at, 0, write)
+    // `splice` is slower, because it allocates an array for its result.
+    for (let to = leaf.push(write) - 1; to > ~at; to--) leaf[to] = leaf[to - 1]!
+    leaf[~at] = write
     this.count++
     if (leaf.length < leafSizeMax) return
     const right = leaf.splice(leafSizeMax / 2)
