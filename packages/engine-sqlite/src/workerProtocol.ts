@@ -1,9 +1,9 @@
 /** The messages between a store and its worker thread, and the `FileServant`, which does the work on either thread. */
 import { codeOf } from "@reefkv/disk"
-import type { WriteOp } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { checkPages } from "./checkPages.ts"
 import { connect } from "./connection.ts"
+import { putsAtOnce } from "./digest/DigestedRows.ts"
 import { RangeChecker, wholeFamily } from "./digest/RangeChecker.ts"
 import { type FamilyRange, type Finding, taggedFamilies } from "./digest/RangeDigest.ts"
 import type { DigestContext } from "./digest/RunningDigest.ts"
@@ -11,8 +11,11 @@ import { markName } from "./journal/neededRecord.ts"
 import { Draft, removeDraft } from "./space/Draft.ts"
 import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts"
-import { readOps } from "./table/opsCodec.ts"
+import { opsInGroups, readOps } from "./table/opsCodec.ts"
 import { isSyncFailure, restartWal, WriteAheadLog } from "./WriteAheadLog.ts"
+
+/** A piece is decoded in small groups. The objects of a whole piece would outlive the worker's young generation, and be copied. */
+const decodedOpsMax = 4 * putsAtOnce
 
 /** What a thread gets at its start. */
 export interface WorkerFile {
@@ -175,10 +178,14 @@ export class FileServant {
     return hasMore
   }
 
-  private write(ops: ReadonlyArray<WriteOp>, isFirst: boolean, partOf: number | undefined): void {
+  private write(bytes: Uint8Array, isFirst: boolean, partOf: number | undefined): void {
     if (isFirst) this.draft ??= Draft.open(this.db, this.path, this.statements(), false)
     const write = (writer: MemTableWriter): void => {
-      writer.write(ops, isFirst)
+      let begins = isFirst
+      for (const ops of opsInGroups(bytes, decodedOpsMax)) {
+        writer.write(ops, begins)
+        begins = false
+      }
       if (partOf !== undefined) writer.commitPart(partOf)
     }
     write(this.writer())
@@ -242,7 +249,7 @@ export class FileServant {
         this.db.prepare(this.statements().copyFile).run(request.to)
         return
       case "write":
-        this.write(readOps(request.ops), request.isFirst, request.partOf)
+        this.write(request.ops, request.isFirst, request.partOf)
         return
       case "commit":
         this.writer().commit(request.lastBatch)

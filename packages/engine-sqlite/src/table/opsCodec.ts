@@ -74,9 +74,12 @@ export class OpsWriter extends ByteWriter {
 }
 
 /** The operations in `bytes`, as views of them. Throws if they are not what an OpsWriter has written. */
-export const readOps = (bytes: Uint8Array): Array<WriteOp> => {
+export const readOps = (bytes: Uint8Array): Array<WriteOp> => [...opsInGroups(bytes, Number.POSITIVE_INFINITY)][0]!
+
+/** As `readOps`, in groups of `size`. The last group is shorter, and may be empty. */
+export function* opsInGroups(bytes: Uint8Array, size: number): Generator<Array<WriteOp>> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const ops: Array<WriteOp> = []
+  let ops: Array<WriteOp> = []
   let at = 0
   while (at < bytes.length) {
     const tag = view.getUint8(at)
@@ -92,6 +95,9 @@ export const readOps = (bytes: Uint8Array): Array<WriteOp> => {
     else if (type === "deleteRange") ops.push({ type, cf, start: first, end: bytes.subarray(firstEnd, end) })
     else ops.push({ type, cf, start: first })
     at = end
+    if (ops.length < size) continue
+    yield ops
+    ops = []
   }
-  return ops
+  yield ops
 }
