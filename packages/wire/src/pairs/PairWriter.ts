@@ -3,7 +3,7 @@
  * `copyPending` then copies all noted pairs into a buffer of exactly their size. So a value can be supplied after later pairs.
  */
 import { encode } from "../codec/Codec.ts"
-import { EncodedList } from "../codec/EncodedList.ts"
+import { EncodedList, encodedListOf } from "../codec/EncodedList.ts"
 import { EMPTY } from "../codec/Reader.ts"
 import { KvPair, readKvPair } from "../generated/kvrpcpb.ts"
 import { concatAll, copyBytes } from "../keys/copyBytes.ts"
@@ -43,6 +43,22 @@ const putHead = (out: Uint8Array, start: number, tag: number, length: number): n
   for (; rest >= 0x80; rest >>>= 7) out[at++] = (rest & 0x7f) | 0x80
   out[at++] = rest
   return at
+}
+
+/** Unlike a received list, it has a buffer of its own unless it is small. */
+class WrittenPairs extends EncodedList<KvPair> {}
+
+const releasedBytesMin = 64 * 1024
+
+/**
+ * Frees the page of a reply that has been encoded for a socket, and that nothing reads afterwards. The next page then gets the same
+ * memory. Left to the garbage collector, each page would need new memory from the system.
+ */
+export const releasePairs = (reply: object): void => {
+  const list = encodedListOf(reply)
+  if (!(list instanceof WrittenPairs) || list.bytes.length < releasedBytesMin) return
+  const { buffer } = list.bytes
+  if (buffer instanceof ArrayBuffer) buffer.transfer(0)
 }
 
 export class PairWriter {
@@ -124,7 +140,7 @@ export class PairWriter {
   list(): EncodedList<KvPair> {
     this.copyPending()
     if (this.chunks.length > 1) this.chunks = [concatAll(this.chunks)]
-    return new EncodedList(this.chunks[0] ?? EMPTY, this.count, this.fieldNumber, readKvPair)
+    return new WrittenPairs(this.chunks[0] ?? EMPTY, this.count, this.fieldNumber, readKvPair)
   }
 
   /** The length of the pair whose numbers begin at `i`. */

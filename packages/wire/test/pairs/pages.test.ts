@@ -17,6 +17,7 @@ import {
   PairPage,
   PairsField,
   PairWriter,
+  releasePairs,
   withEncodedList
 } from "../../src/internal/index.ts"
 
@@ -149,4 +150,15 @@ test("decodedLength accepts the same keys as decodeMemcomparable", () => {
     ),
     { ...runs, numRuns: 500 }
   )
+})
+
+test("a large written page is released, but never the frame of a received one", () => {
+  const writer = new PairWriter(PairsField.scan)
+  writer.add(KvPair.create({ key: bytes(1), value: new Uint8Array(70_000) }))
+  const list = writer.list()
+  const written = withEncodedList(ScanResponse.create(), "pairs", list)
+  const received = decode(ScanResponse, encode(ScanResponse, written))
+  for (const reply of [written, received]) releasePairs(reply)
+  expect(list.bytes).toHaveLength(0)
+  expect(received.pairs[0]!.value).toHaveLength(70_000)
 })

@@ -27,7 +27,7 @@ import {
 import { drainHeader } from "@reefkv/grpc/internal"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { releasePairs, StoreFeature } from "@reefkv/wire/internal"
 import { drainNotice } from "@reefkv/wire/internal/drainNotice"
 import { waitersText } from "@reefkv/wire/internal/replies"
 import type { Client } from "../../access/Client.ts"
@@ -280,6 +280,10 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
         tikvSendTimeNs: 0n,
         features: this.features()
       })
+      for (let i = from; i < to; i++) {
+        const reply = this.ready[i]?.cmd
+        if (reply !== undefined) releasePairs(reply.value)
+      }
       this.inFlight -= to - from
       this.readyBytesTotal -= bytes
       from = to
