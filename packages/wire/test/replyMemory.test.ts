@@ -68,11 +68,19 @@ test("the budget follows the setting", () => {
 test("replies larger than the budget are served one at a time, and do not hold up smaller ones", () => {
   const { ask, client, pass } = makeWorld()
   const large = [ask(client(), 50 * mib), ask(client(), 50 * mib), ask(client(), 50 * mib)]
-  pass(0)
+  pass(10)
   expect(statesOf([...large, ask(client(), 5 * mib)])).toEqual(["built", "waiting", "waiting", "built"])
   large[0]!.account.close()
-  pass(0)
+  pass(10)
   expect(statesOf(large.slice(1))).toEqual(["built", "waiting"])
+})
+
+test("at most one large attempt is discarded in a turn", () => {
+  const { ask, client, memory } = makeWorld()
+  let collections = 0
+  memory.onGarbage = () => collections++
+  for (let i = 0; i < 10; i++) ask(client(), 50 * mib)
+  expect(collections).toBe(1)
 })
 
 test("a slow client gets half of the budget, and is never cut off", () => {
@@ -90,9 +98,10 @@ test("clients take turns, whatever the lengths of their queues", () => {
   const greedy = client()
   const [first, second, third] = Array.from({ length: 3 }, () => ask(greedy, 50 * mib))
   const other = ask(client(), 50 * mib)
+  pass(10)
   for (const done of [first!, second!]) {
     done.account.close()
-    pass(0)
+    pass(10)
   }
   expect(statesOf([other, third!])).toEqual(["built", "waiting"])
 })
@@ -104,7 +113,7 @@ test("a stalled client is cut off only when another call needs its memory", () =
   pass(10 * STALLED_MS)
   expect(stalled.state).toBe("built")
   const other = ask(client(), 50 * mib)
-  pass(250)
+  pass(260)
   expect(statesOf([stalled, bystander, other])).toEqual(["cut off", "built", "built"])
   expect(lines).toEqual([expect.stringContaining("ended 1 call of 10.0.0.1:5 with 52428800 unread bytes")])
 })

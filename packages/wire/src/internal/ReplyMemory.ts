@@ -21,6 +21,7 @@ export const CLIENT_WAITERS_MAX = 4_096
 const WAITERS_MAX = 65_536
 /** A reply above this size leaves enough garbage to matter. See `onGarbage`. */
 const GARBAGE_REPLY_BYTES = 4 * 1024 * 1024
+const REST_MS = 1
 export const STALLED_MS = 3_000
 /** Stalls are counted in checks and not by a clock, so a pause of this process does not count against its clients. */
 const CHECK_MS = 250
@@ -84,6 +85,8 @@ export class ReplyMemory {
   private cutOff = 0
   private isServeDue = false
   private isCheckDue = false
+  /** A large attempt was discarded in this turn. The next one waits a turn, so that the store runs and the garbage is freed. */
+  private isResting = false
 
   constructor(limitBytes: number, later: Later) {
     this.limitBytes = limitBytes
@@ -123,6 +126,7 @@ export class ReplyMemory {
   /** Raises a reservation to `bytes`, if there is room. */
   grow(reservation: Reservation, bytes: number): boolean {
     if (bytes <= reservation.bytes) return true
+    if (this.isResting && this.overflow?.builder !== reservation) return false
     this.endOverflow()
     if (this.overflow?.builder !== reservation && !this.fits(reservation, bytes)) {
       // While `serve` is due, the overflow belongs to those that wait.
@@ -136,6 +140,16 @@ export class ReplyMemory {
     if (this.overflow?.builder === reservation) this.overflow.builder = undefined
     if (reservation.bytes > GARBAGE_REPLY_BYTES) this.garbageBytes += reservation.bytes
     this.resize(reservation, 0)
+  }
+
+  /** Call it before the release, if the reply is going to be built again. */
+  onDiscard({ bytes }: Reservation): void {
+    if (bytes <= GARBAGE_REPLY_BYTES || bytes <= this.limitBytes / 2 || this.isResting) return
+    this.isResting = true
+    this.later(REST_MS, () => {
+      this.isResting = false
+      this.serveSoon()
+    })
   }
 
   enqueue(waiter: Waiter): void {
@@ -225,6 +239,7 @@ export class ReplyMemory {
   private serve(): void {
     this.endOverflow()
     for (const client of [...this.turns]) {
+      if (this.isResting) return
       const waiter = this.admitOne(client)
       if (waiter === undefined) continue
       this.turns.delete(client)
@@ -449,6 +464,7 @@ export class Reservation {
     const { memory } = this.account.client
     // Doubling bounds the number of attempts for a reply whose size is still unknown.
     this.wantedBytes = this.counted(Math.max(this.takenBytes, 2 * this.wantedBytes))
+    memory.onDiscard(this)
     this.release()
     memory.enqueue({
       account: this.account,
