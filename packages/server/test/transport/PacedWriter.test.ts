@@ -51,3 +51,8 @@ test("a delay that others cause does not starve the snapshot", async () => {
   // With the smallest window it would take ten minutes.
   expect(tookMs).toBeLessThan(15_000)
 })
+
+test("a delay below the bound, as of a busy receiver, does not keep the window small", async () => {
+  const { tookMs } = await transfer(4_000_000, 10_000, (nowMs) => (nowMs === 0 ? 1 : 70))
+  expect(tookMs).toBeLessThan(6_000)
+})

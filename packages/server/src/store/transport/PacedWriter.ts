@@ -15,6 +15,8 @@ const windowBytesMin = 2 * 1024
 const windowBytesMax = 1024 * 1024
 /** Progress is seen in steps of at most this size. */
 const pieceBytesMax = 64 * 1024
+/** A probe leaves the link idle for a round trip, so a tolerable delay is probed only once in this many. */
+const probeRoundTrips = 32
 
 export interface PacedLink {
   /** Returns when the bytes have been passed to the socket. */
@@ -37,6 +39,7 @@ export class PacedWriter {
   private readonly unconfirmed: Array<Piece> = []
   private unconfirmedBytes = 0
   private windowBytes = 2 * windowBytesMin
+  private nextProbeMs = 0
   private leastRoundTripMs = Number.POSITIVE_INFINITY
 
   /** `onSent` gets the size of each piece that has arrived. */
@@ -88,15 +91,26 @@ export class PacedWriter {
           ? windowBytesMax
           : (piece.inFlightBytes * (this.leastRoundTripMs + queueMsMax / 2)) / roundTripMs
       if (fittingBytes > this.windowBytes) this.resize(Math.min(fittingBytes, this.windowBytes + piece.bytes))
-      if (queuedMs <= queueMsMax) return
+      const isProbeDue = queuedMs >= queueMsMax / 2 && this.link.nowMs() >= this.nextProbeMs
+      if (queuedMs <= queueMsMax && !isProbeDue) return
       // Other traffic or a busy process can cause the delay too, and yielding to that would starve the snapshot. So compare
-      // with a ping that has none of our bytes in front of it.
-      for (const { roundTripMs } of this.unconfirmed.splice(0)) yield* Deferred.await(roundTripMs)
+      // the window's mean round trip with that of a ping that has none of our bytes in front of it.
+      const later = this.unconfirmed.splice(0)
+      let loadedMs = roundTripMs / (later.length + 1)
+      let bytesPerMs = piece.inFlightBytes / roundTripMs
+      for (const one of later) {
+        const ms = Math.max(1, yield* Deferred.await(one.roundTripMs))
+        loadedMs += ms / (later.length + 1)
+        bytesPerMs = Math.max(bytesPerMs, one.inFlightBytes / ms)
+      }
       this.unconfirmedBytes = 0
       const emptyMs = yield* Deferred.await(this.ping(0))
       this.leastRoundTripMs = Math.min(this.leastRoundTripMs, emptyMs)
-      const wantedMs = emptyMs + queueMsMax / 2
-      this.resize(roundTripMs <= wantedMs ? 2 * this.windowBytes : (piece.inFlightBytes * wantedMs) / roundTripMs)
+      this.nextProbeMs = this.link.nowMs() + probeRoundTrips * this.leastRoundTripMs + queueMsMax
+      // The next window leaves all at once, so all of it waits in the queue.
+      const burstMs = Math.min(emptyMs + queueMsMax / 2, 0.75 * queueMsMax)
+      const isForeign = loadedMs <= emptyMs + queueMsMax / 4
+      this.resize(isForeign ? 2 * this.windowBytes : bytesPerMs * burstMs)
     })
   }
 
