@@ -88,6 +88,9 @@ test.each(["V1", "V2"] as const)("the buffer agrees with a map, and has the keys
       requestKey: codec.encodeKey(one.key),
       size: one.key.length + (one.value?.length ?? 0)
     }))
-  const found = buffer.mutations().map(({ key, op, requestKey, size, value }) => ({ op, key, value, requestKey, size }))
+  const found = buffer.mutations().map((one) => {
+    const { key, op, size, value } = one
+    return { op, key, value, requestKey: one.requestKey(codec.encodeKey(new Uint8Array()).length), size }
+  })
   expect(found).toEqual(expected as typeof found)
 })

@@ -9,6 +9,9 @@ export interface Mutation extends KeyItem {
    * start of the transaction and the lock, so the store must still compare its version.
    */
   readonly isLocked: boolean
-  /** The key as requests have it, if that needs no copy. */
-  readonly requestKey?: Uint8Array
+  /**
+   * The key as requests have it, if that needs no copy. A client can write before it has found out the cluster's API version, and
+   * the keys that it has buffered by then lack the prefix of their keyspace. So the caller says how long that prefix is now.
+   */
+  requestKey?(prefixBytes: number): Uint8Array | undefined
 }

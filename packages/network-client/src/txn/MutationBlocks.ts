@@ -82,7 +82,8 @@ export class BufferedMutation implements Mutation {
   get key(): Uint8Array {
     return this.keyView ?? this.block.subarray(this.keyStart, this.keyEnd)
   }
-  get requestKey(): Uint8Array {
+  requestKey(prefixBytes: number): Uint8Array | undefined {
+    if (this.keyStart - this.start !== prefixBytes) return undefined
     return this.start === this.keyStart ? this.key : this.block.subarray(this.start, this.keyEnd)
   }
   get value(): Uint8Array | undefined {
@@ -112,17 +113,6 @@ export class BufferedMutation implements Mutation {
   }
 }
 
-const prefixes = new WeakMap<KeyCodec, Uint8Array>()
-
-const prefixOf = (codec: KeyCodec): Uint8Array => {
-  let prefix = prefixes.get(codec)
-  if (prefix === undefined) {
-    prefix = codec.encodeKey(EMPTY)
-    prefixes.set(codec, prefix)
-  }
-  return prefix
-}
-
 export class MutationBlocks {
   private readonly prefix: Uint8Array
   private count = 0
@@ -130,7 +120,7 @@ export class MutationBlocks {
 
   /** Without a codec, requests have the keys unchanged. */
   constructor(codec: KeyCodec | undefined) {
-    this.prefix = codec === undefined ? EMPTY : prefixOf(codec)
+    this.prefix = codec === undefined ? EMPTY : codec.encodeKey(EMPTY)
   }
 
   /** Copies the first mutation of a key. */

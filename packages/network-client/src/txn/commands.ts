@@ -269,12 +269,15 @@ const checkedReads = (
 
 const ops = { put: Op.Put, insert: Op.Insert, delete: Op.Del, lock: Op.Lock }
 
-const inRequest = (codec: KeyCodec, mutation: Mutation): kvrpcpb.Mutation => ({
-  op: ops[mutation.op],
-  key: mutation.requestKey ?? codec.encodeKey(mutation.key),
-  value: mutation.value ?? EMPTY,
-  assertion: kvrpcpb.Assertion.None
-})
+const inRequest = (codec: KeyCodec, mutations: ReadonlyArray<Mutation>): Array<kvrpcpb.Mutation> => {
+  const prefixBytes = codec.encodeKey(EMPTY).length
+  return mutations.map((mutation) => ({
+    op: ops[mutation.op],
+    key: mutation.requestKey?.(prefixBytes) ?? codec.encodeKey(mutation.key),
+    value: mutation.value ?? EMPTY,
+    assertion: kvrpcpb.Assertion.None
+  }))
+}
 
 /**
  * A small transaction asks for a commit in one phase if all its mutations are in one request, and otherwise for async commit: then
@@ -294,7 +297,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
       const expected = txn.lockedAt ? taken.map(({ key }, i) => guards?.[i] || txn.lockedAt?.get(mapKey(key))) : guards
       return kvrpcpb.PrewriteRequest.create({
         context: isRetryRequest ? { ...context, isRetryRequest } : context,
-        mutations: taken.map((one) => inRequest(codec, one)),
+        mutations: inRequest(codec, taken),
         primaryLock: codec.encodeKey(txn.primary),
         startVersion: txn.startTs,
         lockTtl: txn.lockTtlMs,
