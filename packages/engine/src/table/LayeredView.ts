@@ -2,6 +2,7 @@
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import { type ReadView, type ScanOptions, type VersionRow, type Visit, versionBytes } from "../Engine.ts"
 import { RowCursor, type VisitCursor } from "../RowCursor.ts"
+import { visitAsCursor } from "../scanWithCursor.ts"
 import { newBytes } from "../slab.ts"
 import { compareBytes } from "../tree/index.ts"
 import type { FamilyTable } from "./FamilyTable.ts"
@@ -27,6 +28,11 @@ export interface FileView {
    * of keys and values must never be overwritten, because `scan` hands out views of them. With `keyOnly` the value is ignored.
    */
   cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void
+}
+
+/** Files that visit their rows as arrays, which is simpler and slower than a cursor. */
+export interface ScannedFileView extends Omit<FileView, "cursor"> {
+  scan(cf: ColumnFamily, options: ScanOptions, visit: (key: Uint8Array, value: Uint8Array) => boolean): void
 }
 
 const noBytes = new Uint8Array(0)
@@ -97,12 +103,12 @@ export const mergeScan = (
 export class LayeredView implements ReadView {
   private readonly memtables: () => ReadonlyArray<TableState>
   /** An engine that replaces its file replaces this view too. */
-  file: FileView
+  file: FileView | ScannedFileView
   /** The number of running scans. */
   scanning = 0
 
   /** `memtables` is called before each read, and throws if the view is closed. */
-  constructor(memtables: () => ReadonlyArray<TableState>, file: FileView) {
+  constructor(memtables: () => ReadonlyArray<TableState>, file: FileView | ScannedFileView) {
     this.memtables = memtables
     this.file = file
   }
@@ -168,7 +174,7 @@ export class LayeredView implements ReadView {
     const overlay = Overlay.of(families, start, end.length === 0 ? undefined : end, reverse)
     this.scanning++
     try {
-      if (overlay === undefined) this.file.cursor(cf, options, onRow)
+      if (overlay === undefined) this.scanFile(cf, options, onRow)
       else {
         const entry = new RowCursor()
         const onEntry = (key: Uint8Array): boolean => {
@@ -178,11 +184,17 @@ export class LayeredView implements ReadView {
           else overlay.pointAtValue(entry)
           return onRow(entry)
         }
-        mergeScan(overlay, options, (rest, visitRow) => this.file.cursor(cf, rest, visitRow), onRow, onEntry)
+        mergeScan(overlay, options, (rest, visitRow) => this.scanFile(cf, rest, visitRow), onRow, onEntry)
       }
     } finally {
       this.scanning--
     }
+  }
+
+  private scanFile(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
+    const { file } = this
+    if ("cursor" in file) file.cursor(cf, options, visit)
+    else file.scan(cf, options, visitAsCursor(visit))
   }
 
   private scanFirstVersion(start: Uint8Array): VersionRow | undefined {
