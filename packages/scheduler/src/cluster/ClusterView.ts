@@ -10,7 +10,7 @@ import { isHot, loadOf } from "./load.ts"
 import type { RegionInfo } from "./RegionInfo.ts"
 import { regionCountOf, type StoreRegions } from "./Regions.ts"
 import { isDiskFull, isUp, livenessOf, type StoreInfo } from "./StoreInfo.ts"
-import { type SpaceChange, type SpaceFacts, spaceFactsOf, spaceSettleMs } from "./space.ts"
+import { type SpaceChange, type SpaceFacts, spaceFactsOf, spaceSettleMs } from "./spaceFacts.ts"
 
 /** The limit that the operator counts for: leader balance, region balance, repair, merge, load. Requests (`admin`) have no limit. */
 export type OperatorKind = "leader" | "region" | "replica" | "merge" | "hot" | "admin"

@@ -11,59 +11,19 @@
  * So no optional move turns its target into a store that gives replicas away, and a store that has given just enough away gets
  * none back.
  */
-import type { StoreId } from "@reefkv/wire"
 import type { ClusterView } from "./ClusterView.ts"
 import type { RegionInfo } from "./RegionInfo.ts"
-import { isTombstone, type StoreInfo, usedRatioOf } from "./StoreInfo.ts"
+import { type StoreInfo, usedRatioOf } from "./StoreInfo.ts"
+import { hasDisk, type SpaceChange } from "./spaceFacts.ts"
 import type { Hindrance } from "./wanted.ts"
 
 /** The margin, as a share of a disk. */
 const marginRatio = 0.05
 /** A replica may take this many times the estimated space, for example because its rows compress badly. */
 const estimateErrorMax = 2
-/** The files of a nearly empty store are many times as large as its regions, which says nothing about a further replica. */
-const amplificationMax = 4
-/** A move counts for this long after its end, because a store deletes a replica in the background and reports its disk later. */
-export const spaceSettleMs = 120_000
-
-/** The sizes of the regions that running and recent operators add to a store, and remove from it. */
-export interface SpaceChange {
-  arrivingBytes: number
-  leavingBytes: number
-}
-
-export interface SpaceFacts {
-  readonly changes: ReadonlyMap<StoreId, SpaceChange>
-  /** Bytes on disk per byte of a region. */
-  readonly amplification: number
-  /** The mean size on disk of the stores that have data. */
-  readonly storeBytes: number
-}
 
 /** What the balancer does for a store that is low on space. `settling`: the moves so far, or the engine, are about to free enough. */
 export type Relief = "moving" | "settling" | "no-replicas" | Hindrance
-
-export const hasDisk = ({ stats }: StoreInfo): boolean => stats !== undefined && stats.capacity > 0 && !stats.isInMemory
-
-export const spaceFactsOf = (
-  stores: ReadonlyArray<StoreInfo>,
-  regionBytesOf: (storeId: StoreId) => number,
-  changes: SpaceFacts["changes"]
-): SpaceFacts => {
-  let onDisk = 0
-  let inRegions = 0
-  let count = 0
-  for (const store of stores) {
-    const { meta, stats } = store
-    if (stats === undefined || isTombstone(store) || !hasDisk(store) || regionBytesOf(meta.id) === 0) continue
-    onDisk += Math.max(0, (stats.usedSize || stats.capacity - stats.available) - stats.reclaimableSize)
-    inRegions += regionBytesOf(meta.id)
-    count++
-  }
-  if (count === 0) return { changes, amplification: 0, storeBytes: 0 }
-  const amplification = Math.min(amplificationMax, onDisk / inRegions)
-  return { changes, amplification, storeBytes: (amplification * inRegions) / count }
-}
 
 /**
  * Stores do not name their disks, and containers hide which machine they are on. So all stores that report nearly the same figures

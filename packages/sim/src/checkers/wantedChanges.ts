@@ -6,7 +6,15 @@ import { type Problem, type SchedulerServiceShape, votersAmong } from "@reefkv/s
 import type { Cluster } from "@reefkv/sim-world/internal"
 import { isInJointState, isVoter, metapb } from "@reefkv/wire"
 import { Effect } from "effect"
-import type { Run } from "../Run.ts"
+import type { RunOptions } from "../workloads/options.ts"
+
+/** The part of a run that this check uses. */
+interface CheckedRun {
+  readonly cluster: Cluster
+  readonly options: RunOptions
+  until(what: string, why: () => string | undefined, boundMs: number, everyMs: number): void
+  count(name: string): void
+}
 
 interface WantedChange {
   readonly what: string
@@ -63,7 +71,7 @@ const wantedChanges = (cluster: Cluster, service: SchedulerServiceShape): Readon
 }
 
 /** Returns the problems that name the unfinished changes. If there is none, no time passes and the status is not read. */
-export const untilFinishedOrNamed = (run: Run): ReadonlyArray<Problem> => {
+export const untilFinishedOrNamed = (run: CheckedRun): ReadonlyArray<Problem> => {
   const { cluster, options } = run
   let problems: ReadonlyArray<Problem> = []
   let wanted: ReadonlyArray<WantedChange> = []
