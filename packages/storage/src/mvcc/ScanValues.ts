@@ -37,8 +37,7 @@ export class ScanValues {
   private readonly reverse: boolean
   /** Most rows in the ranges of the default family that were read so far were needed. */
   private isDense = true
-  /** Undefined before the first read. */
-  private hasShortValues: boolean | undefined
+  private hasShortValues = false
 
   /** The keys must be added in the order of the scan. */
   constructor(reverse: boolean) {
@@ -63,8 +62,7 @@ export class ScanValues {
       goesOn = take(this.numbers[taken++ * numbersPerValue + pairAt]!, row)
       return goesOn
     }
-    // A short scan seeks its values, which the engine can then keep in its cache.
-    if (this.isDense && (this.hasShortValues ?? count >= firstValues)) {
+    if (this.isDense && this.hasShortValues) {
       // A scan of the default family takes half as long for a row as a seek.
       const [lowest, highest] = this.reverse ? [count - 1, 0] : [0, count - 1]
       const range = { start: this.keyOf(lowest), end: this.keyOf(highest, 1), limit: count, reverse: this.reverse }
