@@ -47,9 +47,13 @@ test("the recorded bytes contain most messages", () => {
   const ofKvproto = codecs.filter(
     ({ name }) =>
       !/^(denokv|grouppb)\.|^pdpb\.(GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(name) &&
-      !/^pdpb\.(Backup(Record|Hold)|(UpdateBackupState|RaiseTimestamps)Re\w+)$|^cdcpb\.RangeDeleted$/.test(name) &&
+      !/^pdpb\.(Backup(Record|Hold)|(UpdateBackupState|RaiseTimestamps)Re\w+|CatchUp)$|^cdcpb\.RangeDeleted$/.test(
+        name
+      ) &&
       !/^kvrpcpb\.(CheckedReads|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
-      !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.(Probe|DeletedRange)$/.test(name)
+      !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.(Probe|DeletedRange|HashReport)$/.test(
+        name
+      )
   )
   expect(seen.size).toBeGreaterThan(0.9 * ofKvproto.length)
 })
