@@ -23,6 +23,8 @@ const lookMs = 200
 const hashMs = 120_000
 /** How long the replicas get to halt after their hashes are known to differ. */
 const verdictMs = 3_000
+/** The same if most hashes are equal. The leader may have to ask a replica for its hash again. */
+const majorityVerdictMs = 15_000
 const regionsAtOnce = 4
 /** The scheduler learns of a new leader by its heartbeat, so these attempts together outlast an election. */
 const attemptsMax = 8
@@ -74,10 +76,14 @@ const hashesOf = (region: PdRegion, silent: Silent) =>
 const isRunning = ({ damage }: Hash): boolean => damage === null
 const areEqual = (hashes: ReadonlyArray<Hash>): boolean => new Set(hashes.map(({ hash }) => hash)).size <= 1
 
+const hasMajority = (hashes: ReadonlyArray<Hash>): boolean =>
+  [...Map.groupBy(hashes, ({ hash }) => hash).values()].some((same) => 2 * same.length > hashes.length)
+
 /** Adds to the hashes which replicas the check has halted. The stores decide that, so that the note is true for every release. */
 const awaitVerdict = Effect.fnUntraced(function* (region: PdRegion, silent: Silent, found: ReadonlyArray<Hash>) {
   let hashes = found
-  for (let ms = 0; ms < verdictMs && !areEqual(hashes.filter(isRunning)); ms += lookMs) {
+  const waitMs = hasMajority(found) ? majorityVerdictMs : verdictMs
+  for (let ms = 0; ms < waitMs && !areEqual(hashes.filter(isRunning)); ms += lookMs) {
     yield* Effect.sleep(lookMs)
     // The difference is known, and must be printed even if a replica has been removed or its store has stopped meanwhile.
     const now = yield* Effect.orElseSucceed(hashesOf(region, silent), () => hashes)
@@ -153,7 +159,8 @@ const noteOf = ({ hashes, leader_store_id, problem }: Checked): string => {
   if (!areEqual(hashes.filter(isRunning))) {
     const groups = [...Map.groupBy(hashes, ({ hash }) => hash)].map(([hash, same]) => `${hash} on ${named(same)}`)
     const outcome = halted.length === 0 ? "no replica is halted" : `only ${named(halted)} is halted`
-    return `the hash is ${groups.join(", ")}; ${outcome}, because the stores have found no majority: ${guide}`
+    const why = hasMajority(hashes) ? "the stores have not reached a verdict" : "the stores have found no majority"
+    return `the hash is ${groups.join(", ")}; ${outcome}, because ${why}: ${guide}`
   }
   if (halted.length >= hashes.length - halted.length) {
     return `${named(halted)} halted, so the region may have no quorum: ${guide}`

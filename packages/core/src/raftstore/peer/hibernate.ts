@@ -198,10 +198,14 @@ export const wakeOthers = (store: StoreState, peer: Peer): void => {
 
 // ---- keep-alive messages between stores
 
+/** These messages announce that a store reports hashes. A consistency check waits for that, however long the election timeout is. */
+const checkingTicksMax = 10
+
 /** Called at each tick of the store. Also wakes the peers that depend on a store which has become silent. */
 export const exchangeKeepAlives = (store: StoreState): void => {
   const { config, neighbours, nowMs } = store
-  if (store.tick % ticksPerRound(config) !== 0) return
+  const ticks = ticksPerRound(config)
+  if (store.tick % (store.checks.rounds.size > 0 ? Math.min(ticks, checkingTicksMax) : ticks) !== 0) return
   const shared = new Set<StoreId>()
   for (const region of store.regions.all()) for (const peer of region.peers) shared.add(peer.storeId)
   shared.delete(store.storeId)

@@ -19,6 +19,8 @@ export const hashTimeShare = 0.02
 const periodicRoundMsMax = periodicHashMsMax + 5_000
 /** As long as `ctl consistency-check` waits. */
 const manualRoundMsMax = 120_000
+/** A store that has just started drops its first report, so a long election timeout must not delay the next request. */
+const repeatTicksMax = 10
 
 /**
  * Differs from an earlier result if the region's data may have changed since: by a write, a split, a merge, a new replica, or while
@@ -68,7 +70,7 @@ export const driveRounds = (store: StoreState): void => {
       store.checks.rounds.delete(regionId)
       continue
     }
-    const isRepeatDue = (store.tick - round.sinceTick) % store.config.electionTicks === 0
+    const isRepeatDue = (store.tick - round.sinceTick) % Math.min(store.config.electionTicks, repeatTicksMax) === 0
     if (peer.isLeader && peer.damaged === undefined && isRepeatDue) requestHashes(store, peer, round)
     advance(store, peer, round)
   }
