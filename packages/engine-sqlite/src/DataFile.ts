@@ -7,7 +7,7 @@ import { OpenFile } from "./OpenFile.ts"
 import { defaults, type SqliteOptions } from "./options.ts"
 import { ReaderPool } from "./ReaderPool.ts"
 import { RowCounter } from "./RowCounter.ts"
-import { SqliteView } from "./SqliteView.ts"
+import { type OnBadPage, SqliteView } from "./SqliteView.ts"
 import { dataRole } from "./storeFile.ts"
 import type { SqliteMemTables } from "./table/SqliteMemTables.ts"
 
@@ -15,6 +15,7 @@ export interface DataFileOwner {
   readonly memtables: () => Pick<SqliteMemTables, "states" | "snapshot">
   /** The error for reads, or undefined. */
   readonly refusal: () => EngineError | undefined
+  readonly onBadPage?: OnBadPage
 }
 
 export class DataFile {
@@ -53,12 +54,13 @@ export class DataFile {
       )
     this.worker = this.makeWorker()
     this.copier = this.makeWorker()
-    this.view = new SqliteView(db, path, () => this.beginRead())
+    this.view = new SqliteView(db, path, () => this.beginRead(), owner.onBadPage)
     this.readers = new ReaderPool({
       path,
       cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
       max: options.snapshotConnectionsMax ?? defaults.snapshotConnectionsMax,
       refusal: owner.refusal,
+      onBadPage: owner.onBadPage,
       memtables: () => owner.memtables().snapshot()
     })
     this.counter = new RowCounter(db, () => owner.memtables().states)

@@ -12,7 +12,7 @@ import type { Database, Statement } from "better-sqlite3"
 import { Effect, type Scope } from "effect"
 import { connect } from "./connection.ts"
 import { allInfo } from "./generated/statements.ts"
-import { SqliteView } from "./SqliteView.ts"
+import { type OnBadPage, SqliteView } from "./SqliteView.ts"
 import { toEngineError } from "./sqliteError.ts"
 
 export interface ReaderPoolOptions {
@@ -21,6 +21,7 @@ export interface ReaderPoolOptions {
   readonly max: number
   /** The error for new snapshots and for reads, or undefined. */
   readonly refusal: () => EngineError | undefined
+  readonly onBadPage?: OnBadPage | undefined
   /** Takes a snapshot of the memtables. */
   readonly memtables: () => { readonly states: ReadonlyArray<TableState>; readonly release: () => void }
 }
@@ -129,11 +130,11 @@ export class ReaderPool {
   }
 
   private open(): Reader {
-    const { cacheBytes, path } = this.options
+    const { cacheBytes, onBadPage, path } = this.options
     const db = connect(path, { cacheBytes, readonly: true })
     const reader: Reader = {
       db,
-      view: new SqliteView(db, path, () => undefined),
+      view: new SqliteView(db, path, () => undefined, onBadPage),
       begin: db.prepare("BEGIN"),
       touch: db.prepare(allInfo()),
       rollback: db.prepare("ROLLBACK"),

@@ -213,7 +213,8 @@ class SqliteEngineState {
   private openFile(): DataFile {
     return new DataFile(this.path, this.options, {
       memtables: () => this.memtables,
-      refusal: () => this.closedRefusal()
+      refusal: () => this.closedRefusal(),
+      onBadPage: (cf, key) => this.digests.onBadPage(cf, key)
     })
   }
 

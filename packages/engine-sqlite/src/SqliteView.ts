@@ -60,9 +60,13 @@ const setFileValue = (row: RowCursor, value: FileValue): void => {
   row.setValue(typeof value === "function" ? noValue : value)
 }
 
+/** Called when a read that began at `key` has met corruption that belongs to no single row. */
+export type OnBadPage = (cf: ColumnFamily, key: Uint8Array) => void
+
 export class SqliteView implements FileView {
   private readonly path: string
   private readonly check: () => void
+  private readonly onBadPage: OnBadPage | undefined
   private readonly db: Database
   /** For long values. Each is prepared at its first use. */
   private readonly gets = perFamily<RowStatement<ValueRow> | undefined>(() => undefined)
@@ -73,12 +77,13 @@ export class SqliteView implements FileView {
   private readonly empty = new Set<ColumnFamily>()
 
   /** `check` runs before each read. It throws if the view is closed, and begins a transaction if needed. */
-  constructor(db: Database, path: string, check: () => void) {
+  constructor(db: Database, path: string, check: () => void, onBadPage?: OnBadPage) {
     this.exact = new RowSeeks(db, "exact")
     this.from = new RowSeeks(db, "from")
     this.scans = new RowScans(db)
     this.path = path
     this.check = check
+    this.onBadPage = onBadPage
     this.db = db
   }
 
@@ -93,7 +98,7 @@ export class SqliteView implements FileView {
     try {
       return this.exactValue(cf, key, this.exact.one(cf, key))
     } catch (cause) {
-      throw toEngineError(cause, `reading ${cf}`, this.path)
+      throw this.failure(cause, `reading ${cf}`, cf, key)
     }
   }
 
@@ -174,7 +179,7 @@ export class SqliteView implements FileView {
       }
       return results
     } catch (cause) {
-      throw toEngineError(cause, `reading ${cf}`, this.path)
+      throw this.failure(cause, `reading ${cf}`, cf, keys[0]!)
     }
   }
 
@@ -185,7 +190,7 @@ export class SqliteView implements FileView {
       this.checkKey(cf, row)
       return undefined
     } catch (cause) {
-      throw toEngineError(cause, "scanning", this.path)
+      throw this.failure(cause, "scanning", cf, start)
     }
   }
 
@@ -199,8 +204,14 @@ export class SqliteView implements FileView {
       this.checkOrder(cf, piece, options)
       return piece
     } catch (cause) {
-      throw toEngineError(cause, "scanning", this.path)
+      throw this.failure(cause, "scanning", cf, options.start)
     }
+  }
+
+  private failure(cause: unknown, what: string, cf: ColumnFamily, key: Uint8Array): EngineError {
+    const error = toEngineError(cause, what, this.path)
+    if (error.reason === "corrupt" && error.key === undefined) this.onBadPage?.(cf, key)
+    return error
   }
 
   /** The rows of a page at a wrong place pass their checksums. Without this check a scan would repeat them. */

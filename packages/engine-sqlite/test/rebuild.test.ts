@@ -189,3 +189,29 @@ test(
     })
   })
 )
+
+test(
+  "regions whose misplaced page only a read has met are replaced in a healthy file",
+  run(function* (directory) {
+    const { snapshots } = yield* fill(directory)
+    const file = readFileSync(dataPath(directory))
+    const pageWith = (text: string) => file.lastIndexOf(text) & ~(pageBytes - 1)
+    const [from, to] = [pageWith("first value-20-"), pageWith("first value-280-")]
+    file.copy(file, to, from, from + pageBytes)
+    writeFileSync(dataPath(directory), file)
+    const { ino } = statSync(dataPath(directory))
+    yield* withRegions(directory, function* (engine) {
+      const damaged = { start: regions[0].start, end: regions[1].end }
+      expect(() => rowsIn(engine, damaged)).toThrow("the order of the keys")
+      const batch = new WriteBatch()
+      for (const [at, cf] of families.entries()) {
+        batch.deleteRange(cf, damaged.start, damaged.end)
+        for (const [key, value] of [...snapshots[0][at], ...snapshots[1][at]]) batch.put(cf, key, value)
+      }
+      yield* engine.write(batch, { sync: false })
+      yield* reclaimAll(engine)
+      expect(statSync(dataPath(directory)).ino).not.toBe(ino)
+      yield* expectHealthy(engine, snapshots)
+    })
+  })
+)

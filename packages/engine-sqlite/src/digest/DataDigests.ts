@@ -60,6 +60,8 @@ export class DataDigests {
   mismatches: ReadonlyArray<EngineError> = []
   private readonly parts: DataDigestsParts
   private known: ReadonlyArray<Finding> = []
+  /** For each family, the key at which the last read that met a bad page began. Its region may be deleted before a check gets there. */
+  private readonly badPages = new Map<ColumnFamily, Uint8Array>()
   private isComplete: boolean
 
   constructor(parts: DataDigestsParts) {
@@ -117,16 +119,26 @@ export class DataDigests {
     return visible.map((finding) => this.errorOf(finding))
   }
 
-  /** True if these operations delete the last mismatching rows, and digests vouch for all others. */
+  onBadPage(cf: ColumnFamily, key: Uint8Array): void {
+    this.badPages.set(cf, new Uint8Array(key))
+  }
+
+  /** True if these operations delete the last mismatching rows or a bad page, and digests vouch for all other rows. */
   onWrite(ops: ReadonlyArray<WriteOp>): boolean {
-    if (this.known.length === 0) return false
+    if (this.known.length === 0 && this.badPages.size === 0) return false
+    let wasDamaged = this.known.length > 0
     for (const op of ops) {
       if (op.type !== "deleteRange" && op.type !== "deleteFrom") continue
       const deleted = { start: op.start, end: op.type === "deleteRange" ? op.end : undefined }
       if (!isBelow(deleted.start, deleted.end)) continue
+      const bad = this.badPages.get(op.cf)
+      if (bad !== undefined && !isBelow(bad, deleted.start) && isBelow(bad, deleted.end)) {
+        this.badPages.delete(op.cf)
+        wasDamaged = true
+      }
       this.setKnown(this.known.flatMap((finding) => (finding.cf === op.cf ? without(finding, deleted) : [finding])))
     }
-    return this.known.length === 0 && this.isComplete
+    return wasDamaged && this.known.length === 0 && this.isComplete
   }
 
   private visiblePartsOf(finding: Finding): ReadonlyArray<Finding> {
