@@ -108,10 +108,19 @@ test("under PD the status reports a full disk", async () => {
     store: { id: i + 1, address: "", state_name: "Up" },
     status: { capacity: "100GiB", available }
   }))
+  const peers = [1, 2, 3].map((id) => ({ id, store_id: id }))
+  const region = { id: 7, start_key: "", end_key: "", epoch: {}, peers, leader: peers[1] }
   tikv.intercept({
-    http: async ({ url }, next) => (url.endsWith("/stores") ? Response.json({ count: 2, stores }) : next())
+    http: async ({ url }, next) => {
+      if (url.endsWith("/stores")) return Response.json({ count: 2, stores })
+      return url.endsWith("/regions/store/2") ? Response.json({ count: 1, regions: [region] }) : next()
+    }
   })
-  expect((await textAt(tikv.address, "status")).match(/CRITICAL.*/g)).toEqual(["CRITICAL  the disk of store 2 is full"])
+  const findings = async () => (await textAt(tikv.address, "status")).match(/(CRITICAL|warning).*full/g)
+  expect(await findings()).toEqual(["CRITICAL  the disk of store 2 is full"])
+  // With a full follower, the other two replicas still take writes.
+  region.leader = peers[0]
+  expect(await findings()).toEqual([expect.stringMatching(/^warning +the disk of store 2 is full/)])
 })
 
 test("ctl puts no raw key beside the rows of a default TiKV", async () => {
