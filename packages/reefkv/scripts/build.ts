@@ -11,7 +11,6 @@ import manifest from "../package.json" with { type: "json" }
 import { bundle } from "./bundle.ts"
 import { writeCommonJs } from "./commonJs.ts"
 import { writeManual } from "./manual.ts"
-import { shortenLinks } from "./shortLinks.ts"
 
 const home = resolve(import.meta.dir, "..")
 const workspace = resolve(home, "../..")
@@ -143,7 +142,6 @@ await writeCommonJs(
   target,
   entries.map(([, source]) => moduleOf(source))
 )
-shortenLinks(target)
 buildDeclarations()
 buildDashboard()
 writeManifest()

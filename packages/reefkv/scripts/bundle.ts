@@ -4,7 +4,7 @@
  *
  *    sources ─▶ Bun: chunks, and what no entry needs is left out ─▶ what an embedded store does not need is split off (splitChunks.ts)
  *            ─▶ hints that tell the compiler which functions run first (runAtStart.ts)
- *            ─▶ calls that a program's bundler does not follow (forBundlers.ts) ─▶ shorter names (shortNames.ts)
+ *            ─▶ calls that a program's bundler does not follow (forBundlers.ts)
  *            ─▶ esbuild: short lines, without comments and indentation
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
@@ -13,10 +13,8 @@ import type { BunPlugin } from "bun"
 import { transform } from "esbuild"
 import { awsSdkFile, withAwsSdkLoader, writeAwsSdk } from "./awsSdk.ts"
 import { byLines } from "./byLines.ts"
-import { editCode, editSourceMap } from "./compileHints.ts"
 import { withRuntime } from "./forBundlers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
-import { shortNames } from "./shortNames.ts"
 import { declareSingleMethods, useSingleMethods } from "./singleMethods.ts"
 import { type StartModules, splitChunks } from "./splitChunks.ts"
 import { writeTraced } from "./traced.ts"
@@ -129,15 +127,12 @@ const lineLengthMax = 160
 const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
 
 const shorten = async (path: string): Promise<void> => {
-  const long = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
-  const longMap = readFileSync(`${path}.map`, "utf8")
-  const edits = shortNames(long, longMap)
-  const whole = editCode(long, edits)
+  const whole = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
   const code = whole.replace(importOrExport, "")
   const links = (whole.match(importOrExport) ?? []).join("\n").replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
   const wrapped = links.replace(/(.{100,}?,) /g, "$1\n").replaceAll(", ", ",")
-  const mapFromSources = Buffer.from(editSourceMap(longMap, long, edits)).toString("base64")
+  const mapFromSources = readFileSync(`${path}.map`, "base64")
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     target: "node22",
     minifyIdentifiers: true,

@@ -8,7 +8,7 @@ import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-cod
 const inWorkspace = (path: string): string =>
   path.replaceAll("\\", "/").replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, "")
 
-export const isWrittenHere = (path: string): boolean =>
+const isWrittenHere = (path: string): boolean =>
   inWorkspace(path).startsWith("packages/") && !inWorkspace(path).includes("/generated/")
 
 export const byLines = (text: string): string => {

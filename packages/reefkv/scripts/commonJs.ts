@@ -5,7 +5,6 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { transform } from "esbuild"
-import { namedExport, renamed, withShortLinks } from "./shortLinks.ts"
 
 /** What every runtime has, and jest with jsdom takes away. */
 const globals = `
@@ -21,6 +20,13 @@ module.exports = (target, getters) => {
   for (const name in getters) Object.defineProperty(target, name, { get: getters[name], enumerable: true })
 }
 `
+
+/** As bundle.ts writes it. */
+const namedExport = /^export \{([^}]*)\};$/gm
+
+/** Calls `rename` for each `left` or `left as right` of a list of exports. */
+const renamed = (list: string, rename: (left: string, right: string) => string): string =>
+  list.trim().replace(/([\w$]+)(?:\s+as\s+([\w$]+))?/g, (_, left: string, right = left) => rename(left, right))
 
 /** esbuild would put 400 bytes of helpers for exports into each chunk. */
 const withSharedHelper = (source: string): string =>
@@ -47,15 +53,9 @@ const readModules = (directory: string, entries: ReadonlyArray<string>): Readonl
   return modules
 }
 
-/**
- * esbuild calls an import as `(0,chunk.name)(…)` to hide `this`, which no function of our chunks expects. Only after an operator
- * can those brackets not be the arguments of another call.
- */
-const indirectCall = /(?<=[=,(;{:?*&|!>[+])\(0,([\w$]+\.\$\w+)\)(?=\()/g
-
 /** `entries`: names of modules in the directory, without their ending. Copies them and all that they import. */
 export const writeCommonJs = async (directory: string, entries: ReadonlyArray<string>): Promise<void> => {
-  for (const [name, source] of withShortLinks(readModules(directory, entries), entries)) {
+  for (const [name, source] of readModules(directory, entries)) {
     const linked = source.replace(importOfChunk, (_, before: string, chunk: string) => `${before}"./${chunk}.cjs"`)
     const { code } = await transform(entries.includes(name) ? linked : withSharedHelper(linked), {
       format: "cjs",
@@ -68,7 +68,7 @@ export const writeCommonJs = async (directory: string, entries: ReadonlyArray<st
       banner: /Text(En|De)coder/.test(linked) ? banner : "",
       logLevel: "error"
     })
-    writeFileSync(join(directory, `${name}.cjs`), code.replace(indirectCall, "$1"))
+    writeFileSync(join(directory, `${name}.cjs`), code)
   }
   writeFileSync(join(directory, "globals.cjs"), globals)
   writeFileSync(join(directory, "exports.cjs"), defineExports)

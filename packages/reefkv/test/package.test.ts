@@ -32,12 +32,12 @@ import { run, writeTarball } from "./installable.ts"
 const oldestNode = 22
 const answerTimeoutMs = 30_000
 const installTimeoutMs = 180_000
-const packageBytesMax = 9_000_000
+const packageBytesMax = 10_500_000
 /** In addition to the rest of the package. */
 const awsSdkBytesMax = 350_000
 const manualBytesMax = 1_200_000
-const startBytesMax = 1_600_000
-const installedBytesMax = 40_000_000
+const startBytesMax = 1_900_000
+const installedBytesMax = 42_500_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-package-"))
 const user = join(root, "user")
 afterAll(() => rmSync(root, { recursive: true, force: true }), installTimeoutMs)
