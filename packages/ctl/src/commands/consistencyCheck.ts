@@ -87,7 +87,14 @@ const awaitVerdict = Effect.fnUntraced(function* (region: PdRegion, silent: Sile
     yield* Effect.sleep(lookMs)
     // The difference is known, and must be printed even if a replica has been removed or its store has stopped meanwhile.
     const now = yield* Effect.orElseSucceed(hashesOf(region, silent), () => hashes)
-    hashes = hashes.map((one, i) => ({ ...one, damage: one.damage ?? now[i]!.damage }))
+    // The scheduler can remove a halted replica between two looks at it.
+    const { peers } = yield* Effect.orElseSucceed((yield* pdApi).region(region.id), () => region)
+    hashes = hashes.map((one, i) => {
+      const isOutvoted = hasMajority(found) && 2 * found.filter(({ hash }) => hash === one.hash).length < found.length
+      const isRemoved = isOutvoted && !peers.some(({ id }) => id === region.peers[i]!.id)
+      const removal = isRemoved ? `at index ${one.index} this replica differed, and the scheduler has removed it` : null
+      return { ...one, damage: one.damage ?? now[i]!.damage ?? removal }
+    })
   }
   return hashes
 })

@@ -4,13 +4,13 @@
  * A round ends when every replica that can answer has answered and the verdict, if one is needed, is applied. It also ends when the
  * region's epoch changes, or after a timeout. Ending a round never halts a replica, so safety does not depend on any timeout.
  */
-import { epochOf, hex, type PeerId } from "@reefkv/wire"
+import { epochOf, hex, type metapb, type PeerId } from "@reefkv/wire"
 import { wake } from "../../peer/hibernate.ts"
 import { reportUndecided } from "../../peer/undecided.ts"
 import { HashRound } from "../../state/HashRound.ts"
 import type { Peer } from "../../state/Peer.ts"
 import type { StoreState } from "../../state/StoreState.ts"
-import { type HashResult, periodicHashMsMax } from "../../workers/hashRegion.ts"
+import { type HashResult, hashMethod, periodicHashMsMax } from "../../workers/hashRegion.ts"
 import { proposeAdmin } from "../propose.ts"
 import { isEpochUnchanged, ownsItsData, reportsHashes, sendRequest, verdictCommand } from "./protocol.ts"
 
@@ -94,8 +94,14 @@ const advance = (store: StoreState, peer: Peer, round: HashRound): void => {
     return
   }
   // A store that has just started may not have announced itself yet.
-  const mayAnswer = ageTicks <= config.electionTicks
-  if (!isLate && unanswered.some(({ storeId }) => mayAnswer || reportsHashes(store, storeId))) return
+  const isYoung = ageTicks <= config.electionTicks
+  // Nothing repeats an operator's check. So while it has no majority, it also waits for a store that has only paused.
+  const waitsForSilent = !round.isPeriodic && majority === undefined
+  const mayAnswer = ({ storeId }: metapb.Peer): boolean =>
+    isYoung ||
+    reportsHashes(store, storeId) ||
+    (waitsForSilent && store.neighbours.runOf(storeId)?.hashMethod === hashMethod)
+  if (!isLate && unanswered.some(mayAnswer)) return
   endRound(store, peer, round)
 }
 
