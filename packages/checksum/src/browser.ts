@@ -10,12 +10,10 @@ for (let byte = 0; byte < 256; byte++) {
 for (let at = 256; at < table.length; at++) table[at] = table[table[at - 256]! & 0xff]! ^ (table[at - 256]! >>> 8)
 
 /** CRC-32 (zlib's) of `bytes`, continuing from `previous` when the data comes in pieces. */
-export const crc32 = (bytes: Uint8Array, previous = 0): number => crc32Between(bytes, 0, bytes.length, previous)
-
-/** `crc32` of `bytes[start..end)`. */
-export const crc32Between = (bytes: Uint8Array, start: number, end: number, previous: number): number => {
+export const crc32 = (bytes: Uint8Array, previous = 0): number => {
+  const end = bytes.length
   let sum = ~previous
-  let at = start
+  let at = 0
   for (; at + 8 <= end; at += 8) {
     sum =
       table[0x700 + ((sum ^ bytes[at]!) & 0xff)]! ^
@@ -28,5 +26,26 @@ export const crc32Between = (bytes: Uint8Array, start: number, end: number, prev
       table[bytes[at + 7]!]!
   }
   for (; at < end; at++) sum = table[(sum ^ bytes[at]!) & 0xff]! ^ (sum >>> 8)
+  return ~sum >>> 0
+}
+
+/** `crc32` of the bytes from `start` up to `end`. It reads four at a time, which pays off if many calls share the view. */
+export const crc32In = (view: DataView, start: number, end: number, previous: number): number => {
+  let sum = ~previous
+  let at = start
+  for (; at + 8 <= end; at += 8) {
+    const low = sum ^ view.getInt32(at, true)
+    const high = view.getInt32(at + 4, true)
+    sum =
+      table[0x700 + (low & 0xff)]! ^
+      table[0x600 + ((low >>> 8) & 0xff)]! ^
+      table[0x500 + ((low >>> 16) & 0xff)]! ^
+      table[0x400 + (low >>> 24)]! ^
+      table[0x300 + (high & 0xff)]! ^
+      table[0x200 + ((high >>> 8) & 0xff)]! ^
+      table[0x100 + ((high >>> 16) & 0xff)]! ^
+      table[high >>> 24]!
+  }
+  for (; at < end; at++) sum = table[(sum ^ view.getUint8(at)) & 0xff]! ^ (sum >>> 8)
   return ~sum >>> 0
 }

@@ -1,4 +1,4 @@
-import { crc32Between as crc32BetweenByTable, crc32 as crc32ByTable } from "./browser.ts"
+import { crc32 as crc32ByTable, crc32In as crc32InByTable } from "./browser.ts"
 
 type Crc32 = typeof import("node:zlib").crc32
 
@@ -7,6 +7,8 @@ let bytesUntilZlib = 16 * 1024
 let runtimeCrc32: Crc32 | undefined
 /** Up to this length the table is faster than a call of the runtime. */
 const shortBytesMax = 96
+/** The same for a part of a DataView, for which the runtime would first need an array. */
+const shortViewBytesMax = 400
 
 /**
  * CRC-32 (zlib's) of `bytes`, continuing from `previous` when the data comes in pieces. No bytes leave `previous` as it is.
@@ -24,8 +26,8 @@ export const crc32 = (bytes: Uint8Array, previous = 0): number => {
   return runtimeCrc32(bytes, previous)
 }
 
-/** `crc32` of `bytes[start..end)`. */
-export const crc32Between = (bytes: Uint8Array, start: number, end: number, previous: number): number =>
-  end - start <= shortBytesMax
-    ? crc32BetweenByTable(bytes, start, end, previous)
-    : crc32(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start), previous)
+/** `crc32` of the bytes from `start` up to `end`. */
+export const crc32In = (view: DataView, start: number, end: number, previous: number): number =>
+  end - start <= shortViewBytesMax
+    ? crc32InByTable(view, start, end, previous)
+    : crc32(new Uint8Array(view.buffer, view.byteOffset + start, end - start), previous)

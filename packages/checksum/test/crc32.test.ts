@@ -1,8 +1,8 @@
 /** Node 22 alone needs the care taken here; `packages/reefkv/test/package.test.ts` shows it there, in a store. */
 import { expect, test } from "bun:test"
 import Database from "better-sqlite3"
-import { crc32 as crc32InBrowsers } from "../src/browser.ts"
-import { crc32 } from "../src/index.ts"
+import { crc32 as crc32InBrowsers, crc32In as crc32InByTable } from "../src/browser.ts"
+import { crc32, crc32In } from "../src/index.ts"
 
 // After this many bytes `crc32` uses zlib, which the tests below are about.
 crc32(new Uint8Array(1024 * 1024))
@@ -35,5 +35,14 @@ test("browsers get the same sums", () => {
   for (const end of [0, 1, 2, 255, 1_000]) {
     expect(crc32InBrowsers(bytes.subarray(0, end))).toBe(crc32(bytes.subarray(0, end)))
     expect(crc32InBrowsers(bytes.subarray(end), crc32(bytes.subarray(0, end)))).toBe(crc32(bytes))
+  }
+})
+
+test("a part of a DataView has the sum of its bytes, at any length and offset", () => {
+  const bytes = Uint8Array.from({ length: 600 }, (_, i) => (i * i * 7 + 131) % 256).subarray(3)
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  for (let end = 5; end <= bytes.length; end++) {
+    const expected = crc32(bytes.subarray(5, end), 77)
+    expect([crc32In(view, 5, end, 77), crc32InByTable(view, 5, end, 77)]).toEqual([expected, expected])
   }
 })

@@ -1,25 +1,42 @@
 /**
  * Rows that a statement has packed into one blob, because the binding takes longer to make an array of bytes than SQLite takes to find
- * a row. A row is `sum,key length,value length,` in decimal, then the key and the value. A missing length stands for undefined, and a
- * dot for no row.
+ * a row. A row is its checksum, the length and the type of its key, the length and the type of its value, and then both:
+ *
+ *     171798691843,3blob5blobkeyvalue
+ *
+ * A column that was not asked for has no length and the type "null". A long value has a length, but no bytes. A dot stands for no row.
  */
 
 /** The value is undefined if it was not asked for, if it is long, or if it is corrupt and no blob. So is a key that is no blob. */
 export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, value: Uint8Array | undefined]
 
-const comma = 0x2c
+/** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
+export const packedValueBytesMax = 4096
+
 const noRow = 0x2e
 const miss = 0x21
+const minus = 0x2d
 const zero = 0x30
+const [blobInitial, integerInitial] = [0x62, 0x69]
 
 export class PackedRows {
-  private readonly bytes: Uint8Array
+  readonly bytes: Uint8Array
+  /** The row that `advance` has passed. Its value begins at `keyEnd`. The sum is -1 if it is negative, as only a corrupt one is. */
+  sum = 0
+  keyStart = 0
+  keyEnd = 0
+  /** -1 where `UncheckedRow` has no value. */
+  valueEnd = 0
+  hasKey = false
   private readonly buffer: ArrayBufferLike
+  private readonly offset: number
   private at = 0
 
-  constructor(bytes: Uint8Array) {
-    this.bytes = bytes
-    this.buffer = bytes.buffer
+  constructor(blob: Uint8Array) {
+    this.buffer = blob.buffer
+    this.offset = blob.byteOffset
+    // Loops that read both Buffers and plain arrays are slower than those that read one kind.
+    this.bytes = new Uint8Array(this.buffer, this.offset, blob.length)
   }
 
   /** Passes the "!" that stands before the neighbours of an absent key, if it is next. */
@@ -31,31 +48,56 @@ export class PackedRows {
 
   /** Its key and value are views of the blob. */
   next(): UncheckedRow | undefined {
-    if (this.bytes[this.at] === noRow) {
-      this.at++
-      return undefined
-    }
-    const sum = this.number()
-    const keyLength = this.number()
-    const valueLength = this.number()
-    return [this.part(keyLength), sum, this.part(valueLength)]
+    if (!this.advance()) return undefined
+    const { hasKey, keyEnd, keyStart, sum, valueEnd } = this
+    return [
+      hasKey ? this.part(keyStart, keyEnd) : undefined,
+      sum,
+      valueEnd < 0 ? undefined : this.part(keyEnd, valueEnd)
+    ]
   }
 
-  /** -1 if it is missing, or negative as only a corrupt sum is. */
+  /** Passes the next row without allocating. Returns false for a dot, and at the end of the blob. */
+  advance(): boolean {
+    const { bytes } = this
+    if (this.at >= bytes.length) return false
+    const first = bytes[this.at]
+    if (first === noRow || first === minus) this.at++
+    if (first === noRow) return false
+    const sum = this.number()
+    this.sum = first === minus ? -1 : sum
+    this.at++
+    const keyLength = this.number()
+    this.hasKey = this.isBlob()
+    const valueLength = this.number()
+    const hasValue = this.isBlob() && valueLength <= packedValueBytesMax
+    this.keyStart = this.at
+    this.keyEnd = this.at + keyLength
+    this.at = this.keyEnd + (valueLength <= packedValueBytesMax ? valueLength : 0)
+    this.valueEnd = hasValue ? this.at : -1
+    return true
+  }
+
+  /** 0 if there are no digits. */
   private number(): number {
     const { bytes } = this
-    const first = bytes[this.at]!
+    let { at } = this
     let number = 0
-    for (; this.at < bytes.length && bytes[this.at] !== comma; this.at++)
-      number = number * 10 + (bytes[this.at]! - zero)
-    this.at++
-    return first < zero ? -1 : number
+    for (let digit = bytes[at]! - zero; digit >= 0 && digit <= 9; digit = bytes[++at]! - zero)
+      number = number * 10 + digit
+    this.at = at
+    return number
   }
 
-  private part(length: number): Uint8Array | undefined {
-    if (length < 0) return undefined
-    this.at += length
-    // `subarray` of a Buffer takes several times as long.
-    return new Uint8Array(this.buffer, this.bytes.byteOffset + this.at - length, length)
+  /** Passes a result of SQLite's `typeof`. All of them have four letters, except "integer". */
+  private isBlob(): boolean {
+    const initial = this.bytes[this.at]
+    this.at += initial === integerInitial ? 7 : 4
+    return initial === blobInitial
+  }
+
+  /** `subarray` takes twice as long. */
+  private part(start: number, end: number): Uint8Array {
+    return new Uint8Array(this.buffer, this.offset + start, end - start)
   }
 }

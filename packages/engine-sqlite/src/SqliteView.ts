@@ -23,9 +23,9 @@ import {
   type FileRow,
   type FileValue,
   type FileView,
-  isSumOfKeyAt,
+  isSumOfKeyIn,
   RowCursor,
-  rowSumAt,
+  rowSumIn,
   type VisitCursor
 } from "@reefkv/engine/internal"
 import { compareBytes } from "@reefkv/engine/tree"
@@ -33,7 +33,7 @@ import type { Database } from "better-sqlite3"
 import { getRow } from "./generated/statements.ts"
 import type { PackedRows, UncheckedRow } from "./PackedRows.ts"
 import { prepareRows, type RowStatement } from "./prepareRows.ts"
-import { type Piece, RowScans, scanInPieces } from "./RowScans.ts"
+import { RowScans, scanInPieces } from "./RowScans.ts"
 import { RowSeeks, seeksMax } from "./RowSeeks.ts"
 import { toEngineError } from "./sqliteError.ts"
 
@@ -45,14 +45,23 @@ const noValue = new Uint8Array(0)
 /** If the header of a row is corrupt, a column can have any type. */
 const hasKey = (row: UncheckedRow): row is Row => row[0] !== undefined
 
-/** Compares `bytes[start..middle)` with `bytes[middle..end)`. */
-const compareAdjacent = (bytes: Uint8Array, start: number, middle: number, end: number): number => {
-  const common = Math.min(middle - start, end - middle)
-  for (let i = 0; i < common; i++) {
-    const difference = bytes[start + i]! - bytes[middle + i]!
+/** The rows of a piece, with four numbers for each: `sum`, `keyStart`, `keyEnd` and `valueEnd` of `PackedRows`. */
+interface OrderedRows {
+  readonly bytes: Uint8Array
+  readonly view: DataView
+  readonly numbers: ReadonlyArray<number>
+}
+
+/** Compares two keys in one blob, four bytes at a time. */
+const compareKeysIn = (view: DataView, a: number, aEnd: number, b: number, bEnd: number): number => {
+  const common = Math.min(aEnd - a, bEnd - b)
+  let i = 0
+  while (i + 4 <= common && view.getInt32(a + i, true) === view.getInt32(b + i, true)) i += 4
+  for (; i < common; i++) {
+    const difference = view.getUint8(a + i) - view.getUint8(b + i)
     if (difference !== 0) return difference
   }
-  return middle - start - (end - middle)
+  return aEnd - a - (bEnd - b)
 }
 
 const setFileValue = (row: RowCursor, value: FileValue): void => {
@@ -60,7 +69,7 @@ const setFileValue = (row: RowCursor, value: FileValue): void => {
   row.setValue(typeof value === "function" ? noValue : value)
 }
 
-/** Called when a read that began at `key` has met corruption that belongs to no single row. */
+/** Called when a scan of the range that begins at `key` has met a misplaced page. */
 export type OnBadPage = (cf: ColumnFamily, key: Uint8Array) => void
 
 export class SqliteView implements FileView {
@@ -98,7 +107,7 @@ export class SqliteView implements FileView {
     try {
       return this.exactValue(cf, key, this.exact.one(cf, key))
     } catch (cause) {
-      throw this.failure(cause, `reading ${cf}`, cf, key)
+      throw toEngineError(cause, `reading ${cf}`, this.path)
     }
   }
 
@@ -136,30 +145,27 @@ export class SqliteView implements FileView {
 
   /** Visits the first `limit` rows of a range. Returns false if it has fewer, or if the scan has stopped. */
   private visitPiece(cf: ColumnFamily, options: ScanOptions, row: RowCursor, visit: VisitCursor): boolean {
-    const { keyLengths, keys, sums, valueLengths, values } = this.piece(cf, options)
-    const keyOnly = options.keyOnly === true
-    let keyEnd = 0
-    let valueEnd = 0
-    for (let i = 0; i < sums.length; i++) {
-      const valueLength = keyOnly ? -1 : valueLengths[i]!
-      row.keys = keys
-      row.keyStart = keyEnd
-      keyEnd += keyLengths[i]!
-      row.keyEnd = keyEnd
-      row.values = values
-      row.valueStart = valueEnd
-      if (valueLength > 0) valueEnd += valueLength
-      row.valueEnd = valueEnd
+    const { bytes, numbers, view } = this.piece(cf, options)
+    const { keyOnly = false, limit } = options
+    for (let i = 0; i < numbers.length; i += 4) {
+      const sum = numbers[i]!
+      const keyStart = numbers[i + 1]! | 0
+      const keyEnd = numbers[i + 2]! | 0
+      const valueEnd = numbers[i + 3]! | 0
+      row.keys = row.values = bytes
+      row.keyStart = keyStart
+      row.keyEnd = row.valueStart = keyEnd
+      row.valueEnd = Math.max(keyEnd, valueEnd)
       row.readValue = undefined
-      row.hasReadAhead = i + 1 < options.limit
-      if (keyOnly ? !isSumOfKeyAt(sums[i]!, row) : valueLength < 0 || rowSumAt(row) !== sums[i])
-        setFileValue(
-          row,
-          this.checkedValue(cf, [row.key(), sums[i]!, valueLength < 0 ? undefined : row.value()], keyOnly)
-        )
+      row.hasReadAhead = i / 4 + 1 < limit
+      const isIntact = keyOnly
+        ? isSumOfKeyIn(sum, view, keyStart, keyEnd)
+        : valueEnd >= 0 && rowSumIn(view, keyStart, keyEnd, valueEnd) === sum
+      if (!isIntact)
+        setFileValue(row, this.checkedValue(cf, [row.key(), sum, valueEnd < 0 ? undefined : row.value()], keyOnly))
       if (!visit(row)) return false
     }
-    return sums.length >= options.limit
+    return numbers.length / 4 >= limit
   }
 
   private seekEach<A>(
@@ -179,7 +185,7 @@ export class SqliteView implements FileView {
       }
       return results
     } catch (cause) {
-      throw this.failure(cause, `reading ${cf}`, cf, keys[0]!)
+      throw toEngineError(cause, `reading ${cf}`, this.path)
     }
   }
 
@@ -190,46 +196,44 @@ export class SqliteView implements FileView {
       this.checkKey(cf, row)
       return undefined
     } catch (cause) {
-      throw this.failure(cause, "scanning", cf, start)
+      throw toEngineError(cause, "scanning", this.path)
     }
   }
 
   /** The first rows of a range. Its ends and their order are checked, but not their checksums. */
-  private piece(cf: ColumnFamily, options: ScanOptions): Piece {
+  private piece(cf: ColumnFamily, options: ScanOptions): OrderedRows {
     try {
-      const piece = this.scans.read(cf, options)
-      this.checkKey(cf, piece.neighbours.next())
-      this.checkKey(cf, piece.neighbours.next())
-      if (piece.keyLengths.includes(-1)) throw damagedFile(`a key of ${cf}`, this.path)
-      this.checkOrder(cf, piece, options)
-      return piece
+      const { neighbours, rows } = this.scans.read(cf, options)
+      this.checkKey(cf, neighbours.next())
+      this.checkKey(cf, neighbours.next())
+      return this.ordered(cf, rows, options)
     } catch (cause) {
-      throw this.failure(cause, "scanning", cf, options.start)
+      throw toEngineError(cause, "scanning", this.path)
     }
-  }
-
-  private failure(cause: unknown, what: string, cf: ColumnFamily, key: Uint8Array): EngineError {
-    const error = toEngineError(cause, what, this.path)
-    if (error.reason === "corrupt" && error.key === undefined) this.onBadPage?.(cf, key)
-    return error
   }
 
   /** The rows of a page at a wrong place pass their checksums. Without this check a scan would repeat them. */
-  private checkOrder(cf: ColumnFamily, { keyLengths, keys, sums }: Piece, { reverse }: ScanOptions): void {
+  private ordered(cf: ColumnFamily, rows: PackedRows, { reverse, start }: ScanOptions): OrderedRows {
     const direction = reverse === true ? -1 : 1
-    for (let i = 1, before = 0; i < keyLengths.length; i++) {
-      const start = before + keyLengths[i - 1]!
-      const end = start + keyLengths[i]!
+    const { bytes } = rows
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    const numbers: Array<number> = []
+    for (let before = 0, beforeEnd = 0; rows.advance(); before = rows.keyStart, beforeEnd = rows.keyEnd) {
+      const { hasKey, keyEnd, keyStart, sum, valueEnd } = rows
+      if (!hasKey) throw damagedFile(`a key of ${cf}`, this.path)
       // A corrupt key fails the scan only if that goes so far.
       if (
-        direction * compareAdjacent(keys, before, start, end) >= 0 &&
-        isSumOfKey(sums[i - 1]!, keys.subarray(before, start)) &&
-        isSumOfKey(sums[i]!, keys.subarray(start, end))
+        numbers.length > 0 &&
+        direction * compareKeysIn(view, before, beforeEnd, keyStart, keyEnd) >= 0 &&
+        isSumOfKeyIn(numbers.at(-4)!, view, before, beforeEnd) &&
+        isSumOfKeyIn(sum, view, keyStart, keyEnd)
       ) {
+        this.onBadPage?.(cf, start)
         throw disorderedRows(cf, this.path)
       }
-      before = start
+      numbers.push(sum, keyStart, keyEnd, valueEnd)
     }
+    return { bytes, view, numbers }
   }
 
   /** Takes the next result of a seek from a key. The row below is checked, but not the row that is returned. */

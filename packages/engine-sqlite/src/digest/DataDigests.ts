@@ -60,7 +60,7 @@ export class DataDigests {
   mismatches: ReadonlyArray<EngineError> = []
   private readonly parts: DataDigestsParts
   private known: ReadonlyArray<Finding> = []
-  /** For each family, the key at which the last read that met a bad page began. Its region may be deleted before a check gets there. */
+  /** For each family, the start of the last scan that met a misplaced page. Its region may be deleted before a check gets there. */
   private readonly badPages = new Map<ColumnFamily, Uint8Array>()
   private isComplete: boolean
 

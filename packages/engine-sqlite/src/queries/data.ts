@@ -2,12 +2,10 @@
 import { type ColumnFamily, columnFamilies } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { putsAtOnce } from "../digest/DigestedRows.ts"
+import { packedValueBytesMax } from "../PackedRows.ts"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
 import { bytesOf, weightOf } from "./rowTotals.ts"
 import { build, countParam, family, flag, oneOf, param, statement } from "./text.ts"
-
-/** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
-const joinedBytesMax = 4096
 
 const inRange = ({ key }: FamilyTable, hasEnd: boolean) => and(gte(key, param), hasEnd ? lt(key, param) : undefined)
 
@@ -44,17 +42,20 @@ export const neighbour = statement(
   oneOf("side", "below", "above")
 )
 
-const blobKey = ({ key }: FamilyTable) => sql`iif(typeof(${key}) = 'blob', ${key}, NULL)`
-const shortValue = ({ value }: FamilyTable) =>
-  sql`iif(typeof(${value}) = 'blob' AND length(${value}) <= ${joinedBytesMax}, ${value}, NULL)`
+/** A row as PackedRows.ts reads it. Neither `octet_length` nor `typeof` makes SQLite read a long value. */
+const packed = ({ key, sum, value }: FamilyTable, hasKey: boolean, hasValue: boolean): SQL => {
+  const head = (column: FamilyTable["key" | "value"], isWanted: boolean) =>
+    isWanted ? sql`octet_length(${column}), typeof(${column})` : sql`'null'`
+  const shortValue = sql`, iif(octet_length(${value}) <= ${packedValueBytesMax}, ${value}, NULL)`
+  const contents = sql`${hasKey ? sql`, ${key}` : undefined}${hasValue ? shortValue : undefined}`
+  return sql`concat(CAST(${sum} AS INTEGER), ',', ${head(key, hasKey)}, ${head(value, hasValue)}${contents})`
+}
 
-/** The row at, below, or at or after a key, as PackedRows.ts reads it. NULL if there is none. */
+/** The row at, below, or at or after a key. NULL if there is none. */
 const packedRow = (cf: ColumnFamily, side: "at" | "below" | "above", bound: SQL, hasValue: boolean) => {
   const table = tableOf[cf]
-  const { key, sum } = table
-  const k = side === "at" ? sql`NULL` : blobKey(table)
-  const v = hasValue ? shortValue(table) : sql`NULL`
-  const row = sql`concat(CAST(${sum} AS INTEGER), ',', length(${k}), ',', length(${v}), ',', ${k}, ${v})`
+  const { key } = table
+  const row = packed(table, side !== "at", hasValue)
   const where = { at: eq, below: lt, above: gte }[side](key, bound)
   const order = side === "below" ? desc(key) : key
   return sql`${build.select({ row }).from(table).where(where).orderBy(order).limit(1)}`
@@ -92,11 +93,10 @@ export const seekRows = statement(
 export const joinedRows = statement(
   (cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean) => {
     const table = tableOf[cf]
-    const { key, sum } = table
-    const k = blobKey(table).as("k")
-    const v = shortValue(table).as("v")
+    const { key } = table
+    const row = packed(table, true, !keyOnly).as("packed")
     const rows = build
-      .select(keyOnly ? { sum, k } : { sum, k, v })
+      .select({ row })
       .from(table)
       .where(inRange(table, hasEnd))
       .orderBy(reverse ? desc(key) : key)
@@ -105,10 +105,7 @@ export const joinedRows = statement(
     const above = hasEnd ? packedRow(cf, "above", param, false) : sql`NULL`
     const [near, far] = reverse ? [above, below] : [below, above]
     const neighbours = sql`CAST(concat(${orNoRow(near)}, ${orNoRow(sql`iif(count(*) < ${param}, ${far}, NULL)`)}) AS BLOB)`
-    const joined = (column: SQL.Aliased) =>
-      sql`, group_concat(coalesce(length(${column}), -1)), CAST(group_concat(${column}, '') AS BLOB)`
-    const sums = sql`group_concat(coalesce(CAST(${sql.identifier(sum.name)} AS INTEGER), -1))`
-    return sql`SELECT ${neighbours}, ${sums}${joined(k)}${keyOnly ? undefined : joined(v)} FROM ${rows}`
+    return sql`SELECT ${neighbours}, CAST(group_concat(${row}, '') AS BLOB) FROM ${rows}`
   },
   family,
   flag("hasEnd"),

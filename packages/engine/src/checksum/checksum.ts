@@ -8,9 +8,8 @@
  * - Head right, row wrong: only this value is lost, and the other rows can be used.
  * - Head wrong: the original key is unknown, and a search by key may miss other rows too. The whole file must not be used.
  */
-import { crc32, crc32Between } from "@reefkv/checksum"
+import { crc32, crc32In } from "@reefkv/checksum"
 import type { LogEntry, TruncationMark } from "../RaftLog.ts"
-import type { RowCursor } from "../RowCursor.ts"
 
 /** Eight bytes per number, since each may be up to 2^53. */
 const headOfEntry = new DataView(new ArrayBuffer(40))
@@ -28,17 +27,17 @@ export const rowSum = (key: Uint8Array, value: Uint8Array): number => {
   const head = crc32(key)
   return together(head, crc32(value, head))
 }
-/** `rowSum` of the row at a cursor. */
-export const rowSumAt = (row: RowCursor): number => {
-  const head = crc32Between(row.keys, row.keyStart, row.keyEnd, 0)
-  return together(head, crc32Between(row.values, row.valueStart, row.valueEnd, head))
+/** `rowSum` of a key that its value follows directly. */
+export const rowSumIn = (view: DataView, keyStart: number, keyEnd: number, valueEnd: number): number => {
+  const head = crc32In(view, keyStart, keyEnd, 0)
+  return together(head, crc32In(view, keyEnd, valueEnd, head))
 }
 /** True if the head of a row's checksum matches this key. The value is not checked. */
 export const isSumOfKey = (sum: number, key: Uint8Array): boolean =>
   Math.floor(sum / wholeSize) === (crc32(key) & headBits)
-/** `isSumOfKey` for the row at a cursor. */
-export const isSumOfKeyAt = (sum: number, row: RowCursor): boolean =>
-  Math.floor(sum / wholeSize) === (crc32Between(row.keys, row.keyStart, row.keyEnd, 0) & headBits)
+/** `isSumOfKey` for a key in a larger buffer. */
+export const isSumOfKeyIn = (sum: number, view: DataView, start: number, end: number): boolean =>
+  Math.floor(sum / wholeSize) === (crc32In(view, start, end, 0) & headBits)
 
 const entryHead = (seq: number, groupId: number, index: number, term: number, kind: number, bytes: number): number => {
   headOfEntry.setFloat64(0, seq)

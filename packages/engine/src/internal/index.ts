@@ -1,6 +1,6 @@
 export { BlockingSyncs } from "../BlockingSyncs.ts"
 export { hashOf } from "../cache/hashOf.ts"
-export { isSumOfKeyAt, rowSumAt } from "../checksum/checksum.ts"
+export { isSumOfKeyIn, rowSumIn } from "../checksum/checksum.ts"
 export { damagedRange, disorderedRows } from "../damaged.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
 export type { Digests, VerifiedStep } from "../Engine.ts"

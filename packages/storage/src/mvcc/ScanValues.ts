@@ -29,6 +29,23 @@ const numbersPerValue = 4
 
 const startTs = new Uint8Array(versionBytes)
 
+/** A shorter array has too few keys to pay for a DataView. */
+const viewedBytesMin = 1_024
+
+/** Comparing four bytes at a time is four times as fast, and consecutive keys are mostly in the same array. */
+class LastView {
+  private bytes: Uint8Array | undefined
+  private view: DataView | undefined
+
+  of(bytes: Uint8Array): DataView | undefined {
+    if (bytes !== this.bytes) {
+      this.bytes = bytes
+      this.view = bytes.length < viewedBytesMin ? undefined : new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    }
+    return this.view
+  }
+}
+
 export class ScanValues {
   /** The arrays with the key and with the write record of each waiting value. */
   private sources: Array<Uint8Array> = []
@@ -38,6 +55,8 @@ export class ScanValues {
   /** Most rows in the ranges of the default family that were read so far were needed. */
   private isDense = true
   private hasShortValues = false
+  private readonly ownWords = new LastView()
+  private readonly rowWords = new LastView()
 
   /** The keys must be added in the order of the scan. */
   constructor(reverse: boolean) {
@@ -111,7 +130,14 @@ export class ScanValues {
     if (keyEnd - keyStart !== length + versionBytes) return false
     const own = sources[2 * i]!
     const start = numbers[i * numbersPerValue + keyStartAt]!
-    for (let at = length - 1; at >= 0; at--) if (keys[keyStart + at] !== own[start + at]) return false
+    let left = length
+    const ownWords = this.ownWords.of(own)
+    const words = ownWords && this.rowWords.of(keys)
+    if (ownWords !== undefined && words !== undefined) {
+      for (; left >= 4; left -= 4)
+        if (words.getInt32(keyStart + left - 4, true) !== ownWords.getInt32(start + left - 4, true)) return false
+    }
+    for (let at = left - 1; at >= 0; at--) if (keys[keyStart + at] !== own[start + at]) return false
     putStartTs(sources[2 * i + 1]!, numbers[i * numbersPerValue + recordStartAt]!, startTs, 0)
     for (let at = 0; at < versionBytes; at++) if (keys[keyStart + length + at] !== startTs[at]) return false
     return true

@@ -35,6 +35,8 @@ export class PairPage {
   readonly endsAtError: boolean
   /** Four for each pair: the start and the end of its key, and those of its value. */
   private readonly offsets: ReadonlyArray<number>
+  /** That of `bytes`, whose getter is a call of the runtime. */
+  private buffer: ArrayBufferLike | undefined
 
   private constructor(bytes: Uint8Array, offsets: ReadonlyArray<number>, endsAtError: boolean) {
     this.bytes = bytes
@@ -109,11 +111,11 @@ export class PairPage {
 
   /** A view of `bytes`. */
   key(i: number): Uint8Array {
-    return viewOf(this.bytes, this.keyStart(i), this.keyEnd(i))
+    return this.view(this.keyStart(i), this.keyEnd(i))
   }
   /** A view of `bytes`. */
   value(i: number): Uint8Array {
-    return viewOf(this.bytes, this.valueStart(i), this.valueEnd(i))
+    return this.view(this.valueStart(i), this.valueEnd(i))
   }
 
   /** A copy, or undefined if there is no such pair. */
@@ -151,6 +153,11 @@ export class PairPage {
     for (let i = 0; i < this.length; i++)
       pairs.push([this.copy(this.keyStart(i), this.keyEnd(i)), this.copy(this.valueStart(i), this.valueEnd(i))])
     return pairs
+  }
+
+  private view(start: number, end: number): Uint8Array {
+    this.buffer ??= this.bytes.buffer
+    return new Uint8Array(this.buffer, this.bytes.byteOffset + start, end - start)
   }
 
   private copy(start: number, end: number): Uint8Array {
