@@ -89,3 +89,13 @@ export const syncDirectoryLater = async (path: string): Promise<void> => {
     closeSync(fd)
   }
 }
+
+/** Syncs the data and the size of a file on a thread of the runtime's pool. */
+export const syncFileLater = async (path: string): Promise<void> => {
+  const fd = openForSync(path)
+  try {
+    await new Promise<void>((resolve, reject) => syncDataLater(fd, (error) => (error ? reject(error) : resolve())))
+  } finally {
+    closeSync(fd)
+  }
+}

@@ -11,6 +11,8 @@ const sharedBytes: ByteRange = { start: 0x4000_0002, length: 510 }
 /** The byte of the `-shm` file whose shared lock says that the file is in use (`UNIX_SHM_DMS` in SQLite's os_unix.c). */
 const inUseByte: ByteRange = { start: 128, length: 1 }
 
+const hasLog = (path: string): boolean => (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0
+
 export class OpenFile {
   readonly db: Database
   readonly wal: WriteAheadLog
@@ -20,7 +22,7 @@ export class OpenFile {
   /** Opens and migrates the file. The caller holds the lock file. */
   constructor(path: string, schema: FileSchema, cacheBytes: number) {
     this.path = path
-    const hasOldLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0
+    const hasOldLog = hasLog(path)
     this.db = connect(path, { cacheBytes, readonly: false })
     this.wal = new WriteAheadLog(path)
     try {
@@ -75,7 +77,7 @@ export class OpenFile {
   private tryCheckpoint(): unknown {
     try {
       if (this.db.inTransaction) this.db.exec("ROLLBACK")
-      this.db.pragma("wal_checkpoint(PASSIVE)")
+      if (hasLog(this.path)) this.db.pragma("wal_checkpoint(PASSIVE)")
       return undefined
     } catch (cause) {
       return isSyncFailure(cause) ? cause : undefined

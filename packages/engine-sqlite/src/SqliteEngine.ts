@@ -163,7 +163,7 @@ class SqliteEngineState {
       file: () => this.file,
       isDeferred: this.mayBlock && (options.defersMark ?? false),
       mayBlock: this.mayBlock,
-      mayWrite: () => this.writeRefusal() === undefined,
+      mayWrite: () => this.writeRefusal() === undefined && !this.reclaimer.isReplacing,
       journal: this.journal,
       memtables: this.memtables,
       toError: (cause) => this.onWorkFailed(cause, { canFlush: true })
@@ -191,7 +191,16 @@ class SqliteEngineState {
       deletedBytes: () => this.sizes.deletedBytes,
       isCopied: () => this.copies + this.pageChecks > 0,
       checkPages: Effect.suspend(() => this.checkPages()),
-      replaceFile: () => this.replaceFile(),
+      mayBlock: this.mayBlock,
+      replaceFile: (syncs) => this.replaceFile(syncs),
+      onReplaceFailed: (cause) => this.onReplaceFailed(cause),
+      afterReplacing: () => {
+        try {
+          this.mark.onNewFile()
+        } catch (cause) {
+          throw this.onReplaceFailed(cause)
+        }
+      },
       toError: (cause) => this.onWorkFailed(cause, { canFlush: true })
     })
     this.rebuild = new Rebuild({
@@ -218,22 +227,25 @@ class SqliteEngineState {
     })
   }
 
-  private replaceFile(): void {
+  private replaceFile(syncs: boolean): void {
     try {
       try {
         this.file.close({ checkpoint: true })
-        replaceByDraft(this.path)
+        replaceByDraft(this.path, syncs)
       } finally {
         this.file = this.openFile()
         this.view.file = this.file.view
       }
-      this.mark.onNewFile()
     } catch (cause) {
-      const error = toEngineError(cause, "replacing data.db by a smaller copy", this.path)
-      // After a failed sync it is not known which of the two files a power loss would leave.
-      if (isSyncFailure(cause) || !this.file.opened.db.open) this.fileFailure ??= error
-      throw error
+      throw this.onReplaceFailed(cause)
     }
+  }
+
+  private onReplaceFailed(cause: unknown): EngineError {
+    const error = toEngineError(cause, "replacing data.db by a smaller copy", this.path)
+    // After a failed sync it is not known which of the two files a power loss would leave.
+    if (isSyncFailure(cause) || !this.file.opened.db.open) this.fileFailure ??= error
+    return error
   }
 
   /** One step, if the engine can write. */

@@ -3,9 +3,9 @@
  * `storeDirectory.ts`, which has the lock.
  */
 
-import { closeSync, existsSync, openSync, rmSync, statSync } from "node:fs"
+import { closeSync, existsSync, openSync, renameSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { createEmptyFile, renameFile, renameFiles, syncFile } from "@reefkv/disk/internal"
+import { createEmptyFile, renameFile, renameFiles, syncFile, syncFileLater } from "@reefkv/disk/internal"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { prepareLogFiles } from "./connection.ts"
@@ -154,10 +154,17 @@ export const createFiles = (directory: string, roles: ReadonlyArray<FileRole>, p
   renameFiles(roles.map((role) => filePath(directory, role)).map((path) => [draftOf(path), path]))
 }
 
+/** Like `createFile`, with the sync on another thread. The caller syncs the directory before it relies on the name. */
+export const createFileLater = async (path: string, role: FileRole, pairId: string): Promise<void> => {
+  createDraft(path, role, pairId, () => undefined)
+  await syncFileLater(draftOf(path))
+  renameSync(draftOf(path), path)
+}
+
 const draftOf = (path: string): string => `${path}.creating`
 
 /** Writes and syncs the file under its temporary name, and returns its pair id. */
-const createDraft = (path: string, role: FileRole, pairId: string | undefined): string => {
+const createDraft = (path: string, role: FileRole, pairId: string | undefined, sync = syncFile): string => {
   const draft = draftOf(path)
   try {
     for (const suffix of ["", "-wal", "-shm", "-journal"]) rmSync(draft + suffix, { force: true })
@@ -178,7 +185,7 @@ const createDraft = (path: string, role: FileRole, pairId: string | undefined): 
       // The journal mode is stored in the file, for all later connections.
       db.pragma("journal_mode = WAL")
       db.close()
-      syncFile(draft)
+      sync(draft)
       return id
     } finally {
       db.close()

@@ -4,15 +4,17 @@ import * as fs from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { BlockingSyncs } from "@reefkv/engine/internal"
-import { bytes, copyRunningStore, entriesFrom, runScoped } from "@reefkv/engine/testing"
+import { copyRunningStore, entriesFrom, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect, Fiber } from "effect"
 import { makeSqliteStore } from "../src/index.ts"
+import { shrinkLimits } from "../src/space/DataReclaimer.ts"
 import { newPath } from "./temporary.ts"
 
 afterEach(() => mock.restore())
 
 const kib = 1024
+const bytes = (text) => new TextEncoder().encode(text)
 const statement = Object.getPrototypeOf(new Database(":memory:").prepare("SELECT 1"))
 
 /** The salt changes when the write-ahead log starts again, and that commit syncs. */
@@ -34,6 +36,8 @@ const watchSyncs = () => {
     })
   }
   const sql = (path, text, run) => {
+    // A new file has no write-ahead log yet, and is written without syncs.
+    if (path.endsWith(".creating")) return run()
     if (/wal_checkpoint/.test(text)) found.push(text)
     if (!/^(commit|insert|update|delete|replace|pragma (user_version =|incremental|auto_vacuum =))/i.test(text))
       return run()
@@ -93,6 +97,36 @@ test("the same work of an embedded database syncs on the calling thread in each 
   expect(syncs.some((one) => one.includes("wal_checkpoint"))).toBe(true)
   expect(syncs.some((one) => one.startsWith("restart by"))).toBe(true)
 })
+
+test("a smaller copy replaces the file beside reads, without a sync on the calling thread", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const usual = { ...shrinkLimits }
+      yield* Effect.addFinalizer(() => Effect.sync(() => Object.assign(shrinkLimits, usual)))
+      Object.assign(shrinkLimits, { vacuumBytesMax: 0, searchedBytesMax: 0 })
+      const [directory, copy] = [yield* newPath, yield* newPath]
+      const { engine } = yield* makeSqliteStore({ directory, blockingSyncs: false })
+      const write = (batch) => engine.write(batch, { sync: true })
+      yield* engine.reclaim
+      yield* write(new WriteBatch().put("default", bytes("k"), new Uint8Array(3_000 * kib)))
+      yield* engine.flush
+      yield* write(new WriteBatch().delete("default", bytes("k")).put("default", bytes("kept"), bytes("v")))
+      yield* engine.flush
+      let reads = 0
+      const read = Effect.sync(() => engine.latest.get("default", bytes(`absent${reads++}`)))
+      yield* Effect.forkScoped(Effect.forever(Effect.andThen(read, Effect.yieldNow)))
+      const { ino } = fs.statSync(join(directory, "data.db"))
+      const found = watchSyncs()
+      for (let n = 0; n < 10; n++) yield* engine.reclaim
+      yield* write(new WriteBatch().put("default", bytes("later"), bytes("w")))
+      expect(found).toEqual([])
+      mock.restore()
+      expect(fs.statSync(join(directory, "data.db")).ino).not.toBe(ino)
+      copyRunningStore(directory, copy)
+      const { latest } = (yield* makeSqliteStore({ directory: copy })).engine
+      expect(["kept", "later"].map((key) => latest.get("default", bytes(key))?.[0])).toEqual([0x76, 0x77])
+    })
+  ))
 
 test("a server's store that was killed still refuses to open without its data journal", () =>
   runScoped(

@@ -15,4 +15,4 @@ export {
   openNoFollow,
   refuseForeignLinks
 } from "../ownership.ts"
-export { syncDirectoryLater } from "../sync.ts"
+export { syncDirectoryLater, syncFileLater } from "../sync.ts"

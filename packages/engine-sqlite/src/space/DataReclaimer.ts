@@ -15,18 +15,20 @@
  */
 import { existsSync, statfsSync } from "node:fs"
 import { dirname } from "node:path"
+import { syncDirectoryLater } from "@reefkv/disk/internal"
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../DataFile.ts"
 import type { FamilyRange } from "../digest/RangeDigest.ts"
 import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
-import { createFile, dataRole } from "../storeFile.ts"
+import { createFile, createFileLater, dataRole } from "../storeFile.ts"
 import type { Journal } from "../table/Journal.ts"
 import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
 import { failureOf, type Work } from "../workerProtocol.ts"
 import { draftPath, removeDraft } from "./Draft.ts"
 import { type FileSpace, isLogOversized, isWorthShrinking, sizeOf, spaceOf, worthBytes } from "./fileSpace.ts"
+import { syncBeforeReplacing } from "./replaceByDraft.ts"
 
 const mib = 1024 * 1024
 /** They choose the way in which a file shrinks. Tests lower them, to take each way with little data. */
@@ -59,8 +61,14 @@ export interface DataReclaimerParts {
   /** True while a checkpoint of the engine, or a check of pages, reads the file. */
   readonly isCopied: () => boolean
   readonly checkPages: Effect.Effect<void, EngineError>
-  /** Closes the file, puts the draft in its place, and opens it again. Throws. */
-  readonly replaceFile: () => void
+  /** If false, the syncs that the replacement of the file needs run on other threads. */
+  readonly mayBlock: boolean
+  /** Closes the file, puts the draft in its place, and opens it again. See `replaceByDraft`. Throws. */
+  readonly replaceFile: (syncs: boolean) => void
+  /** Gets a failed sync of the replacement. */
+  readonly onReplaceFailed: (cause: unknown) => EngineError
+  /** Called when `isReplacing` has become false. Throws if a sync fails. */
+  readonly afterReplacing: () => void
   readonly toError: (cause: Error) => EngineError
 }
 
@@ -69,6 +77,8 @@ export class DataReclaimer {
   reserveBytes = 0
   reclaimedBytes = 0
   awaitsFlush = false
+  /** While this is true, nothing may be committed to the file. */
+  isReplacing = false
   /** The active memtable at the last step: its first batch, the steps since it has writes, and `deletedBytes` before them. */
   private memtable: { readonly firstBatch: number; steps: number; readonly deletedBefore: number }
   private deletedAtStep = 0
@@ -186,23 +196,42 @@ export class DataReclaimer {
    * draft that is whole at the start is whole at the end.
    */
   copyStep(deleted: ReadonlyArray<FamilyRange>): Effect.Effect<"copied" | "in-use" | "replaced", EngineError> {
-    const { file, isCopied, pairId, path, replaceFile } = this.parts
+    const { file, isCopied, mayBlock, pairId, path } = this.parts
     const isInUse = () => file().readers.openSnapshots > 0 || isCopied()
     return Effect.gen({ self: this }, function* () {
       if (!existsSync(draftPath(path))) {
         removeDraft(path)
-        createFile(draftPath(path), dataRole, pairId)
+        if (mayBlock) createFile(draftPath(path), dataRole, pairId)
+        else yield* Effect.promise(() => createFileLater(draftPath(path), dataRole, pairId))
       }
       if (!(yield* this.request({ type: "copyNext", deleted }))) return "copied" as const
       if (isInUse()) return "in-use" as const
-      yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
+      this.isReplacing = true
+      const result = yield* Effect.exit(this.replace(isInUse))
+      this.isReplacing = false
+      this.parts.afterReplacing()
+      return yield* result
+    }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "copying data.db", path))))
+  }
+
+  private replace(isInUse: () => boolean): Effect.Effect<"in-use" | "replaced", EngineError> {
+    const { file, mayBlock, onReplaceFailed, path, replaceFile } = this.parts
+    const synced = <A>(sync: () => Promise<A>) => Effect.tryPromise({ try: sync, catch: onReplaceFailed })
+    return Effect.gen({ self: this }, function* () {
       const before = this.bytesOfFile()
+      if (!mayBlock) {
+        yield* this.request({ type: "checkpoint" })
+        yield* this.request({ type: "truncateLog" })
+      }
+      yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
+      if (!mayBlock && !(yield* synced(() => syncBeforeReplacing(path)))) return "in-use" as const
       // The draft must not overwrite a file that a user has put there meanwhile.
       if (isInUse() || file().isLost()) return "in-use" as const
-      replaceFile()
+      replaceFile(mayBlock)
+      if (!mayBlock) yield* synced(() => syncDirectoryLater(dirname(path)))
       this.reclaimedBytes += Math.max(0, before - this.bytesOfFile())
       return "replaced" as const
-    }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "copying data.db", path))))
+    })
   }
 
   readonly dropDraft: Effect.Effect<void, EngineError> = Effect.suspend(() =>

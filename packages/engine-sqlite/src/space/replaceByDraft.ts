@@ -1,9 +1,10 @@
 /** Puts a whole draft (Draft.ts) in the place of `data.db`. After a crash one of the two is there, and both have the same batches. */
 import { close, closeSync, constants, existsSync, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
 import { dirname } from "node:path"
-import { openNoFollow, syncDirectory } from "@reefkv/disk/internal"
+import { openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/disk/internal"
 import { EngineError } from "@reefkv/engine"
 import { draftPath } from "./Draft.ts"
+import { sizeOf } from "./fileSpace.ts"
 
 /** An operator may have given `data.db` another mode than its directory has. */
 const keepMode = (draft: string, path: string): void => {
@@ -18,14 +19,29 @@ const keepMode = (draft: string, path: string): void => {
   }
 }
 
-/** This process must have no connection to either file. Throws if another program has one. */
-export const replaceByDraft = (path: string): void => {
+/**
+ * Syncs the write-ahead log of `data.db` and the directory on other threads. Returns true if that log is empty, so that it does no
+ * harm if a power loss brings it back.
+ */
+export const syncBeforeReplacing = async (path: string): Promise<boolean> => {
+  const wal = `${path}-wal`
+  if (sizeOf(wal) > 0) return false
+  await syncFileLater(wal)
+  await syncDirectoryLater(dirname(path))
+  return true
+}
+
+/**
+ * This process must have no connection to either file. Throws if another program has one. With `syncs` false, the caller has had true
+ * from `syncBeforeReplacing` since its last commit, and syncs the directory before its next one.
+ */
+export const replaceByDraft = (path: string, syncs = true): void => {
   const draft = draftPath(path)
   // The last connection deletes the write-ahead log. One that stays, or returns after a power loss, would be applied to the new file.
   if (existsSync(`${path}-wal`) || existsSync(`${draft}-wal`))
     throw new EngineError({ reason: "locked", message: "another program has data.db open; close it", path })
   keepMode(draft, path)
-  syncDirectory(dirname(path))
+  if (syncs) syncDirectory(dirname(path))
   // The system frees the space when the last descriptor is closed. That takes long for a large file, so another thread does it.
   const fd = process.platform === "win32" ? undefined : openSync(path, "r")
   try {
@@ -33,5 +49,5 @@ export const replaceByDraft = (path: string): void => {
   } finally {
     if (fd !== undefined) close(fd, () => undefined)
   }
-  syncDirectory(dirname(path))
+  if (syncs) syncDirectory(dirname(path))
 }
