@@ -17,7 +17,7 @@ const value = new Uint8Array(200_000)
 
 const until = (holds: () => boolean) =>
   Effect.gen(function* () {
-    while (!holds()) yield* Effect.sleep(1)
+    while (!holds()) yield* Effect.callback((resume) => void setImmediate(() => resume(Effect.void)))
   })
 
 /** Two connected ends. While `isFrozen`, the guest's end takes no bytes. */
@@ -114,4 +114,16 @@ test("a frozen guest holds only its share, and is disconnected only when another
     expect(other.answers[1].cmd.value.pairs.length).toBe(keys.length)
     frozen.pair.owner.destroy()
     yield* until(() => replies.stats().usedBytes + replies.stats().waiting === 0)
+
+    // A guest that disconnects while it waits for memory leaves the queue at once.
+    const [holder, leaver] = [connect(), connect()]
+    holder.pair.isFrozen = true
+    holder.ask(large)
+    yield* until(() => replies.stats().overflowBytes > 0)
+    leaver.ask(large)
+    yield* until(() => replies.stats().waiting === 1)
+    leaver.pair.owner.destroy()
+    yield* Effect.callback((resume) => void leaver.pair.owner.once("close", () => resume(Effect.void)))
+    expect(replies.stats().waiting).toBe(0)
+    holder.pair.owner.destroy()
   }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "Error"), Effect.runPromise))

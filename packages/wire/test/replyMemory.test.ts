@@ -90,7 +90,36 @@ test("a slow client gets half of the budget, and is never cut off", () => {
   pass(10 * STALLED_MS)
   expect(memory.stats()).toMatchObject({ usedBytes: 16 * mib, waiting: 16, cutOff: 0 })
   expect(calls[0]!.account.isOverShare).toBe(true)
-  expect(ask(client(), 16 * mib).state).toBe("built")
+  expect(ask(client(), 8 * mib).state).toBe("built")
+})
+
+test.each([[[24, 24, 8.5]], [[15, 15, 15, 15]], [Array(30).fill(4)], [[12, 4, 16, 7, 5, 4, 60, 9]]])(
+  "slow clients with replies of %j MiB leave room for a reply of 2 MiB",
+  (sizes) => {
+    const { ask, client, memory, pass } = makeWorld()
+    for (const size of sizes) ask(client(), size * mib).isReading = true
+    pass(10 * STALLED_MS)
+    expect(ask(client(), 2 * mib).state).toBe("built")
+    expect(memory.stats().cutOff).toBe(0)
+  }
+)
+
+test("a frozen program with many connections delays another client only until the first of them is cut off", () => {
+  const { ask, client, memory, pass } = makeWorld()
+  for (let i = 0; i < 40; i++) ask(client(), 6 * mib)
+  pass(500)
+  const healthy = client()
+  const first = Object.assign(ask(healthy, 6 * mib), { isReading: true })
+  pass(STALLED_MS)
+  expect(first.state).toBe("built")
+  first.account.close()
+  for (let seconds = 0; memory.stats().waiting > 0; seconds++) {
+    expect(seconds).toBeLessThan(60)
+    pass(1_000)
+    const next = ask(healthy, 6 * mib)
+    expect(next.state).toBe("built")
+    next.account.close()
+  }
 })
 
 test("clients take turns, whatever the lengths of their queues", () => {

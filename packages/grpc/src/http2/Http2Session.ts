@@ -90,7 +90,7 @@ export class Http2Session implements StreamOwner {
     this.socket = socket
     this.handler = handler
     this.options = options
-    this.sender = new Sender(socket)
+    this.sender = new Sender(socket, true)
     this.reader = new FrameReader((type, flags, streamId, payload) => {
       this.onFrame(type, flags, streamId, payload)
       // A handler may have closed the connection.
@@ -362,8 +362,8 @@ export class Http2Session implements StreamOwner {
   private onPing(flags: number, streamId: number, payload: Buffer): void {
     if (streamId !== 0) throw new ConnectionError(ErrorCode.protocol, "PING on a stream")
     if (payload.length !== 8) throw new ConnectionError(ErrorCode.frameSize, "PING")
-    if ((flags & Flag.ack) !== 0) return
-    this.sender.pong(payload)
+    if ((flags & Flag.ack) !== 0) this.sender.onProbeAnswered(payload)
+    else this.sender.pong(payload)
   }
 
   private onWindowUpdate(streamId: number, payload: Buffer): void {

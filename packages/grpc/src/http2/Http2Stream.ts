@@ -95,7 +95,9 @@ export class Http2Stream implements Waiter {
 
   private sendOrKeep(bytes: Uint8Array): void {
     const sent = this.waiting.length === 0 ? this.sender.sendUpTo(this, bytes) : 0
-    if (sent < bytes.length) this.waiting.push(keepBorrowed(bytes.subarray(sent)))
+    if (sent === bytes.length) return
+    if (this.waiting.length === 0) this.sender.onLongReply()
+    this.waiting.push(keepBorrowed(bytes.subarray(sent)))
   }
 
   /** Sends the trailers, after all waiting data, and ends the stream. */
@@ -132,17 +134,19 @@ export class Http2Stream implements Waiter {
   }
 
   /**
-   * A number that changes whenever the client takes data; undefined if none waits. A stream that waits only for its turn on the
-   * connection is judged by the connection. Otherwise it is judged by its own window, which the client opens as it reads.
+   * A number that changes whenever the client takes data; undefined if none waits. A stream that waits for the connection is judged by
+   * the connection. Otherwise it is judged by its own window, which the client opens as it reads.
    */
   get progress(): number | undefined {
+    const { sender } = this
     if (this.waiting.length === 0) return undefined
-    return this.isBehindSocket ? this.sender.sentBytes : this.sentBytes
+    if (this.sendWindow <= 0 && sender.isDelivering) sender.probeAfter(1)
+    return this.isBehindSocket ? sender.sentBytes + sender.receivedBytes : this.sentBytes
   }
 
-  /** The data waits for the connection, and not for this stream's window. */
+  /** The stream waits for the connection: for its turn, or until the long replies on it have reached the client. */
   get isBehindSocket(): boolean {
-    return this.sendWindow > 0 || this.sender.isCongested
+    return this.sendWindow > 0 || this.sender.isCongested || this.sender.isDelivering
   }
 
   /** Discards the waiting data, and ends the stream with these trailers instead of any that wait. */
@@ -166,6 +170,7 @@ export class Http2Stream implements Waiter {
     if (bytes === 0) return false
     this.sender.data(this.id, first.subarray(0, bytes), noBytes)
     this.sentBytes += bytes
+    this.sender.onLongReply()
     if (bytes < first.length) this.waiting[0] = first.subarray(bytes)
     else this.waiting.shift()
     if (this.waiting.length === 0) this.onSent()

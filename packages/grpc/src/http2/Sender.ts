@@ -11,6 +11,10 @@ const noBytes = new Uint8Array(0)
 const emptyTable = 0x20
 /** The most streams whose reset is remembered. */
 const resetsMax = 1_024
+/** A long reply has a probe after so many bytes, whose answer shows that a slow client is reading. */
+const probeEveryBytes = 128 * 1024
+const probe = new DataView(new ArrayBuffer(8))
+const probeBytes = new Uint8Array(probe.buffer)
 
 /** A stream that can wait for the windows. */
 export interface Waiter {
@@ -35,8 +39,16 @@ export class Sender {
   streamWindow = windowDefault
   /** The data of all streams that has been sent. */
   sentBytes = 0
+  /** The part of it that the client has received, as its answer to a probe has shown. */
+  receivedBytes = 0
+  private probedBytes = 0
+  private longRepliesEnd = 0
 
-  constructor(socket: Duplex) {
+  private readonly hasProbes: boolean
+
+  /** Only a server needs probes. gRPC servers close the connection of a client that sends many pings. */
+  constructor(socket: Duplex, hasProbes = false) {
+    this.hasProbes = hasProbes
     this.output = new Output(socket)
   }
 
@@ -46,6 +58,16 @@ export class Sender {
 
   get isCongested(): boolean {
     return this.output.congested
+  }
+
+  /** Call it after sending data of a stream that has to wait for the windows. */
+  onLongReply(): void {
+    this.longRepliesEnd = this.sentBytes
+  }
+
+  /** Such data is still on its way. A client may open the windows of all its streams together, after it has read that. */
+  get isDelivering(): boolean {
+    return this.receivedBytes < this.longRepliesEnd
   }
 
   // ---- frames
@@ -63,6 +85,17 @@ export class Sender {
   ping(payload: Uint8Array): void {
     this.output.head(8, Frame.ping, 0, 0)
     this.output.bytes(payload)
+  }
+  /** Sends a ping that names the data before it, if that has grown by at least `bytes` since the last one. */
+  probeAfter(bytes: number): void {
+    if (this.sentBytes - this.probedBytes < bytes) return
+    this.probedBytes = this.sentBytes
+    probe.setFloat64(0, this.sentBytes)
+    this.ping(probeBytes)
+  }
+  onProbeAnswered(payload: Buffer): void {
+    const bytes = payload.readDoubleBE(0)
+    if (bytes > this.receivedBytes && bytes <= this.probedBytes) this.receivedBytes = bytes
   }
   pong(payload: Uint8Array): void {
     this.output.head(8, Frame.ping, Flag.ack, 0)
@@ -86,6 +119,7 @@ export class Sender {
     this.sentBytes += head.length + body.length
     this.output.bytes(head)
     if (body.length > 0) this.output.bytes(body)
+    if (this.hasProbes && head.length === frameBytesMax) this.probeAfter(probeEveryBytes)
   }
   reset(streamId: number, code: number): void {
     this.output.head(4, Frame.reset, 0, streamId)

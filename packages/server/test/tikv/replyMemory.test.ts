@@ -111,7 +111,7 @@ test("a stalled call ends with an error when another client needs its memory", (
     })
   ))
 
-test("a read that waits for memory ends at its deadline", () =>
+test("a read that waits for memory ends before its deadline, and names the cause", () =>
   run(
     Effect.gen(function* () {
       const { channel, checkOnce, clock, context, port, replies, scan } = yield* withValues
@@ -121,9 +121,9 @@ test("a read that waits for memory ends at its deadline", () =>
         channel.unary(RawScan, { ...scan, context: { ...context, maxExecutionDurationMs: 100 } })
       )
       yield* until(() => replies.stats().waiting === 1)
-      clock.ms += 101
+      clock.ms += 76
       checkOnce()
-      expect((yield* Fiber.join(late)).regionError?.message).toMatch(/deadline/i)
+      expect((yield* Fiber.join(late)).regionError?.message).toContain("the server has no memory for the reply")
     })
   ))
 

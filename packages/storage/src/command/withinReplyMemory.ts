@@ -4,14 +4,14 @@
  *
  * A plan that finds no memory must not write.
  */
-import { type errorpb, regionError } from "@reefkv/wire"
-import { type WaitEnd, waitersText } from "@reefkv/wire/internal/replies"
+import { regionError } from "@reefkv/wire"
+import { noMemoryText, waitersText } from "@reefkv/wire/internal/replies"
 import type { Runner } from "./Runner.ts"
 
-const errorOf = (end: WaitEnd): errorpb.Error =>
-  end === "late"
-    ? regionError.deadlineExceeded()
-    : regionError.serverIsBusy(end === "full" ? waitersText : "the call has ended")
+const reasons = { late: noMemoryText, full: waitersText, closed: "the call has ended" } as const
+
+/** A wait ends at most this long before the deadline, so that the client learns why it has had no answer. */
+const answerMsMax = 500
 
 export const withinReplyMemory =
   (run: Runner["run"], monotonicMs: () => number): Runner["run"] =>
@@ -19,12 +19,13 @@ export const withinReplyMemory =
     if (reservation === undefined) return run(command, request, deadlineMs, done, trace)
     const onReply: typeof done = (response) => {
       if (!reservation.isShort) return done(response)
+      const lastMs = deadlineMs - Math.min(answerMsMax, (deadlineMs - monotonicMs()) / 4)
       reservation.wait(
         (end) => {
           if (end === "ready") run(command, request, deadlineMs, onReply, trace, reservation)
-          else done(command.regionError(errorOf(end)))
+          else done(command.regionError(regionError.serverIsBusy(reasons[end])))
         },
-        () => deadlineMs !== 0 && monotonicMs() > deadlineMs
+        () => deadlineMs !== 0 && monotonicMs() > lastMs
       )
     }
     run(command, request, deadlineMs, onReply, trace, reservation)

@@ -5,17 +5,18 @@
  *
  * - The size of a reply is unknown at first, so its reservation grows while it is built. If it cannot grow, the builder discards
  *   its work, waits, and starts again. A waiting request holds no memory and no snapshot, so reservations cannot deadlock.
- * - A client that already holds memory gets more only while as much stays free. So one client cannot take the whole budget.
+ * - A client gets memory only while as much stays free as it then holds. So slow clients always leave room for smaller replies.
  * - One reply at a time may use the overflow, which is outside the budget. It serves replies that are too large for the budget.
  *   Waiting clients get it in turns, so smaller replies that pass a waiting one cannot starve it.
  * - A small reply needs no reservation, unless its own client is over its share. It is counted only if it has to be queued.
- * - While memory is short, an account whose client has taken no byte for `STALLED_MS` is cut off.
+ * - While memory is short, an account whose client has taken no byte for `STALLED_MS` is cut off. The requests that wait
+ *   at that moment may come from the same frozen program. So they must leave twice as much free, and the newest goes first.
  */
 
 /** A reply up to this size does not wait for other clients. Reservations grow in steps of this size. */
 export const SMALL_REPLY_BYTES = 64 * 1024
 /** The share of the budget that a single reply may take. A larger one needs the overflow. */
-const largestShare = 3 / 4
+const largestShare = 1 / 2
 /** The most requests that wait for memory, of one client and of all clients. Further ones are refused. */
 export const CLIENT_WAITERS_MAX = 4_096
 const WAITERS_MAX = 65_536
@@ -30,6 +31,7 @@ const CHECK_MS = 250
 const KERNEL_CHECK = 2
 
 export const waitersText = "too many requests wait for memory for their replies"
+export const noMemoryText = "the server has no memory for the reply, because other clients have yet to read theirs"
 export const stalledText = `the client has read nothing for ${STALLED_MS / 1_000} s while the server's memory for replies was exhausted`
 
 /** The transport behind an account. */
@@ -81,6 +83,7 @@ export class ReplyMemory {
   /** The clients with waiters, in the order of their turns. */
   private readonly turns = new Set<ReplyClient>()
   private waiting = 0
+  private arrivals = 0
   private readonly watched = new Set<ReplyAccount>()
   private cutOff = 0
   private isServeDue = false
@@ -144,7 +147,7 @@ export class ReplyMemory {
 
   /** Call it before the release, if the reply is going to be built again. */
   onDiscard({ bytes }: Reservation): void {
-    if (bytes <= GARBAGE_REPLY_BYTES || bytes <= this.limitBytes / 2 || this.isResting) return
+    if (bytes <= GARBAGE_REPLY_BYTES || bytes <= this.limitBytes / 4 || this.isResting) return
     this.isResting = true
     this.later(REST_MS, () => {
       this.isResting = false
@@ -159,6 +162,7 @@ export class ReplyMemory {
     else if (client.waiters.size >= CLIENT_WAITERS_MAX || this.waiting >= WAITERS_MAX) resume("full")
     else {
       client.waiters.add(waiter)
+      client.lastArrival = this.arrivals++
       if (reservation !== undefined) client.reserving++
       account.waiting++
       this.waiting++
@@ -191,11 +195,13 @@ export class ReplyMemory {
     return client.bytes - (this.overflow?.account.client === client ? this.overflowBytes : 0)
   }
 
-  private fits({ account: { client }, bytes: before }: Reservation, bytes: number): boolean {
+  private fits({ account: { client }, bytes: before, isForwarded, isSuspect }: Reservation, bytes: number): boolean {
     const more = bytes - before
     const left = this.freeBytes - more
     if (left < 0 || bytes > this.largestBytes) return false
-    return client.bytes - before <= SMALL_REPLY_BYTES || this.inBudget(client) + more <= left
+    // It cannot use the overflow, so it must not depend on an empty budget.
+    if (isForwarded && client.bytes - before <= SMALL_REPLY_BYTES) return left >= Math.min(bytes, this.limitBytes / 4)
+    return (isSuspect ? 2 : 1) * (this.inBudget(client) + more) <= left
   }
 
   private resize(reservation: Reservation, bytes: number): void {
@@ -214,11 +220,11 @@ export class ReplyMemory {
     return true
   }
 
-  /** Frees the overflow once its reply is sent, or fits into the budget. */
+  /** Frees the overflow once its reply is sent, or fits into the budget and leaves twice as much free. */
   private endOverflow(): void {
     if (this.overflow === undefined || this.overflow.builder !== undefined) return
     const bytes = this.overflowBytes
-    if (bytes > Math.max(SMALL_REPLY_BYTES, Math.min(this.freeBytes, this.largestBytes))) return
+    if (bytes > Math.max(SMALL_REPLY_BYTES, this.freeBytes / 3)) return
     this.overflow = undefined
     this.serveSoon()
   }
@@ -320,8 +326,19 @@ export class ReplyMemory {
       account.close()
       account.reader.cutOff()
     }
+    if (losses.size > 0) this.suspectWaiters()
     for (const [{ name, onCutOff }, { bytes, calls }] of losses) {
       onCutOff(`ended ${calls} ${calls === 1 ? "call" : "calls"} of ${name} with ${bytes} unread bytes: ${stalledText}`)
+    }
+  }
+
+  /** A frozen program sends no new requests. Each of its connections that gets memory holds that for `STALLED_MS`. */
+  private suspectWaiters(): void {
+    const newestFirst = [...this.turns].sort((a, b) => b.lastArrival - a.lastArrival)
+    this.turns.clear()
+    for (const client of newestFirst) {
+      for (const { reservation } of client.waiters) if (reservation !== undefined) reservation.isSuspect = true
+      this.turns.add(client)
     }
   }
 
@@ -331,12 +348,13 @@ export class ReplyMemory {
     const isStalled = new Set(stalled)
     const stalledClients = new Set(stalled.map(({ client }) => client))
     const overShare = new Set<ReplyClient>()
+    const isOverflowStalled = this.overflow !== undefined && isStalled.has(this.overflow.account)
     let isOverflowWanted = false
     for (const client of this.turns) {
       for (const { account, reservation } of client.waiters) {
         if (isStalled.has(account)) continue
         if (reservation === undefined || !this.mayOverflow(reservation)) overShare.add(client)
-        else if (reservation.wantedBytes > this.largestBytes) isOverflowWanted = true
+        else if (reservation.wantedBytes > this.largestBytes || isOverflowStalled) isOverflowWanted = true
         else return stalled
         // A client that reads must not be held to a small share by others that do not.
         if (overShare.has(client) && !stalledClients.has(client)) return stalled
@@ -355,6 +373,8 @@ export class ReplyClient {
   readonly waiters = new Set<Waiter>()
   /** The waiters that have a reservation. */
   reserving = 0
+  /** Counts up with each waiter of any client. */
+  lastArrival = 0
 
   constructor(memory: ReplyMemory, name: string, onCutOff: (line: string) => void) {
     this.memory = memory
@@ -445,6 +465,8 @@ export class Reservation {
   wantedBytes = 0
   /** `take` has failed. The builder must discard the reply and call `wait`. */
   isShort = false
+  /** It was waiting when another call was cut off. */
+  isSuspect = false
   private takenBytes = 0
   private allowedBytes = 0
 

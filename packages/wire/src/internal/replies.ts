@@ -1,6 +1,7 @@
 export { PacedWriter } from "./PacedWriter.ts"
 export { processReplies } from "./processReplies.ts"
 export {
+  noMemoryText,
   ReplyAccount,
   ReplyClient,
   ReplyMemory,

@@ -6,13 +6,15 @@ import { EMPTY } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import type { AdminCommand } from "../../../src/raftstore/codec/commandCodec.ts"
+import { startCheckIfDue } from "../../../src/raftstore/command/consistency/periodic.ts"
 import { verdictCommand } from "../../../src/raftstore/command/consistency/protocol.ts"
 import { hashTimeShare, onReport } from "../../../src/raftstore/command/consistency/rounds.ts"
 import { proposeAdmin } from "../../../src/raftstore/command/propose.ts"
 import { commonFamilies } from "../../../src/raftstore/contract/DataFamily.ts"
 import { putDamage, readDamage } from "../../../src/raftstore/disk/records.ts"
 import { resumeHalted } from "../../../src/raftstore/disk/resumeHalted.ts"
-import { hashRegion, runHashTask } from "../../../src/raftstore/workers/hashRegion.ts"
+import { ConsistencyChecks } from "../../../src/raftstore/state/ConsistencyChecks.ts"
+import { hashMethod, hashRegion, runHashTask } from "../../../src/raftstore/workers/hashRegion.ts"
 import { localScheduler, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 import { bytes, regionOf } from "../support/values.ts"
@@ -99,6 +101,62 @@ test("the next periodic check waits until a slow hash is within the share of tim
       expect(store.state.checks.nextMs).toBeGreaterThanOrEqual(beforeMs + 500 / hashTimeShare)
     })
   ))
+
+test("each store that shares regions with this one lengthens the pause, because it starts checks too", () =>
+  runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore({ config: { consistencyCheckIntervalMs: 10 } })
+      const beforeMs = store.nowMs()
+      yield* inLoop(store, () => {
+        store.state.neighbours.onRegions(new Set([77, 78]), store.nowMs())
+        onReport(store.state, peerOf(store), 99, 1, { hash: undefined, busyMs: 500 })
+      })
+      expect(store.state.checks.nextMs).toBeGreaterThanOrEqual(beforeMs + (3 * 500) / hashTimeShare)
+    })
+  ))
+
+test("a verdict from before a split halts nothing, because the difference may be in the other region", () =>
+  runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore()
+      yield* store.admin("a", { type: "consistencyCheck" })
+      const checked = () => store.state.checks.last(store.region("a").id)
+      yield* store.until("the hash is ready", () => checked() !== undefined)
+      const [peer, verdict] = [peerOf(store), verdictCommand(checked()!.index, bytes("other"))]
+      yield* store.admin("a", { type: "split", splitKeys: [bytes("m")] })
+      yield* store.until("the region has split", () => store.state.peers.size === 2)
+      yield* inLoop(store, () => proposeAdmin(store.state, peer, verdict, store.nowMs() + 1_000, () => {}))
+      expect(store.state.checks.at(peer.regionId, verdict.index)?.hasMajority).toBe(true)
+      expect(typesOf(store)).toEqual([])
+    })
+  ))
+
+test("an unchanged region whose checks stay incomplete is tried three times, and again after a write", () => {
+  const peers = [1, 2].map((id) => ({ id, storeId: id }))
+  const peer = { id: 1, regionId: 7, isLeader: true, isInitialized: true, hibernating: true, lastWriteIndex: 5 }
+  Object.assign(peer, { region: { ...regionOf(7, "", ""), peers }, hibernation: { asleep: true }, appliedIndex: 5 })
+  const store = {
+    config: { consistencyCheckIntervalMs: 10, electionTicks: 10, raftTickMs: 100 },
+    checks: new ConsistencyChecks(),
+    peers: new Map([[7, peer]]),
+    neighbours: { runOf: () => ({ id: 1n, hashMethod, sinceMs: 0, heardMs: store.nowMs }) },
+    incoming: { replacesData: () => false },
+    hashesDue: [],
+    send() {},
+    nowMs: 0
+  }
+  const tickTenTimes = () => {
+    for (let i = 0; i < 10; i++) {
+      store.nowMs += 100
+      startCheckIfDue(store)
+      store.checks.rounds.clear()
+    }
+    return store.hashesDue.length
+  }
+  expect(tickTenTimes()).toBe(3)
+  peer.lastWriteIndex++
+  expect(tickTenTimes()).toBe(6)
+})
 
 test("a hash of large values is cut into slices by size, and is abandoned at its deadline or when it is unwanted", () =>
   runTest(
