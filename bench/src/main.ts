@@ -265,6 +265,7 @@ const benches = {
       concurrency: number("concurrency", values.concurrency, ycsbDefaults.concurrency),
       rounds: number("rounds", values.rounds, ycsbDefaults.rounds),
       seconds: number("seconds", values.seconds, ycsbDefaults.seconds),
+      against: values.against,
       directory: values.directory,
       json
     }),

@@ -42,7 +42,7 @@ export const usage = `bun run bench [${benchNames.join("|")}] [options]
   --tiny                 runs a benchmark within seconds, to see that it works; its figures then mean nothing
   --directory DIR        parent of the data directories (default: the system's temporary directory)
   --against DIR          another checkout of the project, to compare two versions in one run; for app, cluster, path, fill,
-                         mixed, embedded, burst, idle, memory, pressure, spread, txn
+                         mixed, embedded, burst, idle, memory, pressure, spread, txn, ycsb
 
 Where an option takes an engine's name, it also takes the path or package of your own engine.
 

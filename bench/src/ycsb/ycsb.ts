@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
 import { startDefaultNodes } from "../cluster/defaultNodes.ts"
 import { etcdVersion, planEtcd } from "../cluster/etcd.ts"
-import { entrantsOf, etcdName, type SystemName } from "../cluster/systems.ts"
+import { type Entrant, entrantsOf, etcdName, type SystemName } from "../cluster/systems.ts"
 import { type WorkloadName, workloadNames } from "../mixed/workloads.ts"
 import { cpuSeconds } from "../process/procfs.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
@@ -22,6 +22,7 @@ export interface YcsbOptions {
   readonly concurrency: number
   readonly rounds: number
   readonly seconds: number
+  readonly against?: string | undefined
   readonly directory: string | undefined
   readonly json: string | undefined
 }
@@ -68,7 +69,7 @@ const startEtcd = async (parent: string, stack: AsyncDisposableStack): Promise<C
 }
 
 const start = async (
-  system: SystemName,
+  { name, root, system }: Entrant,
   directory: string,
   stack: AsyncDisposableStack
 ): Promise<Array<Contestant>> => {
@@ -76,12 +77,12 @@ const start = async (
     // Each driver has its own cluster, because etcd counts all keys after the start of a scan, also those of another table.
     return [await startEtcd(directory, stack), withEqualWork(await startEtcd(directory, stack))]
   }
-  const cluster = await startDefaultNodes({ engine: system, directory: join(directory, system) })
+  const cluster = await startDefaultNodes({ engine: system, directory: await mkdtemp(join(directory, "nodes-")), root })
   stack.defer(cluster.stop)
   const pids = cluster.stores.map(({ child }) => child.pid)
   // One connection to each store, as etcd's driver has; the driver's default is 128.
   const settings = { db: "tikv", "tikv.pd": cluster.schedulerAddress, "tikv.conncount": 1 }
-  const driver = (type: string) => ({ name: `${system}, ${type}`, pids, settings: { ...settings, "tikv.type": type } })
+  const driver = (type: string) => ({ name: `${name}, ${type}`, pids, settings: { ...settings, "tikv.type": type } })
   return [driver("txn"), withEqualWork(driver("txn")), driver("raw")]
 }
 
@@ -133,8 +134,8 @@ export const benchYcsb = async (options: YcsbOptions): Promise<void> => {
   const ycsb = await buildGoYcsb(directory)
   console.log(`${environmentLine(env)}, go-ycsb ${ycsb.version}`)
   const contestants: Array<Contestant> = []
-  for (const { system } of await entrantsOf(options.systems, undefined)) {
-    contestants.push(...(await start(system, directory, stack)))
+  for (const entrant of await entrantsOf(options.systems, options.against)) {
+    contestants.push(...(await start(entrant, directory, stack)))
   }
   const rows = await measure(ycsb, contestants, options)
   const ratioOf = ({ opsPerSecond, system, workload }: Row): number | undefined => {
