@@ -194,3 +194,11 @@ describe("with random regions and disks", () => {
     }
   })
 })
+
+test("a scheduler that has just started moves no replica to a store whose disk it does not know yet", () => {
+  const world = withSmallDisk(0.1)
+  world.config = { ...world.config, regionToleranceRatio: 1 }
+  expect(descOf(balanceRegion(world.view))).toBe("balance-region")
+  world.cluster.putStore({ ...world.cluster.store(4)!, stats: undefined })
+  expect(descOf(balanceRegion(world.view))).toBe("nothing")
+})

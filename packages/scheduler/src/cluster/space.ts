@@ -69,7 +69,8 @@ export const needsSpace = (view: ClusterView, store: StoreInfo): boolean =>
 
 /** True if the store keeps its margin with a replica of the region. */
 export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionInfo): boolean => {
-  if (!hasDisk(store)) return true
+  // A scheduler that has just started knows no disks. This one may be full.
+  if (!hasDisk(store)) return store.stats !== undefined
   // A small cluster on a large disk that other files have nearly filled must still be balanced.
   const margin = Math.min(marginRatio, view.space().storeBytes / store.stats!.capacity)
   return mostUsedRatio(view, store, region) <= view.config.lowSpaceRatio - margin
