@@ -24,10 +24,8 @@ const makeDecoder = () => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let at = 0
   let end = 0
-  /** The bytes from `charactersStart` up to `charactersEnd` as characters. A slice of them is quicker to make than a new string. */
-  let characters = ""
-  let charactersStart = 0
-  let charactersEnd = 0
+  /** The bytes of a short value as characters. A slice of them is quicker to make than a new string, but keeps them all alive. */
+  let characters: string | undefined
 
   /** A cache of property names, by a hash of their bytes. A hash has two places, or two names of a row could replace each other. */
   const names: Array<string> = Array.from({ length: namesMax }, () => "")
@@ -45,7 +43,7 @@ const makeDecoder = () => {
     bytes.set(to - from === source.length ? source : source.subarray(from, to))
     at = 0
     end = to - from
-    charactersEnd = 0
+    characters = undefined
     const value = item(0)
     return at === end ? value : notPlain
   }
@@ -123,13 +121,9 @@ const makeDecoder = () => {
     for (const last = start + length - 4; i <= last; i += 4) bits |= view.getInt32(i, true)
     bits |= view.getInt32(i, true) & ((1 << (8 * (length & 3))) - 1)
     if ((bits & 0x80808080) !== 0) return utf8From(start)
-    if (length > plainBytesMax) return bytes.toString("latin1", start, at)
-    if (at > charactersEnd) {
-      charactersStart = start
-      charactersEnd = Math.min(end, start + plainBytesMax)
-      characters = bytes.toString("latin1", start, charactersEnd)
-    }
-    return characters.slice(start - charactersStart, at - charactersStart)
+    if (end > plainBytesMax) return bytes.toString("latin1", start, at)
+    characters ??= bytes.toString("latin1", 0, end)
+    return characters.slice(start, at)
   }
 
   const isAt = (known: string, start: number, length: number): boolean => {

@@ -15,7 +15,7 @@ const run = async (...flags: Array<string>) => {
 test.skipIf(Bun.which("node") === null)("a decoded string does not keep its long row in memory", async () => {
   const { isCompiled, keptBytes } = await run()
   expect(isCompiled).toBe(true)
-  expect(keptBytes).toBeLessThan(2 * plainBytesMax)
+  expect(keptBytes).toBeLessThan(plainBytesMax / 4)
 })
 
 test.skipIf(Bun.which("node") === null)(
