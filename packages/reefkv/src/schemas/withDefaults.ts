@@ -81,7 +81,6 @@ const completeCheckOf = memoized((part: Part): Check => {
     if (typeof value !== "object" || value === null) return true
     for (const check of innerChecks) if (!check(value)) return false
     if (Array.isArray(value)) return value.every(elementCheck)
-    if (value instanceof Map) return elementCheck === always
     if (fields.length === 0) return true
     for (const { name } of defaulted) if ((value as Fields)[name] === undefined) return false
     for (const { check, name } of fieldChecks) {
