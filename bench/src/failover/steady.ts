@@ -67,7 +67,7 @@ const callSteadily = async (kv: Kv, prefix: string, rate: number, seconds: numbe
   const startMs = performance.now()
   for (let n = 0; n < rate * seconds; n++) {
     const dueMs = startMs + (1_000 * n) / rate
-    while (performance.now() < dueMs) await sleep(dueMs - performance.now())
+    while (performance.now() < dueMs) await sleep(Math.max(0, dueMs - performance.now()))
     const time = (call: Promise<unknown>, into: Array<number>): Promise<number> =>
       call.then(
         () => into.push(performance.now() - dueMs),
