@@ -134,11 +134,16 @@ const runsNode = async (runtime: Runtime): Promise<void> => {
   expect(output).toBe("2 dashboard\n")
 }
 
-/** Three runs, each with a fresh disk. The last one is a node. */
+/**
+ * Three runs, each with a fresh disk. The last one is a node. A program that ends waits only 8 s for its archive, and a sync can take
+ * longer while other tests install packages. So the files are in memory where the system allows it.
+ */
 const backsUp = async (runtime: Runtime): Promise<void> => {
-  const to = mkdtempSync(join(root, "archive-"))
+  const folder = mkdtempSync(join(existsSync("/dev/shm") ? "/dev/shm" : root, "reefkv-backup-"))
+  using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }) }
+  const to = mkdtempSync(join(folder, "archive-"))
   for (const [i, host] of [[], [], freeAddresses(1)].entries()) {
-    const output = await outputOf(runtime, "backup.mjs", mkdtempSync(join(root, "store-")), to, ...host)
+    const output = await outputOf(runtime, "backup.mjs", mkdtempSync(join(folder, "store-")), to, ...host)
     expect(output).toBe(`${i + 1} true\n`)
   }
 }
