@@ -12,6 +12,7 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["queues", [2, 3, 4], ["furtherRuns", "cancelled", "keptIds", "postponed", "jobTransactions", "messagesChecked"]],
   ["tenants", [3, 4], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
   ["job-groups", [1], ["ordersChecked", "atHighLimit", "atLowLimit", "rollsBack"]],
+  ["busy-groups", [1], ["ordersChecked", "busyWaitsChecked", "quietWaitsChecked"]],
   ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
   ["locks", [3, 4], ["leases", "leasesLost", "leasesRenewed"]],
   ["hot-rows", [1], ["committed", "failed", "runsOnUncommitted", "callsChecked"]],

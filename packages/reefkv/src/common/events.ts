@@ -65,6 +65,11 @@ export type DatabaseEvent =
   | ({ readonly type: "job-failed" } & JobFailure)
   /** The message of the preceding `job-failed` event has become a dead letter. */
   | ({ readonly type: "job-dead" } & JobFailure)
+  /**
+   * A `send` has only returned its `id`, because a job with that id is running. That job may already have read what the
+   * message was about. The event is sent after the commit. A job sends its own successor with `job.again`.
+   */
+  | { readonly type: "send-dropped"; readonly queue: string; readonly id: string }
   /** `repeat` has stored a `cron` or `timeZone` that people mean differently. The message says how it was read. */
   | { readonly type: "schedule-ambiguous"; readonly queue: string; readonly name: string; readonly message: string }
   /**
@@ -175,6 +180,11 @@ const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => st
   }
   if (event.type === "schedule-ambiguous") {
     return { kind: `${event.queue}: ambiguous schedules`, text: () => event.message }
+  }
+  if (event.type === "send-dropped") {
+    const text = () =>
+      `${event.queue}: the message ${shown(event.id)} was not sent, because a job with this id is running. To send a job's successor, use job.again`
+    return { kind: `${event.queue}: dropped sends`, text }
   }
   if (event.type === "job-suspected") {
     const text = () =>

@@ -8,7 +8,7 @@
  *
  * After `job.done` or `job.postpone` has committed, the message is no longer under its lease, so none of the three changes it.
  */
-import { checkNotLazy, checkSurplus } from "@reefkv/client/internal"
+import { checkNotLazy, checkOptions, checkSurplus } from "@reefkv/client/internal"
 import { attemptsOf, type Message, messageId, serialOf } from "@reefkv/format/internal"
 import { abortWith } from "../common/abortWith.ts"
 import type { Background } from "../common/Background.ts"
@@ -23,13 +23,16 @@ import { crashesOfSuspect, type PoisonMessages } from "./PoisonMessages.ts"
 import { holderOf, without } from "./QueueRows.ts"
 import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
 import type { RetryDelay } from "./retries.ts"
-import { dueTimeOf } from "./send.ts"
+import { dueTimeOf, type QueueSender, type SendOptions, sentBy } from "./send.ts"
 import { handling } from "./sentValue.ts"
 import { isUnrecoverable, UnrecoverableError } from "./UnrecoverableError.ts"
 
-export interface Job<Value> {
+export interface Job<Value, Input = unknown> {
   readonly id: string
   readonly value: Value
+  /** The `group` with which the message was sent, if any. */
+  readonly group?: string
+  readonly priority: number
   /**
    * The number of this attempt, starting at 1. It includes attempts during which a process died, so it can exceed the
    * option `attempts`.
@@ -56,12 +59,20 @@ export interface Job<Value> {
    * rejects or is rolled back, and no `done` commits, the attempt fails even if the handler returns.
    */
   postpone(until: Duration | Date, tx?: Pick<QueueTransaction, "in">): Promise<void>
+  /**
+   * Sends the successor of this job: a new message with the same `id`, and by default the same `group`, `priority` and
+   * `keepId`. It works from any callback, and resolves with the id. With `tx`, the message is sent only if the
+   * transaction commits. A job has one successor at a time, so a further call only returns the id while the first
+   * successor waits. It rejects after `timeout`, and after `stop` has returned the message to the queue.
+   */
+  again(value: Input, options?: Omit<SendOptions, "id">, tx?: Pick<QueueTransaction, "in">): Promise<string>
 }
 
 /** What the attempts of one consumer share. */
 export interface Worker<Output> extends Holder {
   readonly queue: Queue<unknown, Output>
   readonly handle: (job: Job<Output>) => unknown
+  readonly sender: QueueSender<unknown>
   readonly attemptsMax: number
   readonly retryDelay: RetryDelay
   readonly timeoutMs: number | undefined
@@ -88,6 +99,14 @@ const patienceMs = 300_000
 const patienceDoublingsMax = 10
 const returnedAfterLease = "the handler has returned after its lease had ended, so it may not have finished"
 const notPostponed = "the handler has returned, but its postpone has not committed"
+
+interface SendingTransaction {
+  in(queue: Queue<unknown, unknown>): QueueSender<unknown>
+}
+
+/** A `Database` has `in` too, but each of its calls is a transaction of its own. */
+const isTransaction = (tx: Pick<QueueTransaction, "in"> | undefined): boolean =>
+  tx === undefined || (typeof tx?.in === "function" && !("transaction" in tx))
 
 export class Attempt<Output> {
   private readonly worker: Worker<Output>
@@ -194,7 +213,7 @@ export class Attempt<Output> {
   private async call(ended: AbortSignal): Promise<void> {
     const { handle, queue, timeoutMs } = this.worker
     const { key, message } = this.taken
-    const { occurrence } = message
+    const { group, occurrence, priority = 0 } = message
     if (timeoutMs !== undefined) void this.limitTime(timeoutMs, ended)
     const { signal } = this.aborting
     let hasReadSignal = false
@@ -205,6 +224,8 @@ export class Attempt<Output> {
       const job: Job<Output> = {
         id: messageId(key, message),
         value,
+        ...(group !== undefined && { group }),
+        priority,
         attempt: attemptsOf(message) + 1,
         ...(occurrence && { occurrence: { name: occurrence.name, at: new Date(occurrence.atMs) } }),
         get signal() {
@@ -221,7 +242,9 @@ export class Attempt<Output> {
           // The attempt reports the rejection, so it need not end a process that has not awaited the call.
           this.postponing.catch(() => {})
           return this.postponing
-        }
+        },
+        again: (next, options, tx, ...surplus: ReadonlyArray<unknown>) =>
+          handling(origin, () => this.again(next, options, tx, surplus))
       }
       const timedOut = timeoutMs === undefined ? undefined : this.timedOut.signal
       const needsContext = timedOut !== undefined || message.id !== undefined
@@ -252,12 +275,32 @@ export class Attempt<Output> {
     const { name } = this.worker.queue
     checkSurplus("job.postpone", 2, surplus)
     const due = dueTimeOf(`${name}: the time of postpone`, until)
-    // A `Database` has `in` too, but would delete the message and write it in two transactions.
-    if (tx !== undefined && (typeof tx?.in !== "function" || "transaction" in tx)) {
-      throw errorIn(name, "the second argument of postpone must be the tx of db.transaction")
-    }
+    if (!isTransaction(tx)) throw errorIn(name, "the second argument of postpone must be the tx of db.transaction")
     if (this.refusal !== undefined) throw this.refusal
     await this.lease.postpone(due, tx)
+  }
+
+  private async again(
+    value: unknown,
+    options: Omit<SendOptions, "id"> = {},
+    tx: Pick<QueueTransaction, "in"> | undefined,
+    surplus: ReadonlyArray<unknown>
+  ): Promise<string> {
+    const { queue, sender } = this.worker
+    const { key, message } = this.taken
+    checkSurplus("job.again", 3, surplus)
+    if (typeof options === "object" && options !== null && "in" in options) {
+      throw errorIn(queue.name, "the transaction must be the third argument, as in job.again(value, {}, tx)")
+    }
+    checkOptions(`${queue.name}: job.again`, options, ["at", "delay", "fresh", "group", "keepId", "priority"])
+    if (!isTransaction(tx)) throw errorIn(queue.name, "the third argument of again must be the tx of db.transaction")
+    if (this.refusal !== undefined) throw this.refusal
+    const { group = message.group, priority = message.priority ?? 0 } = options
+    const id = messageId(key, message)
+    const all = { ...options, ...(group !== undefined && { group }), priority, id, [sentBy]: serialOf(key) }
+    // The type of `tx` names only what `done` needs, but it is always the transaction of a program.
+    const program: unknown = tx
+    return (tx === undefined ? sender : (program as SendingTransaction).in(queue)).send(value, all)
   }
 
   private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {

@@ -5,8 +5,10 @@
  *   that a consumer has seen. Taking a message does not write the tail.
  * - A message that is put further ahead, such as a retry, sets the lane's *front*. Consumers read from there until the lane is empty.
  * - A delayed message can commit after its time, when consumers have passed its promotion. So the lane has a row with its first
- *   *delayed* message. While that is due, a consumer takes nothing from the lane before it has read the promotions from there.
+ *   *delayed* message. When that is due, `Promoter` reads the promotions from there.
  * - With `keepOrder`, a message that waits for its next attempt is in the group's *hold*, and consumers take no other.
+ *
+ * A take writes neither the tail nor the delayed row, because senders write them. With `groupOrder: "none"`, senders do not either.
  */
 import { priorityStep, type QueueKey, queueKeys } from "@reefkv/format/internal"
 import type { Table } from "../collections/contract/Table.ts"
@@ -25,12 +27,15 @@ const holdOf = (lane: number): QueueKey => queueKeys.hold(lane % priorityStep)
 
 export class GroupRows {
   readonly table: KeyLists
+  private readonly isOrdered: boolean
 
-  constructor(table: KeyLists) {
+  constructor(table: KeyLists, isOrdered: boolean) {
+    this.isOrdered = isOrdered
     this.table = table
   }
 
   async writeTails(keys: ReadonlyArray<QueueKey>): Promise<void> {
+    if (!this.isOrdered) return
     for (const lane of new Set(keys.map((key) => key[1]))) {
       // Only the conflict matters, so no row stays. A table does not write the delete of a missing row.
       const tail = queueKeys.tail(lane)
@@ -55,20 +60,23 @@ export class GroupRows {
   }
 
   async addDelayed(lane: number, key: QueueKey): Promise<void> {
+    if (!this.isOrdered) return
     await this.writeTails([keyAt(lane)])
     await this.table.upsert(queueKeys.delayed(lane), ([first = key] = []) => [isBefore(first, key) ? first : key])
   }
 
+  async delayedMs(lane: number): Promise<number | undefined> {
+    return (await this.table.get(...queueKeys.delayed(lane)))?.[0]?.[1]
+  }
+
   /**
-   * Forgets the first delayed messages that are due in this time. The later ones of their lanes have committed by now, so they need no
-   * row, unless they are due and are left for another take from `restMs` on.
+   * Forgets the first delayed message if it is due in this time. The later ones of its lane have committed by now, so they need no
+   * row, unless they are due and are left for another move from `restMs` on.
    */
-  async passDelayed(lanes: ReadonlyArray<number>, fromMs: number, toMs: number, restMs?: number): Promise<void> {
-    if (lanes.length === 0) return
-    const rows = lanes.map(queueKeys.delayed)
-    const stored = await this.table.getMany(rows)
-    const passed = rows.filter((_, i) => stored[i]?.some(([, dueMs]) => fromMs <= dueMs && dueMs <= toMs))
-    await Promise.all(passed.map((row) => this.write(row, restMs === undefined ? [] : [keyAt(restMs)])))
+  async passDelayed(lane: number, fromMs: number, toMs: number, restMs?: number): Promise<void> {
+    const dueMs = await this.delayedMs(lane)
+    if (dueMs === undefined || dueMs < fromMs || dueMs > toMs) return
+    await this.write(queueKeys.delayed(lane), restMs === undefined ? [] : [keyAt(restMs)])
   }
 
   async setHold(lane: number, key: QueueKey, isHolding: boolean): Promise<void> {

@@ -23,7 +23,7 @@ export interface QueueAccess<Input, Output>
    * A single consumer without `concurrency` gets the messages in the order in which they are due, unless they have
    * a `priority` or a `group`.
    */
-  consume(handle: (job: Job<Output>) => unknown, options?: ConsumeOptions): Consumer
+  consume(handle: (job: Job<Output, Input>) => unknown, options?: ConsumeOptions): Consumer
   /** Counts the messages in each state, as of one moment. It reads those that are due within the longest lease. */
   counts(): Promise<QueueCounts>
 }

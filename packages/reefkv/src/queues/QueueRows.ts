@@ -23,7 +23,8 @@ import {
   type Schedule,
   type Serial,
   type Slot,
-  serialOf
+  serialOf,
+  stateOf
 } from "@reefkv/format/internal"
 import type { Table } from "../collections/contract/Table.ts"
 import { GroupRows, type KeyLists } from "./GroupRows.ts"
@@ -92,6 +93,9 @@ const joinsLate = ([key, message]: Stored): boolean =>
   (message.lease ?? message.holdsGroup) === undefined &&
   (message.isPostponed ?? attemptsOf(message) === 0)
 
+/** Whether a due message must get a position at the end of its group, which writes the tail. */
+export const joinsGroup = (stored: Stored): boolean => stored[1].group !== undefined && joinsLate(stored)
+
 const inGroups = (all: ReadonlyArray<Stored>): Array<QueueKey> =>
   all.filter(([, { group }]) => group !== undefined).map(([key]) => key)
 
@@ -108,7 +112,7 @@ export class QueueRows {
   readonly dates: Rows<GivenDate>
   readonly slots: Rows<Slot>
   readonly timestamp: () => Promise<bigint>
-  /** Only in a take, whose consumer needs no row to learn of a message. */
+  /** Only in the transactions of a consumer, which needs no row to learn of a message. */
   private readonly onRewind: ((key: QueueKey) => void) | undefined
   private joined = 0
 
@@ -123,7 +127,7 @@ export class QueueRows {
     this.names = table as Rows<string>
     this.deadIds = table as Rows<true>
     this.promotions = table as Rows<Promotion>
-    this.groups = new GroupRows(table as KeyLists)
+    this.groups = new GroupRows(table as KeyLists, messages.isUnordered !== true)
     this.dates = table as Rows<GivenDate>
     this.slots = table as Rows<Slot>
     this.timestamp = () => tx.timestamp()
@@ -190,7 +194,7 @@ export class QueueRows {
     return moved
   }
 
-  /** No sender counts up to these numbers. A take goes back to `dueMs`, and its own timestamp keeps the serial unique and in order. */
+  /** No sender counts up to these numbers. A consumer goes back to `dueMs`, and its own timestamp keeps the serial unique and in order. */
   private async serialAt(dueMs: number): Promise<Serial> {
     const [timestamp, due] = [await this.timestamp(), later(0n, dueMs)]
     if (this.onRewind === undefined) return [timestamp, 2 ** 51 + this.joined++]
@@ -214,8 +218,8 @@ export class QueueRows {
       await this.groups.setHold(laneOf(message), key, false)
       await this.rewind(queueKeys.waiting(laneOf(message), serialOf(key)))
     }
-    for (const [[, dueMs], message] of linked.filter((one) => one[1].group !== undefined && joinsLate(one))) {
-      if (dueMs > (await this.nowMs())) await this.groups.passDelayed([laneOf(message)], dueMs, dueMs)
+    for (const [[, dueMs], message] of linked.filter(joinsGroup)) {
+      if (dueMs > (await this.nowMs())) await this.groups.passDelayed(laneOf(message), dueMs, dueMs)
     }
     const slots = linked.flatMap(slotOf)
     const found = slots.length === 0 ? [] : await this.slots.getMany(slots.map(([key]) => key))
@@ -334,6 +338,17 @@ export class QueueRows {
       if (isSame(serialOf(row[0]), serial)) return row
     }
     return undefined
+  }
+
+  /** The message that has an id, and whether it is under a lease. */
+  async holderOfId(id: string): Promise<{ readonly serial: Serial; readonly isRunning: boolean } | undefined> {
+    const claim = await this.claims.get(...queueKeys.id(id))
+    if (claim === undefined) return undefined
+    const found = claim.untilMs === undefined ? await this.find(claim.serial) : undefined
+    return {
+      serial: claim.serial,
+      isRunning: found !== undefined && stateOf(...found, await this.nowMs()) === "running"
+    }
   }
 
   /** Whether a message with this id waits or runs, or is done and has kept the id. */

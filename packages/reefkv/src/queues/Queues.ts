@@ -59,7 +59,7 @@ export class Queues {
   /** For `db.in(queue)`. */
   access<Input, Output>(queue: Queue<Input, Output>): QueueAccess<Input, Output> {
     const { host } = this
-    const { nextNumber, shapes, snapshot, store, write } = host
+    const { nextNumber, processed, shapes, snapshot, store, write } = host
     const inOrder: InOrder = (id, call, group) => {
       if ((id ?? group) === undefined) return this.writes.track("writes", call)
       const claim = () =>
@@ -71,15 +71,16 @@ export class Queues {
         return call()
       })
     }
+    const writer = makeWriter(queue, { nextNumber, processed, shapes, store, write, inOrder })
     return {
-      ...makeWriter(queue, { nextNumber, shapes, store, write, inOrder }),
+      ...writer,
       ...makeBacklog(host, queue, inOrder),
       ...makeDeadLetters(host, queue, inOrder),
       ...makePausing(host, queue.messages, inOrder),
       ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),
       counts: async () => countMessages(store, snapshot(), queue.messages),
       consume: (handle, options) => {
-        const { consumer, ended, stopped } = consume(host, queue, handle, options)
+        const { consumer, ended, stopped } = consume(host, queue, writer, handle, options)
         this.consumers.add(ended)
         void ended.finally(() => this.consumers.delete(ended))
         this.runTimersUntil(queue.messages, stopped)
@@ -96,6 +97,7 @@ export class Queues {
   ): QueueWriter<Input> {
     return makeWriter(queue, {
       nextNumber: this.host.nextNumber,
+      processed: this.host.processed,
       shapes: this.host.shapes,
       store: this.host.store,
       write: (body) => {

@@ -7,6 +7,7 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import {
   attemptsOf,
   dueMsOf,
+  firstLaneAt,
   generatedId,
   hasLane,
   isTaken,
@@ -15,7 +16,7 @@ import {
   type Message,
   messageId,
   msOf,
-  type QueueKey,
+  priorityStep,
   queueKeys,
   serialOf
 } from "@reefkv/format/internal"
@@ -26,14 +27,16 @@ import { lookAgainMs } from "../common/changes.ts"
 import { errorIn } from "../common/errors.ts"
 import type { DatabaseEvent } from "../common/events.ts"
 import { leadOf } from "../common/leadOf.ts"
-import { PageSize, pageBytesMax } from "../common/PageSize.ts"
-import { DueRows, type Found, promotionAt } from "./DueRows.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { DueRows, type Found } from "./DueRows.ts"
 import { type Chosen, Dequeue } from "./dequeue.ts"
 import { EndedLeases } from "./EndedLeases.ts"
 import { Heads, plainLane } from "./Heads.ts"
-import type { Holder, Taken } from "./JobLease.ts"
-import { keyAfter, keyAt } from "./keyOrder.ts"
+import type { Taken } from "./JobLease.ts"
+import { keyAt, momentMs } from "./keyOrder.ts"
 import { crashesOfSuspect } from "./PoisonMessages.ts"
+import { Promoter, type PromoterOptions } from "./Promoter.ts"
+import { moveToLanes, Promotions, type TakeRows } from "./Promotions.ts"
 import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
 
 /** So many messages are taken, and so many deleted, in one transaction. With usual names its keys are few enough to commit in one round. */
@@ -47,16 +50,15 @@ const crowdedMs = 5_000
 const overdueMs = 1_000
 /** In a plain backlog, promotions are looked for only this often. It is the shortest lease, so the end of a lease is never seen late. */
 const promotionsMs = 100
-/** The most messages that one take moves into their lanes. */
-const promotionsMax = 512
-/** A time can have a fraction. This is less than any that matters, and more than the precision of a time. */
-const momentMs = 2 ** -8
+/** How long lower priorities wait for the move of a due message, and how long they wait for no other one after that was in vain. */
+const moveWaitMs = 500
+const afterSlowMoveMs = 10_000
 /** Finished jobs leave tombstones in the future, so a consumer looks only so many times as far ahead as it has been idle. */
 const horizonFactor = 8
 
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
 
-export interface TakerOptions extends Holder {
+export interface TakerOptions extends PromoterOptions {
   readonly shapes: Shapes
   readonly process: string
   readonly attemptsMax: number
@@ -87,15 +89,10 @@ export interface Batch extends Leased {
 }
 
 /** One run of the transaction. */
-interface Run {
-  readonly rows: QueueRows
-  readonly due: DueRows
+interface Run extends TakeRows {
   /** The rows of the pause, of the finished messages, and of those that are expected next. */
   readonly found: ReadonlyArray<Found | undefined>
-  /** What the consumer remembers if this run commits. */
-  readonly afterCommit: Array<() => void>
   readonly timestamp: bigint
-  readonly nowMs: number
   /** When a new lease ends, by the clock of this process. */
   readonly endMs: number
 }
@@ -106,6 +103,11 @@ export class Taker {
   private readonly options: TakerOptions
   private readonly size = new PageSize(pageRowsMax)
   private readonly endedLeases: EndedLeases
+  private readonly promoter: Promoter
+  private readonly promotions: Promotions
+  private waitsForMovesFromMs = 0
+  private isWaitWanted = false
+  private hasWaited = false
   private last = { isFull: false, isCut: false }
   private takenMs = 0
   private promotionsAtMs = 0
@@ -114,12 +116,16 @@ export class Taker {
 
   constructor(options: TakerOptions) {
     this.options = options
+    this.promoter = new Promoter(options)
+    this.promotions = new Promotions(this.heads, this.promoter, options.processed)
     this.endedLeases = new EndedLeases(options, (key) => options.processed.has(generatedId(serialOf(key))))
   }
 
   /** Deletes the `finished` messages, and takes up to `free` that are due. */
   async take(free: number, finished: ReadonlyArray<Stored>): Promise<Batch> {
     const { heads } = this
+    await this.awaitMoves()
+    this.promoter.settle(heads)
     if (heads.blocked.size > 0) for (const [, message] of finished) heads.unblock(laneOf(message))
     const { messages, shapes, store } = this.options
     await shapes.check(messages)
@@ -133,6 +139,26 @@ export class Taker {
     })
     for (const remember of afterCommit) remember()
     return { ...batch, isBlocked: heads.blocked.size > 0 && !this.last.isFull }
+  }
+
+  /** Whether this take has found a due message that is not in its lane yet, and would choose one of a lower priority instead. */
+  private shouldWait(): boolean {
+    if (this.hasWaited || this.options.clock.nowMs() < this.waitsForMovesFromMs) return false
+    return [...this.promoter.newLanes.keys()].some(
+      (lane) => this.heads.next(firstLaneAt(lane) + priorityStep) < lanesEnd
+    )
+  }
+
+  /** The wait is short and rare, so that the senders of a busy group cannot hold up the lower priorities. */
+  private async awaitMoves(): Promise<void> {
+    const { clock, stopped } = this.options
+    this.hasWaited = this.isWaitWanted
+    this.isWaitWanted = false
+    if (!this.hasWaited) return
+    const moved = new AbortController()
+    void Promise.all(this.promoter.newLanes.values()).then(() => moved.abort(null))
+    await clock.pause(moveWaitMs, AbortSignal.any([moved.signal, stopped]))
+    if (!moved.signal.aborted) this.waitsForMovesFromMs = clock.nowMs() + afterSlowMoveMs
   }
 
   private async begin(txn: KvTransaction, free: number, finished: ReadonlyArray<Stored>): Promise<Run> {
@@ -162,7 +188,7 @@ export class Taker {
     finished: ReadonlyArray<Stored>,
     isRerun: boolean
   ): Promise<Batch> {
-    const { heads } = this
+    const { heads, promoter, promotions } = this
     const { groupConcurrency, keepOrder, processed, version } = this.options
     const { afterCommit, due, found, nowMs, rows } = run
     const dueEnd = keyAt(nowMs + momentMs)
@@ -174,14 +200,14 @@ export class Taker {
       keepOrder,
       groupConcurrency,
       processed,
+      promoter,
       freeSlotsOf: groupConcurrency === undefined ? undefined : (group) => this.freeSlots(run, group, groupConcurrency)
     })
     if (free > 0) await heads.continueFullScan(due)
     const aheadMs = heads.hasLanes || !this.last.isFull ? momentMs : promotionsMs
-    const { promotionsFromMs } = heads
     const looksForPromotions = free > 0 && (aheadMs === momentMs || nowMs >= this.promotionsAtMs)
-    const [promotions] = await Promise.all([
-      looksForPromotions ? due.keys(promotionAt(promotionsFromMs), promotionAt(nowMs + aheadMs), 1) : undefined,
+    const [next] = await Promise.all([
+      looksForPromotions ? promotions.next(due, nowMs + aheadMs) : undefined,
       free > 0 && choice.readAhead(found.slice(1 + finished.length))
     ])
     const [isPaused = false, ...deleted] = found.slice(0, 1 + finished.length).map((row) => row !== undefined)
@@ -191,27 +217,30 @@ export class Taker {
     const idle = { deleted, isPaused, taken: [], events: [], newerVersion: undefined }
     if (isPaused || free === 0) return { ...idle, nextMs: Number.POSITIVE_INFINITY }
 
-    // No message is taken from a lane before all that are due have joined it.
-    if (promotions !== undefined) {
-      this.promotionsAtMs = promotions[0]?.[1] ?? nowMs + Math.floor(aheadMs)
-      const first = promotions.find(([, dueMs]) => dueMs < nowMs + momentMs)
-      if (!(await this.promote(run, first))) return { ...idle, nextMs: 0 }
+    // No message is taken from a lane before the consumer knows all due messages that come before it.
+    if (looksForPromotions) {
+      this.promotionsAtMs = next?.[1] ?? nowMs + Math.floor(aheadMs)
+      const first = next !== undefined && next[1] < nowMs + momentMs ? next : undefined
+      if (!(await promotions.handle(run, first))) return { ...idle, nextMs: promoter.isFull ? promotionsMs : 0 }
+      this.isWaitWanted = this.shouldWait()
+      if (this.isWaitWanted) return { ...idle, nextMs: 0 }
       if (first !== undefined) await choice.readAhead()
     }
-    await choice.choose(promotionsFromMs)
-    const { chosen, hasOverdue, isCut, isFull, missedMs, newerVersion, strays } = choice
-    await this.moveToLanes(run, strays)
+    await choice.choose()
+    const { chosen, hasOverdue, isCut, isFull, newerVersion, strays, unmoved } = choice
+    await moveToLanes(run, strays)
+    if (unmoved.length > 0) await promotions.adopt(run, unmoved)
     afterCommit.push(() => {
       choice.advanceHeads()
       for (const [, message] of strays) heads.rewind(keyAt(laneOf(message)))
-      heads.promotionsFromMs = Math.min(heads.promotionsFromMs, missedMs ?? nowMs)
+      heads.promotionsFromMs = Math.min(heads.promotionsFromMs, nowMs)
       this.last = { isCut, isFull }
       if (chosen.length > 0) this.takenMs = nowMs
     })
     const batch = { ...idle, ...(await this.lease(run, chosen)), newerVersion }
-    if (isFull || missedMs !== undefined || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
+    if (isFull || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
     // Nothing is left unread before a wait.
-    const looksAgain = promotions === undefined || chosen.length + strays.length > 0
+    const looksAgain = !looksForPromotions || chosen.length + strays.length > 0
     // The late renewal of an overdue message ends the wait.
     const nextMs = looksAgain ? 0 : await this.waitMs(run, hasOverdue ? overdueMs : lookAgainMs)
     return { ...batch, nextMs }
@@ -252,52 +281,6 @@ export class Taker {
     const free: Array<number> = []
     for (let number = 0; free.length < count; number++) if (!used.has(number)) free.push(number)
     return free
-  }
-
-  /** Handles the promotions that are due, from `first` on. Returns false if some are left for the next take. */
-  private async promote(run: Run, first: QueueKey | undefined): Promise<boolean> {
-    const { afterCommit, due, nowMs, rows } = run
-    const { promotionsFromMs } = this.heads
-    const lanes = new Set<number>()
-    const size = new PageSize(promotionsMax / 4)
-    let [count, bytes, leftMs, from] = [0, 0, nowMs, first]
-    while (from !== undefined && count < promotionsMax && bytes < pageBytesMax) {
-      const page = await due.promotions(from, nowMs + momentMs, size.rows)
-      const last = page[size.rows - 1]
-      from = last && keyAfter(last[0])
-      const ended: Array<QueueKey> = []
-      for (const [key, to] of page) {
-        if (to !== true) this.heads.rewind(queueKeys.waiting(to, serialOf(key)))
-        if (to === true && this.options.processed.has(generatedId(serialOf(key)))) leftMs = Math.min(leftMs, key[1])
-        else ended.push(key)
-      }
-      // An older package leaves the promotion behind when it moves a message.
-      const all = await due.getMany(ended.map((key) => queueKeys.waiting(key[1], serialOf(key))))
-      const found = all.filter((one) => one !== undefined)
-      size.cut(all, (one) => one?.bytes ?? 1)
-      count += ended.length
-      for (const one of found) bytes += one.bytes
-      for (const key of ended) due.delete(key)
-      const messages = found.map(({ stored }) => stored)
-      for (const [key, message] of messages) if (!hasLane(message)) this.heads.rewind(key)
-      for (const [, message] of messages) if (message.group !== undefined) lanes.add(laneOf(message))
-      await this.moveToLanes(
-        run,
-        messages.filter(([, message]) => hasLane(message))
-      )
-    }
-    await rows.groups.passDelayed([...lanes], promotionsFromMs, from?.[1] ?? nowMs, from?.[1])
-    afterCommit.push(() => {
-      this.heads.promotionsFromMs = Math.min(leftMs, from?.[1] ?? leftMs)
-    })
-    return from === undefined
-  }
-
-  private async moveToLanes({ due, rows }: Run, messages: ReadonlyArray<Stored>): Promise<void> {
-    if (messages.length === 0) return
-    for (const [key] of messages) due.delete(key)
-    await rows.unlink(messages)
-    await rows.put(messages)
   }
 
   private async lease({ due, endMs, nowMs, rows, timestamp }: Run, chosen: ReadonlyArray<Chosen>): Promise<Leased> {

@@ -17,6 +17,7 @@ import type { Stored } from "./QueueRows.ts"
 import { QueueWatch, type TakeResult } from "./QueueWatch.ts"
 import type { Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
+import type { QueueSender } from "./send.ts"
 import { type Batch, messagesAtOnce, Taker } from "./Taker.ts"
 
 export interface ConsumeOptions extends RetryOptions {
@@ -96,7 +97,8 @@ export const handBackMsMax = 3_000
 export const consume = <Input, Output>(
   host: ConsumerHost,
   queue: Queue<Input, Output>,
-  handle: (job: Job<Output>) => unknown,
+  sender: QueueSender<Input>,
+  handle: (job: Job<Output, Input>) => unknown,
   options: ConsumeOptions = {}
 ): { readonly consumer: Consumer; readonly stopped: AbortSignal; readonly ended: Promise<void> } => {
   const { messages, migrations, name } = queue
@@ -104,13 +106,23 @@ export const consume = <Input, Output>(
   const { clock } = background
   const { concurrency, stopTimeoutMs, ...limits } = checked(name, options)
   if (typeof handle !== "function") throw errorIn(name, "consume needs a function")
+  if (limits.keepOrder && messages.isUnordered) throw errorIn(name, 'keepOrder needs a queue with groupOrder: "commit"')
 
   const stopping = new AbortController()
   const stopped = AbortSignal.any([stopping.signal, closing, ...(options.signal === undefined ? [] : [options.signal])])
   const failed = (work: string, error: unknown): void => reportFailure(host, `${work} ${name}`, error)
   const holder = { ...limits, messages, clock, store, transaction, failed }
   const processName = host.processName ?? `${process.getBuiltinModule("node:os").hostname()}:${process.pid}`
-  const taker = new Taker({ ...holder, process: processName, processed, shapes, version: migrations.length })
+  const taker = new Taker({
+    ...holder,
+    background,
+    onMoved: () => wake(),
+    process: processName,
+    processed,
+    shapes,
+    stopped,
+    version: migrations.length
+  })
   const changes = new QueueWatch(store, name, clock, taker.heads)
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
@@ -124,7 +136,7 @@ export const consume = <Input, Output>(
     })
   const suspects = host.suspects.get(name) ?? new PoisonMessages(clock)
   host.suspects.set(name, suspects)
-  const worker: Worker<Output> = { ...host, ...holder, acknowledge, handle, queue, stopped, suspects }
+  const worker: Worker<Output> = { ...host, ...holder, acknowledge, handle, queue, sender, stopped, suspects }
   const damaged = new DamagedMessages(host, messages)
   const running = new Set<Attempt<Output>>()
 

@@ -1,10 +1,19 @@
 /** The messages that have failed in all attempts. */
 
-import { encodeValue, messageId, type QueueKey, queueKeys, type Serial, serialOf } from "@reefkv/format/internal"
-import { PageSize } from "../common/PageSize.ts"
+import {
+  encodeValue,
+  type Message,
+  messageId,
+  type QueueKey,
+  queueKeys,
+  type Serial,
+  serialOf
+} from "@reefkv/format/internal"
+import type { TableReader } from "../collections/contract/Table.ts"
+import { PageSize, pageBytesMax } from "../common/PageSize.ts"
 import { afterPart } from "../common/rowsChanged.ts"
 import type { QueueHost } from "./QueueHost.ts"
-import { QueueRows, serialIn, without } from "./QueueRows.ts"
+import { QueueRows, type Stored, serialIn, without } from "./QueueRows.ts"
 import { checkName, listedValue, type Queue } from "./queue.ts"
 import type { InOrder } from "./send.ts"
 
@@ -13,6 +22,10 @@ export interface DeadLetter<Value> {
   readonly id: string
   /** The value of the message. If a migration fails, this is the value as it was sent. */
   readonly value: Value
+  /** The `group` with which the message was sent, if any. */
+  readonly group?: string
+  /** The `priority` with which the message was sent. Absent if it is 0. */
+  readonly priority?: number
   readonly attempts: number
   /** The text of what the last attempt threw, cut to 1,000 characters. */
   readonly error: string
@@ -55,6 +68,15 @@ type Change = (rows: QueueRows, serial: Serial) => Promise<boolean>
 
 /** The most dead letters that one transaction changes. */
 const lettersAtOnce = 64
+/** The most dead letters, and about the most groups, whose transactions are planned together. */
+const plannedLettersMax = 16_384
+const plannedGroupsMax = 64
+
+interface Batches {
+  /** For each group, the letters of each of its transactions. */
+  readonly byGroup: ReadonlyArray<ReadonlyArray<ReadonlyArray<Serial>>>
+  readonly next: QueueKey | undefined
+}
 
 export const makeDeadLetters = <Input, Output>(
   { snapshot, write }: QueueHost,
@@ -74,8 +96,18 @@ export const makeDeadLetters = <Input, Output>(
   /** It passes the letters once, in the order of their keys. So it ends even if each resent message fails again at once. */
   const changeAll = (done: string, body: Change): Promise<number> =>
     inOrder(undefined, async () => {
-      const size = new PageSize(lettersAtOnce)
       let count = 0
+      const changeInOrder = async (batches: ReadonlyArray<ReadonlyArray<Serial>>): Promise<void> => {
+        for (const serials of batches) {
+          const changed = await write(async (tx) => {
+            const rows = new QueueRows(tx, queue.messages)
+            let changed = 0
+            for (const serial of serials) if (await body(rows, serial)) changed += 1
+            return changed
+          })
+          count += changed
+        }
+      }
       try {
         const [last] = await write((tx) =>
           tx
@@ -84,20 +116,12 @@ export const makeDeadLetters = <Input, Output>(
             .toArray()
         )
         if (last === undefined) return 0
-        const to = after(last[0])
-        for (let next: QueueKey | undefined = queueKeys.dead([0n, 0]); next !== undefined; ) {
-          const from: QueueKey = next
-          const step: { changed: number; next: QueueKey | undefined } = await write(async (tx) => {
-            const rows = new QueueRows(tx, queue.messages)
-            const found = await rows.messages.list({ from, to, limit: size.rows }).toArray()
-            const page = size.cut(found, ([, letter]) => encodeValue(letter).length)
-            let changed = 0
-            for (const [key] of page) if (await body(rows, serialOf(key))) changed += 1
-            const end = page.at(-1)
-            return { changed, next: end && after(end[0]) }
-          })
-          count += step.changed
-          next = step.next
+        for (let from: QueueKey | undefined = queueKeys.dead([0n, 0]); from !== undefined; ) {
+          const table = snapshot().in(queue.messages)
+          const { byGroup, next }: Batches = await readBatches(table, { from, to: after(last[0]) }, body === resend)
+          const outcomes = await Promise.allSettled(byGroup.map(changeInOrder))
+          for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason
+          from = next
         }
         return count
       } catch (error) {
@@ -109,10 +133,12 @@ export const makeDeadLetters = <Input, Output>(
       for await (const [key, message] of snapshot()
         .in(queue.messages)
         .list({ prefix: ["dead"] })) {
-        const { attempts, causes = [], error = "", failedMs, stack } = message
+        const { attempts, causes = [], error = "", failedMs, group, priority, stack } = message
         yield {
           id: messageId(key, message),
           value: await listedValue(queue, message),
+          ...(group !== undefined && { group }),
+          ...(priority !== undefined && { priority }),
           attempts,
           error,
           ...(stack !== undefined && { stack }),
@@ -130,6 +156,39 @@ export const makeDeadLetters = <Input, Output>(
 
 /** The first key after this one. */
 export const after = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind, timeMs, sent, number + 1]
+
+/** A resend waits for the senders of its group, so with `separatesGroups` each transaction has the letters of only one. */
+const readBatches = async (
+  table: TableReader<QueueKey, Message, never>,
+  range: { readonly from: QueueKey; readonly to: QueueKey },
+  separatesGroups: boolean
+): Promise<Batches> => {
+  const groups = new Map<string | undefined, Array<{ serials: Array<Serial>; bytes: number; limit: number }>>()
+  const size = new PageSize(lettersAtOnce)
+  let next: QueueKey | undefined = range.from
+  for (let count = 0; next !== undefined && count < plannedLettersMax && groups.size < plannedGroupsMax; ) {
+    const limit = size.rows
+    const found: Array<Stored> = await table.list({ from: next, to: range.to, limit }).toArray()
+    const sized = found.map(([key, letter]) => ({ key, group: letter.group, bytes: encodeValue(letter).length }))
+    const page = size.cut(sized, ({ bytes }) => bytes)
+    for (const { bytes, group, key } of page) {
+      const name = separatesGroups ? group : undefined
+      const batches = groups.get(name) ?? []
+      groups.set(name, batches)
+      const open = batches.at(-1)
+      if (open === undefined || open.serials.length >= open.limit || open.bytes >= pageBytesMax) {
+        batches.push({ serials: [serialOf(key)], bytes, limit })
+      } else {
+        open.serials.push(serialOf(key))
+        open.bytes += bytes
+      }
+    }
+    count += page.length
+    const end = page.at(-1)
+    next = end && after(end.key)
+  }
+  return { byGroup: [...groups.values()].map((batches) => batches.map(({ serials }) => serials)), next }
+}
 
 const resend: Change = async (rows, serial) => {
   const letter = await rows.messages.get(...queueKeys.dead(serial))

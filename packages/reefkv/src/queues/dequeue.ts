@@ -6,19 +6,23 @@ import {
   firstLaneAt,
   generatedId,
   hasLane,
+  laneOf,
   laneStep,
   lanesEnd,
+  later,
   priorityStep,
   type QueueKey,
+  queueKeys,
   serialOf
 } from "@reefkv/format/internal"
 import { type PageSize, pageBytesMax } from "../common/PageSize.ts"
 import type { DueRows, Found, Page } from "./DueRows.ts"
 import { type Heads, plainLane, recentMs } from "./Heads.ts"
 import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
-import type { QueueRows, Stored } from "./QueueRows.ts"
+import type { Promoter } from "./Promoter.ts"
+import { joinsGroup, type QueueRows, type Stored } from "./QueueRows.ts"
 
-/** One take moves the heads over at most about so many messages of a newer program. */
+/** One take moves the heads over at most about so many messages that it cannot take: those of a newer program, and unmoved ones. */
 const newerRowsMax = 4_096
 /** A scan of the plain lane reads so many further rows for the next takes. */
 const aheadRows = 16
@@ -35,6 +39,7 @@ export interface Wish {
   readonly keepOrder: boolean
   readonly groupConcurrency: number | undefined
   readonly processed: ReadonlySet<string>
+  readonly promoter: Promoter
   /** Returns the numbers of the slots that a group has free. Undefined without a limit. */
   readonly freeSlotsOf: ((group: string) => Promise<Array<number>>) | undefined
 }
@@ -57,8 +62,10 @@ interface Visit {
   passed?: QueueKey
   front?: QueueKey | undefined
   page?: Page
+  /** `end` is the position of a due message that has yet to be moved into the lane. */
+  isLimited?: boolean
   taken: number
-  state: "open" | "blocked" | "held" | "empty" | "incomplete"
+  state: "open" | "blocked" | "held" | "empty"
 }
 
 const isOfGroup = (lane: number): boolean => lane !== firstLaneAt(lane)
@@ -67,12 +74,12 @@ export class Dequeue {
   readonly chosen: Array<Chosen> = []
   /** Due messages that belong into a lane, and are not there. */
   readonly strays: Array<Stored> = []
+  /** The keys and lanes of the due messages that only `Promoter` may move. */
+  readonly unmoved: Array<readonly [QueueKey, number]> = []
   /** The version of a message that was left to a newer program. */
   newerVersion: number | undefined
   /** A message is due that a job of this database still has. */
   hasOverdue = false
-  /** When a delayed message of a group was due whose promotion the consumer has missed. The next take must begin with it. */
-  missedMs: number | undefined
   private readonly due: DueRows
   private readonly rows: QueueRows
   private readonly heads: Heads
@@ -82,7 +89,6 @@ export class Dequeue {
   private readonly turns = new Map<number, number>()
   private readonly freeSlots = new Map<string, Array<number>>()
   private plainPage: Page | undefined
-  private promotedFromMs = lanesEnd
   private bytes = 0
   private passedRows = 0
   private newerRows = 0
@@ -95,9 +101,9 @@ export class Dequeue {
     this.wish = wish
   }
 
-  /** It has ended among the messages of a newer program. The next take must go on there, or it might never pass them. */
+  /** It has ended among messages that it cannot take. The next take must go on there, or it might never pass them. */
   get isCut(): boolean {
-    return this.newerRows >= newerRowsMax
+    return this.newerRows + this.unmoved.length >= newerRowsMax
   }
 
   get isFull(): boolean {
@@ -118,13 +124,11 @@ export class Dequeue {
         : await this.read(from, dueEnd, count < aheadRows ? count + aheadRows : count)
   }
 
-  /** This take has handled all promotions from `promotedFromMs` on. */
-  async choose(promotedFromMs: number): Promise<void> {
+  async choose(): Promise<void> {
     const { heads } = this
-    this.promotedFromMs = promotedFromMs
     for (let lane = heads.next(0); lane < lanesEnd && !this.isFull; ) {
       const first = firstLaneAt(lane)
-      if (first > heads.unscanned || this.missedMs !== undefined) break
+      if (first > heads.unscanned) break
       await this.inTurns(first)
       lane = heads.next(first + priorityStep)
     }
@@ -144,7 +148,7 @@ export class Dequeue {
     if (this.plainPage?.from === head) heads.advance(plainLane, notRecent(this.plainPage.rows[0]?.stored[0]), false)
     for (const [first, turn] of this.turns) heads.turns.set(first, turn)
     for (const { at, cursor, lane, overdue, page, passed, state } of this.visits) {
-      const isIdle = overdue === undefined && state !== "open" && state !== "incomplete"
+      const isIdle = overdue === undefined && state !== "open"
       const next = overdue ?? (lane === plainLane && passed === undefined ? notRecent(isIdle ? recent : at) : at)
       if (cursor === undefined && (isIdle || next !== heads.headOf(lane))) heads.advance(lane, next, isIdle)
       if (isIdle && state === "blocked") heads.blocked.add(lane)
@@ -205,7 +209,7 @@ export class Dequeue {
   }
 
   private async begin(visits: ReadonlyArray<Visit>): Promise<void> {
-    const { count, skip } = this.wish
+    const { count, dueEnd, promoter, skip } = this.wish
     this.visits.push(...visits)
     const groups = visits.filter(({ lane }) => isOfGroup(lane))
     const states = await this.rows.groups.statesOf(groups.map(({ lane }) => lane))
@@ -215,12 +219,11 @@ export class Dequeue {
       if (states[i]?.isHeld) visit.state = "held"
       this.heads.hasMetHold ||= visit.state === "held"
       const dueMs = states[i]?.delayedMs
-      if (dueMs === undefined || dueMs >= this.wish.dueEnd[1]) continue
-      if (dueMs >= this.promotedFromMs) await this.rows.groups.passDelayed([visit.lane], dueMs, dueMs)
-      else {
-        visit.state = "incomplete"
-        this.missedMs = Math.min(this.missedMs ?? dueMs, dueMs)
-      }
+      if (dueMs !== undefined && dueMs < dueEnd[1]) promoter.add(visit.lane, dueMs)
+      const limitMs = promoter.limitMsOf(visit.lane)
+      if (limitMs === undefined) continue
+      visit.end = queueKeys.waiting(visit.lane, [later(0n, limitMs), 0])
+      visit.isLimited = true
     }
     const shared = skip > 0 ? visits.find(({ lane }) => !isOfGroup(lane)) : undefined
     if (shared === undefined) return
@@ -267,7 +270,7 @@ export class Dequeue {
       visit.at = keyAfter(key)
     }
     if (isBefore(page.end, visit.end)) return
-    if (cursor === undefined) visit.state = "empty"
+    if (cursor === undefined) visit.state = visit.isLimited ? "held" : "empty"
     else Object.assign(visit, { at: this.heads.headOf(lane), end: cursor, cursor: undefined, page: undefined })
   }
 
@@ -276,6 +279,12 @@ export class Dequeue {
     const { keepOrder, processed, version } = this.wish
     const [key, message] = stored
     const isStray = visit.lane === plainLane && hasLane(message)
+    if (isStray && joinsGroup(stored)) {
+      this.unmoved.push([key, laneOf(message)])
+      this.passedRows += 1
+      if (this.isCut) visit.passed ??= key
+      return true
+    }
     const isNewer = !isStray && (message.version ?? 0) > version
     if (isNewer || processed.has(generatedId(serialOf(key)))) {
       if (isNewer) this.newerVersion = Math.max(this.newerVersion ?? 0, message.version ?? 0)

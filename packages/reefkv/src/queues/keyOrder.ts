@@ -1,6 +1,9 @@
 /** The order of the keys of a queue. */
 import type { QueueKey } from "@reefkv/format/internal"
 
+/** A time can have a fraction. This is less than any that matters, and more than the precision of a time. */
+export const momentMs = 2 ** -8
+
 /** The first key with this time or lane. */
 export const keyAt = (timeMs: number): QueueKey => ["waiting", timeMs, 0n, 0]
 

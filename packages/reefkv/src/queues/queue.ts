@@ -24,7 +24,10 @@ import { encoded, inTime, validated, type Wait } from "../schemas/validated.ts"
 import { messageForm } from "./messageForm.ts"
 import { type Origin, sentValue } from "./sentValue.ts"
 
-export type Messages = Collection<QueueKey, Message, Message, never>
+export type Messages = Collection<QueueKey, Message, Message, never> & {
+  /** Set by `groupOrder: "none"`. */
+  readonly isUnordered?: boolean
+}
 
 /** The definition of a queue. Create it with `queue`, and pass it to `in`. */
 export interface Queue<Input, Output> {
@@ -44,6 +47,12 @@ export interface QueueOptions<Schema extends StandardSchemaV1> {
    * newer consumer.
    */
   readonly migrations?: Migrations
+  /**
+   * With `"commit"`, the default, the messages of a group start in the order in which they were committed, so
+   * transactions that send to the same group conflict. With `"none"`, they never conflict, and the messages of
+   * overlapping transactions can start in any order. Groups still take turns, and `groupConcurrency` still applies.
+   */
+  readonly groupOrder?: "commit" | "none"
 }
 
 /** Defines a queue. A queue and a collection cannot have the same name. */
@@ -53,16 +62,24 @@ export const queue = <Schema extends StandardSchemaV1>(
   ...surplus: []
 ): Queue<StandardSchemaV1.InferInput<Schema>, StandardSchemaV1.InferOutput<Schema>> => {
   checkSurplus("queue", 2, surplus)
-  checkOptions(`queue ${shown(name)}`, options, ["migrations", "value"])
+  checkOptions(`queue ${shown(name)}`, options, ["groupOrder", "migrations", "value"])
+  const { groupOrder = "commit", ...ofValue } = options
+  if (groupOrder !== "commit" && groupOrder !== "none") {
+    throw errorIn(`queue ${shown(name)}`, `groupOrder must be "commit" or "none", got ${shown(groupOrder)}`)
+  }
   // Checks the name and the schema.
-  const { migrations, schema } = collection(name, { ...options, key: [String] })
+  const { migrations, schema } = collection(name, { ...ofValue, key: [String] })
   const messages = collection(name, { key: [String, Number, BigInt, Number], value: unchecked<Message>() })
   // The value was checked when it was sent. A message that could not be written again would stop its queue.
   return {
     name,
     schema,
     migrations,
-    messages: { ...messages, limits: { ...valueLimits, depthMax: noLimits.depthMax } }
+    messages: {
+      ...messages,
+      limits: { ...valueLimits, depthMax: noLimits.depthMax },
+      ...(groupOrder === "none" && { isUnordered: true })
+    }
   }
 }
 
@@ -82,7 +99,10 @@ export interface QueueTransaction {
   timestamp(): Promise<bigint>
 }
 
-export type Transact = <A>(body: (tx: QueueTransaction) => Promise<A>, options?: { timeoutMs?: number }) => Promise<A>
+export type Transact = <A>(
+  body: (tx: QueueTransaction) => Promise<A>,
+  options?: { timeoutMs?: number; signal?: AbortSignal }
+) => Promise<A>
 
 /** Leaves room for an id, the lease, and the error of a failed attempt. */
 export const messageLimits = { ...valueLimits, bytesMax: valueLimits.bytesMax - 4_096 }
@@ -94,9 +114,13 @@ export const noteDroppedIn = (
   queue: Queue<unknown, unknown>,
   dropped: ReadonlyArray<DroppedField>
 ): void => {
-  if (dropped.length === 0) return
+  if (dropped.length > 0) noteDropped(innerTransaction(tx, queue), queue.name, dropped)
+}
+
+/** The transaction behind `tx`, which collects the events that are sent after the commit. */
+export const innerTransaction = (tx: QueueTransaction, queue: Queue<unknown, unknown>): object => {
   const { access }: CopySource = Reflect.get(tx.in(queue.messages), copySource)()
-  noteDropped(access.reader(), queue.name, dropped)
+  return access.reader()
 }
 
 /** Checks a value of the program, and returns what a message or a schedule stores of it. Adds to `dropped` what it loses. */

@@ -15,6 +15,7 @@ import {
   stateOf
 } from "@reefkv/format/internal"
 import type { Shapes } from "../collections/shapes/shapes.ts"
+import { sendAfterCommit } from "../collections/writes/droppedFieldEvents.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { leadOf } from "../common/leadOf.ts"
@@ -24,7 +25,7 @@ import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { callingJobSerial } from "./jobContext.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
-import { checkName, noteDroppedIn, type Queue, storedValue, type Transact } from "./queue.ts"
+import { checkName, innerTransaction, noteDroppedIn, type Queue, storedValue, type Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
 
 export interface SendOptions extends LaneOptions {
@@ -34,7 +35,7 @@ export interface SendOptions extends LaneOptions {
   readonly at?: Date
   /**
    * An id that prevents duplicates, of at most 512 bytes. While a message with this id waits or runs, `send` only
-   * returns the id. But a job can send the next message with its own id. A dead letter does not block its id.
+   * returns the id. But a job can send its successor with `job.again`. A dead letter does not block its id.
    */
   readonly id?: string
   /** How long the `id` stays blocked after the message is done. */
@@ -42,6 +43,9 @@ export interface SendOptions extends LaneOptions {
   /** Treats all of the value as new input, even the parts that equal those of the message that the caller handles. */
   readonly fresh?: boolean
 }
+
+/** The option by which `job.again` names its job, so that `send` does not have to infer the job from its context. */
+export const sentBy = Symbol("sent by")
 
 /** Sends messages. In a transaction, a message is sent only if the transaction commits. */
 export interface QueueSender<Input> {
@@ -69,6 +73,8 @@ export interface SenderHost {
   readonly inOrder: InOrder
   /** Gives the messages of one transaction their order. It counts from `firstNumber`. */
   readonly nextNumber: () => number
+  /** See `TakerOptions`. */
+  readonly processed: ReadonlySet<string>
 }
 
 /** Older packages count from 0. So an id tells whether its sender would have stored the place of a delayed message. */
@@ -79,13 +85,14 @@ const keysAtOnce = 4_096
 
 export const makeWriter = <Input, Output>(
   queue: Queue<Input, Output>,
-  { inOrder, nextNumber, shapes, store, write }: SenderHost
+  { inOrder, nextNumber, processed, shapes, store, write }: SenderHost
 ): QueueWriter<Input> => ({
   send: async (value, options = {}) => {
     const { atMs, delayMs, fields } = checked(queue.name, options)
     const { id } = fields
     const number = nextNumber()
-    const caller = id === undefined ? undefined : callingJobSerial()
+    const caller: Serial | undefined =
+      id === undefined ? undefined : (Reflect.get(options, sentBy) ?? callingJobSerial())
     const dropped: Array<DroppedField> = []
     const storing = storedValue({ shapes, write }, queue, value, dropped, freshIn(queue.name, options))
     // The call reports the rejection when it has its turn.
@@ -104,7 +111,15 @@ export const makeWriter = <Input, Output>(
         }
         const rows = new QueueRows(tx, queue.messages)
         const passed = id === undefined || caller === undefined ? undefined : await rows.passOn(id, caller)
-        if (id !== undefined && passed === undefined && (await rows.isInUse(id))) return id
+        if (id !== undefined && passed === undefined && (await rows.isInUse(id))) {
+          const holder = await rows.holderOfId(id)
+          // A job goes on after `done`, and after the end of its lease.
+          if (holder !== undefined && (holder.isRunning || processed.has(generatedId(holder.serial)))) {
+            const event = { type: "send-dropped", queue: queue.name, id } as const
+            sendAfterCommit(innerTransaction(tx, queue), JSON.stringify(event), event)
+          }
+          return id
+        }
         await rows.add(key, { ...(passed?.keepMs && { keepMs: passed.keepMs }), ...message }, passed?.earlier)
         if (message.group !== undefined && key[1] > sentMs) await rows.groups.addDelayed(laneOf(message), key)
         if (date !== undefined) await noteDate(rows, key, date)

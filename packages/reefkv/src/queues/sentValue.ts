@@ -20,12 +20,12 @@ export interface Origin {
 }
 
 /** Created by the first message that needs it, because before version 24 it makes all promises of Node slower. */
-let handled: AsyncLocalStorage<Origin> | undefined
+let handled: AsyncLocalStorage<Origin | undefined> | undefined
 
 /** A message has no key. So its base is the message of the job that sends it. */
 export const handling = <A>(origin: Origin | undefined, body: () => A): A => {
-  if (origin === undefined) return body()
-  handled ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)<Origin>()
+  if (origin === handled?.getStore()) return body()
+  handled ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)<Origin | undefined>()
   return handled.run(origin, body)
 }
 

@@ -18,6 +18,11 @@ const pageRows = 64
 /** How soon a schedule that another process has stored is seen. A watch would keep a program alive that has only called `repeat`. */
 const lookAgainMs = 5_000
 
+/** A send can wait for the senders of its group. After this time it goes on in the background, and other schedules do not wait for it. */
+const sendWaitMs = 250
+/** With so many sends in the background, the loop waits for new ones. */
+const slowSendsMax = 1_024
+
 type Names = Collection<QueueKey, string, string, never>
 
 /** Runs until the signal, after which `alarm` must ring. Any number of processes may run it for one queue. */
@@ -49,6 +54,23 @@ export const sendOccurrences = async (
         }
       )
 
+  const slowSends = new Set<string>()
+  /** Returns false if the send has failed or has not ended yet. */
+  const sendOrLeave = async (name: string): Promise<boolean> => {
+    if (slowSends.has(name)) return false
+    const ended = new AbortController()
+    const sending = send(name).finally(() => ended.abort(null))
+    await clock.pause(sendWaitMs, ended.signal)
+    if (ended.signal.aborted || slowSends.size >= slowSendsMax) return sending
+    slowSends.add(name)
+    host.background.run(async () => {
+      const isSent = await sending
+      slowSends.delete(name)
+      if (isSent) alarm.ring()
+    })
+    return false
+  }
+
   /** Returns the time until the next schedule is due. */
   const step = async (): Promise<number> => {
     const snapshot = host.snapshot()
@@ -74,7 +96,7 @@ export const sendOccurrences = async (
       if (due.length > 0 && host.background.isDeferred()) return deferredMs
       await Promise.all(
         due.map(async ([[, atMs], name]) => {
-          if (await send(name)) hasSent = true
+          if (await sendOrLeave(name)) hasSent = true
           else if (atMs > nowMs) hasFailed = true
           else firstFailedMs = Math.min(firstFailedMs, atMs)
         })

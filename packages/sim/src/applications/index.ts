@@ -1,5 +1,6 @@
 /** All applications. */
 import type { Application } from "./Application.ts"
+import { busyGroups } from "./busyGroups.ts"
 import { indexes } from "./collections/indexes.ts"
 import { migrations } from "./collections/migrations.ts"
 import { rows } from "./collections/rows.ts"
@@ -20,6 +21,7 @@ export const applications: ReadonlyArray<Application> = [
   queues,
   tenants,
   jobGroups,
+  busyGroups,
   schedules,
   locks,
   counters,

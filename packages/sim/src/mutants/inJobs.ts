@@ -56,6 +56,20 @@ export const inJobs: MutantsByName = {
     in: "GroupRows.writeTails",
     from: "await Promise.all([this.table.put(tail, []), this.table.delete(...tail)])"
   },
+  "take-moves-due-messages": {
+    what: "the take moves the due messages of groups itself, so it waits for their senders",
+    workload: "busy-groups",
+    in: "Promotions.handle",
+    from: "found !== undefined && joinsGroup(found.stored)",
+    to: "false"
+  },
+  "unmoved-message-overtaken": {
+    what: "a consumer takes the messages of a group that were sent after a due message which is not moved yet",
+    workload: "busy-groups",
+    in: "Dequeue.begin",
+    from: "if (limitMs === undefined) continue",
+    to: "continue"
+  },
   "slot-freed-with-message": {
     what: "job.done frees the slot of a handler that goes on",
     workload: "job-groups",

@@ -1,5 +1,5 @@
 /**
- * Sends the event `field-dropped`. A transaction collects the fields that its writes drop, and each path is reported once after the
+ * Sends the events `field-dropped` and `send-dropped`. A transaction collects the fields that its writes drop, and each path is reported once after the
  * commit. So a run that is repeated or rolled back reports nothing, and neither does a call that fails.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
@@ -23,13 +23,16 @@ const advice = {
 /** `txn` is the transaction itself, and no buffer in front of it. */
 export const noteDropped = (txn: object, collection: string, dropped: ReadonlyArray<DroppedField>): void => {
   for (const { cause, field } of dropped) {
-    const events = pending.get(txn) ?? new Map<string, DatabaseEvent>()
-    pending.set(txn, events)
-    const id = JSON.stringify([collection, field])
-    if (events.has(id) || events.size >= droppedPathsMax) continue
     const message = `a write has dropped the stored field ${field}, which the schema does not know. ${advice[cause]}`
-    events.set(id, { type: "field-dropped", collection, field, message })
+    sendAfterCommit(txn, JSON.stringify([collection, field]), { type: "field-dropped", collection, field, message })
   }
+}
+
+/** A transaction sends one event for each `id`. */
+export const sendAfterCommit = (txn: object, id: string, event: DatabaseEvent): void => {
+  const events = pending.get(txn) ?? new Map<string, DatabaseEvent>()
+  pending.set(txn, events)
+  if (!events.has(id) && events.size < droppedPathsMax) events.set(id, event)
 }
 
 /** Call it before a write. If the write fails, pass the result to `forgetDropped`. */

@@ -1,0 +1,135 @@
+/**
+ * Finds the due messages of a group for `Promoter`. Promotions are sorted by time and do not name their group, so one scan serves all
+ * the lanes that have asked since the previous scan began.
+ */
+import type { ByteStore } from "@reefkv/client/facade"
+import { laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import { PageSize, pageBytesMax } from "../common/PageSize.ts"
+import { DueRows, type Found, promotionAt } from "./DueRows.ts"
+import { keyAfter } from "./keyOrder.ts"
+import { joinsGroup } from "./QueueRows.ts"
+import type { Messages } from "./queue.ts"
+
+/** The most messages that one transaction moves into their lanes. */
+export const promotionsMax = 512
+/** The cache saves reading a message again in each scan. It is emptied when it has this many entries. */
+const cachedMax = 131_072
+
+export interface DueMessages {
+  readonly keys: Array<QueueKey>
+  /** When the first message was due that did not fit into `keys`. */
+  restMs?: number
+}
+
+interface Request extends DueMessages {
+  readonly fromMs: number
+  readonly toMs: number
+  readonly answer: PromiseWithResolvers<DueMessages>
+  bytes: number
+}
+
+/** It is the same for a message and its promotion. */
+const nameOf = ([, dueMs, sent, number]: QueueKey): string => `${dueMs} ${sent} ${number}`
+
+export const messageKeyOf = (promotion: QueueKey): QueueKey => queueKeys.waiting(promotion[1], serialOf(promotion))
+
+export class PromotionScanner {
+  private readonly store: ByteStore
+  private readonly messages: Messages
+  private readonly cache = new Map<string, { readonly lane: number; readonly bytes: number }>()
+  /** By lane. A lane has one transaction at a time, so a request can only replace that of a run which was given up. */
+  private requests = new Map<number, Request>()
+  private isScanning = false
+
+  constructor(store: ByteStore, messages: Messages) {
+    this.store = store
+    this.messages = messages
+  }
+
+  /** Reads at a snapshot that is taken after this call, so it finds every message that the caller's transaction can see. */
+  find(lane: number, fromMs: number, toMs: number): Promise<DueMessages> {
+    const answer = Promise.withResolvers<DueMessages>()
+    this.requests.set(lane, { fromMs, toMs, answer, keys: [], bytes: 0 })
+    if (!this.isScanning) void this.serve()
+    return answer.promise
+  }
+
+  /** The lane of a message that is known to have a promotion, and to join the end of a group. */
+  cachedLane(key: QueueKey): number | undefined {
+    return this.cache.get(nameOf(key))?.lane
+  }
+
+  /** Call it with the message of a promotion. */
+  remember({ bytes, stored }: Found): void {
+    if (!joinsGroup(stored)) return
+    if (this.cache.size >= cachedMax) this.cache.clear()
+    this.cache.set(nameOf(stored[0]), { lane: laneOf(stored[1]), bytes })
+  }
+
+  /** Without keys, it forgets all messages. */
+  forget(keys?: ReadonlyArray<QueueKey>): void {
+    if (keys === undefined) this.cache.clear()
+    else for (const key of keys) this.cache.delete(nameOf(key))
+  }
+
+  private async serve(): Promise<void> {
+    this.isScanning = true
+    while (this.requests.size > 0) {
+      const { requests } = this
+      this.requests = new Map()
+      try {
+        await this.store.transaction((txn) => this.scan(new DueRows(txn, this.messages), new Map(requests)), {
+          attempts: 1
+        })
+        for (const request of requests.values()) request.answer.resolve(request)
+      } catch (error) {
+        for (const { answer } of requests.values()) answer.reject(error)
+      }
+    }
+    this.isScanning = false
+  }
+
+  /** A request leaves `open` when it is full. The scan then skips the times that only that request needed. */
+  private async scan(due: DueRows, open: Map<number, Request>): Promise<void> {
+    const toMs = Math.max(...[...open.values()].map((request) => request.toMs))
+    const size = new PageSize(promotionsMax)
+    for (let from: QueueKey | undefined = promotionAt(0); from !== undefined && open.size > 0; ) {
+      const fromMs = Math.min(...[...open.values()].map((request) => request.fromMs))
+      const limit = size.rows
+      const page = await due.promotions(from[1] < fromMs ? promotionAt(fromMs) : from, toMs + 1, limit)
+      const last = page[limit - 1]
+      from = last && keyAfter(last[0])
+      const keys = page.filter(([, to]) => to === true).map(([key]) => messageKeyOf(key))
+      const entries = await this.entriesOf(due, keys)
+      size.cut(page, () => 1 + entries.readBytes / page.length)
+      for (const [i, key] of keys.entries()) {
+        const entry = entries.all[i]
+        const request = entry && open.get(entry.lane)
+        if (entry === undefined || request === undefined || key[1] > request.toMs) continue
+        if (request.keys.length < promotionsMax && request.bytes < pageBytesMax) {
+          request.keys.push(key)
+          request.bytes += entry.bytes
+        } else {
+          request.restMs = key[1]
+          open.delete(entry.lane)
+        }
+      }
+    }
+  }
+
+  private async entriesOf(due: DueRows, keys: ReadonlyArray<QueueKey>) {
+    // The cache can be emptied during the read.
+    const all = keys.map((key) => this.cache.get(nameOf(key)))
+    const unknown = [...keys.entries()].filter(([i]) => all[i] === undefined)
+    const found = await due.getMany(unknown.map(([, key]) => key))
+    let readBytes = 0
+    for (const [at, [i, key]] of unknown.entries()) {
+      const one = found[at]
+      if (one === undefined) continue
+      readBytes += one.bytes
+      this.remember(one)
+      all[i] = this.cache.get(nameOf(key))
+    }
+    return { all, readBytes }
+  }
+}
