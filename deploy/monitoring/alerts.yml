@@ -181,7 +181,13 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "a message of the queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}"
+          summary: "a message of the queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}: `reefkv ctl status` names the held groups and their blocking messages"
+      - alert: QueueFailing
+        expr: max by (queue) (reefkv_queue_failing) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "the jobs of the queue {{ $labels.queue }} keep failing: `reefkv ctl status` shows the error"
       - alert: QueueHasDeadLetters
         expr: max by (queue) (reefkv_queue_dead_letters) > 0
         for: 5m

@@ -62,6 +62,27 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     ])
   })
 
+  test("the first line says that all is well only while the queues are well", async () => {
+    const one = { count: 1, hasMore: false, isPartial: false }
+    const well = { name: "mails", paused: false, oldestWaitingMs: 0, dead: { ...one, count: 0 } }
+    const held = { heldGroupCount: one, heldGroups: [{ group: "acme", id: "7", attempts: 1, dueInMs: 9_000 }] }
+    const retries = { retrying: one, retryError: "Error: 503" }
+    const look = "The cluster works, but look at its queues."
+    await start("small", "#stores")
+    for (const [fields, headline] of [
+      [{ oldestWaitingMs: 1_200_000 }, look],
+      [{ ...retries, isFailing: true }, look],
+      [held, look],
+      [retries, "All is well."]
+    ]) {
+      await page.route("**/api/queues", (route) => route.fulfill({ json: [{ ...well, ...fields }] }))
+      await page.reload()
+      await says(page.locator(".status li strong"), headline)
+      await page.unroute("**/api/queues")
+    }
+    expect(complaints).toEqual([])
+  })
+
   test("shows the rows that a scheduler of an earlier release answers with, page by page", async () => {
     const users = { name: "users", key: ["number"], unique: ["email"], index: [], rows: 2, hasMore: false }
     await page.route("**/api/collections", (route) => route.fulfill({ json: [users] }), { times: 1 })

@@ -57,7 +57,7 @@ test("the metrics and the status name a queue, and a purge needs its count and t
   expect(await ctl(reader, "status")).toContain("stores    1 of 1")
   expect((await ctl(reader, "queue waiting fax")).match(/(?<=^id +)\w/gm)).toEqual(["a", "b"])
 
-  for (const line of ["purge fax --count 2", "run-now fax c"])
+  for (const line of ["purge fax --count 2", "run-now fax c", "cancel fax c"])
     expect(await ctl(reader, `queue ${line}`)).toContain("permission denied")
   for (const line of ["purge fax", "purge fax --count 1"]) {
     expect(await ctl(writer, `queue ${line}`)).toContain('"fax" has 2 waiting messages, and nothing was deleted')
@@ -65,4 +65,15 @@ test("the metrics and the status name a queue, and a purge needs its count and t
   expect(await ctl(writer, "queue purge fax --count 2")).toBe('Purged 2 waiting messages of "fax".')
   expect(await ctl(writer, "queue run-now fax c")).toBe('The message "c" of "fax" is due now.')
   expect(await fax.counts()).toMatchObject({ waiting: 1, delayed: 0 })
+
+  for (const delay of ["0s", "1d"]) await fax.send("hello", { group: "ada", delay })
+  expect(await ctl(reader, "queue purge fax --group ada --count 2")).toContain("permission denied")
+  expect(await ctl(writer, "queue purge fax --group ada")).toContain(
+    'the group "ada" of "fax" has 2 waiting or delayed messages, and nothing was deleted'
+  )
+  expect(await ctl(writer, "queue purge fax --group ada --count 2")).toBe(
+    'Purged 2 messages of the group "ada" of "fax".'
+  )
+  expect(await ctl(writer, "queue cancel fax c")).toBe('Cancelled "c" of "fax".')
+  expect(await fax.counts()).toMatchObject({ waiting: 0, delayed: 0 })
 }, 120_000)

@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useMemo, useState, useSyncExternalStore } from "react"
 import { CollectionsView } from "./collections/CollectionsView.tsx"
-import { LiveQueueSummary } from "./collections/QueueSummary.tsx"
+import { Summary, useQueues } from "./collections/QueueSummary.tsx"
 import { TrafficView } from "./heat/TrafficView.tsx"
 import { KeysView } from "./keys/KeysView.tsx"
 import { RegionMap } from "./map/RegionMap.tsx"
@@ -58,6 +58,7 @@ const View = ({ route }: { readonly route: Route }) => {
 export const App = ({ live }: { readonly live: Live }) => {
   const { cluster, connection, held } = useSyncExternalStore(live.subscribe, live.snapshot)
   const route = useRoute()
+  const queues = useQueues(held)
   const [question, setQuestion] = useState<Question>()
   const [done, setDone] = useState("")
   const [regionIds, point] = useState(none)
@@ -80,8 +81,8 @@ export const App = ({ live }: { readonly live: Live }) => {
             <p className="status waiting">Waiting for the scheduler …</p>
           ) : (
             <>
-              <Status lost={connection === "lost"} />
-              {route.view === "map" && <LiveQueueSummary held={held} />}
+              <Status lost={connection === "lost"} queues={queues} />
+              {route.view === "map" && <Summary {...queues} />}
               <PointedContext value={pointed}>
                 <View route={route} />
               </PointedContext>

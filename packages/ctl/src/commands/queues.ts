@@ -3,6 +3,7 @@ import { holdInScope, plural } from "@reefkv/backup/internal/data"
 import { shown } from "@reefkv/format"
 import {
   backlogOf,
+  backlogOfGroup,
   deadLettersWith,
   jsonOf,
   messagesIn,
@@ -21,7 +22,7 @@ import { txnClient } from "../client.ts"
 import { clientsForWrite } from "../clientsForWrite.ts"
 import { confirm } from "../confirm.ts"
 import { countFlag, switchFlag } from "../flags.ts"
-import { ageText, countText, holderLines } from "../queueLines.ts"
+import { ageText, countText, detailLines } from "../queueLines.ts"
 import { print, printData, printJson, root } from "../root.ts"
 import { table } from "../table.ts"
 
@@ -56,10 +57,14 @@ export const queues = Command.make(
     yield* print(found, () =>
       found.length === 0
         ? "there are no queues"
-        : [table(["name", "state", ...numbers], lines, new Set(numbers)), ...found.flatMap(holderLines)].join("\n")
+        : [table(["name", "state", ...numbers], lines, new Set(numbers)), ...found.flatMap(detailLines)].join("\n")
     )
   }, Effect.scoped)
-).pipe(Command.withDescription("List the queues, with their counts and the age of the oldest waiting message"))
+).pipe(
+  Command.withDescription(
+    "List the queues, with their counts, the age of the oldest waiting message, their retries and their held groups"
+  )
+)
 
 const messageJson = (message: StoredMessage) => {
   const { attempts, causes, error, failedMs, group, id, priority, sentMs, stack, value } = message
@@ -169,10 +174,15 @@ const resume = Command.make("resume", { name }, ({ name }) => change({ action: "
   Command.withDescription("Let consumers take messages again")
 )
 
-const countBacklog = Effect.fnUntraced(function* (queue: string, state: "waiting" | "delayed") {
+const countBacklog = Effect.fnUntraced(function* (queue: string, group: string | undefined, delayed: boolean) {
   const reads = (yield* txnClient).snapshot()
   yield* holdInScope(reads)
-  return yield* backlogOf(reads, queue, state)
+  return group === undefined
+    ? { action: "purge" as const, ...(yield* backlogOf(reads, queue, delayed ? "delayed" : "waiting")) }
+    : {
+        action: "purgeGroup" as const,
+        ...(yield* backlogOfGroup(reads, queue, group, delayed ? "delayed" : undefined))
+      }
 }, Effect.scoped)
 
 const purge = Command.make(
@@ -180,14 +190,23 @@ const purge = Command.make(
   {
     name,
     delayed: switchFlag("delayed", "Delete the delayed messages instead, also those that wait for a retry"),
+    group: Flag.String("group").pipe(
+      Flag.withDescription(
+        "Delete only the messages of this group: the waiting and the delayed ones, or with --delayed only the latter"
+      ),
+      Flag.optional
+    ),
     count: countFlag("count", 0).pipe(
       Flag.withDescription("Do not ask, but delete nothing if there are more messages than this"),
       Flag.optional
     )
   },
-  Effect.fnUntraced(function* ({ count, delayed, name }) {
-    const backlog = yield* countBacklog(name, delayed ? "delayed" : "waiting")
-    const found = terminalLine(`${shown(name)} has ${plural(backlog.count, `${backlog.state} message`)}`)
+  Effect.fnUntraced(function* ({ count, delayed, group, name }) {
+    const backlog = yield* countBacklog(name, Option.getOrUndefined(group), delayed)
+    const owner = backlog.action === "purge" ? shown(name) : `the group ${shown(backlog.group)} of ${shown(name)}`
+    const found = terminalLine(
+      `${owner} has ${plural(backlog.count, `${backlog.state ?? "waiting or delayed"} message`)}`
+    )
     if (backlog.count > Option.getOrElse(count, () => 0)) {
       const answer = Option.isSome(count) ? undefined : yield* confirm(`${found}. Purge? This cannot be undone.`)
       if (answer === false) return yield* new CtlError({ message: "nothing was deleted" })
@@ -198,10 +217,12 @@ const purge = Command.make(
         })
       }
     }
-    yield* change({ action: "purge", ...backlog })
+    yield* change(backlog)
   })
 ).pipe(
-  Command.withDescription("Count the waiting messages, ask, and delete them. Running jobs and later messages stay")
+  Command.withDescription(
+    "Count the waiting messages or those of one group, ask, and delete them. Running jobs and later messages stay"
+  )
 )
 
 const runNow = Command.make(
@@ -209,6 +230,12 @@ const runNow = Command.make(
   { name, id: Argument.String("id").pipe(Argument.withDescription("The id of a delayed message")) },
   ({ id, name }) => change({ action: "runNow", queue: name, id })
 ).pipe(Command.withDescription("Make a delayed message due now, also one that waits for its retry"))
+
+const cancel = Command.make(
+  "cancel",
+  { name, id: Argument.String("id").pipe(Argument.withDescription("The id of a waiting or delayed message")) },
+  ({ id, name }) => change({ action: "cancel", queue: name, id })
+).pipe(Command.withDescription("Delete one message that is not running. A group that it has held back continues"))
 
 const ofLetters = <Action extends "resend" | "discard">(action: Action, description: string) =>
   Command.make(
@@ -237,6 +264,7 @@ export const queue = Command.make("queue").pipe(
     resume,
     purge,
     runNow,
+    cancel,
     ofLetters("resend", "Send a dead letter again, with new attempts"),
     ofLetters("discard", "Delete a dead letter")
   ])

@@ -10,7 +10,7 @@ import { storedMessage } from "./storedMessage.ts"
 /** Rows are counted up to it. */
 export const countMax = 10_000
 /** Only the value of a message says whether it runs or is delayed. A count reads at most this many bytes of values. */
-const countedBytesMax = 8 * 2 ** 20
+export const countedBytesMax = 8 * 2 ** 20
 
 export interface Count {
   readonly count: number

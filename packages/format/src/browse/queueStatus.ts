@@ -8,6 +8,8 @@ import { msOf } from "../timestamps.ts"
 import { findShapes, isQueue, readsAtOnce } from "./collections.ts"
 import { type Count, countKeys, countMax, rangeOfState } from "./counts.ts"
 import { makeKeyBudget, type OldestWaiting, oldestWaiting } from "./oldestWaiting.ts"
+import { findFailures, type QueueFailures } from "./queueFailures.ts"
+import { runPlan } from "./ReadPlan.ts"
 import { type Reads, valueAt } from "./ranges.ts"
 import { type SlotHolder, slowHolders } from "./slotHolders.ts"
 
@@ -20,7 +22,7 @@ export interface QueueProgress extends OldestWaiting {
   readonly holders?: ReadonlyArray<SlotHolder>
 }
 
-export interface QueueOverview extends QueueProgress {
+export interface QueueOverview extends QueueProgress, QueueFailures {
   readonly name: string
   readonly dead: Count
 }
@@ -58,7 +60,10 @@ export const overviewOfQueues = Effect.fnUntraced(function* (
   const overviewOf = Effect.fnUntraced(function* (name: string) {
     const found = yield* countKeys(reads, rangeOfState(name, "dead", nowMs), limit + 1)
     const dead = { count: Math.min(found, limit), hasMore: found > limit, isPartial: found > limit }
-    return { name, dead, ...(yield* progressOf(reads, name, nowMs, budget)) }
+    const progress = yield* progressOf(reads, name, nowMs, budget)
+    // A paused queue runs no jobs, so its backlog does not show whether they fail.
+    const search = { readsWaiting: progress.oldestWaitingMs > 0 && !progress.paused, queues: names.length }
+    return { name, dead, ...progress, ...(yield* runPlan(reads, findFailures(name, nowMs, search))) }
   })
   return yield* Effect.forEach(names, overviewOf, { concurrency: readsAtOnce })
 })

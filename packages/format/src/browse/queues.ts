@@ -9,7 +9,10 @@ import { shown, textOf } from "../shown.ts"
 import { msOf } from "../timestamps.ts"
 import { collectionNamed, isQueue } from "./collections.ts"
 import { countMessages, rangeOfState } from "./counts.ts"
+import { GroupSearch } from "./GroupSearch.ts"
+import { findFailures } from "./queueFailures.ts"
 import { progressOf } from "./queueStatus.ts"
+import { runPlan } from "./ReadPlan.ts"
 import { firstKeyIn, isIn, isPositionIn, leadOf, type Paging, type Reads, scanRanges, valueAt } from "./ranges.ts"
 import { asSerial, fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
 import { packedIn } from "./storedRow.ts"
@@ -28,7 +31,9 @@ export const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: strin
 
 export const statusOfQueue = Effect.fnUntraced(function* (reads: Reads, queue: string) {
   const nowMs = yield* checkQueue(reads, queue)
-  return { counts: yield* countMessages(reads, queue, nowMs), ...(yield* progressOf(reads, queue, nowMs)) }
+  const counts = yield* countMessages(reads, queue, nowMs)
+  const failures = yield* runPlan(reads, findFailures(queue, nowMs, { readsWaiting: counts.waiting.count > 0 }))
+  return { counts, ...(yield* progressOf(reads, queue, nowMs)), ...failures }
 })
 
 /** The status of a queue, and its schedules in the order of their names. `preview` makes a text of a value, which can be large. */
@@ -91,6 +96,23 @@ export const backlogOf = Effect.fnUntraced(function* (reads: Reads, queue: strin
     ? Stream.runCount(reads.scan({ ...rangeOfState(queue, state, nowMs), keysOnly: true }))
     : Stream.runCount(Stream.filter(messagesIn(reads, queue, state), (message) => message.state === state))
   return { queue, state, count, sentBeforeMs: nowMs + 1 - (yield* leadOf(reads)) }
+})
+
+/** What a purge of a group would delete now: its waiting and delayed messages, or only those in `state`. The count is exact. */
+export const backlogOfGroup = Effect.fnUntraced(function* (
+  reads: Reads,
+  queue: string,
+  group: string,
+  state?: "waiting" | "delayed"
+) {
+  if (group === "") return yield* invalidArgument("the name of the group must not be empty")
+  const nowMs = yield* checkQueue(reads, queue)
+  let count = 0
+  for (const search = new GroupSearch(queue, group); !search.isDone; ) {
+    const page = yield* runPlan(reads, search.nextPage(nowMs))
+    count += page.filter((message) => (state ? message.state === state : message.state !== "running")).length
+  }
+  return { queue, group, ...(state && { state }), count, sentBeforeMs: nowMs + 1 - (yield* leadOf(reads)) }
 })
 
 /** Reads all dead letters, because an older package stores no row that leads from an id to its letter. */

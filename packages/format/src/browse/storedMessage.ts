@@ -35,6 +35,8 @@ export interface StoredMessage {
   readonly group: string | undefined
   readonly attempts: number
   readonly error: string | undefined
+  /** Its job has postponed it. Only a message with a priority or a group stores this. */
+  readonly isPostponed: boolean
   /** These three are those of a dead letter, unless an older package has made it. Then `failedMs` is NaN. */
   readonly stack: string | undefined
   readonly causes: ReadonlyArray<string>
@@ -122,6 +124,7 @@ export const storedMessage = (
     group,
     attempts: attemptsOf(message),
     error,
+    isPostponed: message.isPostponed === true,
     ...failureIn(message),
     ...startIn(isLeased ? message.lease : undefined, leadMs),
     value,

@@ -2,10 +2,13 @@
 export { collectionNamed, findNames, indexNamed } from "../browse/collections.ts"
 export type { Count } from "../browse/counts.ts"
 export { timeText } from "../browse/forPeople.ts"
+export { GroupSearch } from "../browse/GroupSearch.ts"
 export * from "../browse/index.ts"
+export { findFailures, type QueueFailures } from "../browse/queueFailures.ts"
 export { overviewOfQueues, type QueueOverview, queueNames } from "../browse/queueStatus.ts"
 export {
   backlogOf,
+  backlogOfGroup,
   checkQueue,
   deadLetterAt,
   deadLettersWith,
@@ -15,9 +18,10 @@ export {
   queueSummary,
   statusOfQueue
 } from "../browse/queues.ts"
+export type { ReadPlan } from "../browse/ReadPlan.ts"
 export { rowAt, scanRows } from "../browse/rows.ts"
 export { sourceInFull, sourceLine } from "../browse/sourceText.ts"
-export type { StoredMessage } from "../browse/storedMessage.ts"
+export { queueKeyIn, type StoredMessage } from "../browse/storedMessage.ts"
 export { unlessForeign } from "../browse/storedRow.ts"
 export { compareIndexes } from "../check/compareIndexes.ts"
 export type { IndexFault, IndexReport } from "../check/IndexReport.ts"

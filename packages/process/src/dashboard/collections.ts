@@ -3,6 +3,7 @@ import type { KvError, Snapshot, TxnClientService } from "@reefkv/client"
 import { msOf, shown } from "@reefkv/format"
 import {
   backlogOf,
+  backlogOfGroup,
   cellsOf,
   countMax,
   listCollections,
@@ -102,6 +103,7 @@ const messageRow = ({
   dueMs,
   error,
   failedMs,
+  group,
   id,
   isDamaged,
   position,
@@ -117,6 +119,7 @@ const messageRow = ({
   ...timeField("due", dueMs),
   ...timeField("started", startedMs),
   ...(process === undefined ? {} : { process }),
+  ...(group === undefined ? {} : { group }),
   attempts,
   ...(error === undefined ? {} : { error }),
   ...timeField("failed", failedMs),
@@ -143,13 +146,12 @@ const messageDetail = Effect.fnUntraced(function* (reads: Snapshot, queue: strin
   if (message === undefined) {
     return yield* notFound(`there is no message ${shown(id)} in ${queue}; it may be done, cancelled or discarded`)
   }
-  const { causes, group, priority, stack, value, version } = message
+  const { causes, priority, stack, value, version } = message
   return {
     ...messageRow(message),
     ...(stack === undefined ? {} : { stack }),
     ...(causes.length === 0 ? {} : { causes }),
     ...(priority === 0 ? {} : { priority }),
-    ...(group === undefined ? {} : { group }),
     value: sourceInFull(value),
     version
   }
@@ -167,6 +169,7 @@ export const collectionsOver = (
     ),
     queues: read(overviewOfQueues),
     backlog: (queue, state) => read((reads) => backlogOf(reads, queue, state)),
+    groupBacklog: (queue, group) => read((reads) => backlogOfGroup(reads, queue, group)),
     rows: (request) => read((reads) => rowsPage(reads, request)),
     row: (collection, id) => read((reads) => rowDetail(reads, collection, id)),
     messages: (request) => read((reads) => messagesPage(reads, request)),

@@ -14,10 +14,12 @@ export interface QueueControl {
   resendAll(): Promise<number>
   discardAll(): Promise<number>
   purge(options: {
-    readonly state: "waiting" | "delayed"
+    readonly group?: string
+    readonly state?: "waiting" | "delayed"
     readonly limit: number
     readonly sentBefore?: Date
   }): Promise<number>
+  cancel(id: string): Promise<boolean>
   runNow(id: string): Promise<boolean>
   /** Also closes the store. A running call ends after its current transaction. */
   close(): Promise<void>

@@ -2,7 +2,7 @@
 import { type Clients, KvError } from "@reefkv/client"
 import { makeKv } from "@reefkv/client/parts"
 import { generatedId, shown } from "@reefkv/format/internal"
-import { checkQueue, deadLetterAt, deadLettersWith, hasDeadLetters } from "@reefkv/format/internal/browse"
+import { checkQueue, deadLetterAt, deadLettersWith, hasDeadLetters, messageAt } from "@reefkv/format/internal/browse"
 import type { QueueChange, QueueChanged } from "@reefkv/server/internal/dashboard"
 import { fromHex } from "@reefkv/wire"
 import { Effect, Option, Schema, Stream } from "effect"
@@ -33,6 +33,29 @@ const call = <A>(run: () => Promise<A>): Effect.Effect<A, KvError | QueueRefusal
 const counted = (count: number, noun: string): string =>
   `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`
 
+/** Says why `cancel` has deleted nothing. */
+const whyNotCancelled = Effect.fnUntraced(function* ({ txn }: Clients, queue: string, id: string) {
+  const found = yield* messageAt(txn.snapshot(), queue, id).pipe(
+    // The search has a bound. The last refusal below is true of a message beyond it too.
+    Effect.catchIf(
+      ({ reason }) => reason === "invalid-argument",
+      () => Effect.undefined
+    )
+  )
+  const subject = `the message ${shown(id)} of ${queue}`
+  if (found === undefined) {
+    const message = `there is no waiting or delayed message ${shown(id)} in ${queue}; it may have started, or be done or cancelled`
+    return new QueueRefusal({ reason: "not-found", message })
+  }
+  const message =
+    found.state === "dead"
+      ? `${subject} is a dead letter, so it was not cancelled; discard it instead`
+      : found.state === "running"
+        ? `${subject} is running, so it was not cancelled; if its attempt fails, you can cancel the retry`
+        : `${subject} was not cancelled, because it was running or not yet sent; try again`
+  return new QueueRefusal({ reason: "in-use", message })
+})
+
 export const changeQueue = Effect.fnUntraced(function* (
   { clients, isEmbedded, open }: QueueTarget,
   change: QueueChange
@@ -59,11 +82,23 @@ export const changeQueue = Effect.fnUntraced(function* (
       const isNew = yield* call(() => control.resume())
       return changed(isNew, isNew ? `Resumed ${shown(queue)}.` : `${shown(queue)} is not paused.`)
     }
-    case "purge": {
+    case "purge":
+    case "purgeGroup": {
       const { count: limit, sentBeforeMs, state } = change
-      const options = { state, limit, ...(sentBeforeMs !== undefined && { sentBefore: new Date(sentBeforeMs) }) }
+      const options = {
+        limit,
+        ...(state !== undefined && { state }),
+        ...(change.action === "purgeGroup" && { group: change.group }),
+        ...(sentBeforeMs !== undefined && { sentBefore: new Date(sentBeforeMs) })
+      }
       const count = yield* call(() => control.purge(options))
-      return changed(count, `Purged ${counted(count, `${state} message`)} of ${shown(queue)}.`)
+      const owner = change.action === "purge" ? shown(queue) : `the group ${shown(change.group)} of ${shown(queue)}`
+      return changed(count, `Purged ${counted(count, state ? `${state} message` : "message")} of ${owner}.`)
+    }
+    case "cancel": {
+      const { id } = change
+      if (yield* call(() => control.cancel(id))) return changed(1, `Cancelled ${shown(id)} of ${shown(queue)}.`)
+      return yield* yield* whyNotCancelled(clients, queue, id)
     }
     case "runNow": {
       const { id } = change

@@ -13,6 +13,7 @@ import {
   shown,
   stateOf
 } from "@reefkv/format/internal"
+import { GroupSearch, queueKeyIn } from "@reefkv/format/internal/browse"
 import { errorIn } from "../common/errors.ts"
 import { leadOf } from "../common/leadOf.ts"
 import { PageSize } from "../common/PageSize.ts"
@@ -21,6 +22,7 @@ import { after } from "./deadLetters.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
 import { checkName, listedValue, type Messages, type Queue } from "./queue.ts"
+import { readPlan } from "./readPlan.ts"
 import { findById, type InOrder, isDate } from "./send.ts"
 
 /** A message that waits, is delayed or runs. */
@@ -43,7 +45,12 @@ export interface QueuedMessage<Value> {
 }
 
 export interface PurgeOptions {
-  /** Which messages are deleted. The default is `"waiting"`. A message that waits for its retry is `"delayed"`. */
+  /**
+   * Deletes only the messages of this group, at every priority. Without `state`, these are its waiting and its delayed
+   * messages, including retries and a message that holds the group back. `undefined` is refused.
+   */
+  readonly group?: string
+  /** Which messages are deleted. Without `group`, the default is `"waiting"`. A message that waits for its retry is `"delayed"`. */
   readonly state?: "waiting" | "delayed"
   /** Deletes at most this many messages. */
   readonly limit?: number
@@ -124,7 +131,9 @@ async function* list<Input, Output>(
 }
 
 const checkPurge = (name: string, options: PurgeOptions): void => {
-  checkOptions(name, options, ["limit", "sentBefore", "state"])
+  checkOptions(name, options, ["group", "limit", "sentBefore", "state"])
+  // A variable that is undefined by mistake must not select the messages of all groups.
+  if ("group" in options) checkName(name, "the group", options.group)
   const { limit = 0, sentBefore, state = "waiting" } = options
   if (state !== "waiting" && state !== "delayed") {
     throw errorIn(name, `state must be "waiting" or "delayed", this is ${shown(state)}`)
@@ -138,44 +147,69 @@ const checkPurge = (name: string, options: PurgeOptions): void => {
 }
 
 /** It searches outside of its transactions, so that senders and the renewals of leases do not conflict with them. */
-const purge = async (
-  { snapshot, store, write }: QueueHost,
-  messages: Messages,
-  { limit = Number.POSITIVE_INFINITY, sentBefore, state = "waiting" }: PurgeOptions
-): Promise<number> => {
+const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions): Promise<number> => {
+  const { store, write } = host
+  const { group, limit = Number.POSITIVE_INFINITY, sentBefore, state } = options
   const began = await write((tx) => tx.timestamp())
   const beforeMs = Number(sentBefore ?? Number.POSITIVE_INFINITY) + (await leadOf(store))
-  const isMeant = ([key, message]: Stored): boolean =>
-    key[2] <= began && msOf(key[2]) < beforeMs && stateOf(key, message, msOf(began)) === state
+  const states = state ? [state] : group === undefined ? ["waiting"] : ["waiting", "delayed"]
+  const isMeant = (key: QueueKey, found: MessageState): boolean =>
+    key[2] <= began && msOf(key[2]) < beforeMs && states.includes(found)
   // A consumer deletes the key of the message that it takes, so only its transaction or this one commits.
   const remove = (keys: ReadonlyArray<QueueKey>): Promise<number> =>
     write(async (tx) => {
       const rows = new QueueRows(tx, messages)
       const values = await rows.messages.getMany(keys)
-      const left = keys.flatMap((key, at): Array<Stored> => (values[at] ? [[key, values[at]]] : [])).filter(isMeant)
+      const left = keys
+        .flatMap((key, at): Array<Stored> => (values[at] ? [[key, values[at]]] : []))
+        .filter(([key, message]) => isMeant(key, stateOf(key, message, msOf(began))))
       await rows.messages.deleteMany(left.map(([key]) => key))
       await rows.forget(left, "dropped")
       return left.length
     })
-  const range = rangeOf(state, msOf(began))
-  const size = new PageSize(messagesAtOnce)
+  const pages =
+    group === undefined
+      ? pagesOfState(host, messages, state ?? "waiting", msOf(began))
+      : pagesOfGroup(host, messages, group, msOf(began))
   let count = 0
   try {
-    while (count < limit) {
-      const found = await snapshot()
-        .in(messages)
-        .list({ ...range, limit: size.rows })
-        .toArray()
-      const page = size.cut(found, ([, message]) => encodeValue(message).length)
-      const meant = page.filter(isMeant).slice(0, limit - count)
-      const last = meant.at(-1) ?? page.at(-1)
-      if (last === undefined) break
-      if (meant.length > 0) count += await remove(meant.map(([key]) => key))
-      range.from = after(last[0])
+    for await (const page of pages) {
+      const keys = page.filter((found) => isMeant(...found)).map(([key]) => key)
+      while (keys.length > 0 && count < limit) count += await remove(keys.splice(0, limit - count))
+      if (count === limit) break
     }
     return count
   } catch (error) {
     throw count === 0 ? error : afterPart(error, count, `${count} messages were purged before that`)
+  }
+}
+
+/** Each page comes from a new snapshot, and fits into one transaction. */
+type Pages = AsyncGenerator<ReadonlyArray<readonly [QueueKey, MessageState]>>
+
+async function* pagesOfState({ snapshot }: QueueHost, messages: Messages, state: MessageState, nowMs: number): Pages {
+  const range = rangeOf(state, nowMs)
+  const size = new PageSize(messagesAtOnce)
+  for (;;) {
+    const found = await snapshot()
+      .in(messages)
+      .list({ ...range, limit: size.rows })
+      .toArray()
+    const page = size.cut(found, ([, message]) => encodeValue(message).length)
+    const last = page.at(-1)
+    if (last === undefined) return
+    yield page.map(([key, message]) => [key, stateOf(key, message, nowMs)])
+    range.from = after(last[0])
+  }
+}
+
+async function* pagesOfGroup({ store }: QueueHost, { name }: Messages, group: string, nowMs: number): Pages {
+  for (const search = new GroupSearch(name, group); !search.isDone; ) {
+    const page = await readPlan(store.snapshot(), search.nextPage(nowMs))
+    yield page.flatMap(({ position, state }) => {
+      const key = queueKeyIn(name, position)
+      return key === undefined ? [] : [[key, state] as const]
+    })
   }
 }
 

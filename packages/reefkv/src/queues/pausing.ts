@@ -10,10 +10,13 @@ import {
   queueKeys,
   type Slot
 } from "@reefkv/format/internal"
+import { findFailures } from "@reefkv/format/internal/browse"
 import type { Table, TableReader } from "../collections/contract/Table.ts"
+import { leadOf } from "../common/leadOf.ts"
 import { countMessages, oldestDueMs, type QueueCounts } from "./counts.ts"
 import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"
+import { readPlan } from "./readPlan.ts"
 import type { InOrder } from "./send.ts"
 
 /** A handler that has not returned, and so keeps a slot of its group. */
@@ -26,6 +29,21 @@ export interface HungHandler {
   readonly runningMs: number
 }
 
+/** A group that `keepOrder` holds back, and the message that blocks it. `runNow(id)` or `cancel(id)` ends the wait. */
+export interface HeldGroup {
+  readonly group: string
+  /** The id of the blocking message. */
+  readonly id: string
+  /** The number of its attempts that have ended. */
+  readonly attempts: number
+  /** Why its last attempt has failed. Absent if it was postponed. */
+  readonly error?: string
+  /** Whether its job has called `postpone`. */
+  readonly isPostponed: boolean
+  /** When it runs again. If it is due already, this is the time of the status. */
+  readonly dueAt: Date
+}
+
 export interface QueueStatus extends QueueCounts {
   readonly paused: boolean
   /** How long the oldest waiting message has been due, in milliseconds. It is 0 if no message waits. */
@@ -34,6 +52,21 @@ export interface QueueStatus extends QueueCounts {
   readonly hung?: ReadonlyArray<HungHandler>
   /** The other handlers that have held a slot of their group for a minute. Absent if there are none. */
   readonly longRunning?: ReadonlyArray<HungHandler>
+  /** How many of the `delayed` messages wait for a retry after a failed attempt. Absent if there are none. */
+  readonly retrying?: number
+  /** How many of the `waiting` messages are retries that have become due. Absent if there are none. */
+  readonly retriesDue?: number
+  /** The most frequent error of the messages that are being retried. */
+  readonly retryError?: string
+  /** Up to ten groups that `keepOrder` holds back, those with the most attempts first. Absent if there are none. */
+  readonly heldGroups?: ReadonlyArray<HeldGroup>
+  /** The number of all held groups. Absent if there are none. */
+  readonly heldGroupCount?: number
+  /**
+   * Names the counts that may be too low, even if they are absent. A status reads at most 10,000 delayed messages, 1,000
+   * waiting ones and 1,000 blocking ones, and fewer if they are large. Absent if all counts are exact.
+   */
+  readonly lowerBounds?: ReadonlyArray<"retrying" | "retriesDue" | "heldGroupCount">
 }
 
 /** Pauses a queue for all processes. The pause is stored, so it outlasts restarts. */
@@ -45,7 +78,7 @@ export interface Pausing {
   pause(): Promise<boolean>
   /** Ends a pause. Returns false if the queue was not paused. */
   resume(): Promise<boolean>
-  /** Returns the counts, the pause and the age of the oldest waiting message, as of one moment. */
+  /** Returns the counts, the pause, the age of the oldest waiting message, the retries and the held groups, as of one moment. */
   status(): Promise<QueueStatus>
 }
 
@@ -79,14 +112,38 @@ const statusOf = async (
   messages: Messages
 ): Promise<QueueStatus> => {
   const table = snapshot.in(messages)
-  const nowMs = msOf(await snapshot.timestamp())
+  const timestamp = await snapshot.timestamp()
+  const nowMs = msOf(timestamp)
   const [counts, pause, oldestMs, holders] = await Promise.all([
     countMessages(store, snapshot, messages),
     table.get(...queueKeys.paused()),
     oldestDueMs(table, nowMs),
     slotHolders(snapshot, messages, nowMs)
   ])
-  return { ...counts, paused: pause !== undefined, oldestWaitingMs: nowMs - oldestMs, ...holders }
+  const failures = await failuresAt(store, messages, timestamp, counts)
+  return { ...counts, paused: pause !== undefined, oldestWaitingMs: nowMs - oldestMs, ...holders, ...failures }
+}
+
+const failuresAt = async (
+  store: QueueHost["store"],
+  { name }: Messages,
+  timestamp: bigint,
+  { waiting }: QueueCounts
+): Promise<Partial<QueueStatus>> => {
+  const nowMs = msOf(timestamp)
+  const found = await readPlan(store.snapshot({ timestamp }), findFailures(name, nowMs, { readsWaiting: waiting > 0 }))
+  const { heldGroups, retryError } = found
+  const dateMs = nowMs - (heldGroups === undefined ? 0 : await leadOf(store))
+  const counted = ["retrying", "retriesDue", "heldGroupCount"] as const
+  const lowerBounds = counted.filter((field) => found[field]?.isPartial)
+  return {
+    ...Object.fromEntries(counted.flatMap((field) => (found[field]?.count ? [[field, found[field].count]] : []))),
+    ...(retryError !== undefined && { retryError }),
+    ...(heldGroups && {
+      heldGroups: heldGroups.map(({ dueInMs, ...held }) => ({ ...held, dueAt: new Date(dateMs + dueInMs) }))
+    }),
+    ...(lowerBounds.length > 0 && { lowerBounds })
+  }
 }
 
 const slotHolders = async (

@@ -128,6 +128,7 @@ export interface MessageRow {
   /** Of a running job: when a consumer took it, and its process as `host:pid`. */
   readonly started?: string
   readonly process?: string
+  readonly group?: string
   readonly attempts: number
   /** Why the last attempt has failed. */
   readonly error?: string
@@ -154,7 +155,7 @@ export interface ScheduleRow {
 }
 
 /** `GET /dashboard/api/messages`. */
-export interface MessagesPage extends PageLinks, Partial<QueueProgress> {
+export interface MessagesPage extends PageLinks, Partial<QueueProgress>, QueueFailures {
   readonly messages: ReadonlyArray<MessageRow>
   readonly counts: Readonly<Record<MessageState, Count>>
   readonly schedules: ReadonlyArray<ScheduleRow>
@@ -168,7 +169,6 @@ export interface MessageDetail extends MessageRow {
   readonly causes?: ReadonlyArray<string>
   /** Absent if it is 0. */
   readonly priority?: number
-  readonly group?: string
   readonly value: FullValue
   /** How many migrations the value has behind it. */
   readonly version: number
@@ -190,8 +190,35 @@ export interface QueueProgress {
   }>
 }
 
+/** A group that `keepOrder` holds back, and the message that blocks it. */
+export interface HeldGroup {
+  readonly group: string
+  readonly id: string
+  readonly attempts: number
+  /** Absent if the message was postponed. */
+  readonly error?: string
+  readonly isPostponed: boolean
+  /** The time until the message runs again. 0 if it is due. */
+  readonly dueInMs: number
+}
+
+/** A count is absent if it is exactly 0. */
+export interface QueueFailures {
+  /** The delayed messages that wait for a retry. */
+  readonly retrying?: Count
+  /** The waiting messages whose retry is due. */
+  readonly retriesDue?: Count
+  /** The most frequent error of the failed messages. */
+  readonly retryError?: string
+  /** The failures are more than occasional. */
+  readonly isFailing?: true
+  /** Up to ten of the held groups. */
+  readonly heldGroups?: ReadonlyArray<HeldGroup>
+  readonly heldGroupCount?: Count
+}
+
 /** `GET /dashboard/api/queues` has an array of them. */
-export interface QueueRow extends QueueProgress {
+export interface QueueRow extends QueueProgress, QueueFailures {
   readonly name: string
   readonly dead: Count
 }
@@ -205,10 +232,21 @@ export interface Backlog {
   readonly sentBeforeMs?: number
 }
 
+/**
+ * `GET /dashboard/api/group-backlog`. A group has its own route and its own action, so that a server that cannot purge a group refuses
+ * both, instead of counting or purging the whole queue.
+ */
+export interface GroupBacklog extends Omit<Backlog, "state"> {
+  readonly group: string
+  /** Absent for both states. */
+  readonly state?: Backlog["state"]
+}
+
 /** `POST /dashboard/api/queues`. */
 export type QueueChange =
   | ({ readonly action: "purge" } & Backlog)
-  | { readonly action: "runNow"; readonly queue: string; readonly id: string }
+  | ({ readonly action: "purgeGroup" } & GroupBacklog)
+  | { readonly action: "runNow" | "cancel"; readonly queue: string; readonly id: string }
   | { readonly action: "pause" | "resume" | "resendAll" | "discardAll"; readonly queue: string }
   | {
       readonly action: "resend" | "discard"

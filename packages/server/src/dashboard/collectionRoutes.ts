@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import type {
   Backlog,
   CollectionRow,
+  GroupBacklog,
   MessageDetail,
   MessageState,
   MessagesPage,
@@ -32,6 +33,7 @@ export interface Collections {
   readonly message?: (queue: string, id: string, position?: string) => Effect.Effect<MessageDetail, BrowseFailure>
   readonly queues?: Effect.Effect<ReadonlyArray<QueueRow>, BrowseFailure>
   readonly backlog?: (queue: string, state: Backlog["state"]) => Effect.Effect<Backlog, BrowseFailure>
+  readonly groupBacklog?: (queue: string, group: string) => Effect.Effect<GroupBacklog, BrowseFailure>
   readonly changeQueue?: (change: QueueChange) => Effect.Effect<QueueChanged, BrowseFailure>
 }
 
@@ -102,7 +104,7 @@ export const collectionRoutes = (collections: Effect.Effect<Collections, BrowseF
         return yield* answer(({ row }) => row?.(collection, id))
       })
     },
-    /** Each queue with its pause, its number of dead letters, and the age of its oldest waiting message. */
+    /** Each queue with its pause, its dead letters, retries and held groups, and the age of its oldest waiting message. */
     { method: "GET", path: "/dashboard/api/queues", handler: () => answer(({ queues }) => queues) },
     /** The counts and schedules of `queue`, and a page of its messages in one `state`: `waiting`, `delayed`, `running` or `dead`. */
     {
@@ -129,6 +131,15 @@ export const collectionRoutes = (collections: Effect.Effect<Collections, BrowseF
           return yield* refuse(400, `state must be waiting or delayed, found ${JSON.stringify(state)}`)
         }
         return yield* answer(({ backlog }) => backlog?.(queue, state))
+      })
+    },
+    /** Counts the waiting and delayed messages of one `group` of `queue`, which a purge of the group would delete. */
+    {
+      method: "GET",
+      path: "/dashboard/api/group-backlog",
+      handler: Effect.fnUntraced(function* ({ query }) {
+        const [queue, group] = [yield* required(query, "queue"), yield* required(query, "group")]
+        return yield* answer(({ groupBacklog }) => groupBacklog?.(queue, group))
       })
     },
     /** The whole message or dead letter with this `id` in `queue`. Its last known `position` avoids a search. */

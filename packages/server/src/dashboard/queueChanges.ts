@@ -9,6 +9,13 @@ import { compact } from "./compact.ts"
 const answerMsMax = 20_000
 const changesAtOnceMax = 16
 
+const purgeFields = {
+  queue: Schema.String,
+  count: Schema.Int.check(Schema.isGreaterThanOrEqualTo(0)),
+  sentBeforeMs: Schema.optionalKey(Schema.Finite)
+}
+const PurgedState = Schema.Literals(["waiting", "delayed"])
+
 const ChangeBody = Schema.Union([
   // With one action for each member, an error names only the fields of the action that was asked for.
   ...(["pause", "resume", "resendAll", "discardAll"] as const).map((action) =>
@@ -22,13 +29,15 @@ const ChangeBody = Schema.Union([
       position: Schema.optionalKey(Schema.String.check(Schema.isPattern(/^(?:[0-9a-f]{2})+$/i)))
     })
   ),
-  Schema.Struct({ action: Schema.Literal("runNow"), queue: Schema.String, id: Schema.NonEmptyString }),
+  ...(["runNow", "cancel"] as const).map((action) =>
+    Schema.Struct({ action: Schema.Literal(action), queue: Schema.String, id: Schema.NonEmptyString })
+  ),
+  Schema.Struct({ action: Schema.Literal("purge"), state: PurgedState, ...purgeFields }),
   Schema.Struct({
-    action: Schema.Literal("purge"),
-    queue: Schema.String,
-    state: Schema.Literals(["waiting", "delayed"]),
-    count: Schema.Int.check(Schema.isGreaterThanOrEqualTo(0)),
-    sentBeforeMs: Schema.optionalKey(Schema.Finite)
+    action: Schema.Literal("purgeGroup"),
+    group: Schema.NonEmptyString,
+    state: Schema.optionalKey(PurgedState),
+    ...purgeFields
   })
 ])
 
@@ -81,6 +90,7 @@ export const makeQueueChanges = Effect.fnUntraced(function* (
     /**
      * Changes `queue`. The `action` is `pause`, `resume`, `resendAll` or `discardAll`, or `resend` or `discard` with the `id`
      * of a dead letter, `runNow` with that of a delayed message, or `purge` with a `state` and the highest `count`.
+     * `cancel` takes the `id` of a waiting or delayed message, and `purgeGroup` a `group` and the highest `count`.
      * Status 202 means that the change goes on.
      */
     { method: "POST", path: "/dashboard/api/queues", handler }

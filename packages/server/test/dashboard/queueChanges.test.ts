@@ -25,6 +25,10 @@ test("a body that could mean something else changes nothing", () =>
         { action: "discard", queue },
         { action: "discard", queue, id: "7", position: "" },
         { action: "purge", queue },
+        { action: "purge", queue, state: "waiting", count: 1, group: "ada" },
+        { action: "purgeGroup", queue, count: 1 },
+        { action: "purgeGroup", queue, count: 1, group: "" },
+        { action: "cancel", queue },
         { action: "pause" }
       ]) {
         expect(yield* post(body)).toBe(400)

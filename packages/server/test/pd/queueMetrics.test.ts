@@ -22,6 +22,26 @@ test("names stay text, and only the most urgent queues are named", () =>
     }
   ))
 
+test("a failing queue is named among many others, and its groups are only counted", () => {
+  const failures = { isFailing: true, retrying: { count: 10 }, retriesDue: { count: 4 } }
+  const held = { heldGroups: [{ group: "acme" }], heldGroupCount: { count: 12 } }
+  const queues = [...Array.from({ length: 200 }, (_, at) => row(`q${at}`, 1)), { ...row("z", 0), ...failures, ...held }]
+  return withScrape(
+    () => Effect.succeed(queues),
+    function* (scrape) {
+      const text = yield* scrape
+      for (const [name, value] of Object.entries({
+        failing: 1,
+        retrying_messages: 10,
+        due_retries: 4,
+        held_groups: 12
+      }))
+        expect(text).toContain(`reefkv_queue_${name}{queue="z"} ${value}\n`)
+      expect(text).not.toContain("acme")
+    }
+  )
+})
+
 test("only scrapes read, and silent stores neither hold a scrape up nor end an alert", () => {
   let reads = 0
   return withScrape(

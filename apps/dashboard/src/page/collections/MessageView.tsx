@@ -4,7 +4,7 @@ import { api } from "../state/api.ts"
 import { messageStates } from "./messageStates.ts"
 import { Pending, Time, Value, versionText } from "./parts.tsx"
 import { listLink, queryWith } from "./place.ts"
-import { ChangeButton } from "./queueChanges.tsx"
+import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
 import { useAnswer } from "./useAnswer.ts"
 
 const Remedies = ({ letter: { id, position }, queue }: { readonly letter: MessageDetail; readonly queue: string }) => (
@@ -92,9 +92,19 @@ export const MessageView = ({ name, query }: { readonly name: string; readonly q
             <dd>{versionText(message.version)}</dd>
           </dl>
           {message.state === "dead" && <Remedies queue={name} letter={message} />}
-          {message.state === "delayed" && (
+          {message.state !== "dead" && (
             <p className="changes">
-              <ChangeButton change={{ action: "runNow", queue: name, id: message.id }}>Run now</ChangeButton>
+              {message.state === "delayed" && (
+                <ChangeButton change={{ action: "runNow", queue: name, id: message.id }}>Run now</ChangeButton>
+              )}
+              {message.state === "running" ? (
+                <span>A running job cannot be cancelled.</span>
+              ) : (
+                <ChangeButton change={{ action: "cancel", queue: name, id: message.id }}>
+                  Cancel the message
+                </ChangeButton>
+              )}
+              {message.group !== undefined && <PurgeButton queue={name} group={message.group} />}
             </p>
           )}
           <Failure {...message} />

@@ -1,11 +1,12 @@
 /** For the first page: the queues with their dead letters and oldest messages, the most urgent first. Without queues it is empty. */
-import type { QueueRow } from "@reefkv/server/internal/dashboard"
+import type { QueueFailures, QueueRow } from "@reefkv/server/internal/dashboard"
 import { useState } from "react"
 import { counted } from "../parts/format.ts"
 import { api } from "../state/api.ts"
-import { usePolled } from "../state/useLive.ts"
+import { type Loaded, usePolled } from "../state/useLive.ts"
 import { countText, waitText } from "./parts.tsx"
 import { listLink } from "./place.ts"
+import { hasFailures, retriesText } from "./QueueFailures.tsx"
 import { useAnswer } from "./useAnswer.ts"
 
 const intervalMs = 10_000
@@ -17,17 +18,29 @@ const longWaitMs = 60_000
 const longWaitOf = ({ oldestWaitingMs }: QueueRow): number => (oldestWaitingMs < longWaitMs ? 0 : oldestWaitingMs)
 const hasHung = ({ holders = [] }: Pick<QueueRow, "holders">): boolean => holders.some(({ isHung }) => isHung)
 const signsOf = (queue: QueueRow): number =>
-  [queue.dead.count, longWaitOf(queue), queue.paused, hasHung(queue)].filter(Boolean).length
+  [queue.dead.count, longWaitOf(queue), queue.paused, hasHung(queue), hasFailures(queue)].filter(Boolean).length
+
+export const needsLook = (queue: QueueRow): boolean => signsOf(queue) > 0
 
 const byUrgency = (a: QueueRow, b: QueueRow): number =>
+  Number(hasFailures(b)) - Number(hasFailures(a)) ||
   signsOf(b) - signsOf(a) ||
   longWaitOf(b) - longWaitOf(a) ||
   b.dead.count - a.dead.count ||
   b.oldestWaitingMs - a.oldestWaitingMs
 
+const Held = ({ heldGroupCount: all, heldGroups: [first] = [] }: QueueFailures) =>
+  all !== undefined &&
+  first !== undefined && (
+    <b className="bad">
+      the group <bdi>{first.group}</bdi> is held by the message <bdi>{first.id}</bdi>
+      {all.count > 1 && ` (${countText(all)} groups are held)`},{" "}
+    </b>
+  )
+
 const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
   <ul>
-    {queues.map(({ dead, holders = [], isOldestPartial, name, oldestWaitingMs, paused }) => (
+    {queues.map(({ dead, holders = [], isOldestPartial, name, oldestWaitingMs, paused, ...failures }) => (
       <li key={name}>
         <a href={listLink(name)}>
           <bdi>{name}</bdi>
@@ -42,6 +55,12 @@ const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
         <span>
           {hasHung({ holders }) && <b className="bad">a handler hangs, </b>}
           {paused && <b className="late">paused, </b>}
+          <Held {...failures} />
+          {failures.retryError !== undefined && (
+            <span className={failures.isFailing ? "bad" : "late"} title={failures.retryError}>
+              {retriesText(failures)},{" "}
+            </span>
+          )}
           <span className={oldestWaitingMs < longWaitMs ? undefined : "late"}>
             {oldestWaitingMs === 0 ? "no message waits" : waitText({ isOldestPartial, oldestWaitingMs })}
           </span>
@@ -51,7 +70,7 @@ const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
   </ul>
 )
 
-const Summary = ({
+export const Summary = ({
   error = "",
   value
 }: {
@@ -80,11 +99,11 @@ const Summary = ({
 }
 
 /** While `held`, it keeps what it shows. */
-export const LiveQueueSummary = ({ held }: { readonly held: boolean }) => {
+export const useQueues = (held: boolean): Loaded<ReadonlyArray<QueueRow>> => {
   const { error, value } = usePolled("queues", api.queues, intervalMs)
   const [shown, show] = useState(value)
   if (!held && shown !== value) show(value)
-  return <Summary value={shown} error={error} />
+  return { value: shown, error }
 }
 
 /** It reads again only after a refresh. Each request opens the directory, which a forgotten page must not do again and again. */

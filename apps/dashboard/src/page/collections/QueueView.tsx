@@ -8,6 +8,7 @@ import { open } from "../state/route.ts"
 import { messageStates } from "./messageStates.ts"
 import { countText, Pages, Pending, Time, waitText } from "./parts.tsx"
 import { listLink, messageLink, queryWith } from "./place.ts"
+import { HeldGroups, Retries } from "./QueueFailures.tsx"
 import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
 import { useAnswer } from "./useAnswer.ts"
 
@@ -18,11 +19,35 @@ const Messages = (props: {
 }) => {
   const { messages, name, state } = props
   const hasErrors = messages.some(({ error }) => error !== undefined)
+  const hasGroups = messages.some(({ group }) => group !== undefined)
   const timeColumns = state === "running" ? ["Process", "Started"] : [messageStates[state].time]
   return (
-    <Table columns={["Id", ...(hasErrors ? ["Last error"] : []), "Attempts", ...timeColumns, "Value"]}>
+    <Table
+      columns={[
+        "Id",
+        ...(hasGroups ? ["Group"] : []),
+        ...(hasErrors ? ["Last error"] : []),
+        "Attempts",
+        ...timeColumns,
+        "Value"
+      ]}
+    >
       {messages.map(
-        ({ attempts, due, error, failed, id, isDamaged, position, preview, process, rootCause, sent, started }) => (
+        ({
+          attempts,
+          due,
+          error,
+          failed,
+          group,
+          id,
+          isDamaged,
+          position,
+          preview,
+          process,
+          rootCause,
+          sent,
+          started
+        }) => (
           <tr key={position}>
             <th scope="row">
               <code>
@@ -30,6 +55,11 @@ const Messages = (props: {
               </code>
               {isDamaged && <small className="bad">cannot be decoded</small>}
             </th>
+            {hasGroups && (
+              <td>
+                <code title={group}>{group}</code>
+              </td>
+            )}
             {hasErrors && (
               <td>
                 <span className="error" title={error}>
@@ -152,6 +182,8 @@ export const QueueView = ({ name, query }: { readonly name: string; readonly que
         ))}
       </ul>
       {page?.paused !== undefined && <Progress name={name} page={page} />}
+      {page && <Retries {...page} />}
+      {page && <HeldGroups name={name} failures={page} />}
       {page && <Holders {...page} />}
       {page && <Schedules {...page} />}
       {state && <h3>{messageStates[state].title}</h3>}
@@ -163,7 +195,9 @@ export const QueueView = ({ name, query }: { readonly name: string; readonly que
         </p>
       )}
       {(state === "waiting" || state === "delayed") && page !== undefined && page.counts[state].count > 0 && (
-        <PurgeButton queue={name} state={state} />
+        <p className="changes">
+          <PurgeButton queue={name} state={state} />
+        </p>
       )}
       <form onSubmit={find}>
         <input name="id" aria-label="Id of a message" placeholder="id of a message" required autoComplete="off" />

@@ -1,5 +1,5 @@
 /** The buttons that change a queue, and what a person is asked first. */
-import type { Backlog, QueueChange } from "@reefkv/server/internal/dashboard"
+import type { Backlog, GroupBacklog, QueueChange } from "@reefkv/server/internal/dashboard"
 import { createContext, type ReactNode, use, useCallback, useState } from "react"
 import { Confirm, type Wording } from "../parts/Confirm.tsx"
 import { counted } from "../parts/format.ts"
@@ -26,6 +26,19 @@ const wordingOf = (change: QueueChange): Wording => {
         consequence:
           "They are deleted, and never run. Running jobs and messages that are sent from now on stay. This cannot be undone.",
         confirm: "Purge"
+      }
+    case "purgeGroup":
+      return {
+        title: `Purge ${counted(change.count, "message")} of the group ${change.group} in ${queue}?`,
+        consequence:
+          "The group's waiting and delayed messages are deleted, including its retries. Running jobs, other groups and messages that are sent from now on stay. This cannot be undone.",
+        confirm: "Purge"
+      }
+    case "cancel":
+      return {
+        title: `Cancel the message ${change.id}?`,
+        consequence: "It is deleted, and never runs. A group that it holds back continues. This cannot be undone.",
+        confirm: "Delete the message"
       }
     case "runNow":
       return {
@@ -72,7 +85,7 @@ export const ChangeButton = ({ change, children }: { readonly change: QueueChang
 }
 
 /** It counts first, because the page's own count has a bound and can be old. */
-export const PurgeButton = ({ queue, state }: Pick<Backlog, "queue" | "state">) => {
+export const PurgeButton = (target: Pick<Backlog, "queue" | "state"> | Pick<GroupBacklog, "queue" | "group">) => {
   const ask = use(AskChange)
   const [isCounting, setCounting] = useState(false)
   const [error, setError] = useState("")
@@ -80,23 +93,25 @@ export const PurgeButton = ({ queue, state }: Pick<Backlog, "queue" | "state">) 
     setCounting(true)
     setError("")
     try {
-      ask({ action: "purge", ...(await api.backlog(String(new URLSearchParams({ queue, state })))) })
+      const query = String(new URLSearchParams(target))
+      if ("group" in target) ask({ action: "purgeGroup", ...(await api.groupBacklog(query)) })
+      else ask({ action: "purge", ...(await api.backlog(query)) })
     } catch (failure) {
       setError(messageOf(failure))
     }
     setCounting(false)
   }
   return (
-    <p className="changes">
+    <>
       <button type="button" disabled={isCounting} onClick={count}>
-        {isCounting ? "Counting…" : `Purge the ${state} messages`}
+        {isCounting ? "Counting…" : "group" in target ? "Purge the group" : `Purge the ${target.state} messages`}
       </button>
       {error !== "" && (
         <span className="bad" role="alert">
           {error}
         </span>
       )}
-    </p>
+    </>
   )
 }
 
@@ -107,7 +122,8 @@ export const QueueChanges = (props: { readonly onChanged: () => void; readonly c
   const forget = useCallback(() => setDone(""), [])
   const onDone = (text: string): void => {
     setDone(text)
-    if (asked !== undefined && "id" in asked)
+    if (asked?.action === "cancel" || asked?.action === "purgeGroup") open(listLink(asked.queue))
+    else if (asked !== undefined && "id" in asked)
       open(listLink(asked.queue, { state: asked.action === "runNow" ? "delayed" : "dead" }))
     props.onChanged()
   }

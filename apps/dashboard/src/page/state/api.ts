@@ -3,6 +3,7 @@ import type {
   Action,
   Backlog,
   CollectionRow,
+  GroupBacklog,
   Heat,
   KeyReply,
   KeyRequest,
@@ -53,6 +54,7 @@ export const api = {
   message: (query: string) => request<MessageDetail>(`message?${query}`),
   queues: () => request<ReadonlyArray<QueueRow>>("queues"),
   backlog: (query: string) => request<Backlog>(`backlog?${query}`),
+  groupBacklog: (query: string) => request<GroupBacklog>(`group-backlog?${query}`),
   changeQueue: (body: QueueChange) => request<QueueChanged>("queues", body),
   act: (body: Action) => request<{ readonly text: string }>("actions", body)
 }

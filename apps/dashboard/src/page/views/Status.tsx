@@ -1,11 +1,14 @@
 /** The first line of the page: what is wrong and what to do, or that all is well. */
 import type { BackupRow, Problem } from "@reefkv/server/dashboard"
+import type { QueueRow } from "@reefkv/server/internal/dashboard"
 import { useMemo } from "react"
+import { listLink } from "../collections/place.ts"
+import { needsLook } from "../collections/QueueSummary.tsx"
 import { counted, duration, rate, sentence } from "../parts/format.ts"
 import { keepsText } from "../parts/words.ts"
 import { membersOf } from "../state/cluster.ts"
 import { regionLink, storeLink } from "../state/route.ts"
-import { useCluster } from "../state/useLive.ts"
+import { type Loaded, useCluster } from "../state/useLive.ts"
 
 const LINKS_MAX = 6
 /** More would push the map off the screen. */
@@ -41,11 +44,23 @@ const BackupLine = ({ backup: { lagMs, restorable, to } }: { readonly backup: Ba
   </p>
 )
 
-export const Status = ({ lost }: { readonly lost: boolean }) => {
+type Queues = Loaded<ReadonlyArray<QueueRow>>
+
+const noQueues: Queues = { value: [], error: "" }
+
+/** For a cluster without problems. All is well only when the queues are known to be well too. */
+const headlineOf = ({ error, value }: Queues): string => {
+  if (value?.some(needsLook)) return "The cluster works, but look at its queues"
+  if (error !== "") return "The cluster works, but its queues cannot be read"
+  return value === undefined ? "The cluster works" : "All is well"
+}
+
+export const Status = ({ lost, queues = noQueues }: { readonly lost: boolean; readonly queues?: Queues }) => {
+  const troubled = queues.value?.filter(needsLook) ?? []
   const { problems, regions, stores, replicas, nowMs, members = [], backups = [] } = useCluster()
   const sum = (of: "readKeysRate" | "writeKeysRate"): number => regions.reduce((total, region) => total + region[of], 0)
   // Only another problem is spoken, not each second of its age.
-  const first = lost ? "The scheduler does not answer" : (problems[0]?.text ?? "All is well")
+  const first = lost ? "The scheduler does not answer" : (problems[0]?.text ?? headlineOf(queues))
   const kind = first.replace(/\d+/g, "")
   // biome-ignore lint/correctness/useExhaustiveDependencies: see above.
   const spoken = useMemo(() => first, [kind])
@@ -70,8 +85,19 @@ export const Status = ({ lost }: { readonly lost: boolean }) => {
           <ProblemLine key={problem.text} problem={problem} />
         ))}
         {problems.length === 0 && !lost && (
-          <li className="well">
-            <strong>All is well.</strong>{" "}
+          <li className={troubled.length > 0 || queues.error !== "" ? "warning" : "well"}>
+            <strong>{first}.</strong>{" "}
+            {troubled.length > 0 && (
+              <>
+                <span className="links">
+                  {troubled.slice(0, LINKS_MAX).map(({ name }) => (
+                    <a key={name} href={listLink(name)}>
+                      queue <bdi>{name}</bdi>
+                    </a>
+                  ))}
+                </span>{" "}
+              </>
+            )}
             <span>
               {keepsText(membersOf(stores).length, regions.length, replicas)} {rate(sum("readKeysRate"))} reads,{" "}
               {rate(sum("writeKeysRate"))} writes.

@@ -13,12 +13,20 @@ const readMsMax = 60_000
 
 const hungIn = ({ holders = [] }: QueueRow): number => holders.filter(({ isHung }) => isHung).length
 
+const failingIn = ({ isFailing }: QueueRow): number => Number(isFailing === true)
+const heldIn = ({ heldGroupCount }: QueueRow): number => heldGroupCount?.count ?? 0
+
 /** Whole minutes, so that ordinary waits do not change which queues have a series. */
 const minutesOf = ({ oldestWaitingMs }: QueueRow): number => Math.floor(oldestWaitingMs / 60_000)
 
 const familiesOf = (queues: ReadonlyArray<QueueRow>, isRead: boolean): ReadonlyArray<Family> => {
   const ranked = queues.toSorted(
-    (a, b) => hungIn(b) - hungIn(a) || minutesOf(b) - minutesOf(a) || b.dead.count - a.dead.count
+    (a, b) =>
+      hungIn(b) - hungIn(a) ||
+      failingIn(b) - failingIn(a) ||
+      minutesOf(b) - minutesOf(a) ||
+      b.dead.count - a.dead.count ||
+      heldIn(b) - heldIn(a)
   )
   const values = (of: (queue: QueueRow) => number): ReadonlyArray<readonly [string, number]> => [
     ...ranked.slice(0, namedQueuesMax).map((queue) => [queue.name, of(queue)] as const),
@@ -45,6 +53,32 @@ const familiesOf = (queues: ReadonlyArray<QueueRow>, isRead: boolean): ReadonlyA
       "reefkv_queue_hung_handlers",
       "Handlers that hold a slot of their group after a timeout or a stop, counted up to 10.",
       byLabel("queue", values(hungIn))
+    ),
+    gauge(
+      "reefkv_queue_retrying_messages",
+      "Delayed messages that wait for a retry. It counts among the next 10,000 delayed messages divided by the number of queues, but at least 128.",
+      byLabel(
+        "queue",
+        values(({ retrying }) => retrying?.count ?? 0)
+      )
+    ),
+    gauge(
+      "reefkv_queue_due_retries",
+      "Waiting messages whose retry is due. It counts among up to 1,000 messages at both ends of the backlog, and is 0 during a pause.",
+      byLabel(
+        "queue",
+        values(({ retriesDue }) => retriesDue?.count ?? 0)
+      )
+    ),
+    gauge(
+      "reefkv_queue_failing",
+      "1 if a tenth of the failed messages have failed three times, or if a tenth of the backlog, and at least ten messages, are due retries.",
+      byLabel("queue", values(failingIn))
+    ),
+    gauge(
+      "reefkv_queue_held_groups",
+      "Groups that keepOrder holds back behind a failed or postponed message. The count ends between 128 and 1,000, depending on the number of queues.",
+      byLabel("queue", values(heldIn))
     ),
     gauge(
       "reefkv_queue_paused",

@@ -1,0 +1,85 @@
+/**
+ * Finds the messages of one group, page by page. The due ones are in the group's lanes, one for each priority. The others have a
+ * promotion, which messages without a group and a priority lack. So it reads neither those nor the backlogs of other groups.
+ *
+ * The lanes come first. A purge thus deletes a blocking message only after the messages that wait behind it.
+ */
+import { nextKey } from "@reefkv/wire"
+import { packKey } from "../key.ts"
+import { laneOf, lanesEnd, priorityMax } from "../lanes.ts"
+import { join, type Range, rowsOf, tuplesWith } from "../layout.ts"
+import { queueKeys, serialOf } from "../messages.ts"
+import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
+import { queueKeyIn, type StoredMessage, storedMessage } from "./storedMessage.ts"
+
+/** A purge deletes a page in one transaction. */
+const pageRowsMax = 256
+const pageBytesMax = 2 ** 20
+
+export class GroupSearch {
+  private readonly queue: string
+  private readonly group: string
+  /** What is still to be read. */
+  private readonly lanes: Array<Range>
+  private promotions: Range | undefined
+
+  constructor(queue: string, group: string) {
+    this.queue = queue
+    this.group = group
+    const keyOf = (...parts: ReadonlyArray<string | number>) => join(rowsOf(queue), packKey(parts))
+    this.lanes = Array.from({ length: 2 * priorityMax + 1 }, (_, at) =>
+      tuplesWith(keyOf("waiting", laneOf({ group, priority: priorityMax - at })))
+    )
+    const [kind] = queueKeys.promote(lanesEnd, [0n, 0])
+    this.promotions = { start: keyOf(kind, lanesEnd), end: tuplesWith(keyOf(kind)).end }
+  }
+
+  get isDone(): boolean {
+    return this.promotions === undefined
+  }
+
+  /** A page can be empty before the search is done. It includes running jobs. */
+  *nextPage(nowMs: number): ReadPlan<ReadonlyArray<StoredMessage>> {
+    const page: Array<StoredMessage> = []
+    const add = (position: Uint8Array, bytes: Uint8Array): void => {
+      const message = storedMessage(this.queue, position, bytes, nowMs)
+      // Two groups can have the same hash, and so the same lanes.
+      if (message.group === this.group) page.push(message)
+    }
+    while (page.length === 0 && this.lanes.length > 0) yield* this.readLane(add)
+    if (page.length === 0) yield* this.readPromotions(add)
+    return page
+  }
+
+  private *readLane(add: (position: Uint8Array, bytes: Uint8Array) => void): ReadPlan<void> {
+    const lane = this.lanes.shift()
+    if (lane === undefined) return
+    let [rows, bytes] = [0, 0]
+    yield {
+      scan: { ...lane, limit: pageRowsMax },
+      visit: (position, value) => {
+        add(position, value)
+        rows += 1
+        bytes += value.length
+        if (rows < pageRowsMax && bytes < pageBytesMax) return true
+        this.lanes.unshift({ ...lane, start: nextKey(position) })
+        return false
+      }
+    }
+  }
+
+  private *readPromotions(add: (position: Uint8Array, bytes: Uint8Array) => void): ReadPlan<void> {
+    const { promotions, queue } = this
+    if (promotions === undefined) return
+    const rows: Array<Uint8Array> = []
+    yield { scan: { ...promotions, limit: pageRowsMax, keysOnly: true }, visit: (row) => rows.push(row) > 0 }
+    const named = rows.flatMap((row) => {
+      const key = queueKeyIn(queue, row)
+      return key ? [{ row, position: join(rowsOf(queue), packKey(queueKeys.waiting(key[1], serialOf(key)))) }] : []
+    })
+    const positions = named.map(({ position }) => position)
+    const read = yield* visitKeys(positions, pageBytesMax, add)
+    const last = read < named.length ? named[read - 1]?.row : rows[pageRowsMax - 1]
+    this.promotions = last && { ...promotions, start: nextKey(last) }
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * A search that names its reads and leaves them to its caller. The tools run it with Effect and the package `reefkv` with promises, so
+ * both get the same answer from the same code.
+ */
+import type { KvError } from "@reefkv/wire/internal/KvError"
+import { Effect, Stream } from "effect"
+import type { Reads } from "./ranges.ts"
+
+export type PlannedRead =
+  | {
+      readonly scan: Parameters<Reads["scan"]>[0]
+      /** The scan ends when this returns false. */
+      readonly visit: (key: Uint8Array, value: Uint8Array) => boolean
+    }
+  | {
+      readonly keys: ReadonlyArray<Uint8Array>
+      readonly receive: (values: ReadonlyArray<Uint8Array | undefined>) => void
+    }
+
+export type ReadPlan<A> = Generator<PlannedRead, A, void>
+
+/** Values can be large, so a search exceeds its bound on bytes by at most this many. */
+const keysAtOnce = 16
+
+/** Visits the keys that exist, until their values reach `bytesMax`. Returns how many of the keys it has read. */
+export function* visitKeys(
+  keys: ReadonlyArray<Uint8Array>,
+  bytesMax: number,
+  visit: (key: Uint8Array, value: Uint8Array) => void
+): ReadPlan<number> {
+  let [read, bytes] = [0, 0]
+  while (read < keys.length && bytes < bytesMax) {
+    const batch = keys.slice(read, read + keysAtOnce)
+    read += batch.length
+    yield {
+      keys: batch,
+      receive: (values) => {
+        for (const [at, key] of batch.entries()) {
+          const value = values[at]
+          if (value === undefined) continue
+          bytes += value.length
+          visit(key, value)
+        }
+      }
+    }
+  }
+  return read
+}
+
+export const runPlan = Effect.fnUntraced(function* <A>(reads: Reads, plan: ReadPlan<A>): Effect.fn.Return<A, KvError> {
+  for (let step = plan.next(); ; step = plan.next()) {
+    if (step.done) return step.value
+    const read = step.value
+    if ("keys" in read) {
+      read.receive(yield* Effect.forEach(read.keys, (key) => reads.get(key), { concurrency: keysAtOnce }))
+    } else {
+      yield* Stream.runForEachWhile(reads.scan(read.scan), ([key, value]) => Effect.succeed(read.visit(key, value)))
+    }
+  }
+})

@@ -1,0 +1,83 @@
+/** Finds the groups that `keepOrder` holds back. It follows the hold rows, so the number of other messages does not matter. */
+import { packKey } from "../key.ts"
+import { laneStep, priorityStep } from "../lanes.ts"
+import { decodeRow, join, rowsOf } from "../layout.ts"
+import { queueKeys } from "../messages.ts"
+import { decodeValue } from "../values.ts"
+import type { Count } from "./counts.ts"
+import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
+import { asSerial, queueKeyIn, storedMessage } from "./storedMessage.ts"
+import { unlessForeign } from "./storedRow.ts"
+
+/** The others are only counted. */
+const namedGroupsMax = 10
+/** The other rows of the groups with the highest priority lie between the holds. */
+const rowsPerHold = 4
+
+export interface HeldGroup {
+  readonly group: string
+  /** The other fields describe the message that blocks the group. */
+  readonly id: string
+  readonly attempts: number
+  /** Absent if its job has postponed it. */
+  readonly error?: string
+  readonly isPostponed: boolean
+  /** The time until it runs again. 0 if it is due. */
+  readonly dueInMs: number
+}
+
+/** Both fields are absent if a complete search has found nothing. */
+export interface Holds {
+  /** Those with the most attempts first. */
+  readonly heldGroups?: ReadonlyArray<HeldGroup>
+  readonly heldGroupCount?: Count
+}
+
+/** The stored keys of the messages that a hold names. A damaged hold names none. */
+const positionsIn = (queue: string, bytes: Uint8Array): ReadonlyArray<Uint8Array> => {
+  const keys = unlessForeign(() => decodeValue(decodeRow(bytes).encoded))
+  return (Array.isArray(keys) ? keys : []).flatMap((key: unknown) => {
+    const [, dueMs, ...rest]: ReadonlyArray<unknown> = Array.isArray(key) ? key : []
+    const serial = asSerial(rest)
+    if (serial === undefined || typeof dueMs !== "number" || Number.isNaN(dueMs)) return []
+    return [join(rowsOf(queue), packKey(queueKeys.waiting(dueMs, serial)))]
+  })
+}
+
+const byUrgency = (a: HeldGroup, b: HeldGroup): number => b.attempts - a.attempts || b.dueInMs - a.dueInMs
+
+export function* findHolds(
+  queue: string,
+  nowMs: number,
+  bounds: { readonly holds: number; readonly bytes: number }
+): ReadPlan<Holds> {
+  const holdAt = (hash: number): Uint8Array => join(rowsOf(queue), packKey(queueKeys.hold(hash)))
+  const positions: Array<Uint8Array> = []
+  const limit = rowsPerHold * (bounds.holds + 1)
+  let rows = 0
+  yield {
+    scan: { start: holdAt(laneStep), end: holdAt(priorityStep), limit },
+    visit: (storedKey, bytes) => {
+      rows += 1
+      const key = queueKeyIn(queue, storedKey)
+      if (key !== undefined && key.join() === queueKeys.hold(key[1]).join())
+        positions.push(...positionsIn(queue, bytes))
+      return positions.length <= bounds.holds
+    }
+  }
+  const groups = new Map<string, HeldGroup>()
+  // An older package moves and deletes a message without its hold, so a hold counts only if its message is still there.
+  const read = yield* visitKeys(positions.slice(0, bounds.holds), bounds.bytes, (position, bytes) => {
+    const { attempts, dueMs, error, group, id, isPostponed } = storedMessage(queue, position, bytes, nowMs)
+    if (group === undefined) return
+    const cause = !isPostponed && error !== undefined && { error }
+    const held = { group, id, attempts, ...cause, isPostponed, dueInMs: Math.max(0, dueMs - nowMs) }
+    const other = groups.get(group)
+    if (other === undefined || byUrgency(held, other) < 0) groups.set(group, held)
+  })
+  const isPartial = rows === limit || read < positions.length
+  return {
+    ...(groups.size > 0 && { heldGroups: [...groups.values()].sort(byUrgency).slice(0, namedGroupsMax) }),
+    ...((groups.size > 0 || isPartial) && { heldGroupCount: { count: groups.size, hasMore: false, isPartial } })
+  }
+}

@@ -1,0 +1,16 @@
+/** Runs the searches that programs share with `ctl` and the dashboard. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import type { ReadPlan } from "@reefkv/format/internal/browse"
+
+export const readPlan = async <A>(snapshot: KvSnapshot, plan: ReadPlan<A>): Promise<A> => {
+  for (let step = plan.next(); ; step = plan.next()) {
+    if (step.done) return step.value
+    const read = step.value
+    if ("keys" in read) read.receive(await snapshot.getMany(read.keys))
+    else {
+      for await (const page of snapshot.scan(read.scan).pages()) {
+        if (!page.every(([key, value]) => read.visit(key, value))) break
+      }
+    }
+  }
+}
