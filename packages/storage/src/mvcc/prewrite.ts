@@ -71,6 +71,8 @@ interface Request extends PrewriteOptions {
   readonly isPessimistic: boolean
   /** The result of `freeKeys`. */
   readonly free: Uint8Array | undefined
+  /** By the index of the mutation. A request can have thousands of constraints. */
+  readonly expectedForUpdateTs: ReadonlyMap<number, bigint> | undefined
 }
 
 /** What the checks of a key need to know of its request. */
@@ -113,7 +115,10 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
     isPessimistic,
     calculatesCommitTs: calculates,
     calculatedTs: max(request.minCommitTs, max(memory.maxTs, max(txn.startTs, request.forUpdateTs)) + 1n),
-    free: isPessimistic || request.skipConstraintCheck ? undefined : freeKeys(txn, mutations, keys)
+    free: isPessimistic || request.skipConstraintCheck ? undefined : freeKeys(txn, mutations, keys),
+    expectedForUpdateTs: isPessimistic
+      ? new Map(request.forUpdateTsConstraints.map((one) => [one.index, one.expectedForUpdateTs]))
+      : undefined
   }
   for (let index = 0; index < mutations.length; index++) {
     const key = keys[index] as MvccKey
@@ -189,10 +194,8 @@ const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index
       return { minCommitTs: existing.secondaries === undefined ? 0n : existing.minCommitTs }
     }
     if (!isPessimistic) throw aborted(`optimistic transaction ${startTs} found its own pessimistic lock`)
-    const constraint = request.forUpdateTsConstraints.find((one) => one.index === index)
-    if (constraint !== undefined && constraint.expectedForUpdateTs !== existing.forUpdateTs) {
-      throw pessimisticLockLost(key, startTs)
-    }
+    const expectedTs = r.expectedForUpdateTs?.get(index)
+    if (expectedTs !== undefined && expectedTs !== existing.forUpdateTs) throw pessimisticLockLost(key, startTs)
   } else if (mutation.op === Op.SharedLock) throw pessimisticLockLost(key, startTs)
   else if (action === Action.DO_PESSIMISTIC_CHECK) {
     checkUnchangedSinceStart(r, key, mutation)
