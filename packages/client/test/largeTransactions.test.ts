@@ -7,6 +7,8 @@ import { clientsOfPart, type StorePart } from "../../embedded/src/inProcess/Stor
 import { toText } from "../../network-client/src/contract/Bytes.ts"
 import type { BatchedRequest, Lane } from "../../network-client/src/store/BatchLane.ts"
 import { onePhaseBytesMax, onePhaseKeysMax } from "../../network-client/src/txn/largeOnePhase.ts"
+import { repeatedKeysMax } from "../../network-client/src/txn/Reruns.ts"
+import type { Transaction } from "../../network-client/src/txn/TxnClient.ts"
 import { WriteBuffer } from "../../network-client/src/txn/WriteBuffer.ts"
 import { advancing } from "../../network-client/test/clock.ts"
 import { ResolvedTimestamps } from "../../storage/src/command/ResolvedTimestamps.ts"
@@ -397,6 +399,56 @@ describe("a large transaction within one region", () => {
         })
         yield* putAll(client, 600, "v")
         expect([client.count("prewrite"), (yield* values(client)).length]).toEqual([3, 600])
+      })
+    ))
+})
+
+describe("a transaction that loses at another key on each run", () => {
+  const deleteKey = (client: Client, key: string) => client.txn.transaction((txn) => Effect.sync(() => txn.delete(key)))
+
+  test("locks all its keys with few requests before its third run", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const [client, other] = [yield* newClient(), yield* newClient()]
+        let [runs, before] = [0, 0]
+        yield* client.txn.transaction(
+          Effect.fnUntraced(function* (txn) {
+            yield* txn.timestamp
+            for (const key of keys(1_500)) txn.put(key, "large")
+            if (++runs < 3) yield* deleteKey(other, keyOf(runs))
+            else before = client.requests.length
+          })
+        )
+        const locked = client.requests
+          .slice(0, before)
+          .flatMap((request) => (request.case === "pessimisticLock" ? [request.value.mutations.length] : []))
+        expect(runs).toBe(3)
+        // The second run has locked one key. Then come the primary key, the first key, the two lost keys, and the others.
+        expect(locked).toEqual([1, 1, 1, 1, 1, 512, 512, 473])
+      })
+    ))
+
+  test("names the bound if its runs have too many keys in common", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const [client, other] = [yield* newClient(), yield* newClient()]
+        const all = keys(repeatedKeysMax + 1)
+        let runs = 0
+        // A failure that follows from a stale read is a conflict, and needs no prewrite of all those keys.
+        const body = Effect.fnUntraced(function* (txn: Transaction) {
+          const read = `read ${++runs}`
+          yield* txn.get(read)
+          yield* txn.lock(["locked"])
+          yield* other.txn.transaction((small) => Effect.sync(() => small.put(read, "new")))
+          for (const key of all) txn.put(key, "large")
+          return yield* Effect.fail("stale")
+        })
+        expect(
+          yield* Effect.flip(client.txn.transaction(body, { attempts: 2, isolation: "serializable" }))
+        ).toMatchObject({
+          code: "contention",
+          message: expect.stringContaining(`at most ${repeatedKeysMax}`)
+        })
       })
     ))
 })

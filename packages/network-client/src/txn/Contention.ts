@@ -9,6 +9,8 @@ export class Contention {
   key: Uint8Array | undefined
   /** The time of the waits, and of the attempts that were lost. */
   waitedMs = 0
+  /** Names the limit that keeps the call from getting a turn at all its keys. */
+  advice: string | undefined
 
   onWaited(key: Uint8Array, ms: number): void {
     this.key = key
@@ -17,14 +19,14 @@ export class Contention {
 
   /** For a conflict that ends the call. */
   named(error: KvError): KvError {
-    const { attempts, key, waitedMs } = this
+    const { advice, attempts, key, waitedMs } = this
     if (key === undefined || error.code !== undefined) return error
     const where = error.keyHex === undefined ? ` at ${printable(key)}` : ""
     const tried = attempts === 1 ? "1 attempt" : `${attempts} attempts`
     return new KvError({
       reason: error.reason,
       code: "contention",
-      message: `${error.message}. The cause is contention${where}: ${tried}, ${Math.round(waitedMs)} ms behind other transactions`,
+      message: `${error.message}. The cause is contention${where}: ${tried}, ${Math.round(waitedMs)} ms behind other transactions${advice === undefined ? "" : `. ${advice}`}`,
       keyHex: error.keyHex ?? hex(key),
       cause: error.cause
     })

@@ -19,7 +19,7 @@ import type { ClearLocks } from "./clearLocks.ts"
 import type { Writing } from "./commands.ts"
 import { DirectReads, directReads, type HasDirectReads } from "./DirectReads.ts"
 import { type Held, type Holder, holdEveryMs, someKey } from "./Holds.ts"
-import { keepAlive, lockTtlMs } from "./lockLife.ts"
+import { keepAlive, lockTtlMs, lockTtlMsMax } from "./lockLife.ts"
 import type { Nesting, Run } from "./Nesting.ts"
 import { ReadSet } from "./ReadSet.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
@@ -32,8 +32,6 @@ import type { CommitLimit, Snapshot, Transaction } from "./TxnClient.ts"
 import { conflictAt, hasEnded, mustRead, type TxnParts } from "./TxnParts.ts"
 import { type BufferView, WriteBuffer } from "./WriteBuffer.ts"
 
-/** The heartbeats of a large transaction wait behind its own requests, so its locks last longer, up to this time. */
-const lockTtlMsMax = 10_000
 /** A request that the body waits for fails at the deadline too. Its error names the cause, so it gets this time to arrive first. */
 const graceMs = 10
 /** A body that awaits only calls that need no request lets no timer ring. So every so many calls read the clock. */

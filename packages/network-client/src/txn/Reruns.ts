@@ -1,24 +1,30 @@
-/** What one call of `transaction` does between a conflict and its next attempt: it gets a turn at the keys where it has lost. */
+/**
+ * What one call of `transaction` does between a conflict and its next attempt: it gets a turn at the keys where it has lost. If that
+ * is not enough, the turn also covers all keys that the function writes on each run.
+ */
 import { compareBytes, mapKey } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Deferred, Effect } from "effect"
+import { own } from "../contract/Bytes.ts"
 import type { KvError } from "../contract/KvError.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { Call } from "./Call.ts"
-import { isSameValue } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
-import { Turn } from "./Turn.ts"
+import { timeForWrites } from "./TimeLimit.ts"
+import { smallTurnKeysMax, Turn, type TurnKeys } from "./Turn.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
-/** Each lock costs a request. Beyond this number, the oldest losses are forgotten. */
-export const lostKeysMax = 16
+/** Each lock at a lost key costs a request. Beyond this number, the oldest losses are forgotten. */
+export const lostKeysMax = smallTurnKeysMax
+/** If the runs have more keys in common, the turn covers only the lost keys. Other writers would wait too long for so many locks. */
+export const repeatedKeysMax = 65_536
 /**
  * A function keeps its turn for twice the time of its longest run, and at least for this long. It may be waiting for a write that is
  * behind it, and the client cannot tell that from slow work.
  */
 export const turnMsMin = 200
-/** `rememberChanged` reads each key twice. */
-const comparedKeysMax = 1_024
+/** Each lock that the last run has left would refuse a batch of a large turn. The turn waits this long for their removal. */
+const rollbackWaitMsMax = 1_000
 
 export class Reruns {
   turn: Turn | undefined
@@ -29,7 +35,9 @@ export class Reruns {
   private readonly lost = new Map<string, Uint8Array>()
   private readonly backoff = new Backoff()
   /** What the last run has written, by `mapKey`. */
-  private written: ReadonlySet<string> | undefined
+  private written: ReadonlyArray<string> | undefined
+  /** See `TurnKeys`. */
+  private repeated: ReadonlyArray<Uint8Array> = []
   private needsLocks = false
   private longestRunMs = 0
 
@@ -40,18 +48,20 @@ export class Reruns {
   }
 
   /** Call it for each attempt that has a conflict. */
-  onLost({ contended, runMs, winnerTs }: OpenTransaction, { key }: KvError): void {
+  onLost(open: OpenTransaction, { key }: KvError): void {
+    const { contended, runMs, winnerTs } = open
     const { call, parts, turn } = this
     this.longestRunMs = Math.max(this.longestRunMs, runMs)
     if (key === undefined) return
     call.nesting.endTurnsAt(key)
     call.contention.key = key
     this.countWait()
+    this.rememberRepeated(open, key)
     // No lock keeps new keys out of a range. Its readers take turns at its start, whichever key each of them has met.
     this.remember(contended ?? key)
     if (contended !== undefined && turn !== undefined) this.remember(key, `range ${mapKey(contended)}`)
     const isOtherClient = winnerTs !== undefined && !parts.reruns.isOwn(winnerTs)
-    this.needsLocks ||= isOtherClient || turn !== undefined || call.nesting.isInner
+    this.needsLocks ||= isOtherClient || turn !== undefined || call.nesting.isInner || this.repeated.length > 0
   }
 
   /** Waits until the function can run again. Fails with `conflict` if the time is over before. */
@@ -64,28 +74,29 @@ export class Reruns {
         return call.contention.named(conflict)
       }
       const isHelpless = conflict.keyHex === undefined || this.turn?.lockTs !== undefined
-      if (isHelpless || open.hasInner || (this.turn !== undefined && !this.hasTurnAt(this.lostKeys()))) this.end()
+      const keys = this.turnKeys()
+      if (isHelpless || open.hasInner || !this.hasTurnAt(keys.all)) this.end()
       // A turn has not prevented this conflict, so it may not prevent the next one.
       // The pause also lets an inner transaction that the function has not awaited receive its answer.
       if (isHelpless || open.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
       const repeated = call.nesting.checkRerun(open)
       if (repeated !== undefined) return yield* repeated
-      if (conflict.keyHex !== undefined) yield* this.rememberChanged(open)
-      const keys = this.lostKeys()
-      if (keys.length === 0) return
-      if (!this.hasTurnAt(keys)) this.end()
+      if (keys.all.length === 0) return
+      if (keys.all.length > smallTurnKeysMax) yield* this.prepareLargeTurn(open, keys)
+      if (!this.hasTurnAt(keys.all)) this.end()
       const turn = this.turn ?? new Turn(parts, this.clearLocks, call, keys)
       this.turn = turn
       yield* turn.awaitPlace()
       if (runner.nowMs() >= call.time.deadlineMs) return yield* givenUp()
       const turnMs = Math.max(turnMsMin, 2 * this.longestRunMs)
       const isLast = call.contention.attempts + 1 >= call.attemptsMax
-      if (turn.isHeld && (this.needsLocks || isLast || keys.some((key) => parts.reruns.isShared(key)))) {
+      if (turn.isHeld && (this.needsLocks || isLast || keys.all.some((key) => parts.reruns.isShared(key)))) {
         this.countWait()
         yield* parts.until(call.time.deadlineMs, turn.lock(turnMs), () => Effect.fail(givenUp()))
       }
       this.countWait()
-      turn.limitTo(runner.nowMs() + turnMs)
+      // A turn that ends too early wastes all its locks, so one with many keys gets more time.
+      turn.limitTo(runner.nowMs() + turnMs + timeForWrites(keys.repeated.length, 0))
     })
   }
 
@@ -97,26 +108,44 @@ export class Reruns {
   /** A rerun that has lost to another client adds the locks to its turn, instead of queueing again. */
   private hasTurnAt(keys: ReadonlyArray<Uint8Array>): boolean {
     const { turn } = this
-    if (turn?.isHeld !== true || turn.keys.length !== keys.length) return false
-    return turn.keys.every((key, i) => compareBytes(key, keys[i] as Uint8Array) === 0)
+    if (turn?.isHeld !== true || turn.keys.all.length !== keys.length) return false
+    return turn.keys.all.every((key, i) => compareBytes(key, keys[i] as Uint8Array) === 0)
   }
 
   /**
-   * A conflict names only one key. If that differs from run to run, as the index entries of a hot row do, a turn at it is of no use.
-   * So after a further loss the client looks for the keys that both runs have written, and that others have changed.
+   * A conflict names only one key. If that differs from run to run, a turn at it is of no use: the transaction writes many busy keys,
+   * or the index entries of a hot row. The next run can lose at any of its keys, also at one that no other writer has changed so
+   * far. So the turn gets all keys that the last two runs have both written.
    */
-  private rememberChanged(open: OpenTransaction): Effect.Effect<void, KvError> {
-    return Effect.gen({ self: this }, function* () {
-      const written = open.writes.mutations().slice(0, comparedKeysMax)
-      const again = written.filter(({ key }) => this.written?.has(mapKey(key)) && !this.lost.has(`key ${mapKey(key)}`))
-      this.written = new Set(written.map(({ key }) => mapKey(key)))
-      if (again.length === 0 || open.startTs === undefined) return
-      const items = again.map(({ key }) => ({ key }))
-      const before = yield* open.readsAt(open.startTs).batchGet(items)
-      const now = yield* open.readsAt(yield* open.parts.timestamp(open.deadlineMs)).batchGet(items)
-      for (const { key } of items) if (!isSameValue(before.get(mapKey(key)), now.get(mapKey(key)))) this.remember(key)
-      // A refusal means that the versions of the snapshot are deleted. The next run does not need them.
-    }).pipe(Effect.catch((error) => (error.reason === "refused" ? Effect.void : Effect.fail(error))))
+  private rememberRepeated({ conflict, writes }: OpenTransaction, lostKey: Uint8Array): void {
+    const { attemptsMax, contention } = this.call
+    const hasEndedEarly = conflict !== undefined
+    if (hasEndedEarly && this.repeated.length > 0) return
+    const { written } = this
+    this.written = writes.ids()
+    if (written === undefined) return
+    // Locks on the writes do not prevent the conflict of a key that was only read.
+    const isNewLoss = !this.lost.has(`key ${mapKey(lostKey)}`) && (hasEndedEarly || writes.find(lostKey) !== undefined)
+    if (!isNewLoss && this.repeated.length === 0 && contention.attempts + 1 < attemptsMax) return
+    const before = new Set(written)
+    const again = writes.mutations().filter(({ key }) => before.has(mapKey(key)))
+    const isTooMany = again.length > repeatedKeysMax
+    // A key of a mutation is a view, which would keep the values of the lost run in memory.
+    this.repeated = isTooMany ? [] : again.map(({ key }) => own(key))
+    contention.advice = isTooMany
+      ? `Each run writes the same ${again.length} keys, but a transaction can wait in turn for at most ${repeatedKeysMax}. Split it into smaller transactions`
+      : undefined
+  }
+
+  /** Extends a default timeout by the time for the lost runs and the locks, and waits until the locks of the last run are removed. */
+  private prepareLargeTurn({ lockTs }: OpenTransaction, keys: TurnKeys): Effect.Effect<unknown> {
+    const { call, parts } = this
+    call.time.allowFor(3 * (this.written?.length ?? 0) + keys.all.length, 0)
+    const rollback = lockTs === undefined ? undefined : parts.finishing.get(lockTs)
+    if (rollback === undefined) return Effect.void
+    // The rollback may wait for a region that the next run does not need.
+    const untilMs = Math.min(call.time.deadlineMs, parts.routing.runner.nowMs() + rollbackWaitMsMax)
+    return parts.until(untilMs, Deferred.await(rollback), () => Effect.succeed(false))
   }
 
   private remember(key: Uint8Array, name = `key ${mapKey(key)}`): void {
@@ -126,8 +155,10 @@ export class Reruns {
     if (oldest !== undefined && this.lost.size > lostKeysMax) this.lost.delete(oldest)
   }
 
-  private lostKeys(): ReadonlyArray<Uint8Array> {
-    return [...new Map([...this.lost.values()].map((key) => [mapKey(key), key])).values()].sort(compareBytes)
+  private turnKeys(): TurnKeys {
+    const { repeated } = this
+    const lost = sortedSet([...this.lost.values()])
+    return { lost, repeated, all: repeated.length === 0 ? lost : sortedSet([...repeated, ...lost]) }
   }
 
   private countWait(): void {
@@ -135,3 +166,6 @@ export class Reruns {
     contention.waitedMs = this.parts.routing.runner.nowMs() - time.startMs
   }
 }
+
+const sortedSet = (keys: ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> =>
+  [...new Map(keys.map((key) => [mapKey(key), key])).values()].sort(compareBytes)

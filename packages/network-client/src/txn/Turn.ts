@@ -1,31 +1,32 @@
 /**
- * The turn of one rerun at the keys where earlier attempts have lost (decision 43):
+ * The turn of one rerun at the keys where earlier attempts have lost, or at all keys that they have in common (decision 43):
  *
  *   waits in this client (RerunQueue.ts) ─▶ locks the keys, if other clients write them ─▶ the function runs ─▶ commit ─▶ released
  *                                                                                              └─▶ it takes too long ─▶ released
  *
  * A rerun with locks has two timestamps. `lockTs` names the transaction in the stores, and is its place in their queues. Its
  * snapshot gets a later one, after the locks. The locks only keep other writers away: the commit does not rely on them without
- * proof (`guardsOf`), so a turn can be released or lost at any moment. Each lock is its own primary key for that reason.
+ * proof (`guardsOf`), so a turn can be released or lost at any moment.
  */
-import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
-import { Effect, type Fiber } from "effect"
+import { type kvrpcpb, mapKey } from "@reefkv/wire"
+import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
-import type { Writing } from "./commands.ts"
 import { type Held, type Holder, holdEveryMs } from "./Holds.ts"
 import type { Place } from "./KeyQueue.ts"
-import { type GrantedLock, LockWait } from "./LockWait.ts"
-import { keepAlive, lockTtlMs, unlockLater } from "./lockLife.ts"
+import { LockWait } from "./LockWait.ts"
+import { type BatchedTurn, lockInBatches } from "./lockInBatches.ts"
+import { lockTtlMs, lockTtlMsMax } from "./lockLife.ts"
 import type { Mutation } from "./Mutation.ts"
 import type { RunningBody } from "./RunningBodies.ts"
+import { TurnLocks } from "./TurnLocks.ts"
 import type { TxnParts } from "./TxnParts.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
-/** After this time in the store's queue, a rerun checks whether the lock has expired. A plain write does so as often. */
-const waitMsMax = 200
+/** A turn with more keys is large: it locks them in batches. */
+export const smallTurnKeysMax = 16
 /** If one transaction holds a key for this long, its function may be waiting for a write that is behind this turn. */
 const stalledMsMin = 1_000
 /**
@@ -34,51 +35,58 @@ const stalledMsMin = 1_000
  */
 const spareMs = 700
 
-interface TurnLock extends KeyItem {
-  /** As in the store's lock. A lock that was lost and taken again after another write has a higher one. */
-  readonly forUpdateTs: bigint
-  readonly exists: boolean
+/** Each list is in key order. */
+export interface TurnKeys {
+  /** Where the last runs have lost. There are at most `smallTurnKeysMax`. */
+  readonly lost: ReadonlyArray<Uint8Array>
+  /** What the last two runs have both written. It is empty while a turn at the lost keys may be enough. */
+  readonly repeated: ReadonlyArray<Uint8Array>
+  readonly all: ReadonlyArray<Uint8Array>
 }
 
 export class Turn implements Holder, RunningBody {
-  /** In key order. */
-  readonly keys: ReadonlyArray<Uint8Array>
-  /** Undefined if the turn has not asked a store for a lock. */
-  lockTs: bigint | undefined
-  lockTsMs = 0
+  readonly keys: TurnKeys
   dueMs = Number.POSITIVE_INFINITY
   private readonly parts: TxnParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
   private place: Place | undefined
-  private readonly locks = new Map<string, TurnLock>()
-  private heartBeats: Fiber.Fiber<void> | undefined
+  private locks: TurnLocks | undefined
   private onWaitEnded: (() => void) | undefined
   private isReleased = false
-  private ttlMs = lockTtlMs
+  private stalledMs = stalledMsMin
+  /** Which of its locks a turn with repeated keys has released for other transactions, and must take again. */
+  private givenUp: "none" | "some" | "all" = "none"
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, keys: ReadonlyArray<Uint8Array>) {
+  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, keys: TurnKeys) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.call = call
     this.keys = keys
     // The outer function may hold a lock for which the earlier places wait.
-    this.place = call.nesting.isInner ? undefined : parts.reruns.enter(keys)
+    this.place = call.nesting.isInner ? undefined : parts.reruns.enter(keys.all)
   }
 
+  /** Undefined if the turn has not asked a store for a lock. */
+  get lockTs(): bigint | undefined {
+    return this.locks?.lockTs
+  }
+  get lockTsMs(): number {
+    return this.locks?.lockTsMs ?? 0
+  }
   get isHeld(): boolean {
     return !this.isReleased
   }
-  get holdsLocks(): boolean {
-    return this.locks.size > 0
+  get isLarge(): boolean {
+    return this.keys.all.length > smallTurnKeysMax
   }
   hasLockAt(key: Uint8Array): boolean {
-    return this.locks.has(mapKey(key))
+    return this.locks?.held.has(mapKey(key)) === true
   }
 
   /** A store refuses the prewrite of a transaction that has begun before the safe point. */
   held(nowMs: number): Held | undefined {
-    const [ts, key] = [this.lockTs, this.keys.at(-1)]
+    const [ts, key] = [this.lockTs, this.keys.all.at(-1)]
     return ts === undefined || key === undefined || nowMs - this.lockTsMs < holdEveryMs / 2 ? undefined : { ts, key }
   }
 
@@ -103,73 +111,97 @@ export class Turn implements Holder, RunningBody {
     })
   }
 
-  /** Locks the keys one by one. All turns use the same order, so they do not deadlock with each other. */
+  /** All turns lock their keys in the same order, so they do not deadlock with each other. */
   lock(turnMs: number): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
-      this.ttlMs = Math.min(lockTtlMs, Math.ceil(spareMs + turnMs))
-      const lockTs = yield* this.parts.timestamp(this.call.time.deadlineMs)
-      this.lockTs = lockTs
-      this.lockTsMs = this.parts.routing.runner.nowMs()
-      if (this.isHeld) this.parts.holds.add(this)
-      // A range can begin with the empty key.
-      for (const key of this.keys) if (key.length > 0) yield* this.lockKey(key, lockTs)
+      const { call, isLarge, keys, parts } = this
+      const timestamp = Effect.suspend(() => parts.timestamp(call.time.deadlineMs))
+      // The function of a large turn can keep the event loop, and so the heartbeats, waiting for a whole run.
+      const ttlMs = isLarge
+        ? Math.min(lockTtlMsMax, Math.max(lockTtlMs, turnMs))
+        : Math.min(lockTtlMs, spareMs + turnMs)
+      const locks = new TurnLocks(parts, call, yield* timestamp, Math.ceil(ttlMs))
+      this.locks = locks
+      if (this.isHeld) parts.holds.add(this)
+      else locks.release()
+      const batched = isLarge ? yield* this.forBatches(locks, timestamp) : undefined
+      const wanted = isLarge && batched === undefined ? keys.lost : keys.all
+      // The removal of a lock may still be on its way. It does not affect a lock with a newer `forUpdateTs`.
+      for (let forUpdateTs = locks.lockTs; ; forUpdateTs = yield* timestamp) {
+        // A range can begin with the empty key.
+        const missing = wanted.filter((key) => key.length > 0 && !this.hasLockAt(key))
+        if (batched !== undefined) yield* lockInBatches(batched, missing, keys.lost)
+        else for (const key of missing) if (!this.isStopped) yield* this.lockKey(locks, key, forUpdateTs)
+        if (this.givenUp === "none") return
+        if (this.givenUp === "all") {
+          // The key that the turn has waited for comes after those that it needs next.
+          locks.unlock()
+          // Otherwise a series of slow holders would send the turn back to its first key forever.
+          this.stalledMs *= 2
+        }
+        this.givenUp = "none"
+      }
     })
   }
 
-  private lockKey(key: Uint8Array, lockTs: bigint): Effect.Effect<void, KvError> {
+  private get isStopped(): boolean {
+    return this.givenUp === "all" || this.isReleased || this.call.signal?.aborted === true
+  }
+
+  /** Undefined if the locks cannot share a primary key. */
+  private forBatches(
+    locks: TurnLocks,
+    timestamp: BatchedTurn["timestamp"]
+  ): Effect.Effect<BatchedTurn | undefined, KvError> {
+    const wait = new LockWait(this.parts, this.clearLocks, this.call)
+    const batched: BatchedTurn = {
+      locks,
+      wait,
+      timestamp,
+      decodeKey: (stored) => this.parts.routing.codec.decodeKey(stored),
+      lockKey: (key, forUpdateTs) => this.lockKey(locks, key, forUpdateTs),
+      isStopped: () => this.isStopped
+    }
+    return Effect.map(locks.sharePrimary(wait, this.keys.repeated), (isShared) => (isShared ? batched : undefined))
+  }
+
+  private lockKey(locks: TurnLocks, key: Uint8Array, firstTs: bigint): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { call, parts } = this
       const wait = new LockWait(parts, this.clearLocks, call)
-      let forUpdateTs = lockTs
+      let forUpdateTs = firstTs
       let holder = { ts: 0n, sinceMs: 0 }
       while (call.signal?.aborted !== true) {
-        const txn = {
-          ...this.writing(lockTs, key),
-          forUpdateTs,
-          minCommitTs: 0n,
-          takesNewer: true,
-          isFirstLock: !this.holdsLocks
-        }
-        const asked = wait.ask([{ key }], txn, (locks) => this.onLocked(locks, txn), waitMsMax)
-        // A request without an answer may have locked the key.
-        const { errors } = yield* Effect.tapError(asked, () =>
-          Effect.sync(() => unlockLater(parts, [{ key }], lockTs, TIMESTAMP_MAX))
-        )
-        const [error] = errors
+        const error = yield* locks.ask(wait, key, forUpdateTs, locks.held.size === 0)
         if (error === undefined) return
         if (error.conflict !== undefined) forUpdateTs = yield* parts.timestamp(call.time.deadlineMs)
-        else if (error.deadlock !== undefined && this.holdsLocks) this.stepAside()
+        // Locks that the turn has just released can still be part of a deadlock.
+        else if (error.deadlock !== undefined && (locks.held.size > 0 || this.givenUp !== "none"))
+          this.endDeadlock(locks, error.deadlock)
         // The rerun goes on without this lock. For example, the client may only read the key.
         else if (error.locked === undefined) return
         const held: kvrpcpb.LockInfo | undefined = yield* wait.heldOf(error.locked === undefined ? [] : [error.locked])
         if (held === undefined) continue
         const nowMs = parts.routing.runner.nowMs()
         if (held.lockVersion !== holder.ts) holder = { ts: held.lockVersion, sinceMs: nowMs }
-        else if (nowMs - holder.sinceMs >= stalledMsMin) this.stepAside()
+        else if (nowMs - holder.sinceMs >= this.stalledMs) this.stepAside()
         yield* wait.pass(held)
       }
     })
   }
 
-  private onLocked(locks: ReadonlyArray<GrantedLock>, { forUpdateTs, startTs }: Writing): void {
-    for (const { conflictTs, key, value } of locks) {
-      const lock = { key, forUpdateTs: conflictTs === 0n ? forUpdateTs : conflictTs, exists: value !== undefined }
-      this.locks.set(mapKey(key), lock)
-      // No other rerun of this client has committed since `lockTs`.
-      this.parts.reruns.setShared(key, conflictTs !== 0n || forUpdateTs !== startTs)
+  /**
+   * Functions lock keys in any order. If a turn with many keys began again for each of them, it might never get all its keys. So it
+   * gives a newer transaction only the key that is awaited, and takes that key again after its others.
+   */
+  private endDeadlock(locks: TurnLocks, { lockTs: holderTs, waitChain }: kvrpcpb.Deadlock): void {
+    const awaited = waitChain.find(({ key, waitForTxn }) => waitForTxn === locks.lockTs && key.length > 0)
+    if (awaited === undefined || holderTs < locks.lockTs || this.keys.repeated.length === 0) {
+      this.stepAside()
+      return
     }
-    if (this.isReleased) this.unlock()
-    else
-      this.heartBeats ??= keepAlive(
-        this.parts,
-        () => [...this.locks.values()].map(({ key }) => this.writing(startTs, key)),
-        () => this.ttlMs
-      )
-  }
-
-  private writing(startTs: bigint, primary: Uint8Array): Writing {
-    const elapsedMs = Math.ceil(this.parts.routing.runner.nowMs() - this.lockTsMs)
-    return { startTs, primary, lockTtlMs: elapsedMs + this.ttlMs, forUpdateTs: startTs }
+    locks.unlock([this.parts.routing.codec.decodeKey(awaited.key)])
+    if (this.givenUp === "none") this.givenUp = "some"
   }
 
   /** Releases the turn at that time, unless `keep` comes first. */
@@ -190,10 +222,11 @@ export class Turn implements Holder, RunningBody {
 
   /** See `Prewriting.guards`. Undefined if the transaction has only one timestamp. */
   guardsOf(mutations: ReadonlyArray<Mutation>, writes: WriteBuffer): Map<string, bigint> | undefined {
-    if (this.lockTs === undefined) return undefined
+    const { locks } = this
+    if (locks === undefined) return undefined
     const guards = new Map<string, bigint>()
     for (const { key, op } of mutations) {
-      const lock = this.locks.get(mapKey(key))
+      const lock = locks.held.get(mapKey(key))
       // The function's own lock has replaced that of the turn. And a store does not check the insert of a locked key.
       if (lock === undefined || writes.isLocked(key) || (op === "insert" && lock.exists)) continue
       guards.set(mapKey(key), lock.forUpdateTs)
@@ -203,12 +236,14 @@ export class Turn implements Holder, RunningBody {
 
   /** The commit is about to lock these keys. They are released with the turn. */
   adopt(items: ReadonlyArray<KeyItem>, forUpdateTs: bigint): void {
-    for (const { key } of items) this.locks.set(mapKey(key), { key, forUpdateTs, exists: true })
+    for (const { key } of items) this.locks?.held.set(mapKey(key), { key, forUpdateTs, exists: true })
   }
 
   /** The commit has replaced the locks of these keys. */
   onCommitted(writes: WriteBuffer): void {
-    for (const [id, { key }] of this.locks) if (writes.find(key) !== undefined) this.locks.delete(id)
+    const held = this.locks?.held
+    if (held === undefined) return
+    for (const [id, { key }] of held) if (writes.find(key) !== undefined) held.delete(id)
   }
 
   /** It can be called again. */
@@ -216,26 +251,20 @@ export class Turn implements Holder, RunningBody {
     this.isReleased = true
     this.parts.holds.delete(this)
     this.parts.bodies.delete(this)
-    this.stepAside()
+    this.locks?.release()
+    this.leavePlace()
     this.onWaitEnded?.()
   }
 
   private stepAside(): void {
-    this.unlock()
-    const { place } = this
-    this.place = undefined
-    if (place !== undefined) this.parts.reruns.leave(place, this.keys)
+    if (this.keys.repeated.length > 0 && this.locks?.held.size !== 0) this.givenUp = "all"
+    this.locks?.unlock()
+    this.leavePlace()
   }
 
-  private unlock(): void {
-    this.heartBeats?.interruptUnsafe()
-    this.heartBeats = undefined
-    const { lockTs } = this
-    if (lockTs === undefined) return
-    // A lock that the function has taken for the same key has a higher `forUpdateTs`, and stays.
-    for (const [forUpdateTs, items] of Map.groupBy(this.locks.values(), (lock) => lock.forUpdateTs)) {
-      unlockLater(this.parts, items, lockTs, forUpdateTs)
-    }
-    this.locks.clear()
+  private leavePlace(): void {
+    const { place } = this
+    this.place = undefined
+    if (place !== undefined) this.parts.reruns.leave(place, this.keys.all)
   }
 }

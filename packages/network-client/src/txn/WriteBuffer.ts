@@ -245,7 +245,8 @@ export class WriteBuffer {
     return replaced === undefined ? this.known(id) : replaced.known
   }
 
-  private ids(): Array<string> {
+  /** The `mapKey` of each key that is written or locked, in no particular order. */
+  ids(): Array<string> {
     const ids = [...this.items.keys()]
     for (const id of this.locked.keys()) if (!this.items.has(id)) ids.push(id)
     return ids

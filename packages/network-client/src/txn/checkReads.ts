@@ -189,7 +189,7 @@ class ReadCheck {
 
 const keyOnly = ({ key }: KeyRead) => ({ key })
 
-export const isSameValue = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
+const isSameValue = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
   a === undefined || b === undefined ? a === b : equalBytes(a, b)
 
 const changedAt = (key: Uint8Array): KvError => conflictAt(key, "was read, and then changed by another transaction")

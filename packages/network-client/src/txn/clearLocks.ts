@@ -225,5 +225,5 @@ const setBounded = <Value>(byStartTs: Map<bigint, Value>, startTs: bigint, value
   byStartTs.delete(oldest as bigint)
 }
 
-const isExpired = (startTs: bigint, ttlMs: number, currentTs: bigint): boolean =>
+export const isExpired = (startTs: bigint, ttlMs: number, currentTs: bigint): boolean =>
   physicalMsOf(startTs) + ttlMs < physicalMsOf(currentTs)

@@ -357,6 +357,8 @@ export interface Locking extends Writing {
   readonly takesNewer: boolean
   /** The transaction has no lock, so its wait cannot be part of a deadlock. */
   readonly isFirstLock: boolean
+  /** The reply says only which keys exist. */
+  readonly omitsValues?: boolean
 }
 
 /** Locks the keys and returns their values. */
@@ -377,7 +379,8 @@ export const pessimisticLockCommand = (codec: KeyCodec, items: ReadonlyArray<Key
         minCommitTs: txn.minCommitTs,
         waitTimeout: BigInt(txn.waitMs),
         isFirstLock: txn.isFirstLock,
-        returnValues: true,
+        returnValues: txn.omitsValues !== true,
+        checkExistence: txn.omitsValues === true,
         wakeUpMode: txn.takesNewer && taken.length === 1 ? WakeUpMode.WakeUpModeForceLock : WakeUpMode.WakeUpModeNormal
       }),
     onLocks

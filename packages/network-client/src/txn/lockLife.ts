@@ -6,6 +6,8 @@ import type { TxnParts } from "./TxnParts.ts"
 
 /** How long other transactions wait for the locks of a client that has stopped. */
 export const lockTtlMs = 3_000
+/** The heartbeats of a large transaction wait behind its own requests, so its locks last longer, up to this time. */
+export const lockTtlMsMax = 10_000
 /** Often enough that a slow heartbeat still arrives in time. Locks with a short life get three in that time. */
 const heartBeatMs = 1_000
 

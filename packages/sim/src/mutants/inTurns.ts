@@ -6,8 +6,29 @@ export const inTurns: MutantsByName = {
     what: "a rerun does not lock the key at which it has lost, so other processes overtake it",
     workload: "scenario/txn/hot-row",
     in: "Turn.lock",
-    from: "if (key.length > 0) yield* this.lockKey(key, lockTs)",
+    from: "if (!this.isStopped) yield* this.lockKey(locks, key, forUpdateTs)",
     to: "void key"
+  },
+  "turn-only-at-lost-keys": {
+    what: "a transaction with many busy keys locks only those at which it has lost",
+    workload: "scenario/txn/many-busy-keys",
+    in: "Reruns.rememberRepeated",
+    from: "again.length > repeatedKeysMax",
+    to: "true"
+  },
+  "large-turn-not-restarted": {
+    what: "a large turn runs without the locks that it has released during a wait",
+    workload: "scenario/txn/large-turn-behind-slow-holders",
+    in: "Turn.stepAside",
+    from: 'this.givenUp = "all"',
+    to: 'this.givenUp = "none"'
+  },
+  "large-turn-restarted-by-each-deadlock": {
+    what: "a large turn releases all its locks for each function that it is in a deadlock with",
+    workload: "scenario/txn/large-turn-and-descending-locks",
+    in: "Turn.endDeadlock",
+    from: "awaited === undefined ||",
+    to: "true ||"
   },
   "rerun-overtaken-in-its-process": {
     what: "a first attempt commits although a rerun of its client has the turn",

@@ -55,6 +55,7 @@ import { churn } from "./transactions/churn.ts"
 import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
 import { hotRows } from "./transactions/hotRows.ts"
+import { largeTurns } from "./transactions/largeTurns.ts"
 import { transactions } from "./transactions/locks.ts"
 import { lostAnswers } from "./transactions/lostAnswers.ts"
 import { rangeDeletions } from "./transactions/rangeDeletions.ts"
@@ -112,7 +113,8 @@ const files = [
   rangeDeletions,
   waitingReaders,
   hotRows,
-  turns
+  turns,
+  largeTurns
 ]
 /** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
 const weakFiles = [lateHeartbeats, idsAndEpochs, proposals, removedPeers, transfers, quorums, crashes]

@@ -1,0 +1,186 @@
+/**
+ * The pessimistic locks of one turn (Turn.ts): the requests that take them, their heartbeats, and their removal.
+ *
+ * In a small turn each lock is its own primary key, and gets its own heartbeats. The locks of a large turn share one primary key. It
+ * is a key that no transaction writes. The function or the prewrite would give any other key a new primary key, and other clients
+ * would then remove the remaining locks of the turn as leftovers.
+ */
+import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
+import { Effect, type Fiber } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import type { KeyItem } from "../contract/keys.ts"
+import { answerDeadlineMs, type Call } from "./Call.ts"
+import { pessimisticLockCommand, type Writing } from "./commands.ts"
+import type { GrantedLock, LockWait } from "./LockWait.ts"
+import { keepAlive, unlockLater } from "./lockLife.ts"
+import type { TxnParts } from "./TxnParts.ts"
+
+/** After this time in the store's queue, a rerun checks whether the lock has expired. A plain write does so as often. */
+const waitMsMax = 200
+/** Each lock stores its primary key, and that must not exceed the limit of a key. */
+const primaryPrefixBytesMax = 256
+
+export interface TurnLock extends KeyItem {
+  /** As in the store's lock. A lock that was lost and taken again after another write has a higher one. */
+  readonly forUpdateTs: bigint
+  readonly exists: boolean
+  readonly isOwnPrimary?: boolean
+}
+
+export class TurnLocks {
+  readonly lockTs: bigint
+  readonly lockTsMs: number
+  /** By `mapKey`. The shared primary key is not among them, because no other transaction waits for it. */
+  readonly held = new Map<string, TurnLock>()
+  private readonly parts: TxnParts
+  private readonly call: Call
+  private readonly ttlMs: number
+  private primary: Uint8Array | undefined
+  private heartBeats: Fiber.Fiber<void> | undefined
+  private isReleased = false
+
+  constructor(parts: TxnParts, call: Call, lockTs: bigint, ttlMs: number) {
+    this.parts = parts
+    this.call = call
+    this.lockTs = lockTs
+    this.lockTsMs = parts.routing.runner.nowMs()
+    this.ttlMs = ttlMs
+  }
+
+  /**
+   * Locks the primary key of all later locks. It begins with one of the `written` keys, so the client has the right to lock it, and it
+   * ends with `lockTs`, so it is free. Returns false if the store refuses it.
+   */
+  sharePrimary(wait: LockWait, written: ReadonlyArray<Uint8Array>): Effect.Effect<boolean, KvError> {
+    const shortest = written.reduce((least, key) => (key.length < least.length ? key : least))
+    const prefix = shortest.subarray(0, primaryPrefixBytesMax)
+    const key = new Uint8Array(prefix.length + 9)
+    key.set(prefix)
+    new DataView(key.buffer).setBigUint64(prefix.length + 1, this.lockTs)
+    const onLocked = (): void => {
+      this.primary = key
+      this.afterLocks()
+    }
+    return Effect.map(this.askFor(wait, key, this.lockTs, true, onLocked), (error) => error === undefined)
+  }
+
+  /** Waits in the store's queue for a short time. Returns the error if the key was not locked. */
+  ask(
+    wait: LockWait,
+    key: Uint8Array,
+    forUpdateTs: bigint,
+    isFirstLock: boolean
+  ): Effect.Effect<kvrpcpb.KeyError | undefined, KvError> {
+    return this.askFor(wait, key, forUpdateTs, isFirstLock, (locks) => {
+      const isOwnPrimary = this.primary === undefined
+      for (const { conflictTs, value } of locks) {
+        const lockedAt = conflictTs === 0n ? forUpdateTs : conflictTs
+        this.held.set(mapKey(key), { key, forUpdateTs: lockedAt, exists: value !== undefined, isOwnPrimary })
+        // No other rerun of this client has committed since `lockTs`.
+        if (isOwnPrimary) this.parts.reruns.setShared(key, lockedAt !== this.lockTs)
+      }
+      this.afterLocks()
+    })
+  }
+
+  private askFor(
+    wait: LockWait,
+    key: Uint8Array,
+    forUpdateTs: bigint,
+    isFirstLock: boolean,
+    onLocked: (locks: ReadonlyArray<GrantedLock>) => void
+  ): Effect.Effect<kvrpcpb.KeyError | undefined, KvError> {
+    const txn = { ...this.writing(key), forUpdateTs, minCommitTs: 0n, takesNewer: true, isFirstLock }
+    const asked = Effect.tapError(wait.ask([{ key }], txn, onLocked, waitMsMax), () =>
+      Effect.sync(() => this.onUnanswered([{ key }]))
+    )
+    return Effect.map(asked, ({ errors }) => errors[0])
+  }
+
+  /**
+   * Asks for those of the ascending keys that are in the region of the first, and does not wait. Returns their number, and the error
+   * if they were not locked. Call `sharePrimary` first.
+   */
+  askForBatch(
+    keys: ReadonlyArray<Uint8Array>,
+    forUpdateTs: bigint
+  ): Effect.Effect<{ readonly count: number; readonly error: kvrpcpb.KeyError | undefined }, KvError> {
+    const { codec, runner } = this.parts.routing
+    const items = keys.map((key) => ({ key }))
+    const { command, taken } = pessimisticLockCommand(codec, items, {
+      ...this.writing(keys[0] as Uint8Array),
+      forUpdateTs,
+      minCommitTs: 0n,
+      waitMs: -1,
+      takesNewer: false,
+      isFirstLock: false,
+      omitsValues: true
+    })
+    // The callbacks also run after an interruption, and then remove the locks.
+    return Effect.callback((resume) =>
+      runner.send(command, answerDeadlineMs(this.call, runner.nowMs()), {
+        onReply: ({ value: { errors, notFounds } }) => {
+          const [error] = errors
+          if (error === undefined) {
+            for (const [i, { key }] of taken().entries()) {
+              this.held.set(mapKey(key), { key, forUpdateTs, exists: notFounds[i] !== true })
+            }
+            this.afterLocks()
+          }
+          resume(Effect.succeed({ count: taken().length, error }))
+        },
+        onFail: (error) => {
+          this.onUnanswered(items)
+          resume(Effect.fail(error))
+        }
+      })
+    )
+  }
+
+  /** A request without an answer may have locked its keys. */
+  private onUnanswered(items: ReadonlyArray<KeyItem>): void {
+    unlockLater(this.parts, items, this.lockTs, TIMESTAMP_MAX)
+  }
+
+  private afterLocks(): void {
+    if (this.isReleased) this.release()
+    else
+      this.heartBeats ??= keepAlive(
+        this.parts,
+        () => this.primaries().map((key) => this.writing(key)),
+        () => this.ttlMs
+      )
+  }
+
+  private primaries(): ReadonlyArray<Uint8Array> {
+    if (this.primary !== undefined) return [this.primary]
+    return [...this.held.values()].flatMap(({ isOwnPrimary, key }) => (isOwnPrimary === true ? [key] : []))
+  }
+
+  private writing(key: Uint8Array): Writing {
+    const { lockTs, primary = key } = this
+    const elapsedMs = Math.ceil(this.parts.routing.runner.nowMs() - this.lockTsMs)
+    return { startTs: lockTs, primary, lockTtlMs: elapsedMs + this.ttlMs, forUpdateTs: lockTs }
+  }
+
+  /** Removes the locks of these keys, or of all. No caller waits for it. */
+  unlock(keys?: ReadonlyArray<Uint8Array>): void {
+    const locks = keys?.flatMap((key) => this.held.get(mapKey(key)) ?? []) ?? [...this.held.values()]
+    // A lock that the function has taken for the same key has a higher `forUpdateTs`, and stays.
+    for (const [forUpdateTs, items] of Map.groupBy(locks, (lock) => lock.forUpdateTs)) {
+      unlockLater(this.parts, items, this.lockTs, forUpdateTs)
+    }
+    if (keys === undefined) this.held.clear()
+    else for (const key of keys) this.held.delete(mapKey(key))
+  }
+
+  /** Removes all locks, including those that are granted later. It can be called again. */
+  release(): void {
+    this.isReleased = true
+    this.heartBeats?.interruptUnsafe()
+    this.heartBeats = undefined
+    this.unlock()
+    if (this.primary !== undefined) unlockLater(this.parts, [{ key: this.primary }], this.lockTs, TIMESTAMP_MAX)
+    this.primary = undefined
+  }
+}

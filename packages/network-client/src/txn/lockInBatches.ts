@@ -1,0 +1,102 @@
+/**
+ * Locks the keys of a large turn (Turn.ts) in key order, with as few requests as other writers allow.
+ *
+ * A store locks all keys of a request or none, and refuses the request if one key is locked or was just written. Only a request for a
+ * single key can keep a place in the store's queue and accept a newer version. So there are three kinds of steps:
+ *
+ *   batch    the next keys of one region. It does not wait. If it is refused, the key that the store names counts as busy.
+ *   busy     one busy key. This is the only step that waits without a bound, and the turn then holds no later key of this list.
+ *   burst    where batches keep being refused, one request for each of the next keys, all at once and with a short wait. If one of
+ *            them is refused, the keys after it are released again.
+ *
+ * Each refusal makes another key busy or removes an expired lock, so the steps end however often the keys are written.
+ */
+import { type kvrpcpb, mapKey } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import { BYTES_MAX } from "../routing/runBatch.ts"
+import { isExpired } from "./clearLocks.ts"
+import type { LockWait } from "./LockWait.ts"
+import type { TurnLocks } from "./TurnLocks.ts"
+
+const batchKeysMax = 512
+const burstKeysMax = 256
+/** A burst follows this many refusals, unless `burstKeysMax` keys were locked meanwhile. */
+const refusalsMax = 8
+
+export interface BatchedTurn {
+  readonly locks: TurnLocks
+  readonly wait: LockWait
+  readonly timestamp: Effect.Effect<bigint, KvError>
+  decodeKey(stored: Uint8Array): Uint8Array
+  /** Waits for the key as long as necessary. */
+  lockKey(key: Uint8Array, forUpdateTs: bigint): Effect.Effect<void, KvError>
+  isStopped(): boolean
+}
+
+/** `keys` are in key order. `alone` are those that are known to be busy, or that the client may have no right to lock. */
+export const lockInBatches = Effect.fnUntraced(function* (
+  turn: BatchedTurn,
+  keys: ReadonlyArray<Uint8Array>,
+  alone: ReadonlyArray<Uint8Array>
+): Effect.fn.Return<void, KvError> {
+  const { locks, wait } = turn
+  const busy = new Set(alone.map((key) => mapKey(key)))
+  let [next, countedFrom, refusals] = [0, 0, 0]
+  while (next < keys.length && !turn.isStopped()) {
+    // Every version after this timestamp refuses a batch, so each step takes a new one.
+    const forUpdateTs = yield* turn.timestamp
+    if (next - countedFrom >= burstKeysMax) [countedFrom, refusals] = [next, 0]
+    if (refusals >= refusalsMax) {
+      const burst = keys.slice(next, next + burstKeysMax)
+      const errors = yield* Effect.forEach(burst, (key) => locks.ask(wait, key, forUpdateTs, false), {
+        concurrency: burstKeysMax
+      })
+      const refused = errors.findIndex((error) => error !== undefined)
+      if (refused !== -1) {
+        busy.add(mapKey(burst[refused] as Uint8Array))
+        locks.unlock(burst.slice(refused + 1))
+      }
+      next += refused === -1 ? burst.length : refused
+      // The following keys are probably as busy, so a single refusal starts the next burst.
+      countedFrom = next
+      refusals = refusalsMax - 1
+      continue
+    }
+    const batch = batchFrom(keys, next, busy)
+    if (batch.length === 0) {
+      yield* turn.lockKey(keys[next++] as Uint8Array, forUpdateTs)
+      continue
+    }
+    const { count, error } = yield* locks.askForBatch(batch, forUpdateTs)
+    const stored = error?.locked?.key ?? error?.conflict?.key
+    // After an error of another kind the rerun goes on without these locks, and its commit reports the cause.
+    if (stored === undefined) next += count
+    else if (!(yield* removeIfExpired(wait, error?.locked, forUpdateTs))) {
+      busy.add(mapKey(turn.decodeKey(stored)))
+      refusals++
+    }
+  }
+})
+
+/** It ends before the first busy key. */
+const batchFrom = (keys: ReadonlyArray<Uint8Array>, start: number, busy: ReadonlySet<string>): Array<Uint8Array> => {
+  const batch: Array<Uint8Array> = []
+  let bytes = 0
+  for (const key of keys.slice(start, start + batchKeysMax)) {
+    if (bytes >= BYTES_MAX || busy.has(mapKey(key))) break
+    batch.push(key)
+    bytes += key.length
+  }
+  return batch
+}
+
+/** A killed client can leave thousands of locks, and a wait in the store's queue for each of them would take minutes. */
+const removeIfExpired = (
+  wait: LockWait,
+  lock: kvrpcpb.LockInfo | undefined,
+  nowTs: bigint
+): Effect.Effect<boolean, KvError> =>
+  lock !== undefined && isExpired(lock.lockVersion, lock.lockTtl, nowTs)
+    ? Effect.map(wait.heldOf([lock]), (held) => held === undefined)
+    : Effect.succeed(false)
