@@ -39,17 +39,20 @@ export interface Retries {
 const hasFailed = ({ attempts, error, isPostponed }: StoredMessage): boolean =>
   attempts > 0 && error !== undefined && !isPostponed
 
+/** A stored message spells out the names of its fields. This saves decoding the many that have never failed. */
+const mayHaveError = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
+  Buffer.from(buffer, byteOffset, length).includes("error")
+
 const countOf = (count: number, isWhole: boolean): Count | undefined =>
   count === 0 && isWhole ? undefined : { count, hasMore: false, isPartial: !isWhole }
 
 export function* findRetries(queue: string, nowMs: number, bounds: RetryBounds): ReadPlan<Retries> {
   const failed = { waiting: 0, delayed: 0, running: 0, dead: 0 }
   const errors = new Map<string, number>()
-  let [repeated, waiting] = [0, 0]
+  let [repeated, sampled] = [0, 0]
 
   const note = (message: StoredMessage): void => {
     const { attempts, error = "", state } = message
-    if (state === "waiting") waiting += 1
     if (!hasFailed(message)) return
     failed[state] += 1
     if (attempts >= repeatedAttempts) repeated += 1
@@ -67,9 +70,10 @@ export function* findRetries(queue: string, nowMs: number, bounds: RetryBounds):
         isCut = rows === rowsMax || bytes >= bounds.bytes
         if (isCut) return false
         rows += 1
+        sampled += 1
         bytes += value.length
         last = key
-        note(storedMessage(queue, key, value, nowMs))
+        if (mayHaveError(value)) note(storedMessage(queue, key, value, nowMs))
         return true
       }
     }
@@ -77,6 +81,7 @@ export function* findRetries(queue: string, nowMs: number, bounds: RetryBounds):
   }
 
   const delayedCut = yield* sample(rangeOfState(queue, "delayed", nowMs), bounds.delayedRows)
+  const sampledDelayed = sampled
   const [due, half] = [rangeOfState(queue, "waiting", nowMs), Math.ceil(bounds.waitingRows / 2)]
   const frontCut = yield* sample(due, half)
   const dueCut = frontCut && (yield* sample({ ...due, start: nextKey(frontCut) }, half, true))
@@ -86,7 +91,7 @@ export function* findRetries(queue: string, nowMs: number, bounds: RetryBounds):
   // Running retries count too. Otherwise a queue whose attempts time out slowly would look healthy most of the time.
   const isFailing =
     repeated >= Math.max(1, failingShare * (failed.waiting + failed.delayed + failed.running)) ||
-    failed.waiting >= Math.max(failingDueMin, failingShare * waiting)
+    failed.waiting >= Math.max(failingDueMin, failingShare * (sampled - sampledDelayed))
   const isShown = isFailing || failed.waiting + failed.delayed > 0
   return {
     ...(retrying && { retrying }),
