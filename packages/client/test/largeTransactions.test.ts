@@ -1,7 +1,7 @@
 /** Work that must not grow with the size of a transaction, counted in requests and entries. */
 import { describe, expect, spyOn, test } from "bun:test"
 import { errorpb } from "@reefkv/wire"
-import { Effect, Exit, Scope, Stream } from "effect"
+import { Effect, Exit, FiberSet, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { clientsOfPart, type StorePart } from "../../embedded/src/inProcess/StorePart.ts"
 import { toText } from "../../network-client/src/contract/Bytes.ts"
@@ -425,6 +425,36 @@ describe("a transaction that loses at another key on each run", () => {
         expect(runs).toBe(3)
         // The second run has locked one key. Then come the primary key, the first key, the two lost keys, and the others.
         expect(locked).toEqual([1, 1, 1, 1, 1, 512, 512, 473])
+      })
+    ))
+
+  test("gets its locks although every batch is refused, and holds no later key while it waits", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const other = yield* newClient()
+        const fork = yield* FiberSet.makeRuntime()
+        let [runs, batches, isReleased] = [0, 0, false]
+        const client = yield* newClient((request, send) => {
+          if (request.case === "pessimisticRollback" && runs === 2)
+            isReleased ||= request.value.keys.some((key) => toText(key).endsWith(keyOf(200)))
+          if (request.case !== "pessimisticLock" || !request.value.checkExistence) return true
+          const first = toText(request.value.mutations[0].key).slice(-keyOf(0).length)
+          if (++batches === 1) {
+            const released = until(() => isReleased)
+            fork(other.txn.transaction((txn) => Effect.andThen(txn.lock([keyOf(100)]), released)))
+          }
+          fork(Effect.map(deleteKey(other, first), send))
+          return false
+        })
+        yield* client.txn.transaction(
+          Effect.fnUntraced(function* (txn) {
+            yield* txn.timestamp
+            for (const key of keys(300)) txn.put(key, "large")
+            if (++runs < 3) yield* deleteKey(other, keyOf(runs))
+          })
+        )
+        expect([runs, isReleased]).toEqual([3, true])
+        expect(batches).toBeWithin(8, 16)
       })
     ))
 

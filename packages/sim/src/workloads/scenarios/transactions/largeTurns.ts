@@ -51,11 +51,12 @@ class BusyKeys {
     this.ends.push(() => t.end("small writes", begun))
   }
 
+  /** Writes all keys but the last, which a scenario can keep locked without stopping this writer. */
   writeScattered(process: TxnProcess, first: number): void {
     this.write(
       process,
       40,
-      (call) => (txn) => increment(txn, this.keys[(first + 193 * call) % this.keys.length] as string)
+      (call) => (txn) => increment(txn, this.keys[(first + 193 * call) % (this.keys.length - 1)] as string)
     )
   }
 
@@ -136,7 +137,7 @@ export const largeTurns: Scenarios = {
     plot: (s) => {
       const busy = new BusyKeys(s, 40)
       const [low, high] = [busy.keys[3] as string, busy.keys[30] as string]
-      const transfer: Body = (txn) => Effect.andThen(lockAndAdd(txn, high), Effect.delay(lockAndAdd(txn, low), 100))
+      const transfer: Body = (txn) => Effect.all([lockAndAdd(txn, high), lockAndAdd(txn, low), Effect.sleep(50)])
       for (let i = 0; i < 2; i++) busy.write(busy.t.process(), 0, () => transfer, 2)
       busy.writeScattered(busy.t.process(), 0)
       busy.beginLarge(busy.t.process())()
