@@ -51,6 +51,8 @@ export interface GroupMember<A> extends LeaderRequests, Pick<Leadership<{ readon
   isStandby(): boolean
   /** True while the directory is at a new address, and may still prove to be a copy. */
   isMoving(): boolean
+  /** True while the files hold neither records nor an id, so that no other member can depend on them. */
+  isBlank(): boolean
   /** Why the member is in no group yet. */
   waitsFor(): string | undefined
   hello(request: grouppb.HelloRequest): grouppb.HelloResponse
@@ -169,6 +171,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       identity()?.group === undefined
         ? standby.clusterId() !== undefined && view.members().length === 0
         : member.moving() !== undefined,
+    isBlank: () => identity() === undefined && member.ownClusterId === undefined,
     waitsFor: () => (view.router === undefined ? (member.waitsFor() ?? "the scheduler is starting") : undefined),
     hello: (request) => answerGreeting(member, request),
     isRemovedWith: (storeId) => standby.removedStoreIds().includes(storeId),

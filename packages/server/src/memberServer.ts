@@ -64,6 +64,8 @@ export interface MemberServerService extends PdServer {
   readonly isRemovedWith?: (storeId: number) => boolean
   /** True while the directory is at a new address, and may still prove to be a copy. */
   readonly isMoving?: () => boolean
+  /** True while the files hold neither records nor an id, so that no other member can depend on them. */
+  readonly isBlank?: () => boolean
   /** The allocator of timestamps, while this member leads under a lease. It is for use within the same call. */
   readonly localTso?: () => Served["tso"] | undefined
 }
@@ -145,6 +147,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
     isLed: Effect.asVoid(leaderOf(member)),
     isRemovedWith: member.isRemovedWith,
     isMoving: member.isMoving,
+    isBlank: member.isBlank,
     localTso: () => member.now()?.served.tso,
     retire: handOver(member, peers)
   }

@@ -21,7 +21,7 @@ import { prepareNodeFolder } from "./nodeFolder.ts"
 import type { NodeValues } from "./nodeParts.ts"
 
 /** The folder is renamed first: a crash must not leave a part of it. */
-const deleteFolder = (folder: string) =>
+const deleteFolder = (folder: string, whose: "a removed" | "an unused") =>
   Effect.tryPromise({
     try: async () => {
       const aside = join(dirname(folder), ".removed")
@@ -32,8 +32,7 @@ const deleteFolder = (folder: string) =>
       })
       await rm(aside, { recursive: true, force: true })
     },
-    catch: (cause) =>
-      new StartError({ message: `${folder} of a removed scheduler cannot be deleted: ${String(cause)}` })
+    catch: (cause) => new StartError({ message: `${folder} of ${whose} scheduler cannot be deleted: ${String(cause)}` })
   })
 
 /** The peers can refuse a start after its folder is made. */
@@ -72,6 +71,16 @@ export const startNodeMember = Effect.fnUntraced(function* (
     const isNew = !existsSync(folder)
     yield* prepareNodeFolder(parts.member.storage)
     const scope = yield* Scope.fork(all)
+    let server: MemberServer["Service"] | undefined
+    // Peers that were slow or down during the first check can refuse the node after its files are created. This finalizer is the
+    // first of the scope, so it runs when the files are closed.
+    const deleteIfBlank = Effect.suspend(() =>
+      isNew && server?.isBlank?.() === true ? deleteFolder(folder, "an unused") : Effect.void
+    )
+    yield* Scope.addFinalizer(
+      scope,
+      Effect.catch(deleteIfBlank, ({ message }) => Effect.logWarning(message))
+    )
     const layer = memberProcess(
       parts.member,
       dashboardFiles,
@@ -81,7 +90,8 @@ export const startNodeMember = Effect.fnUntraced(function* (
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.tapError(() => (isNew ? deleteIfEmpty(folder) : Effect.void))
     )
-    return { scope, server: Context.get(context, MemberServer) }
+    server = Context.get(context, MemberServer)
+    return { scope, server }
   })
   const withFolder = <E>(error: E) =>
     error instanceof GroupError && error.needsEmptyDirectory === true
@@ -94,7 +104,9 @@ export const startNodeMember = Effect.fnUntraced(function* (
     if (error._tag !== "GroupError" || error.isRemoved !== true) return yield* Effect.fail(withFolder(error))
     const clusterId = current.server.clusterId || foundClusterId
     yield* Effect.logWarning("this node's scheduler was removed from the group: the node goes on as a standby")
-    yield* Effect.uninterruptible(Effect.andThen(Scope.close(current.scope, Exit.void), deleteFolder(folder)))
+    yield* Effect.uninterruptible(
+      Effect.andThen(Scope.close(current.scope, Exit.void), deleteFolder(folder, "a removed"))
+    )
     current = yield* open(clusterId)
   })
   const running = yield* Effect.forkScoped(Effect.forever(untilRemoved))
