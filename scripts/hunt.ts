@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import type { Report } from "./report.ts"
 import { exactly, finish, runTests } from "./runTests.ts"
-import { filesOf, root, testFiles } from "./tiers.ts"
+import { filesOf, huntVariants, root, testFiles } from "./tiers.ts"
 
 const refuse = (problem: string): never => {
   console.error(`${problem}\nusage: bun run hunt [--minutes M] [--seed N]`)
@@ -50,7 +50,7 @@ console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
 finish([
   await runFiles(testFiles().filter(takesSeed), { REEFKV_SEED: seed }),
   await runFiles(
-    filesOf("hunt").filter((file) => !takesSeed(file)),
+    [...filesOf("hunt"), ...Object.keys(huntVariants)].filter((file) => !takesSeed(file)),
     {}
   ),
   await run("conformance"),

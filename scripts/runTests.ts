@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseCases, parseReport, type Report, slowestFiles } from "./report.ts"
-import { root } from "./tiers.ts"
+import { isHuntVariant, root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
 export const testTimeoutMs = 120_000
@@ -71,7 +71,9 @@ export const runTests = async (
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`)
   }
   // `--only-failures` hides these names, and a test that is always skipped would go unnoticed.
-  for (const test of parseCases(xml)) if (test.isSkipped) console.log(`skipped: ${test.file}: ${test.name}`)
+  for (const test of parseCases(xml)) {
+    if (test.isSkipped && !isHuntVariant(test.file, test.name)) console.log(`skipped: ${test.file}: ${test.name}`)
+  }
   const report = parseReport(xml)
   // A crash, or an error between tests, must not look like a success.
   if (code === 0 || report.failed > 0) return report

@@ -19,7 +19,7 @@ import {
   withoutThreads
 } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isOffline, isPatient, isWaiting, root } from "./tiers.ts"
+import { filesOf, isOffline, isPatient, isWaiting, root, withoutHuntVariants } from "./tiers.ts"
 
 type Env = Readonly<Record<string, string>>
 
@@ -51,9 +51,11 @@ const runConformance = async (env: Env = {}): Promise<Report> => {
 /** A worker keeps its modules from file to file: loading them again for each would take longer than most tests. */
 const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.json"]
 
+const ofTier = ["--only-failures", `--test-name-pattern=${withoutHuntVariants}`]
+
 const runQuick = (): Promise<ReadonlyArray<Report>> => {
   const run = (flags: ReadonlyArray<string>, files: ReadonlyArray<string>) =>
-    runTests([...flags, "--only-failures", ...exactly(files)], { env: withoutThreads })
+    runTests([...flags, ...ofTier, ...exactly(files)], { env: withoutThreads })
   const files = filesOf("quick")
   const busy = files.filter((file) => !isWaiting(file))
   return Promise.all([runChecks(), run(inParallel, busy), run([], files.filter(isWaiting))])
@@ -76,7 +78,7 @@ const buildClients = (): Promise<number> => {
  */
 const runLanes = async (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
   const run = (some: ReadonlyArray<string>, options: RunOptions = {}): Promise<Report> =>
-    runTests(["--only-failures", ...exactly(some)], { env, ...options })
+    runTests([...ofTier, ...exactly(some)], { env, ...options })
   const files = filesOf("system")
   const apart = canHaveOwnNetwork() ? files.filter(isOffline) : []
   const built = hasClients ? buildClients() : Promise.resolve()

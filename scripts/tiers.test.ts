@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { filesOf, root, testFiles, tierOf } from "./tiers.ts"
+import { filesOf, huntVariants, root, testFiles, tierOf, withoutHuntVariants } from "./tiers.ts"
 
 test("every test file of the project is in a tier", () => {
   const everywhere = [
@@ -12,4 +12,13 @@ test("every test file of the project is in a tier", () => {
 test("a new file is quick unless its name says otherwise", () => {
   expect(tierOf("packages/core/test/new.test.ts")).toBe("quick")
   expect(tierOf("packages/core/test/deep/new.system.test.ts")).toBe("system")
+})
+
+test("the variants for the hunt are in files of the other tiers, and the pattern leaves out exactly their names", () => {
+  const pattern = new RegExp(withoutHuntVariants)
+  expect([...filesOf("quick"), ...filesOf("system")]).toEqual(expect.arrayContaining(Object.keys(huntVariants)))
+  for (const part of Object.values(huntVariants).flat()) {
+    expect(`a group ${part} and more`).not.toMatch(pattern)
+    expect(part.slice(1)).toMatch(pattern)
+  }
 })

@@ -18,7 +18,7 @@ const patient: ReadonlyArray<string> = [
   "packages/engine-{rocksdb,sqlite}/test/{crash,logJournal}.test.ts",
   "packages/reefkv/test/{fromGit,interrupted/short,tikv/collections,tikv/jobs}.system.test.ts",
   "packages/reefkv/test/{judge/short,simulate*}.test.ts",
-  "packages/sim/test/{applications.system,disk,mirror,mutants,scenarios,seeds,transactions}.test.ts",
+  "packages/sim/test/{disk,mutants,scenarios}.test.ts",
   "packages/storage/test/recorded.test.ts",
   "scripts/{released,typeErrors}.system.test.ts"
 ]
@@ -26,13 +26,15 @@ const patient: ReadonlyArray<string> = [
 /**
  * Tests of the tier `system` that install nothing, and so need no network but the loopback. Where the system allows it, they run in a
  * network namespace beside the others. In one namespace, a test could take the port of another test's process while that restarts.
+ * This lane should take as long as the other one and the real clients together.
  */
 const offline: ReadonlyArray<string> = [
   "apps/{playground,scheduler,store}/test/**",
   "{bench,chaos}/test/**",
   "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{kubernetes,life}/**",
-  "packages/reefkv/test/{appNode,nodeStart,releases/cluster,releases/nodes,scaleDown,sharedNode}.system.test.ts",
+  "packages/reefkv/test/{appNode,nodeStart,releases/cluster,releases/nodes,sharedNode}.system.test.ts",
+  "packages/reefkv/test/{directoryTools,onlyCopy,restore/commands,salvage/salvage}.system.test.ts",
   "packages/reefkv/test/backup/{handover,holder,keysAndKeep,tikv,writers}.system.test.ts"
 ]
 
@@ -41,31 +43,81 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     ...patient,
     "**/*.system.test.ts",
     "apps/{dashboard,tab}/test/page.test.ts",
-    "apps/playground/test/{gone,growth,kill,playground,restart,stops,transfers,upgrade}.test.ts",
+    "apps/playground/test/{growth,kill,playground,restart,upgrade}.test.ts",
     "apps/{scheduler,store}/test/*.test.ts",
     "chaos/test/*.test.ts",
     "examples/test/*.test.ts",
     "packages/client/test/realCluster.test.ts",
     "packages/ctl/test/{backup,consistencyCheck,ctl,prompt,removeStore,shell,status,unsafe}.test.ts",
     "packages/process/test/{frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
-    "packages/reefkv/test/{executable,guides,package,readme,secureGuide,start}.test.ts"
+    "packages/reefkv/test/{executable,package,readme,secureGuide,start}.test.ts"
   ],
   hunt: [
+    "apps/playground/test/{gone,stops,transfers}.test.ts",
     "bench/test/{tiny.system,ycsb}.test.ts",
-    "chaos/test/moreFailedStops.test.ts",
+    "chaos/test/{chaos,moreFailedStops}.test.ts",
+    "examples/test/{conduit,guestbook}.test.ts",
     "packages/client/test/tikv/variants.test.ts",
+    "packages/core/test/raft/gateway.test.ts",
     "packages/process/test/board.test.ts",
+    "packages/reefkv/test/{contention,hermitage/regions,salvage/trials,scaleDown}.system.test.ts",
+    "packages/reefkv/test/backup/{guide,moveGuide}.system.test.ts",
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/betterAuth/suites.system.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",
+    "packages/reefkv/test/guides.test.ts",
     "packages/reefkv/test/{interrupted,judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/kubernetes/{apiServer,deployment.system}.test.ts",
-    "packages/reefkv/test/mistakes/allForms.test.ts",
+    "packages/reefkv/test/mistakes/{allForms,mistakes.system}.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",
-    "packages/sim/test/{determinism,generic,random}.test.ts"
+    "packages/sim/test/{applications.system,determinism,generic,halfBrokenNode,health}.test.ts",
+    "packages/sim/test/{mirror,random,seeds,transactions}.test.ts"
   ]
 }
+
+/**
+ * Slow variants in files of the other tiers, each given by a part of its name. Only `hunt` runs them. The names are matched in all
+ * files, so a part must not occur in another test's name.
+ */
+export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "apps/playground/test/dataset.test.ts": ["the cities have the properties of the package's own list"],
+  "apps/playground/test/growth.test.ts": ["the second store is killed as soon as"],
+  "apps/playground/test/kill.test.ts": [
+    "of a follower's store: no election follows",
+    "of every process at once, on rocksdb",
+    "frozen: it catches up by a snapshot and serves the writes it missed"
+  ],
+  "apps/playground/test/playground.test.ts": [
+    "memory: loads, splits, reads back",
+    "sqlite: loads, splits, reads back",
+    "memory --processes: loads, splits, reads back",
+    "--load none: starts and stops",
+    "--processes: SIGTERM stops it, a second start finds the data",
+    '"The cluster is up" with 2 stores',
+    'a store whose engine fails shows its error, also with --quiet ["--processes"]'
+  ],
+  "apps/playground/test/restart.test.ts": [
+    "the scheduler: stores and clients reconnect",
+    "no write is acknowledged and no outdated value is returned; with one store restarted",
+    "the store does not start, with an error text that says what to do",
+    "the store rejects writes, serves reads, logs it, and accepts writes again"
+  ],
+  "apps/tab/test/lab.test.ts": ["does to the cluster (seed 2)", "does to the cluster (seed 3)"],
+  "packages/reefkv/test/fromGit.system.test.ts": ["Bun runs no script of a dependency, so the first import builds"],
+  "packages/reefkv/test/life/life.system.test.ts": ["the life of seed 4 from", "the life of seed 5 from"],
+  "packages/sim/test/disk.test.ts": ["its replicas are replaced (seed 9)"],
+  "packages/sim/test/mutants.test.ts": ["the search finds mutants and prints the failure"]
+}
+
+export const isHuntVariant = (file: string, name: string): boolean =>
+  huntVariants[file]?.some((part) => name.includes(part)) === true
+
+/** Matches the name of every test that is not in `huntVariants`. */
+export const withoutHuntVariants = `^(?!.*(?:${Object.values(huntVariants)
+  .flat()
+  .map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))
+  .join("|")}))`
 
 export const root = join(import.meta.dir, "..")
 
