@@ -5,6 +5,12 @@
 import type { ByteStore } from "@reefkv/client/facade"
 import { Context, Layer } from "effect"
 
+interface PurgeOptions {
+  readonly state?: "waiting" | "delayed"
+  readonly limit: number
+  readonly sentBefore?: Date
+}
+
 /** See `QueueAccess` of the package `reefkv`. */
 export interface QueueControl {
   pause(): Promise<boolean>
@@ -13,12 +19,8 @@ export interface QueueControl {
   discard(id: string): Promise<boolean>
   resendAll(): Promise<number>
   discardAll(): Promise<number>
-  purge(options: {
-    readonly group?: string
-    readonly state?: "waiting" | "delayed"
-    readonly limit: number
-    readonly sentBefore?: Date
-  }): Promise<number>
+  purge(options: PurgeOptions): Promise<number>
+  purgeGroup(group: string, options: PurgeOptions): Promise<number>
   cancel(id: string): Promise<boolean>
   runNow(id: string): Promise<boolean>
   /** Also closes the store. A running call ends after its current transaction. */

@@ -88,10 +88,11 @@ export const changeQueue = Effect.fnUntraced(function* (
       const options = {
         limit,
         ...(state !== undefined && { state }),
-        ...(change.action === "purgeGroup" && { group: change.group }),
         ...(sentBeforeMs !== undefined && { sentBefore: new Date(sentBeforeMs) })
       }
-      const count = yield* call(() => control.purge(options))
+      const count = yield* call(() =>
+        change.action === "purge" ? control.purge(options) : control.purgeGroup(change.group, options)
+      )
       const owner = change.action === "purge" ? shown(queue) : `the group ${shown(change.group)} of ${shown(queue)}`
       return changed(count, `Purged ${counted(count, state ? `${state} message` : "message")} of ${owner}.`)
     }

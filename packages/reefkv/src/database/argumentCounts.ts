@@ -35,6 +35,7 @@ export const argumentCounts = {
     resend: 1,
     resendAll: 0,
     resume: 0,
+    purgeGroup: 2,
     runNow: 1,
     running: 0,
     send: 2,

@@ -45,12 +45,7 @@ export interface QueuedMessage<Value> {
 }
 
 export interface PurgeOptions {
-  /**
-   * Deletes only the messages of this group, at every priority. Without `state`, these are its waiting and its delayed
-   * messages, including retries and a message that holds the group back. `undefined` is refused.
-   */
-  readonly group?: string
-  /** Which messages are deleted. Without `group`, the default is `"waiting"`. A message that waits for its retry is `"delayed"`. */
+  /** Which messages are deleted. The default of `purge` is `"waiting"`. A message that waits for its retry is `"delayed"`. */
   readonly state?: "waiting" | "delayed"
   /** Deletes at most this many messages. */
   readonly limit?: number
@@ -71,6 +66,11 @@ export interface Backlog<Value> {
    * messages that are sent meanwhile stay. It works in several transactions, so after an error a part may be done.
    */
   purge(options?: PurgeOptions): Promise<number>
+  /**
+   * Works like `purge` for the messages of one group, at every priority. Without `state`, it deletes the group's waiting
+   * and delayed messages, including retries and a message that holds the group back.
+   */
+  purgeGroup(group: string, options?: PurgeOptions): Promise<number>
   /** Makes a delayed message due now, also one that waits for its retry. Returns false if no delayed message has this id. */
   runNow(id: string): Promise<boolean>
 }
@@ -97,6 +97,11 @@ export const makeBacklog = <Input, Output>(
   purge: async (options = {}) => {
     checkPurge(queue.name, options)
     return inOrder(undefined, () => purge(host, queue.messages, options))
+  },
+  purgeGroup: async (group, options = {}) => {
+    checkName(queue.name, "the group", group)
+    checkPurge(queue.name, options)
+    return inOrder(undefined, () => purge(host, queue.messages, options, group))
   },
   runNow: async (id) => {
     checkName(queue.name, "the id", id)
@@ -131,9 +136,7 @@ async function* list<Input, Output>(
 }
 
 const checkPurge = (name: string, options: PurgeOptions): void => {
-  checkOptions(name, options, ["group", "limit", "sentBefore", "state"])
-  // A variable that is undefined by mistake must not select the messages of all groups.
-  if ("group" in options) checkName(name, "the group", options.group)
+  checkOptions(name, options, ["limit", "sentBefore", "state"])
   const { limit = 0, sentBefore, state = "waiting" } = options
   if (state !== "waiting" && state !== "delayed") {
     throw errorIn(name, `state must be "waiting" or "delayed", this is ${shown(state)}`)
@@ -147,9 +150,9 @@ const checkPurge = (name: string, options: PurgeOptions): void => {
 }
 
 /** It searches outside of its transactions, so that senders and the renewals of leases do not conflict with them. */
-const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions): Promise<number> => {
+const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions, group?: string): Promise<number> => {
   const { store, write } = host
-  const { group, limit = Number.POSITIVE_INFINITY, sentBefore, state } = options
+  const { limit = Number.POSITIVE_INFINITY, sentBefore, state } = options
   const began = await write((tx) => tx.timestamp())
   const beforeMs = Number(sentBefore ?? Number.POSITIVE_INFINITY) + (await leadOf(store))
   const states = state ? [state] : group === undefined ? ["waiting"] : ["waiting", "delayed"]

@@ -186,6 +186,7 @@ const queueAccess: Examples = {
   running: (a) => drain(a.running()),
   dead: (a) => drain(a.dead()),
   purge: (a) => a.purge({ state: "delayed" }),
+  purgeGroup: (a) => a.purgeGroup("a"),
   runNow: (a) => a.runNow("a"),
   resend: (a) => a.resend("a"),
   discard: (a) => a.discard("a"),

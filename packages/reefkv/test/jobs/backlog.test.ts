@@ -102,7 +102,7 @@ test("a purge with bad options deletes nothing", async () => {
     { limit: -1 },
     { limit: "1" },
     { sentBefore: 5 },
-    { groups: "a" },
+    { group: "a" },
     "id",
     0,
     null

@@ -162,7 +162,7 @@ describe("a purge of a group", () => {
     await jobs.send("next", { id: "ada", group: "ada" })
     await pause(5_000)
     await consumer.stop()
-    expect([seen, await valuesOf(jobs.delayed()), await jobs.purge({ group: "bob" })]).toEqual([
+    expect([seen, await valuesOf(jobs.delayed()), await jobs.purgeGroup("bob")]).toEqual([
       ["blocks", "next"],
       ["bob"],
       1
@@ -178,7 +178,7 @@ describe("a purge of a group", () => {
     for (const delay of ["1s", "1d"]) await jobs.send(delay, { group: "ada", delay })
     await store(db, 1, laneOf({ group: "ada" }), () => ({ group: "twin", value: "twin" }))
     await pause(2_000)
-    const purge = (options) => jobs.purge({ group: "ada", ...options })
+    const purge = (options) => jobs.purgeGroup("ada", options)
     expect([await purge({ state: "waiting", limit: 1 }), await purge({ state: "delayed" }), await purge({})]).toEqual([
       1, 1, 3
     ])
@@ -202,19 +202,19 @@ describe("a purge of a group", () => {
       })
       return { ...real, scan }
     }
-    expect([await world().process({}, { snapshot }).in(work).purge({ group: "ada" }), scanned]).toEqual([2, 2])
+    expect([await world().process({}, { snapshot }).in(work).purgeGroup("ada"), scanned]).toEqual([2, 2])
   })
 
   test("finds delayed messages on several pages", async () => {
     const { db, jobs } = start()
     await sendMany(db, 260, (at) => ({ ...(at % 129 === 0 ? { group: "ada" } : { priority: 1 }), delay: "1h" }))
-    expect([await jobs.purge({ group: "ada" }), (await jobs.counts()).delayed]).toEqual([3, 257])
+    expect([await jobs.purgeGroup("ada"), (await jobs.counts()).delayed]).toEqual([3, 257])
   })
 
   test.each([undefined, null, "", 7])("refuses the group %j", async (group) => {
     const { jobs } = start()
     await jobs.send("stays")
-    expect(await jobs.purge({ group }).catch(String)).toContain("the group must be a string that is not empty")
+    expect(await jobs.purgeGroup(group).catch(String)).toContain("the group must be a string that is not empty")
     expect(await valuesOf(jobs.waiting())).toEqual(["stays"])
   })
 })
