@@ -64,12 +64,12 @@ export class PackedRows {
     const first = bytes[this.at]
     if (first === noRow || first === minus) this.at++
     if (first === noRow) return false
-    const sum = this.number()
+    const sum = this.checksum()
     this.sum = first === minus ? -1 : sum
     this.at++
-    const keyLength = this.number()
+    const keyLength = this.length()
     this.hasKey = this.isBlob()
-    const valueLength = this.number()
+    const valueLength = this.length()
     const hasValue = this.isBlob() && valueLength <= packedValueBytesMax
     this.keyStart = this.at
     this.keyEnd = this.at + keyLength
@@ -78,15 +78,27 @@ export class PackedRows {
     return true
   }
 
-  /** 0 if there are no digits. */
-  private number(): number {
+  private checksum(): number {
     const { bytes } = this
     let { at } = this
-    let number = 0
-    for (let digit = bytes[at]! - zero; digit >= 0 && digit <= 9; digit = bytes[++at]! - zero)
-      number = number * 10 + digit
+    let sum = 0
+    for (let digit = bytes[at]! - zero; digit >= 0 && digit <= 9; digit = bytes[++at]! - zero) sum = sum * 10 + digit
     this.at = at
-    return number
+    return sum
+  }
+
+  /**
+   * 0 if there are no digits. It shares no code with `checksum`, whose 48 bits would make the runtime treat all offsets as
+   * floating-point numbers. Bun does not inline a DataView's methods for those. SQLite's lengths have at most 31 bits.
+   */
+  private length(): number {
+    const { bytes } = this
+    let { at } = this
+    let length = 0
+    for (let digit = bytes[at]! - zero; digit >= 0 && digit <= 9; digit = bytes[++at]! - zero)
+      length = (length * 10 + digit) | 0
+    this.at = at
+    return length
   }
 
   /** Passes a result of SQLite's `typeof`. All of them have four letters, except "integer". */
