@@ -5,6 +5,7 @@
 
 import { codeOf } from "@reefkv/disk"
 import { allFamilies } from "@reefkv/engine"
+import type { VersionFilter } from "@reefkv/engine/internal"
 import { deleted, type MemTable } from "@reefkv/engine/table"
 import { notePut } from "./RangeTombstones.ts"
 import { stageLastBatch } from "./RocksdbJournal.ts"
@@ -12,7 +13,6 @@ import type { Rows, Stage } from "./Rows.ts"
 import { rangesOf, type Swept, sweep } from "./Sweeper.ts"
 import { spaceOf } from "./spaces.ts"
 import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
-import type { VersionFilter } from "./VersionFilter.ts"
 
 /** Rows of one turn of the event loop: about 2 ms. A memtable with fewer is committed on the calling thread. */
 const rowsPerTurn = 512
@@ -132,7 +132,8 @@ function* fill(
   { tombstones: before, filter, lastBatch, rows, sweepOps, swept, memtable }: MemTableCommitOptions
 ): Attempt["steps"] {
   let tombstones = before
-  filter.beforeStaging()
+  // It comes first, because it would lose the keys that are only staged.
+  filter.clearIfStale()
   rows.setStamp(tombstones.number)
   // A sweep reads two rows for each operation.
   const opsPerTurn = rowsPerTurn / 2

@@ -36,12 +36,14 @@ import {
   fittingVolume,
   LayeredView,
   type Syncing,
-  sizeSource
+  sizeSource,
+  VersionFilter
 } from "@reefkv/engine/internal"
 import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
 import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
 import { Flusher } from "./Flusher.ts"
+import { filterSourceOf } from "./filterSourceOf.ts"
 import { Gaps } from "./Gaps.ts"
 import { kind } from "./kind.ts"
 import { MemTableCommit } from "./MemTableCommit.ts"
@@ -57,7 +59,6 @@ import { Snapshots } from "./Snapshots.ts"
 import { rangesOf } from "./Sweeper.ts"
 import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
-import { VersionFilter } from "./VersionFilter.ts"
 
 export interface RocksdbEngineHandle extends EngineService, Syncing {
   /** One step of giving disk space back. */
@@ -121,7 +122,7 @@ class RocksdbEngineState {
       writeBufferBytes
     })
     try {
-      this.filter = new VersionFilter(this.rows, options.filterBytes ?? defaults.filterBytes)
+      this.filter = new VersionFilter(filterSourceOf(this.rows), options.filterBytes ?? defaults.filterBytes)
       this.state = { tombstones: readTombstones(this.rows), pin: undefined }
       const tableBytes = options.tableBytes ?? bothMemTablesBytes * memtableShare
       const pool = new BlockPool(tableBytes)

@@ -4,13 +4,19 @@
  */
 
 import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
-import { afterVersions, type FileRow, type FileView, restOfScan, type VisitCursor } from "@reefkv/engine/internal"
+import {
+  afterVersions,
+  type FileRow,
+  type FileView,
+  restOfScan,
+  type VersionFilter,
+  type VisitCursor
+} from "@reefkv/engine/internal"
 import type { Gaps } from "./Gaps.ts"
 import { compare, jumpOver, type RangeTombstones } from "./RangeTombstones.ts"
 import type { Cursor, Pin, Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 import type { Tombstones } from "./tombstoneRecords.ts"
-import type { VersionFilter } from "./VersionFilter.ts"
 
 /** What a view reads. `pin` is set by the first commit after the snapshot; until then the latest state is the same. */
 export interface State {
@@ -62,9 +68,9 @@ export class RocksdbView implements FileView {
   firstRows(cf: "write", keys: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
     const filter = this.shortcuts?.filter
     return keys.map((start) => {
+      if (filter?.lacks(start)) return undefined
       // Without this bound, a seek for an absent key would pass all deleted rows that follow it.
       const end = afterVersions(start)
-      if (filter?.lacks(start, end)) return undefined
       let first: FileRow | undefined
       this.cursor(cf, { start, end, limit: 1 }, (row) => {
         first = { key: row.key(), value: row.value() }

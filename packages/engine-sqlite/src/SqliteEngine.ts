@@ -78,6 +78,9 @@ const recover = (db: Database, path: string, memtables: ReadonlyArray<JournalMem
 /** The check of a smaller file takes less of this thread's time than the start of another thread. */
 const checkedHereBytesMax = 2 * 1024 * 1024
 
+/** The part of the memory for versions that filters absent keys. By default that serves three million keys. */
+const filterShare = 1 / 12
+
 class SqliteEngineState {
   private readonly path: string
   private readonly directory: string
@@ -172,8 +175,11 @@ class SqliteEngineState {
       this.assertOpen()
       return this.memtables.states
     }, this.file.view)
+    const versionBytes = options.versionCacheBytes ?? defaults.versionCacheBytes
+    const filterBytes = Math.floor(versionBytes * filterShare)
     this.cached = new CachedReads(this.view, () => this.assertOpen(), {
-      versionBytes: options.versionCacheBytes ?? defaults.versionCacheBytes,
+      versionBytes: versionBytes - filterBytes,
+      filterBytes,
       rowBytes: options.rowCacheBytes ?? defaults.rowCacheBytes
     })
     const counter: SizeSource = {

@@ -24,6 +24,7 @@ import type { WriteOp } from "../WriteBatch.ts"
 import { FewRows } from "./FewRows.ts"
 import { absent, RowCache } from "./RowCache.ts"
 import { owned, textOf } from "./textOf.ts"
+import { type FilterSource, VersionFilter } from "./VersionFilter.ts"
 import { type KnownVersions, VersionRows, versionsMax } from "./VersionRows.ts"
 
 /** Memory for the newest versions of keys. */
@@ -32,12 +33,19 @@ const versionsBytesMax = 48 * 1024 * 1024
 /** A read of more keys is part of a long scan. Its rows would only replace those that are read often. */
 const cachedKeysMax = 64
 
+/** The filter is made when this many seeks have found no version. A store with few inserts needs neither its memory nor its scan. */
+export const missesBeforeFilter = 1_024
+/** A step of the filter's scan adds about a quarter to the time of the seeks before it. */
+const filterRowsPerStep = 128
+
 const noValue = new Uint8Array(0)
 
 export interface CacheSizes {
   readonly versionBytes?: number
   /** For single rows. Default: none are kept. */
   readonly rowBytes?: number
+  /** For a filter of the keys that have versions, which saves `firstVersions` its seeks of absent keys. Default: none. */
+  readonly filterBytes?: number
 }
 
 export class CachedReads implements ReadView {
@@ -46,6 +54,12 @@ export class CachedReads implements ReadView {
   private readonly locks = new FewRows("lock")
   private readonly versions: VersionRows
   private readonly rows: RowCache | undefined
+  private readonly filterBytes: number | undefined
+  private filter: VersionFilter | undefined
+  /** Seeks that found no version, until there is a filter. */
+  private misses = 0
+  /** Deletions of versions since the filter was last empty. A range counts as infinitely many. */
+  private deletions = 0
   /** Number of running scans whose rows are in memory. */
   scanning = 0
 
@@ -55,10 +69,12 @@ export class CachedReads implements ReadView {
     this.check = check
     this.versions = new VersionRows(sizes.versionBytes ?? versionsBytesMax)
     this.rows = sizes.rowBytes === undefined ? undefined : new RowCache(sizes.rowBytes)
+    this.filterBytes = sizes.filterBytes
   }
 
   /** To be called when a batch is visible in the latest state, before anything else runs. */
   onWrite(ops: ReadonlyArray<WriteOp>): void {
+    if (this.filter !== undefined) this.addToFilter(this.filter, ops)
     // First for all operations, because deriving reads rows.
     if (this.rows !== undefined) for (let i = 0; i < ops.length; i++) this.rows.onWrite(ops[i]!)
     for (let i = 0; i < ops.length; i++) {
@@ -70,6 +86,37 @@ export class CachedReads implements ReadView {
         if (read !== undefined) this.deriveIfPossible(read)
       }
     }
+  }
+
+  private addToFilter(filter: VersionFilter, ops: ReadonlyArray<WriteOp>): void {
+    for (let i = 0; i < ops.length; i++) {
+      const op = ops[i]!
+      if (op.cf !== "write") continue
+      if (op.type === "put") filter.add(op.key)
+      else this.deletions += op.type === "delete" ? 1 : Number.POSITIVE_INFINITY
+    }
+    filter.clearIfStale()
+  }
+
+  /** A seek has found no version. */
+  private onMiss(): void {
+    if (this.filter !== undefined) this.filter.onMiss()
+    else if (this.filterBytes !== undefined && ++this.misses === missesBeforeFilter)
+      this.filter = this.newFilter(this.filterBytes)
+  }
+
+  private newFilter(bytes: number): VersionFilter {
+    const source: FilterSource = {
+      rowsPerStep: filterRowsPerStep,
+      scanKeys: (start, limit, visit) =>
+        this.view.scan("write", { start, end: noValue, limit, keyOnly: true }, (key) => void visit(key)),
+      hasShrunk: (keys) => {
+        if (this.deletions < keys / 2) return false
+        this.deletions = 0
+        return true
+      }
+    }
+    return new VersionFilter(source, bytes)
   }
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
@@ -120,6 +167,10 @@ export class CachedReads implements ReadView {
     const unknown: Array<Uint8Array> = []
     const places: Array<number> = []
     for (let i = 0; i < keys.length; i++) {
+      if (this.filter?.lacks(keys[i]!) === true) {
+        rows.push(undefined)
+        continue
+      }
       const known = this.versions.at(keys[i]!)
       rows.push(known?.rows[0])
       if (rows[i] !== undefined || known?.isAll === true) continue
@@ -132,6 +183,7 @@ export class CachedReads implements ReadView {
       rows[places[i]!] = read[i]
       this.versions.offer(unknown[i]!, read[i])
     }
+    for (let i = 0; i < read.length; i++) if (read[i] === undefined) this.onMiss()
     return rows
   }
 

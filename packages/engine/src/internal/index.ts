@@ -1,5 +1,6 @@
 export { BlockingSyncs } from "../BlockingSyncs.ts"
 export { hashOf } from "../cache/hashOf.ts"
+export { type FilterSource, VersionFilter } from "../cache/VersionFilter.ts"
 export { isSumOfKeyIn, rowSumIn } from "../checksum/checksum.ts"
 export { damagedRange, disorderedRows } from "../damaged.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"

@@ -1,20 +1,28 @@
 /**
- * A Bloom filter of the keys that have versions in RocksDB's write family. Each insert first checks that its keys have none. RocksDB's
- * own filters cannot answer that, because they cover whole keys with their timestamps, so the check would read a block of every level.
+ * A Bloom filter of the keys that have versions in the write family. Each insert first checks that its keys have none. Without the
+ * filter that takes a seek in SQLite's file, or in each level of RocksDB, whose own filters cover whole keys with their timestamps.
  *
- * The filter is only in memory. Invariant: it has the key of every row of the latest state below `scannedTo`. A commit adds its keys
- * before RocksDB has them. Older rows are added by a scan, which advances only when seeks have found nothing. So a store that
+ * The filter is only in memory. Invariant: it has the key of every row of its source below `scannedTo`. A write adds its keys
+ * before they can be read. Older rows are added by a scan, which advances only when seeks have found nothing. So a store that
  * never looks for absent keys never scans. The filter says nothing about snapshots, which may have rows that were deleted before the scan.
  */
-import { EngineError, versionBytes } from "@reefkv/engine"
-import { hashOf } from "@reefkv/engine/internal"
-import { compareBytes, successor } from "@reefkv/engine/tree"
-import type { Rows } from "./Rows.ts"
-import { spaceOf } from "./spaces.ts"
+import { versionBytes } from "../Engine.ts"
+import { EngineError } from "../EngineError.ts"
+import { successor } from "../tree/index.ts"
+import { hashOf } from "./hashOf.ts"
 
-/** After so many seeks that found nothing, the scan reads `rowsPerStep` rows, which takes about as long as those seeks. */
+/** The latest state of the write family. */
+export interface FilterSource {
+  /** The rows of one step of the scan. They should take no longer than `missesPerStep` seeks. */
+  readonly rowsPerStep: number
+  /** Visits the keys of the first `limit` rows from `start` on. Throws EngineError. */
+  readonly scanKeys: (start: Uint8Array, limit: number, visit: (versioned: Uint8Array) => void) => void
+  /** Asked when the filter is full with `keys` keys. True if about half of them may have been deleted. */
+  readonly hasShrunk: (keys: number) => boolean
+}
+
+/** After so many seeks that found nothing, the scan takes a step. */
 const missesPerStep = 32
-const rowsPerStep = 512
 /** Each key sets up to four bits of one word, so that it costs one cache miss. With this many keys per word, a fifth of the answers are "maybe". */
 const keysPerWordMax = 8
 
@@ -31,8 +39,15 @@ const bitsOf = (hash: number): number => {
   return (1 << bits) | (1 << (bits >>> 5)) | (1 << (bits >>> 10)) | (1 << (bits >>> 15))
 }
 
+/** True if everything that begins with `key` sorts before `bound`. */
+const areVersionsBelow = (key: Uint8Array, bound: Uint8Array): boolean => {
+  const common = Math.min(key.length, bound.length)
+  for (let i = 0; i < common; i++) if (key[i] !== bound[i]) return key[i]! < bound[i]!
+  return false
+}
+
 export class VersionFilter {
-  private readonly rows: Rows
+  private readonly source: FilterSource
   private readonly words: Int32Array
   private readonly keysMax: number
   /** Keys that have set a bit. Deleted keys stay until the filter is cleared. */
@@ -42,21 +57,21 @@ export class VersionFilter {
   private hasScanFailed = false
   private misses = 0
 
-  constructor(rows: Rows, bytes: number) {
-    this.rows = rows
+  constructor(source: FilterSource, bytes: number) {
+    this.source = source
     this.words = new Int32Array(Math.max(1, Math.floor(bytes / 4)))
     this.keysMax = this.words.length * keysPerWordMax
   }
 
-  /** True if the latest state certainly has no version of `key`. `end` is the bound after its versions. */
-  lacks(key: Uint8Array, end: Uint8Array): boolean {
-    if (this.scannedTo !== undefined && compareBytes(end, this.scannedTo) > 0) return false
+  /** True if the latest state certainly has no version of `key`. */
+  lacks(key: Uint8Array): boolean {
+    if (this.scannedTo !== undefined && !areVersionsBelow(key, this.scannedTo)) return false
     const hash = hashOf(key, key.length)
     const bits = bitsOf(hash)
     return (this.words[this.placeOf(hash)]! & bits) !== bits
   }
 
-  /** Must be called for each put into the write family, before its commit. */
+  /** Must be called for each put into the write family, before a read can find it. */
   add(versioned: Uint8Array): void {
     if (versioned.length < versionBytes) return
     const hash = hashOf(versioned, versioned.length - versionBytes)
@@ -66,9 +81,9 @@ export class VersionFilter {
     this.words[place]! |= bits
   }
 
-  /** Starts again if the filter is full, mostly of deleted keys. During a commit, that would lose the keys which are only staged. */
-  beforeStaging(): void {
-    if (this.keys < this.keysMax || this.rows.property("rocksdb.estimate-num-keys") > this.keysMax / 2) return
+  /** Starts again if the filter is full, mostly of deleted keys. Call it only while the source has the rows of all added keys. */
+  clearIfStale(): void {
+    if (this.keys < this.keysMax || !this.source.hasShrunk(this.keysMax)) return
     this.words.fill(0)
     this.keys = 0
     this.scannedTo = noKey
@@ -88,16 +103,13 @@ export class VersionFilter {
   }
 
   private scanFrom(start: Uint8Array): Uint8Array | undefined {
-    const cursor = this.rows.scan(spaceOf.write, { start, end: noKey, reverse: false, values: false }, undefined)
-    try {
-      for (let left = rowsPerStep; left > 0; left--) {
-        if (!cursor.next()) return undefined
-        this.add(cursor.key)
-      }
-      return successor(cursor.key)
-    } finally {
-      cursor.close()
-    }
+    let left = this.source.rowsPerStep
+    let next: Uint8Array | undefined
+    this.source.scanKeys(start, left, (versioned) => {
+      this.add(versioned)
+      if (--left === 0) next = successor(versioned)
+    })
+    return next
   }
 
   private placeOf(hash: number): number {
