@@ -13,7 +13,7 @@
 
 import type { SafePoint, WriteCommand } from "@reefkv/core"
 import type { EngineError, ReadView } from "@reefkv/engine"
-import { isCorruption } from "@reefkv/engine/internal"
+import { isCorruption, RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import {
   appendTimestamp,
   decodeMemcomparable,
@@ -25,7 +25,7 @@ import {
 } from "@reefkv/wire"
 import { isVersionOf } from "./MvccKey.ts"
 import type { SafePoints } from "./SafePoints.ts"
-import { storedIn } from "./versionRows.ts"
+import { areOfOneKey, isPutAt, storedIn } from "./versionRows.ts"
 import { decodeWrite, isChange, type WriteRecord } from "./WriteRecord.ts"
 
 /** After so many versions of a key above the safe point, a seek skips the others. */
@@ -103,10 +103,23 @@ export class GarbageWalk {
     const hasRoom = () => batch.records < entries && batch.bytes < bytesMax
     while (!this.over && hasRoom()) {
       let next: Uint8Array | undefined
+      // Most keys have a single put, which is never garbage. So a key's first put is visited only if the next row needs that.
+      const put = new RowCursor()
+      let hasPut = false
       try {
-        view.scan("write", { start: this.start, end: this.end, limit: entries - batch.records }, (versioned, bytes) => {
+        scanWithCursor(view, "write", { start: this.start, end: this.end, limit: entries - batch.records }, (row) => {
           batch.records++
-          next = this.visit(versioned, bytes, batch) ?? (hasRoom() ? undefined : nextKey(versioned))
+          if (isVersionedPut(row) && hasRoom() && (hasPut ? !areOfOneKey(put, row) : this.mayForgetKeyAt(row))) {
+            this.key = undefined
+            put.takeKey(row)
+            put.takeValue(row)
+            hasPut = true
+            return true
+          }
+          if (hasPut) this.visit(put.key(), put.value(), batch)
+          hasPut = false
+          const versioned = row.key()
+          next = this.visit(versioned, row.value(), batch) ?? (hasRoom() ? undefined : nextKey(versioned))
           return next === undefined
         })
       } catch (error) {
@@ -124,6 +137,12 @@ export class GarbageWalk {
     }
     this.addSafePoints(batch)
     return batch
+  }
+
+  /** True if `row` is of another key than the current one, which has nothing left to delete. */
+  private mayForgetKeyAt(row: RowCursor): boolean {
+    const { key } = this
+    return key === undefined || (key.last === undefined && !isVersionOf(key.stored, row.key()))
   }
 
   /** Returns where to go on, if that is not the next record. */
@@ -191,6 +210,9 @@ export class GarbageWalk {
     writes[0] = { ...first, safePoints }
   }
 }
+
+const isVersionedPut = (row: RowCursor): boolean =>
+  row.keyEnd - row.keyStart > TIMESTAMP_BYTES && row.valueEnd > row.valueStart && isPutAt(row)
 
 const afterVersions = (versioned: Uint8Array): Uint8Array =>
   nextKey(versioned.length <= TIMESTAMP_BYTES ? versioned : appendTimestamp(storedIn(versioned), 0n))
