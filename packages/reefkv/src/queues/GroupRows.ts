@@ -65,18 +65,22 @@ export class GroupRows {
     await this.table.upsert(queueKeys.delayed(lane), ([first = key] = []) => [isBefore(first, key) ? first : key])
   }
 
-  async delayedMs(lane: number): Promise<number | undefined> {
-    return (await this.table.get(...queueKeys.delayed(lane)))?.[0]?.[1]
+  /** When the first delayed message of each lane is due. */
+  async delayedMs(lanes: ReadonlyArray<number>): Promise<Array<number | undefined>> {
+    return (await this.table.getMany(lanes.map(queueKeys.delayed))).map((keys) => keys?.[0]?.[1])
   }
 
   /**
-   * Forgets the first delayed message if it is due in this time. The later ones of its lane have committed by now, so they need no
+   * Forgets the first delayed messages that are due in this time. The later ones of their lanes have committed by now, so they need no
    * row, unless they are due and are left for another move from `restMs` on.
    */
-  async passDelayed(lane: number, fromMs: number, toMs: number, restMs?: number): Promise<void> {
-    const dueMs = await this.delayedMs(lane)
-    if (dueMs === undefined || dueMs < fromMs || dueMs > toMs) return
-    await this.write(queueKeys.delayed(lane), restMs === undefined ? [] : [keyAt(restMs)])
+  async passDelayed(lanes: ReadonlyArray<number>, fromMs: number, toMs: number, restMs?: number): Promise<void> {
+    const all = await this.delayedMs(lanes)
+    const isPassed = (dueMs?: number): boolean =>
+      dueMs !== undefined && fromMs <= dueMs && dueMs <= toMs && dueMs !== restMs
+    const rows = lanes.filter((_, i) => isPassed(all[i])).map(queueKeys.delayed)
+    if (restMs === undefined) await this.table.deleteMany(rows)
+    else await this.table.putMany(rows.map((row) => [row, [keyAt(restMs)]]))
   }
 
   async setHold(lane: number, key: QueueKey, isHolding: boolean): Promise<void> {

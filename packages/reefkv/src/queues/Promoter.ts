@@ -1,6 +1,7 @@
 /**
  * Moves the delayed and postponed messages of groups to the end of their lanes when they are due. A move writes the lane's tail, so it
- * can wait for the group's senders. Therefore each lane has a transaction of its own, and the take never waits for one.
+ * can wait for the group's senders. Therefore each lane has a transaction of its own, and the take does not wait for it. Only when many
+ * lanes are due at once do they first try a shared transaction, which costs much less.
  *
  * The take reports each due message that it finds. Until that message is moved, the take reads its lane only up to the position that
  * the message will get. For example, with a message that is due at 200:
@@ -10,6 +11,7 @@
  */
 import { msOf } from "@reefkv/format/internal"
 import { deferredMs } from "../common/Background.ts"
+import { KvError } from "../common/errors.ts"
 import type { Heads } from "./Heads.ts"
 import type { Holder } from "./JobLease.ts"
 import { PromotionScanner } from "./PromotionScanner.ts"
@@ -19,6 +21,13 @@ import type { QueueTransaction } from "./queue.ts"
 
 /** The most transactions at a time. */
 const movesMax = 256
+/** With more new lanes than this, they are moved in batches. */
+const singleLanesMax = 8
+const batchLanesMax = 256
+const batchesMax = 2
+/** A batch that has failed is split into so many. */
+const batchParts = 16
+const batchTimeoutMs = 3_000
 /** With so many lanes that wait for a move, the consumer reads no further promotions. */
 const lanesMax = 65_536
 /** Longer than the default timeout of the senders that a move queues behind. */
@@ -48,12 +57,15 @@ export class Promoter {
   readonly scanner: PromotionScanner
   private readonly options: PromoterOptions
   private readonly lanes = new Map<number, Pending>()
-  /** The lanes that wait for a transaction, in the order in which they get one. */
+  /** The lanes that wait for their first transaction, in the order in which they get one. */
   private readonly queued = new Set<number>()
+  /** The lanes of each transaction that must be repeated or continued. */
+  private readonly unfinished: Array<ReadonlyArray<number>> = []
   /** The lanes that have had a move since the last `settle`. */
   private readonly changed = new Set<number>()
   private readonly added = new Map<number, Promise<void>>()
   private moves = 0
+  private batches = 0
 
   constructor(options: PromoterOptions) {
     this.options = options
@@ -87,7 +99,6 @@ export class Promoter {
     pending.fromMs = Math.min(pending.fromMs, dueMs)
     pending.limitMs = Math.min(pending.limitMs, dueMs)
     pending.lastMs = Math.max(pending.lastMs, dueMs)
-    this.startMoves()
   }
 
   /** Call it before each take. */
@@ -96,7 +107,7 @@ export class Promoter {
     if (this.changed.size === 0) return
     for (const lane of this.changed) {
       const pending = this.lanes.get(lane)
-      if (pending?.fromMs === Number.POSITIVE_INFINITY) this.lanes.delete(lane)
+      if (pending?.isActive === false) this.lanes.delete(lane)
       else if (pending !== undefined) pending.limitMs = pending.fromMs
       // The lane's front leads to the messages that were put before the head.
       heads.add(heads.headOf(lane))
@@ -105,56 +116,96 @@ export class Promoter {
     if (this.lanes.size === 0) this.scanner.forget()
   }
 
-  private startMoves(): void {
-    const { background, stopped } = this.options
-    for (const lane of this.queued) {
-      const pending = this.lanes.get(lane)
-      if (this.moves >= movesMax || stopped.aborted || pending === undefined) return
-      this.queued.delete(lane)
+  /** Call it after each take. */
+  startMoves(): void {
+    const { background, onMoved, stopped } = this.options
+    while (this.moves < movesMax && !stopped.aborted) {
+      const lanes = this.unfinished.shift() ?? this.nextNewLanes()
+      if (lanes.length === 0) return
+      const batches = lanes.length > 1 ? 1 : 0
       this.moves += 1
+      this.batches += batches
       background.run(async () => {
-        await this.tryMove(lane, pending)
+        const outcome = await this.tryMove(lanes)
         this.moves -= 1
-        pending.isActive = pending.fromMs !== Number.POSITIVE_INFINITY
-        if (pending.isActive) this.queued.add(lane)
-        else pending.moved.resolve()
+        this.batches -= batches
+        const left = lanes.filter((lane) => !this.endIfDone(lane))
+        // One lane can make a batch fail, or fill it. So the batch is split until that lane is alone.
+        const size = outcome === "all" ? left.length : Math.ceil(lanes.length / batchParts)
+        for (let at = 0; at < left.length; at += size) this.unfinished.push(left.slice(at, at + size))
         this.startMoves()
+        if (outcome !== "none") onMoved()
       })
     }
   }
 
-  private async tryMove(lane: number, pending: Pending): Promise<void> {
-    const { background, clock, failed, onMoved, stopped, transaction } = this.options
-    if (background.isDeferred()) return clock.pause(deferredMs, stopped)
+  private nextNewLanes(): Array<number> {
+    const isBurst = this.queued.size > singleLanesMax
+    const count = !isBurst ? 1 : this.batches < batchesMax ? batchLanesMax : 0
+    const lanes: Array<number> = []
+    for (const lane of this.queued) {
+      if (lanes.length === count) break
+      lanes.push(lane)
+      this.queued.delete(lane)
+    }
+    return lanes
+  }
+
+  private endIfDone(lane: number): boolean {
+    const pending = this.pendingOf(lane)
+    pending.isActive = pending.fromMs !== Number.POSITIVE_INFINITY
+    if (!pending.isActive) pending.moved.resolve()
+    this.changed.add(lane)
+    return !pending.isActive
+  }
+
+  private pendingOf(lane: number): Pending {
+    const pending = this.lanes.get(lane)
+    if (pending === undefined) throw new Error(`the lane ${lane} has a move, but no due message`)
+    return pending
+  }
+
+  /** Returns how many of the due messages it has moved. A batch has one short attempt, so that it waits for no lane's senders. */
+  private async tryMove(lanes: ReadonlyArray<number>): Promise<"all" | "some" | "none"> {
+    const { background, clock, failed, stopped, transaction } = this.options
+    while (background.isDeferred() && !stopped.aborted) await clock.pause(deferredMs, stopped)
+    const isBatch = lanes.length > 1
+    const all = lanes.map((lane) => this.pendingOf(lane))
+    const knownMs = (): number => Math.min(...all.map(({ fromMs }) => fromMs))
     try {
-      const options = { signal: stopped, timeoutMs: moveTimeoutMs }
-      const { fromMs, keys, nowMs, restMs } = await transaction((tx) => this.move(tx, lane, pending.fromMs), options)
+      const limits = isBatch ? { attempts: 1, timeoutMs: batchTimeoutMs } : { timeoutMs: moveTimeoutMs }
+      const moved = await transaction((tx) => this.move(tx, lanes, knownMs()), { ...limits, signal: stopped })
+      const { fromMs, keys, nowMs, restMs } = moved
       this.scanner.forget(keys)
       // A take may have found an earlier message meanwhile.
-      if (pending.fromMs >= fromMs) {
-        pending.fromMs = restMs ?? (pending.lastMs > nowMs ? nowMs : Number.POSITIVE_INFINITY)
+      for (const pending of all.filter((one) => one.fromMs >= fromMs)) {
+        const leftMs = restMs ?? (pending.lastMs > nowMs ? nowMs : Number.POSITIVE_INFINITY)
+        pending.fromMs = Math.max(pending.fromMs, leftMs)
       }
-      this.changed.add(lane)
-      onMoved()
+      return restMs === undefined ? "all" : "some"
     } catch (error) {
-      if (!stopped.aborted) failed("moving the due messages of a group of", error)
+      const hasLost =
+        isBatch && error instanceof KvError && ["conflict", "deadline", "undetermined"].includes(error.reason)
+      if (hasLost || stopped.aborted) return "none"
+      failed("moving the due messages of a group of", error)
       await clock.pause(pauseMs, stopped)
+      return "none"
     }
   }
 
-  /** Moves the lane's messages that were due from `fromMs` to `nowMs`, or only up to `restMs` if they are too many. */
-  private async move(tx: QueueTransaction, lane: number, knownMs: number) {
+  /** Moves the lanes' messages that were due from `fromMs` to `nowMs`, or only up to `restMs` if they are too many. */
+  private async move(tx: QueueTransaction, lanes: ReadonlyArray<number>, knownMs: number) {
     // Other consumers watch the lanes, so no row has to tell them of the move.
     const rows = new QueueRows(tx, this.options.messages, () => {})
     const nowMs = msOf(await tx.timestamp())
-    const fromMs = Math.min(knownMs, (await rows.groups.delayedMs(lane)) ?? knownMs)
-    const { keys, restMs } = await this.scanner.find(lane, fromMs, nowMs)
+    const fromMs = Math.min(knownMs, ...(await rows.groups.delayedMs(lanes)).map((dueMs) => dueMs ?? knownMs))
+    const { keys, restMs } = await this.scanner.find(lanes, fromMs, nowMs)
     const values = await rows.messages.getMany(keys)
     const due = keys.flatMap((key, i): Array<Stored> => (values[i] ? [[key, values[i]]] : []))
     await rows.messages.deleteMany(due.map(([key]) => key))
     await rows.unlink(due)
     await rows.put(due)
-    await rows.groups.passDelayed(lane, fromMs, restMs ?? nowMs, restMs)
+    await rows.groups.passDelayed(lanes, fromMs, restMs ?? nowMs, restMs)
     return { fromMs, keys, nowMs, restMs }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the due messages of a group for `Promoter`. Promotions are sorted by time and do not name their group, so one scan serves all
- * the lanes that have asked since the previous scan began.
+ * Finds the due messages of groups for `Promoter`. Promotions are sorted by time and do not name their group, so one scan serves all
+ * the moves that have asked since the previous scan began.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
@@ -22,6 +22,7 @@ export interface DueMessages {
 }
 
 interface Request extends DueMessages {
+  readonly lanes: ReadonlyArray<number>
   readonly fromMs: number
   readonly toMs: number
   readonly answer: PromiseWithResolvers<DueMessages>
@@ -37,8 +38,7 @@ export class PromotionScanner {
   private readonly store: ByteStore
   private readonly messages: Messages
   private readonly cache = new Map<string, { readonly lane: number; readonly bytes: number }>()
-  /** By lane. A lane has one transaction at a time, so a request can only replace that of a run which was given up. */
-  private requests = new Map<number, Request>()
+  private readonly requests: Array<Request> = []
   private isScanning = false
 
   constructor(store: ByteStore, messages: Messages) {
@@ -47,9 +47,9 @@ export class PromotionScanner {
   }
 
   /** Reads at a snapshot that is taken after this call, so it finds every message that the caller's transaction can see. */
-  find(lane: number, fromMs: number, toMs: number): Promise<DueMessages> {
+  find(lanes: ReadonlyArray<number>, fromMs: number, toMs: number): Promise<DueMessages> {
     const answer = Promise.withResolvers<DueMessages>()
-    this.requests.set(lane, { fromMs, toMs, answer, keys: [], bytes: 0 })
+    this.requests.push({ lanes, fromMs, toMs, answer, keys: [], bytes: 0 })
     if (!this.isScanning) void this.serve()
     return answer.promise
   }
@@ -74,27 +74,28 @@ export class PromotionScanner {
 
   private async serve(): Promise<void> {
     this.isScanning = true
-    while (this.requests.size > 0) {
-      const { requests } = this
-      this.requests = new Map()
+    while (this.requests.length > 0) {
+      const requests = this.requests.splice(0)
       try {
-        await this.store.transaction((txn) => this.scan(new DueRows(txn, this.messages), new Map(requests)), {
+        await this.store.transaction((txn) => this.scan(new DueRows(txn, this.messages), new Set(requests)), {
           attempts: 1
         })
-        for (const request of requests.values()) request.answer.resolve(request)
+        for (const request of requests) request.answer.resolve(request)
       } catch (error) {
-        for (const { answer } of requests.values()) answer.reject(error)
+        for (const { answer } of requests) answer.reject(error)
       }
     }
     this.isScanning = false
   }
 
   /** A request leaves `open` when it is full. The scan then skips the times that only that request needed. */
-  private async scan(due: DueRows, open: Map<number, Request>): Promise<void> {
-    const toMs = Math.max(...[...open.values()].map((request) => request.toMs))
+  private async scan(due: DueRows, open: Set<Request>): Promise<void> {
+    // A lane has one transaction at a time, so a request can only replace that of a run which was given up.
+    const byLane = new Map([...open].flatMap((request) => request.lanes.map((lane) => [lane, request] as const)))
+    const toMs = Math.max(...[...open].map((request) => request.toMs))
     const size = new PageSize(promotionsMax)
     for (let from: QueueKey | undefined = promotionAt(0); from !== undefined && open.size > 0; ) {
-      const fromMs = Math.min(...[...open.values()].map((request) => request.fromMs))
+      const fromMs = Math.min(...[...open].map((request) => request.fromMs))
       const limit = size.rows
       const page = await due.promotions(from[1] < fromMs ? promotionAt(fromMs) : from, toMs + 1, limit)
       const last = page[limit - 1]
@@ -104,14 +105,14 @@ export class PromotionScanner {
       size.cut(page, () => 1 + entries.readBytes / page.length)
       for (const [i, key] of keys.entries()) {
         const entry = entries.all[i]
-        const request = entry && open.get(entry.lane)
-        if (entry === undefined || request === undefined || key[1] > request.toMs) continue
+        const request = entry && byLane.get(entry.lane)
+        if (entry === undefined || request === undefined || !open.has(request) || key[1] > request.toMs) continue
         if (request.keys.length < promotionsMax && request.bytes < pageBytesMax) {
           request.keys.push(key)
           request.bytes += entry.bytes
         } else {
           request.restMs = key[1]
-          open.delete(entry.lane)
+          open.delete(request)
         }
       }
     }

@@ -219,7 +219,7 @@ export class QueueRows {
       await this.rewind(queueKeys.waiting(laneOf(message), serialOf(key)))
     }
     for (const [[, dueMs], message] of linked.filter(joinsGroup)) {
-      if (dueMs > (await this.nowMs())) await this.groups.passDelayed(laneOf(message), dueMs, dueMs)
+      if (dueMs > (await this.nowMs())) await this.groups.passDelayed([laneOf(message)], dueMs, dueMs)
     }
     const slots = linked.flatMap(slotOf)
     const found = slots.length === 0 ? [] : await this.slots.getMany(slots.map(([key]) => key))

@@ -138,6 +138,7 @@ export class Taker {
       return { batch: await this.finishAndTake(run, free, finished, runs++ > 0), afterCommit: run.afterCommit }
     })
     for (const remember of afterCommit) remember()
+    this.promoter.startMoves()
     return { ...batch, isBlocked: heads.blocked.size > 0 && !this.last.isFull }
   }
 

@@ -27,6 +27,8 @@ const newerRowsMax = 4_096
 /** A scan of the plain lane reads so many further rows for the next takes. */
 const aheadRows = 16
 const straysMax = 128
+/** A move into a lane writes its front. While one is under way, takes let the front lag, so that the move seldom has to run again. */
+const frontLagMs = 1_000
 
 export interface Wish {
   readonly count: number
@@ -132,7 +134,8 @@ export class Dequeue {
       await this.inTurns(first)
       lane = heads.next(first + priorityStep)
     }
-    for (const { at, front, lane, passed, state, taken } of this.visits) {
+    for (const { at, front, isLimited, lane, passed, state, taken } of this.visits) {
+      if (isLimited && front !== undefined && at[2] < later(front[2], frontLagMs)) continue
       if (front === undefined || (taken === 0 && (state !== "empty" || passed !== undefined))) continue
       await this.rows.groups.moveFront(lane, passed ?? (state === "empty" ? undefined : at))
     }

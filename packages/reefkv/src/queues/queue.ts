@@ -101,7 +101,7 @@ export interface QueueTransaction {
 
 export type Transact = <A>(
   body: (tx: QueueTransaction) => Promise<A>,
-  options?: { timeoutMs?: number; signal?: AbortSignal }
+  options?: { attempts?: number; timeoutMs?: number; signal?: AbortSignal }
 ) => Promise<A>
 
 /** Leaves room for an id, the lease, and the error of a failed attempt. */

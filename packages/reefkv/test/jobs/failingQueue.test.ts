@@ -218,3 +218,12 @@ describe("a purge of a group", () => {
     expect(await valuesOf(jobs.waiting())).toEqual(["stays"])
   })
 })
+
+test("a message that has failed and was then postponed does not wait for a retry", async () => {
+  const { jobs } = start()
+  await jobs.send("x", { group: "ada" })
+  jobs.consume((job) => (job.attempt === 1 ? fail("503") : job.postpone("1h")), { retry: "10ms" })
+  await pause(1_000)
+  const { delayed, retrying } = await jobs.status()
+  expect([delayed, retrying]).toEqual([1, undefined])
+})

@@ -1,8 +1,8 @@
 /** The senders of one group delay no other group, whatever brings a message into that group. */
 import { expect, test } from "bun:test"
-import { queueKeys } from "@reefkv/format/internal"
+import { laneOf, queueKeys } from "@reefkv/format/internal"
 import { queue, unchecked } from "../../src/index.ts"
-import { jobWorld, none, work } from "./jobWorld.ts"
+import { jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, nowMs, pause, start, world } = jobWorld()
 const [large, small] = [{ group: "large" }, { group: "small" }]
@@ -144,6 +144,39 @@ test("due messages of a group are moved although an older package has left them 
   jobs.consume(({ value }) => got.push(value))
   await pause(1_200)
   expect([got, await jobs.counts()]).toEqual([["a", "b"], none])
+})
+
+test("a take that stops at an unmoved message keeps the front of the lane for other consumers", async () => {
+  const { db, jobs } = start()
+  const rows = db.in(work.messages)
+  await jobs.send("first", large)
+  const front = queueKeys.front(laneOf(large))
+  await rows.put(front, await rows.list({ prefix: ["waiting"] }).keys())
+  await pause(1_500)
+  await jobs.send("second", large)
+  await jobs.send("unmoved", { ...large, delay: "10ms" })
+  await pause(20)
+  const transaction = (body, options) => (options?.signal ? never() : world().store.transaction(body, options))
+  const got = []
+  const stuck = world().process({}, { transaction }).in(work)
+  stuck.consume(({ value }) => got.push(value), { concurrency: 4 })
+  await pause(100)
+  expect([got, await rows.get(...front)]).toEqual([["first", "second"], [expect.any(Array)]])
+})
+
+test("a busy group does not hold up the many groups whose messages are due with its own", async () => {
+  const { db, jobs } = start()
+  const at = new Date((await nowMs()) + 2_000)
+  await db.transaction(async (tx) => {
+    await tx.in(work).send("delayed", { ...large, at })
+    for (let i = 0; i < 100; i++) await tx.in(work).send("digest", { group: `tenant-${i}`, at })
+  })
+  const stop = keepBusy()
+  let digests = 0
+  jobs.consume(({ value }) => value === "digest" && digests++, { concurrency: 32 })
+  await pause(3_000)
+  expect(digests).toBe(100)
+  await stop()
 })
 
 test("a move that fails is reported and repeated", async () => {
