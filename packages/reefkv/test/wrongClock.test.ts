@@ -68,6 +68,20 @@ test("a date stays right when the lead shrinks, and a delay keeps its length", a
   expect(ran).toEqual({ at: 20, grouped: 20, delay: 30 })
 })
 
+test("a message with `at` runs on time after the clock was corrected in two steps", async () => {
+  await using world = await start()
+  const { clock, db, trueMs } = world
+  const seconds: Array<number> = []
+  await world.step(-2 * hour)
+  const sentMs = trueMs()
+  db.in(jobs).consume(() => void seconds.push(Math.round((trueMs() - sentMs) / 1_000)))
+  await db.in(jobs).send(1, { at: new Date(sentMs + 30_000) })
+  await world.step(hour)
+  await world.step(hour)
+  await clock.pause(30_000)
+  expect(seconds).toEqual([30])
+})
+
 test.each([year, hour, -startMs])(
   "a schedule goes on after a clock that was wrong by %d ms, and repeats no occurrence",
   async (ms) => {
