@@ -24,7 +24,7 @@ test("no link between documents is dead", () => {
   expect(deadLinks(root, [...documents, "llms.txt"])).toEqual([])
 })
 
-test("the README's table, of which the indexes are made, has every guide", () => {
-  const [, table = ""] = readFileSync(join(root, "README.md"), "utf8").split("## The manual")
+test("the index of the manual has every guide", () => {
+  const table = readFileSync(join(root, "docs/README.md"), "utf8").replaceAll("](", "](docs/")
   expect(documents.filter((path) => path.startsWith("docs/guide/") && !table.includes(`(${path}`))).toEqual([])
 })

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { keyName } from "../../packages/config/src/index.ts"
 import { apiPage } from "./apiPage.ts"
 import { entriesOf } from "./declarations.ts"
-import { manualIndexes } from "./manualIndex.ts"
+import { indexForModels } from "./manualIndex.ts"
 import { metricsOf } from "./metrics.ts"
 import { observe } from "./observe.ts"
 import {
@@ -57,8 +57,14 @@ const pages = new Map([
   ["metrics.md", metricsPage(metrics)],
   ["http.md", httpPage(routes)]
 ])
-const documents = new Map(manualIndexes(await Bun.file(join(root, "README.md")).text(), pages))
-pages.set("README.md", indexPage(pages))
+const read = (path: string): Promise<string> => Bun.file(join(root, path)).text()
+const written = new Map<string, string>()
+for (const name of [...new Bun.Glob("*.md").scanSync(join(root, "docs/reference"))].sort()) {
+  if (name !== "README.md" && !pages.has(name)) written.set(name, await read(`docs/reference/${name}`))
+}
+const forModels = indexForModels(await read("README.md"), await read("docs/README.md"), new Map([...pages, ...written]))
+const documents = new Map([["llms.txt", forModels]])
+pages.set("README.md", indexPage(pages, written))
 for (const [name, text] of pages) documents.set(`docs/reference/${name}`, text)
 
 const names = {

@@ -11,10 +11,15 @@ import type { Metric } from "./metrics.ts"
 import type { CommandDoc, Parameter } from "./observe.ts"
 import type { Port, Route } from "./routes.ts"
 
-export const indexPage = (pages: ReadonlyMap<string, string>): string =>
+const linksTo = (pages: ReadonlyMap<string, string>): string =>
+  [...pages].map(([file, text]) => `- [${/^# (.*)$/m.exec(text)?.[1]}](${file})`).join("\n")
+
+export const indexPage = (generated: ReadonlyMap<string, string>, written: ReadonlyMap<string, string>): string =>
   page("Reference", "the other pages of this folder", [
     "These pages are made from the code, and a check keeps them current.",
-    [...pages].map(([file, text]) => `- [${/^# (.*)$/m.exec(text)?.[1]}](${file})`).join("\n")
+    linksTo(generated),
+    "These pages describe the rare cases that the guides leave out.",
+    linksTo(written)
   ])
 
 const reasonsTable = (reasons: Readonly<Record<string, ReasonFacts>>): string =>
@@ -32,7 +37,7 @@ export const errorsPage = (): string =>
   page("Errors", "packages/reefkv/src/common/errorReasons.ts", [
     "Both classes of errors have a `reason` for programs and a `message` for people. An error that the function of a transaction throws is passed on unchanged, and nothing is written.",
     "## Calls that commit in parts",
-    "Outside a transaction, these calls commit in several transactions: `update`, `patch` and `delete` of a list, `clear`, `load`, `copyFrom`, a queue's `purge`, `resendAll` and `discardAll`, and `clear` of the adapters. If such a call fails after a commit, the error's `rowsChanged` is the number of rows or messages that it has committed, whatever the reason is. These changes stay, so repeating an `update` applies it to those rows again. If the call has committed no row, `rowsChanged` is undefined.",
+    "Outside a transaction, these calls commit in several transactions: `update`, `patch` and `delete` of a list, `clear`, `load`, `copyFrom`, a queue's `purge`, `purgeGroup`, `resendAll` and `discardAll`, and `clear` of the adapters. If such a call fails after a commit, the error's `rowsChanged` is the number of rows or messages that it has committed, whatever the reason is. These changes stay, so repeating an `update` applies it to those rows again. If the call has committed no row, `rowsChanged` is undefined.",
     "The count is exact, unless the reason is `undetermined`: the rows of one more transaction may then have been committed too. `putMany`, `insertMany` and `deleteMany` of a collection write all rows or none.",
     "`indexed`, `dropIndex`, `upgrade`, `downgrade` and `checkIndexes` count the rows that they have stored in another form, but not index entries. These calls and `restore`, which has no count, can leave a part of their work done after any error. Call them again to finish it.",
     "An error that the function of a list's `update` or `where`, or the source of a `load`, throws becomes the `cause` of a `CollectionError` with `rowsChanged`. Other values that the program throws, for example in `onProgress` or as the reason of a `signal`, are passed on as the same value. They get `rowsChanged` too, unless they are frozen, are not objects, or have such a property already. If several calls fail with one object, it has the count of the last one. In these cases, take the count of a `load` from `onProgress`.",

@@ -80,7 +80,7 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
   }): Promise<Page<Key, Value> & (Total extends true ? { readonly total: number } : { readonly total?: undefined })>
   /**
    * Counts the rows that the list has with all of its options. Without `where` the store counts their keys, so the time grows with
-   * the number of rows, but not with their size.
+   * the number of rows, but not with their size. A repeated count is usually much faster than the first one.
    */
   count(): Promise<number>
   /**
