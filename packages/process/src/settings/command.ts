@@ -43,6 +43,14 @@ const keyFlags = (table: Table, aliases: Aliases): Record<string, Flag.Flag<Opti
   return flags
 }
 
+const engineKey = "storage.engine"
+
+/** `--engine` is a flag of its own, because the command line library does not compare the values of a flag and its alias. */
+const engineFlag = (table: Table): Record<string, Flag.Flag<Option.Option<string>>> =>
+  table["storage"]?.["engine"] === undefined
+    ? {}
+    : { engine: Flag.String("engine").pipe(Flag.withDescription(`The same as --${engineKey}`), Flag.optional) }
+
 /** `env` is the environment of the process, passed in by the app. */
 export const configCommand = <T extends Table, E, R>(
   name: string,
@@ -59,12 +67,21 @@ export const configCommand = <T extends Table, E, R>(
         Flag.withDescription("Read the configuration from this TOML file"),
         Flag.optional
       ),
-      keys: keyFlags(table, aliases)
+      keys: { ...engineFlag(table), ...keyFlags(table, aliases) }
     },
     Effect.fnUntraced(function* ({ config, keys }) {
-      const flags: Record<string, string> = {}
+      const given: Record<string, string> = {}
       for (const [flagName, value] of Object.entries(keys)) {
-        if (Option.isSome(value)) flags[flagName] = value.value
+        if (Option.isSome(value)) given[flagName] = value.value
+      }
+      const { engine, ...flags } = given
+      if (engine !== undefined) {
+        const other = flags[engineKey] ?? engine
+        if (other !== engine) {
+          const problem = `--engine is "${engine}", but --${engineKey} is "${other}": give only one of them`
+          return yield* new ConfigProblems({ problems: [problem] })
+        }
+        flags[engineKey] = engine
       }
       const toml = Option.isSome(config) ? { path: config.value, text: yield* readToml(config.value) } : undefined
       const { adjustments, values } = yield* decodeAndAdjust(table, { toml, env, flags })
