@@ -65,6 +65,21 @@ test.each<[string, EngineChoice]>([
   expect(await refusal(Effect.andThen(opened, makeEmbeddedClient({ directory })))).toContain(ofOther)
 })
 
+test.each<[string, EngineChoice, boolean]>([
+  ["sqlite", "sqlite", true],
+  ["a custom engine", dataOnly, false],
+  ["a custom engine with its own log", whole, false]
+])("the advice for a damaged store on %s names a salvage only if it can work", async (name, engine, isAdvised) => {
+  const directory = join(root, `damaged ${name}`)
+  const opened = makeEmbeddedClient({ directory, engine })
+  await run(Effect.flatMap(opened, ({ raw }) => raw.put("a", one)))
+  const files = readdirSync(join(directory, "store"), { recursive: true, encoding: "utf8" })
+  rmSync(join(directory, "store", files.find((path) => path.endsWith("raft.db"))!))
+  const message = await refusal(opened)
+  expect(message).toContain("the store has no other replica, so restore a backup")
+  expect(message.includes("salvage")).toBe(isAdvised)
+})
+
 test("an engine that is not durable has no directory", async () => {
   const engine: DataEngineFactory = {
     kind: "heap",

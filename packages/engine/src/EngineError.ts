@@ -38,14 +38,31 @@ export type EngineErrorReason = typeof EngineErrorReason.Type
 const salvageAdvice =
   "restore a backup, or copy what is readable with `reefkv ctl --data DIR salvage NEW_DIR`. Keep the damaged directory"
 
-/** What to do with a damaged store. An engine does not know whether its files are the only copy, so this must be safe for both. */
-export const rejoinAdvice = `restore the store from its peers: if every region has a quorum without it, start it with a new directory. If it has no peers, ${salvageAdvice}`
+const rejoinLead =
+  "restore the store from its peers: if every region has a quorum without it, start it with a new directory. If it has no peers, "
+const onlyCopyLead = "the store has no other replica, so "
 
-export const onlyCopyAdvice = `the store has no other replica, so ${salvageAdvice}`
+/** What to do with a damaged store. An engine does not know whether its files are the only copy, so this must be safe for both. */
+export const rejoinAdvice = rejoinLead + salvageAdvice
+
+/** `ctl salvage` reads the files of these engines itself. The advice for a store that does not name its engine includes it too. */
+export const isSalvageable = (kind: string | undefined): boolean => !kind || kind === "sqlite" || kind === "rocksdb"
+
+/** Removes the advice that cannot work for a store on this engine. Its Raft log may be on SQLite, whose errors give that advice. */
+export const adviceForEngine = (message: string, kind: string | undefined): string =>
+  isSalvageable(kind)
+    ? message
+    : message.replaceAll(salvageAdvice, "restore a backup. If the store has a directory, keep it")
+
+/** Replaces the advice to rejoin, if the message has it. */
+export const asOnlyCopy = (message: string): string => message.replace(rejoinLead, onlyCopyLead)
 
 /** The message of corrupt data, for a caller that knows that there is no other replica. */
-export const withOnlyCopyAdvice = (message: string): string =>
-  message.includes(rejoinAdvice) ? message.replace(rejoinAdvice, onlyCopyAdvice) : `${message}; ${onlyCopyAdvice}`
+export const withOnlyCopyAdvice = (message: string, kind: string | undefined): string =>
+  adviceForEngine(
+    message.includes(rejoinLead) ? asOnlyCopy(message) : `${message}; ${onlyCopyLead}${salvageAdvice}`,
+    kind
+  )
 
 export class EngineError extends Data.TaggedError("EngineError")<{
   readonly reason: EngineErrorReason
@@ -62,6 +79,14 @@ export class EngineError extends Data.TaggedError("EngineError")<{
   readonly groupId?: number | undefined
   readonly cause?: unknown
 }> {}
+
+/** The error with `adviceForEngine` applied to its message. */
+export const errorForEngine = (error: EngineError, kind: string | undefined): EngineError => {
+  const message = adviceForEngine(error.message, kind)
+  if (message === error.message) return error
+  const { cause, cf, groupId, key, path, range, reason } = error
+  return new EngineError({ reason, message, path, cf, key, range, groupId, cause })
+}
 
 export const closedError = (what: string, path?: string): EngineError =>
   new EngineError({ reason: "closed", message: `the ${what} is closed`, path })

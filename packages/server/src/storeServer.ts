@@ -136,7 +136,10 @@ export const layer = (
 ): Layer.Layer<StoreServer | Router | Store, StoreServerError, Engine | RaftLog | SchedulerClient> =>
   Layer.effectContext(
     Effect.flatMap(Effect.context<Engine | RaftLog>(), (given) =>
-      makeStoreServer(options, () => Effect.succeed(Context.pick(Engine, RaftLog)(given)))
+      // Only a factory says that its engine is not durable. The owner of these services may keep them for another start.
+      makeStoreServer(options, { kind: Context.get(given, Engine).stats().kind, durable: true }, () =>
+        Effect.succeed(Context.pick(Engine, RaftLog)(given))
+      )
     )
   )
 
@@ -147,7 +150,7 @@ export const layerInDirectory = (
   files: StoreFiles
 ): Layer.Layer<StoreServer | Router | Store, StoreServerError, SchedulerClient> =>
   Layer.effectContext(
-    makeStoreServer(options, (admit) =>
+    makeStoreServer(options, factory, (admit) =>
       Effect.andThen(
         Effect.scoped(Effect.flatMap(factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek), admit)),
         Layer.build(layerServerFiles(factory, files))
@@ -167,6 +170,7 @@ const statusAt = ({ host, port }: OnePort, address: string, isOfNode: boolean): 
 
 const makeStoreServer = Effect.fnUntraced(function* (
   options: StoreServerOptions,
+  { durable, kind }: Pick<EngineFactory, "kind" | "durable">,
   openEngines: OpenEngines
 ): Effect.fn.Return<Context.Context<StoreServer | Router | Store>, StoreServerError, SchedulerClient | Scope.Scope> {
   const config = options.store ?? defaultStoreConfig
@@ -224,7 +228,9 @@ const makeStoreServer = Effect.fnUntraced(function* (
     version: CLUSTER_VERSION,
     // TiKV sends the commit that it was built from. `version` is the TiKV version whose features the store has.
     gitHash: options.release ?? "",
-    startTimestamp: startSeconds
+    startTimestamp: startSeconds,
+    engine: kind,
+    isVolatile: !durable
   })
   let aloneAfterMs = ALONE_AFTER_MS
   const engines = yield* openEngines(

@@ -7,7 +7,7 @@ export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
   "kvrpcpb.PrewriteRequest": ["reads"],
   "kvrpcpb.ScanRequest": ["count_limit", "shows_readable"],
   "kvrpcpb.ScanResponse": ["counted", "shows_readable"],
-  "metapb.Store": ["run", "node_address", "tenure", "can_hand_over", "api_version"],
+  "metapb.Store": ["run", "node_address", "tenure", "can_hand_over", "api_version", "engine", "is_volatile"],
   "pdpb.IsBootstrappedResponse": ["serves_dual"],
   "pdpb.RegionHeartbeatRequest": ["load_split_key", "catch_ups"],
   "pdpb.ReportMinResolvedTsRequest": ["gc"],

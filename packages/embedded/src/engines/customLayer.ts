@@ -8,7 +8,7 @@ import {
   type RaftLog,
   type StoreFiles
 } from "@reefkv/engine"
-import { reportFailedSync, type Syncing } from "@reefkv/engine/internal"
+import { errorForEngine, reportFailedSync, type Syncing } from "@reefkv/engine/internal"
 import { Context, Effect, Layer, Predicate, type Scope } from "effect"
 
 export type CustomFactory = EngineFactory | DataEngineFactory
@@ -20,7 +20,7 @@ export const asEngineErrors =
   (kind: string, directory: string) =>
   <A, R>(opening: Effect.Effect<A, unknown, R>): Effect.Effect<A, EngineError, R> =>
     Effect.mapError(Effect.catchDefect(opening, Effect.fail), (cause) => {
-      if (cause instanceof EngineError) return cause
+      if (cause instanceof EngineError) return errorForEngine(cause, kind)
       const message = `the engine ${kind} cannot be opened: ${messageOf(cause)}`
       return new EngineError({ reason: "io", message, path: directory || undefined, cause })
     })

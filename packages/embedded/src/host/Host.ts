@@ -97,7 +97,7 @@ export const openHost = (options: HostOptions): Effect.Effect<ReadonlyArray<Host
   Effect.clockWith((clock) =>
     openParts(options).pipe(
       Effect.provideService(Idleness, makeIdleness(clock)),
-      Effect.mapError((error) => openError(error, options.directory))
+      Effect.mapError((error) => openError(error, options))
     )
   )
 
@@ -117,6 +117,8 @@ const openParts = Effect.fnUntraced(function* (options: HostOptions) {
   yield* makeParts(second.directory, true)
   return [yield* start(engines, "V1TTL", options), yield* start(secondEngines, "V2", second)]
 })
+
+const kindOf = (engine: HostOptions["engine"]): string => (typeof engine === "string" ? engine : engine.kind)
 
 const start = Effect.fnUntraced(function* (
   engines: EngineLayers,
@@ -142,11 +144,12 @@ const start = Effect.fnUntraced(function* (
     const held = scheduler.collecting(() => Number.POSITIVE_INFINITY)(storeId, ts, all)
     return Effect.map(held, (orders) => orders && { ...orders, intervalMs: heldReportMs })
   }
-  const damage = new Damage(options.onDamage, options.directory)
+  const engineKind = kindOf(options.engine)
+  const damage = new Damage(options.onDamage, options.directory, engineKind)
   const config = embeddedStoreConfig()
   const { router, storage, store } = yield* assembleStore({
     config,
-    meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
+    meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0", engine: engineKind }),
     apiVersion,
     time: makeEmbeddedTime(engine, scheduler.time.nowMs, !(yield* Effect.orDie(scheduler.client.isBootstrapped))),
     storage: {
@@ -173,7 +176,9 @@ const start = Effect.fnUntraced(function* (
     return yield* cannotOpen(options.directory, why, undefined, "damaged")
   }
   yield* Effect.forkScoped(
-    Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(embeddedMessage(error), codeOfEngine(error))))
+    Effect.catch(stopped, (error) =>
+      Effect.sync(() => damage.onStopped(embeddedMessage(error, engineKind), codeOfEngine(error)))
+    )
   )
   if (options.directory !== undefined) {
     const watched = engine.lostFile === undefined ? Context.get(schedulerEngine, Engine) : engine
@@ -214,13 +219,13 @@ export const isLocked = ({ cause }: KvError): boolean => cause instanceof Engine
 
 const openError = (
   error: EngineError | SchedulerError | StoreStartError | KvError,
-  directory: string | undefined
+  { directory, engine }: HostOptions
 ): KvError => {
   if (error._tag === "KvError") return error
   const where = directory === undefined ? "the store" : `the store in ${directory}`
   const why =
     error._tag === "EngineError"
-      ? embeddedMessage(error)
+      ? embeddedMessage(error, kindOf(engine))
       : "problems" in error
         ? error.problems.join("; ")
         : error.message

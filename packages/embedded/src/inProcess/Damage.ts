@@ -4,15 +4,16 @@
  */
 
 import type { StoreEvent } from "@reefkv/core"
-import { type EngineError, rejoinAdvice } from "@reefkv/engine"
-import { onlyCopyAdvice, withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import type { EngineError } from "@reefkv/engine"
+import { adviceForEngine, asOnlyCopy, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
 import type { RegionId } from "@reefkv/wire"
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
 import { writeDamageNote } from "../directory/damageNote.ts"
 
 /** The message of an engine's error for a store that is not in a cluster. */
-export const embeddedMessage = ({ message }: EngineError): string => message.replace(rejoinAdvice, onlyCopyAdvice)
+export const embeddedMessage = ({ message }: EngineError, engineKind: string): string =>
+  adviceForEngine(asOnlyCopy(message), engineKind)
 
 export const codeOfEngine = ({ reason }: EngineError): KvErrorCode | undefined =>
   reason === "corrupt" ? "damaged" : reason === "locked" ? "in-use" : undefined
@@ -22,21 +23,25 @@ export class Damage {
   private stopped: KvError | undefined
   private readonly onDamage: (message: string) => void
   private readonly directory: string | undefined
+  private readonly engineKind: string | undefined
 
-  constructor(onDamage: (message: string) => void, directory?: string) {
+  constructor(onDamage: (message: string) => void, directory?: string, engineKind?: string) {
+    this.engineKind = engineKind
     this.onDamage = onDamage
     this.directory = directory
   }
 
   onPeer({ isServing, message, regionId }: Extract<StoreEvent, { type: "PeerDamaged" }>): void {
-    const reason = isServing ? message : withOnlyCopyAdvice(message)
+    const reason = isServing ? message : withOnlyCopyAdvice(message, this.engineKind)
     if (!isServing) this.regions.set(regionId, reason)
     this.report(DATA_DAMAGED + reason, { isDamage: true })
   }
 
   /** The store keeps serving, because its rows are not in these records. */
   onSchedulerRecords({ message }: EngineError): void {
-    this.report(`${DATA_DAMAGED}in the scheduler's records, ${withOnlyCopyAdvice(message)}`, { isDamage: true })
+    this.report(`${DATA_DAMAGED}in the scheduler's records, ${withOnlyCopyAdvice(message, this.engineKind)}`, {
+      isDamage: true
+    })
   }
 
   private report(message: string, { isDamage }: { readonly isDamage: boolean }): void {

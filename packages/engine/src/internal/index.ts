@@ -5,7 +5,15 @@ export { isSumOfKeyIn, rowSumIn } from "../checksum/checksum.ts"
 export { damagedRange, disorderedRows } from "../damaged.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
 export type { Digests, VerifiedStep } from "../Engine.ts"
-export { closedError, isCorruption, onlyCopyAdvice, withOnlyCopyAdvice } from "../EngineError.ts"
+export {
+  adviceForEngine,
+  asOnlyCopy,
+  closedError,
+  errorForEngine,
+  isCorruption,
+  isSalvageable,
+  withOnlyCopyAdvice
+} from "../EngineError.ts"
 export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"
 export { peekOfView } from "../Peek.ts"

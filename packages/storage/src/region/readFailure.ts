@@ -14,7 +14,7 @@ export const answerToFailure = (router: RouterService, regionId: RegionId, error
   if (error.reason !== "corrupt") return regionError.otherRegionError(`the store cannot read: ${error.message}`)
   router.onDamage(error, regionId)
   return router.isOnlyCopy?.(regionId)
-    ? regionError.otherRegionError(DATA_DAMAGED + withOnlyCopyAdvice(error.message))
+    ? regionError.otherRegionError(DATA_DAMAGED + withOnlyCopyAdvice(error.message, router.engineKind?.()))
     : regionError.regionNotFound(regionId)
 }
 

@@ -172,6 +172,10 @@ export interface Store {
   canHandOver: boolean
   /** ReefKV's own: V1, V1TTL, V2 or DUAL. Empty for the stores of older releases. */
   apiVersion: string
+  /** ReefKV's own: the kind of its storage engine. Empty for the stores of older releases. */
+  engine: string
+  /** ReefKV's own: its engine is not durable, so its data and its id end with its process. */
+  isVolatile: boolean
 }
 
 function makeStore(partial: Partial<Store> = {}): Store {
@@ -193,11 +197,21 @@ function makeStore(partial: Partial<Store> = {}): Store {
     nodeAddress: partial.nodeAddress ?? "",
     tenure: partial.tenure ?? 0,
     canHandOver: partial.canHandOver ?? false,
-    apiVersion: partial.apiVersion ?? ""
+    apiVersion: partial.apiVersion ?? "",
+    engine: partial.engine ?? "",
+    isVolatile: partial.isVolatile ?? false
   }
 }
 
 export function writeStore(m: Store, w: Writer): void {
+  if (m.isVolatile) {
+    w.bool(m.isVolatile)
+    w.tag(16096)
+  }
+  if (m.engine !== "") {
+    w.string(m.engine)
+    w.tag(16090)
+  }
   if (m.apiVersion !== "") {
     w.string(m.apiVersion)
     w.tag(16082)
@@ -295,7 +309,9 @@ export function readStore(r: Reader, end: number): Store {
     nodeAddress: "",
     tenure: 0,
     canHandOver: false,
-    apiVersion: ""
+    apiVersion: "",
+    engine: "",
+    isVolatile: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -360,8 +376,14 @@ export function readStore(r: Reader, end: number): Store {
       case 16082:
         m.apiVersion = r.string()
         break
+      case 16090:
+        m.engine = r.string()
+        break
+      case 16096:
+        m.isVolatile = r.bool()
+        break
       default:
-        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000, 2001, 2002, 2003, 2010])
+        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000, 2001, 2002, 2003, 2010, 2011, 2012])
     }
   }
   return m

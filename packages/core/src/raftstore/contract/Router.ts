@@ -225,6 +225,8 @@ export interface RouterService {
   onDamage(error: EngineError, regionId?: RegionId): void
   /** True if no other replica can replace this store's peer. After `onDamage` such a peer keeps serving, and any other halts. */
   isOnlyCopy?(regionId: RegionId): boolean
+  /** The kind of the store's engine, on which the advice in errors depends. */
+  engineKind?(): string
   /** Region metadata for the status port. */
   regions(): ReadonlyArray<RegionStatus>
   region(regionId: RegionId): RegionStatus | undefined

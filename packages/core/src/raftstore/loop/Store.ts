@@ -14,6 +14,7 @@
  */
 
 import { Engine, EngineError, type EngineService, type GroupAppend, RaftLog, WriteBatch } from "@reefkv/engine"
+import { errorForEngine } from "@reefkv/engine/internal"
 import {
   type ApiVersion,
   type ClusterId,
@@ -147,6 +148,7 @@ export const startStore = Effect.fnUntraced(function* (
     storeId,
     clusterId,
     engine,
+    engineKind: self.engine,
     raftLog,
     transport,
     scheduler,
@@ -157,7 +159,8 @@ export const startStore = Effect.fnUntraced(function* (
     run
   })
   if (bootstrapped !== undefined) store.emit({ type: "StoreBootstrapped", storeId, region: bootstrapped })
-  yield* diskFailures(load(store, options.isFounding === true))
+  const withFittingAdvice = Effect.mapError((error: EngineError) => errorForEngine(error, self.engine))
+  yield* diskFailures(load(store, options.isFounding === true)).pipe(withFittingAdvice)
   yield* readEngine(() => checkDiskRoom(store))
 
   const ended = yield* Deferred.make<void, EngineError>()
@@ -165,6 +168,7 @@ export const startStore = Effect.fnUntraced(function* (
   store.emit({ type: "StoreStarted", storeId, regions: store.regions.size })
   yield* Effect.forkScoped(
     diskFailures(runLoop(store)).pipe(
+      withFittingAdvice,
       Effect.onExit((exit) =>
         Effect.suspend(() => {
           if (Exit.isFailure(exit)) store.failure = exit.cause

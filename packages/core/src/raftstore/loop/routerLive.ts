@@ -157,6 +157,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       // If the mailbox is full, the report is dropped: the next read of the corrupt key reports it again.
       store.mailbox.offer({ type: "result", run }, 1)
     },
+    engineKind: () => store.services.engineKind,
     isOnlyCopy: (regionId) => isOnlyCopy(store, store.peers.get(regionId)),
     regions: () => store.regions.all().flatMap((region) => statusOf(store, store.peers.get(region.id))),
     region: (regionId) => statusOf(store, store.peers.get(regionId))[0],

@@ -11,8 +11,9 @@
  * be what it voted for. If no region can be identified, the store must stop (docs/decisions/0008-damage-at-rest.md).
  * A region's only voter halts only if Raft itself cannot go on (onlyCopy.ts). Lost writes, which no read notices, are in mismatch.ts.
  */
+
 import type { EngineError, RaftLogService, WriteBatch } from "@reefkv/engine"
-import { isCorruption } from "@reefkv/engine/internal"
+import { adviceForEngine, isCorruption } from "@reefkv/engine/internal"
 import type { RegionId } from "@reefkv/wire"
 import { parseRegionKey, putDamage, putRegionState } from "../disk/records.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -30,7 +31,8 @@ export const markDamaged = (store: StoreState, peer: Peer, message: string): voi
 }
 
 /** Halts the peer without writing a damage record. */
-export const haltDamaged = (store: StoreState, peer: Peer, message: string): void => {
+export const haltDamaged = (store: StoreState, peer: Peer, cause: string): void => {
+  const message = adviceForEngine(cause, store.services.engineKind)
   peer.damaged = message
   store.counters.peersDamaged++
   store.emit({ type: "PeerDamaged", storeId: store.storeId, regionId: peer.regionId, peerId: peer.id, message })

@@ -136,7 +136,7 @@ const hasReportedRecords = (store: StoreState): boolean => {
 }
 
 const withAdvice = (store: StoreState, peer: Peer, message: string): string => {
-  if (peer.region.peers.length === 1) return withOnlyCopyAdvice(message)
+  if (peer.region.peers.length === 1) return withOnlyCopyAdvice(message, store.services.engineKind)
   return isOnlyCopy(store, peer)
     ? `${message}; the region has no other voter, so this replica keeps serving, but sends no snapshot to its learners. Keep the directory, and see docs/guide/recovery.md, "Lost writes"`
     : `${message}; the region has no quorum without this replica, so the replica keeps voting until it is replaced`

@@ -18,7 +18,7 @@ export const noteDamage = (store: StoreState, { id: peerId, regionId }: Peer, er
   if (store.servedDamage.has(regionId)) return
   store.servedDamage.set(regionId, error)
   store.nextStoreHeartbeatMs = store.nowMs
-  const message = withOnlyCopyAdvice(error.message)
+  const message = withOnlyCopyAdvice(error.message, store.services.engineKind)
   store.emit({ type: "PeerDamaged", storeId: store.storeId, regionId, peerId, message, isServing: true })
 }
 
@@ -40,7 +40,7 @@ export const surviveEngineDamage = (store: StoreState, stored: ReadonlyArray<met
     const regions = store.phase === "running" ? store.regions.all() : stored
     if (regions.length === 0 || !regions.every((region) => isOnlyVoter(region, store.storeId))) return false
     if (!canFlush)
-      store.writeRefusal = `${DATA_DAMAGED}the store only serves reads: ${withOnlyCopyAdvice(error.message)}`
+      store.writeRefusal = `${DATA_DAMAGED}the store only serves reads: ${withOnlyCopyAdvice(error.message, store.services.engineKind)}`
     const run = (): void => {
       // The engine does not know whose page it is.
       const [first] = store.peers.values()

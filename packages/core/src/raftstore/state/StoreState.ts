@@ -59,6 +59,8 @@ export interface StoreServices {
   readonly storeId: StoreId
   readonly clusterId: ClusterId
   readonly engine: EngineService
+  /** The engine's name in the store's record, on which the advice in errors depends. */
+  readonly engineKind: string
   readonly raftLog: RaftLogService
   readonly transport: TransportService
   readonly scheduler: SchedulerClientService
