@@ -3,6 +3,7 @@
  * known stores and regions. An empty result means that all is well.
  */
 
+import { isSalvageable } from "@reefkv/engine/internal"
 import type { RegionId, StoreId } from "@reefkv/wire"
 import { type BackupReport, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import { isExtra } from "../cluster/extras.ts"
@@ -91,6 +92,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     config.haltScheduling
       ? "Scheduling is halted, so no replica is replaced."
       : (adviceIfStalled(stalls, config, change, storeId) ?? advice)
+  const metaOf = (id: StoreId) => members.find(({ meta }) => meta.id === id)?.meta
   const addressOf = (id: StoreId): string => {
     const store = members.find(({ meta }) => meta.id === id)
     return store === undefined ? `store ${id}` : `store ${id} (${store.meta.address})`
@@ -102,11 +104,21 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       const store = members.find(({ meta }) => meta.id === id)
       return store === undefined ? regions.unknownStores.has(id) : livenessOf(store) !== "alive"
     })
+    const inMemory = silent.filter((id) => metaOf(id)?.isVolatile === true)
+    const onDisk = silent.filter((id) => !inMemory.includes(id))
+    const steps = [
+      ...(onDisk.length > 0 ? [`Start ${listOf(onDisk.map(addressOf))} again, with the same data directory.`] : []),
+      ...(inMemory.length > 0
+        ? [
+            `The data of ${listOf(inMemory.map(addressOf))} is in memory, so a restart does not bring it back. If such a store still runs, check the network to it.`
+          ]
+        : [])
+    ]
     add(
       "no-quorum",
       `${count(noQuorum, "region has", "regions have")} no quorum: reads and writes of these keys wait`,
       silent.length > 0
-        ? `Start ${listOf(silent.map(addressOf))} again, with the same data directory. If they are lost for good: docs/guide/recovery.md, "Go on without a quorum".`
+        ? `${steps.join(" ")} If they are lost for good: docs/guide/recovery.md, "Go on without a quorum".`
         : noQuorum.stores.some(isOutOfService)
           ? `Repair ${listOf(noQuorum.stores.filter(isOutOfService).map(addressOf))}: see the next lines.`
           : 'Too many of their replicas are damaged or on removed stores. Restore them from a backup. If one replica is intact, you can continue with it instead: docs/guide/recovery.md, "Go on without a quorum".',
@@ -133,7 +145,10 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     if (liveness === "alive") {
       // Otherwise a script that restarts one store after the other would go on before this one counts as silent.
       if (store.stats?.isStopping === true) {
-        add("silent-store", `store ${store.meta.id} is stopping`, "Start it again before you stop another machine.", {
+        const advice = store.meta.isVolatile
+          ? "Its data is in memory. Start a new store at its address, and wait until that has its replicas before you stop another machine."
+          : "Start it again before you stop another machine."
+        add("silent-store", `store ${store.meta.id} is stopping`, advice, {
           storeIds: [store.meta.id],
           machine: machineOf(store)
         })
@@ -153,7 +168,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     add(
       "silent-store",
       `store ${store.meta.id} has sent no heartbeat for ${duration(silentMs)}`,
-      `Start it again, or check the network to ${store.meta.address}. ${outlook}`,
+      `${silenceAdvice(store, noQuorum.stores.includes(store.meta.id))} ${outlook}`,
       { storeIds: [store.meta.id], machine: machineOf(store) }
     )
   }
@@ -173,7 +188,9 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     add(
       "damaged-replica",
       `${count(damagedAlone, "region has", "regions have")} damaged data on ${listOf(damagedAlone.stores.map((id) => `store ${id}`))}, and no other voter: calls that need this data fail or return wrong results`,
-      "Keep the store's directory. Restore a backup, or stop the store and copy what is readable with `reefkv ctl --data DIR salvage NEW_DIR`.",
+      damagedAlone.stores.every((id) => isSalvageable(metaOf(id)?.engine))
+        ? "Keep the store's directory. Restore a backup, or stop the store and copy what is readable with `reefkv ctl --data DIR salvage NEW_DIR`."
+        : "Restore a backup. If the store has a directory, keep it.",
       {
         severity: "critical",
         count: damagedAlone.total,
@@ -271,6 +288,14 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     )
   }
   return foldProblems(found)
+}
+
+const silenceAdvice = ({ meta }: StoreInfo, isNeededForQuorum: boolean): string => {
+  if (!meta.isVolatile) return `Start it again, or check the network to ${meta.address}.`
+  const ifStopped = isNeededForQuorum
+    ? "its data is lost, because it was in memory"
+    : "run the same command: its data was in memory, so it joins with a new id and gets new replicas"
+  return `Check the network to ${meta.address}. If the store has stopped, ${ifStopped}.`
 }
 
 const whatHappens = (store: StoreInfo, liveness: Liveness, config: SchedulerConfig, silentMs: number): string => {

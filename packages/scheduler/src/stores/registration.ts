@@ -2,12 +2,12 @@
  * Decides whether a process may register as a store, or send its heartbeats (docs/decisions/0027-older-copies.md). A store is its
  * id and its directory. Its address may change, and may be one that another store had.
  */
-import { isMarkBehind, type metapb, pdpb } from "@reefkv/wire"
+import { isMarkBehind, type metapb, pdpb, type StoreId } from "@reefkv/wire"
 import type { Cluster } from "../cluster/Cluster.ts"
 import { isTombstone, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
-import { count } from "../common/words.ts"
-import { findRegionProblems } from "../problems/regionProblems.ts"
+import { count, listOf } from "../common/words.ts"
+import { type Affected, findRegionProblems } from "../problems/regionProblems.ts"
 
 /** A store that sent a heartbeat lately, and whose place the process wants. If it sends another one, the answer is `refusal`. */
 export interface Rival {
@@ -34,6 +34,20 @@ export const nodeRival = (old: StoreInfo): Rival => ({
   )
 })
 
+/** The regions of `old` that have no quorum among the other stores that count. */
+const withoutQuorum = (cluster: Cluster, old: StoreInfo, counts: (store: StoreInfo) => boolean): Affected => {
+  const { id } = old.meta
+  const regions = [...cluster.regions.all()].filter(({ meta }) => meta.peers.some(({ storeId }) => storeId === id))
+  const livenessOf = (store: StoreInfo) => (store !== old && counts(store) ? "alive" : "down")
+  return findRegionProblems(regions, cluster.stores, livenessOf, { replicas: 1, voters: 1 }).noQuorum
+}
+
+/** What to do when the data of a store in memory is gone, and some regions have no quorum without it. */
+const lostMemoryAdvice = (cluster: Cluster, failed: ReadonlyArray<StoreId>): string =>
+  cluster.stores.every((store) => isTombstone(store) || failed.includes(store.meta.id))
+    ? "No other store has the data. To begin a new cluster, start the scheduler with an empty directory"
+    : `To go on with the replicas that are left, which may lack the newest writes, see \`ctl unsafe remove-failed-stores ${failed.join(" ")}\`. Then start this process again`
+
 /**
  * A predecessor is given up only if each of its regions has a quorum without it: its disk may only be unmounted. While the
  * scheduler has not heard of the other stores, they do not count.
@@ -44,20 +58,17 @@ export const whyNotGiveUp = (
   isAlive: (store: StoreInfo) => boolean
 ): SchedulerError | undefined => {
   const { id, nodeAddress } = old.meta
-  const regions = [...cluster.regions.all()].filter(({ meta }) => meta.peers.some(({ storeId }) => storeId === id))
-  const withoutQuorum = (counts: (store: StoreInfo) => boolean) =>
-    findRegionProblems(regions, cluster.stores, (store) => (store !== old && counts(store) ? "alive" : "down"), {
-      replicas: 1,
-      voters: 1
-    }).noQuorum
-  const lost = withoutQuorum(() => true)
+  const lost = withoutQuorum(cluster, old, () => true)
   if (lost.total > 0) {
+    const advice = old.meta.isVolatile
+      ? `Its data was in memory. ${lostMemoryAdvice(cluster, [id])}`
+      : `Start the node with its old directory. If that is lost, the newest writes may be lost too: see \`ctl unsafe remove-failed-stores ${id}\`, and start the node again`
     return schedulerError(
       "refused",
-      `node ${nodeAddress} had store ${id}, and ${count(lost, "region has", "regions have")} no quorum without it. Start the node with its old directory. If that is lost, the newest writes may be lost too: see \`ctl unsafe remove-failed-stores ${id}\`, and start the node again`
+      `node ${nodeAddress} had store ${id}, and ${count(lost, "region has", "regions have")} no quorum without it. ${advice}`
     )
   }
-  const silent = withoutQuorum((store) => isAlive(store) && store.stats !== undefined).stores.filter(
+  const silent = withoutQuorum(cluster, old, (store) => isAlive(store) && store.stats !== undefined).stores.filter(
     (one) => one !== id
   )
   return silent.length === 0
@@ -67,6 +78,57 @@ export const whyNotGiveUp = (
         `node ${nodeAddress} had store ${id}, whose regions have a quorum only with the silent stores ${silent.join(", ")}`
       )
 }
+
+/** The store that had the address of this new store, if it has registered with an engine that is not durable. */
+export const volatilePredecessorOf = (cluster: Cluster, store: metapb.Store): StoreInfo | undefined => {
+  const [old, ...others] = othersAt(cluster, store)
+  const isNew = cluster.store(store.id) === undefined && whyNotAtAddress(cluster, store) !== undefined
+  return isNew && others.length === 0 && old?.meta.isVolatile === true ? old : undefined
+}
+
+/**
+ * A store in memory is replaced if it has stopped, and each of its regions has a quorum of running stores without it. Stores that were
+ * killed together with it still count as alive for a moment, so the others must have sent a heartbeat since `askedMs`, when the
+ * successor first asked. Until each has done that or has fallen silent, the result is "undecided".
+ *
+ * Safety does not depend on these times. The successor has a new id and drops the messages for the old one, and the old replicas
+ * are removed through Raft. A predecessor that was only paused or cut off still has its votes and entries, like any slow follower.
+ */
+export const whyNotReplace = (
+  cluster: Cluster,
+  old: StoreInfo,
+  successor: metapb.Store,
+  isAlive: (store: StoreInfo) => boolean,
+  askedMs: number
+): Rival | SchedulerError | "undecided" | undefined => {
+  const staysUp = (store: StoreInfo): boolean => isAlive(store) && store.stats?.isStopping !== true
+  if (staysUp(old)) return addressRival(old, successor)
+  const lost = withoutQuorum(cluster, old, staysUp)
+  if (lost.total === 0) {
+    const hasAnswered = (store: StoreInfo) => staysUp(store) && store.stats !== undefined && store.heardMs >= askedMs
+    return withoutQuorum(cluster, old, hasAnswered).total === 0 ? undefined : "undecided"
+  }
+  const { address, id } = old.meta
+  const silent = cluster.stores
+    .filter((store) => store !== old && lost.stores.includes(store.meta.id) && !isTombstone(store) && !staysUp(store))
+    .map(({ meta }) => meta)
+  const durable = silent.filter(({ isVolatile }) => !isVolatile).map((one) => `store ${one.id}`)
+  const volatile = silent.filter(({ isVolatile }) => isVolatile).map((one) => one.id)
+  const advice =
+    durable.length > 0
+      ? `Start ${listOf(durable)} first, and then this store again`
+      : lostMemoryAdvice(cluster, [id, ...volatile])
+  return duplicate(
+    `address ${address} belongs to store ${id}, whose data was in memory, and ${count(lost, "region has", "regions have")} no quorum without it. ${advice}`
+  )
+}
+
+const addressRival = (holder: StoreInfo, { address, id }: metapb.Store): Rival => ({
+  store: holder,
+  refusal: duplicate(
+    `address ${address} belongs to store ${holder.meta.id}, which is running: give store ${id} another address`
+  )
+})
 
 /**
  * A new store at the address of another one is usually that store with its disk wiped or not mounted, so an operator must decide.
@@ -112,9 +174,7 @@ export const findRival = (
     }
   }
   const holder = othersAt(cluster, store).find(staysUp)
-  if (holder === undefined) return undefined
-  const message = `address ${address} belongs to store ${holder.meta.id}, which is running: give store ${id} another address`
-  return { store: holder, refusal: duplicate(message) }
+  return holder && addressRival(holder, store)
 }
 
 /** Refuses a run whose mark is out of date, and an older copy whose replicas the other stores cannot replace. */

@@ -29,9 +29,11 @@ import {
   nodeRival,
   predecessorOf,
   type Rival,
+  volatilePredecessorOf,
   whyNotAtAddress,
   whyNotGiveUp,
   whyNotHeartbeat,
+  whyNotReplace,
   whyNotRun,
   whyNotVersion
 } from "./registration.ts"
@@ -115,6 +117,16 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     return store === undefined ? yield* notFound(storeId) : store
   })
 
+  /** When a new store first asked for the address of a store in memory, by the id of the latter. A call may time out and be repeated. */
+  const successors = new Map<StoreId, { readonly id: StoreId; readonly askedMs: number }>()
+  const firstAskedMs = (oldId: StoreId, id: StoreId): number => {
+    const first = successors.get(oldId)
+    if (first?.id === id) return first.askedMs
+    const askedMs = parts.nowMs()
+    successors.set(oldId, { id, askedMs })
+    return askedMs
+  }
+
   const put = Effect.fnUntraced(function* (store: metapb.Store) {
     yield* checkBootstrapped(parts)
     const malformed = checkStoreShape(store)
@@ -136,6 +148,13 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
       const needed = whyNotGiveUp(cluster, old, isAlive)
       if (needed !== undefined) return yield* needed
       yield* setState(old, StoreState.Tombstone)
+    }
+    const inMemory = old === undefined ? volatilePredecessorOf(cluster, store) : undefined
+    if (inMemory !== undefined) {
+      const obstacle = whyNotReplace(cluster, inMemory, store, isAlive, firstAskedMs(inMemory.meta.id, store.id))
+      if (obstacle !== undefined) return obstacle === "undecided" || "refusal" in obstacle ? obstacle : yield* obstacle
+      yield* setState(inMemory, StoreState.Tombstone)
+      successors.delete(inMemory.meta.id)
     }
     const taken = whyNotAtAddress(cluster, store)
     if (taken !== undefined) return yield* taken
@@ -177,10 +196,12 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     for (;;) {
       const rival = yield* changing(put(store))
       if (rival === undefined) return
-      if (before?.store.meta.id === rival.store.meta.id && before.store.heardUnixMs !== rival.store.heardUnixMs) {
-        return yield* rival.refusal
+      if (rival !== "undecided") {
+        if (before?.store.meta.id === rival.store.meta.id && before.store.heardUnixMs !== rival.store.heardUnixMs) {
+          return yield* rival.refusal
+        }
+        before = rival
       }
-      before = rival
       yield* Effect.sleep(rivalPollMs)
     }
   })
