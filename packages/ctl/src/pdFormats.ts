@@ -42,6 +42,8 @@ export const PdStore = Schema.Struct({
     status_address: Schema.optional(Schema.String),
     /** The address of the node that the store is part of. PD and earlier releases have no such field. */
     node_address: Schema.optional(Schema.String),
+    /** The kind of its storage engine. Absent if the store or the scheduler is of TiKV or of an earlier release. */
+    engine: Schema.optional(Schema.String),
     state_name: Schema.String,
     labels: Schema.optional(Schema.NullOr(Schema.Array(Schema.Struct({ key: Schema.String, value: Schema.String }))))
   }),
@@ -49,6 +51,8 @@ export const PdStore = Schema.Struct({
     capacity: Schema.optional(Schema.String),
     available: Schema.optional(Schema.String),
     used_size: Schema.optional(Schema.String),
+    /** The store has no disk, so `capacity` and `available` are 0. PD has no such field. */
+    is_in_memory: Schema.optional(Schema.Boolean),
     leader_count: Schema.optional(Schema.Number),
     region_count: Schema.optional(Schema.Number),
     /** The kind of its problem in the status. PD has no such field. */

@@ -18,6 +18,7 @@ const addStores = (world: World, count: number): void => {
       liveness: "alive",
       leaders: 0,
       peers: 0,
+      engine: "sqlite",
       capacityBytes: 100 * GB,
       availableBytes: 100 * GB,
       usedBytes: 0,

@@ -12,14 +12,14 @@ import { clusterHealth, pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 import { apiWithout, awaitNodeRemoved, removedNodeText, throughFailover } from "./removeNode.ts"
 
-const HEAD = ["ID", "ADDRESS", "STATE", "LEADERS", "REGIONS", "USED", "AVAILABLE", "UPTIME", "RELEASE"]
+const HEAD = ["ID", "ADDRESS", "STATE", "LEADERS", "REGIONS", "USED", "AVAILABLE", "UPTIME", "ENGINE", "RELEASE"]
 const NUMBERS = new Set(["ID", "LEADERS", "REGIONS", "USED", "AVAILABLE"])
 
 /** TiKV's own stores send the hash of a commit in this place. */
 const releaseOf = ({ git_hash = "", version = "-" }: PdStore["store"]): string =>
   /^\d+\.\d+/.test(git_hash) ? git_hash : version
 
-/** The capacity that is shown for a store that has sent this scheduler no heartbeat. */
+/** The capacity that is shown for a store that has no disk, or has sent this scheduler no heartbeat. */
 const noCapacity = "0B"
 
 const row = ({ status, store }: PdStore): ReadonlyArray<string> => [
@@ -28,8 +28,10 @@ const row = ({ status, store }: PdStore): ReadonlyArray<string> => [
   status.fault === undefined ? store.state_name : `${store.state_name},${status.fault}`,
   `${status.leader_count ?? 0}`,
   `${status.region_count ?? 0}`,
-  ...[status.used_size, status.available].map((size) => (status.capacity === noCapacity ? undefined : size) ?? "-"),
+  (status.capacity === noCapacity && status.is_in_memory !== true ? undefined : status.used_size) ?? "-",
+  (status.capacity === noCapacity ? undefined : status.available) ?? "-",
   status.uptime ?? "-",
+  store.engine ?? "unknown",
   releaseOf(store)
 ]
 
@@ -120,8 +122,12 @@ const removeLost = Effect.fnUntraced(function* (id: number) {
   const api = yield* pdApi
   // A removed store cannot join again, and it may have the only copy of acknowledged writes.
   if ((yield* lostQuorums).some(({ store_ids }) => store_ids.includes(id))) {
+    const isInMemory = (yield* api.stores).some(({ status, store }) => store.id === id && status.is_in_memory === true)
+    const first = isInMemory
+      ? "its data was in memory, so start the other silent stores"
+      : "start the silent stores again"
     return yield* new CtlError({
-      message: `regions have no quorum without store ${id}: start the silent stores again, or see \`ctl unsafe remove-failed-stores\``
+      message: `regions have no quorum without store ${id}: ${first}, or see \`ctl unsafe remove-failed-stores\``
     })
   }
   yield* api.buryStore(id)

@@ -86,7 +86,11 @@ export interface StoreRow {
   readonly fault?: string
   readonly leaders: number
   readonly peers: number
-  /** 0 if the store has sent this scheduler no heartbeat. */
+  /** The kind of its storage engine. Absent for a store of TiKV or of an earlier release. */
+  readonly engine?: string
+  /** The store has no disk. */
+  readonly isInMemory?: boolean
+  /** 0 if the store has no disk, or has sent this scheduler no heartbeat. */
   readonly capacityBytes: number
   readonly availableBytes: number
   readonly usedBytes: number

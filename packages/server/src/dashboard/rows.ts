@@ -3,6 +3,7 @@ import type { OperatorStatus, RegionStatus, SchedulerStatus, StoreStatus } from 
 import { boundText, fullBoundText, metapb } from "@reefkv/wire"
 import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import type { BackupRow, OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "../contract/dashboard.ts"
+import { diskOf } from "../pd/diskOf.ts"
 
 const { PeerRole, StoreState } = metapb
 
@@ -16,16 +17,19 @@ export const storeRow = ({ liveness, stats, store, ...status }: StoreStatus): St
   const { endTimestamp = 0, startTimestamp = 0 } = stats?.interval ?? {}
   const seconds = Math.max(1, endTimestamp - startTimestamp)
   const rate = (bytes: number | undefined): number => Math.round((bytes ?? 0) / seconds)
+  const disk = diskOf({ stats, store })
   return {
     id: store.id,
     address: store.address,
+    ...(store.engine !== "" && { engine: store.engine }),
+    ...(disk.isInMemory && { isInMemory: true }),
     state: storeStates[store.state] ?? "up",
     liveness,
     ...(status.fault !== undefined && { fault: status.fault }),
     leaders: status.leaderCount,
     peers: status.regionCount,
-    capacityBytes: stats?.capacity ?? 0,
-    availableBytes: stats?.available ?? 0,
+    capacityBytes: disk.capacity,
+    availableBytes: disk.available,
     usedBytes: stats?.usedSize ?? 0,
     readBytesRate: rate(stats?.bytesRead),
     writeBytesRate: rate(stats?.bytesWritten),

@@ -32,11 +32,15 @@ export const StorePanel = ({ id }: { readonly id: number }) => {
         <dd>
           {whole(store.peers)}, leads {whole(store.leaders)}
         </dd>
+        <dt>Engine</dt>
+        <dd>{store.engine ?? "unknown"}</dd>
         <dt>Disk</dt>
         <dd>
-          {store.capacityBytes === 0
-            ? "not known"
-            : `${bytes(store.usedBytes)} used, ${bytes(store.availableBytes)} of ${bytes(store.capacityBytes)} free`}
+          {store.isInMemory === true
+            ? `none, ${bytes(store.usedBytes)} in memory`
+            : store.capacityBytes === 0
+              ? "not known"
+              : `${bytes(store.usedBytes)} used, ${bytes(store.availableBytes)} of ${bytes(store.capacityBytes)} free`}
         </dd>
         <dt>Traffic</dt>
         <dd>

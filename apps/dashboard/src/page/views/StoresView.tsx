@@ -15,6 +15,7 @@ const columns = [
   "State",
   { title: "Leads", className: "number" },
   { title: "Peers", className: "number" },
+  "Engine",
   "Disk",
   { title: "Reads", className: "number" },
   { title: "Writes", className: "number" },
@@ -44,8 +45,11 @@ export const StoresView = () => {
             </td>
             <td className="number">{whole(store.leaders)}</td>
             <td className="number">{whole(store.peers)}</td>
+            <td>{store.engine ?? "unknown"}</td>
             <td>
-              {store.capacityBytes === 0 ? (
+              {store.isInMemory === true ? (
+                "none"
+              ) : store.capacityBytes === 0 ? (
                 "not known"
               ) : (
                 <>

@@ -18,6 +18,7 @@ import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
 import { memberRows, problemsWithRisks } from "../../monitoring/memberRows.ts"
+import { diskOf } from "../diskOf.ts"
 
 export interface ClusterFacts {
   readonly backups: ReadonlyArray<BackupReport>
@@ -54,8 +55,7 @@ export const clusterStatusJson = ({
   const members = stores.filter(({ store }) => store.state !== metapb.StoreState.Tombstone)
   const alive = members.filter(({ liveness }) => liveness === "alive")
   const paused = schedulerNames.filter((name) => !config.schedulers.includes(name))
-  const sum = (of: (store: StoreStatus) => number | undefined): number =>
-    members.reduce((total, store) => total + (of(store) ?? 0), 0)
+  const sum = (of: (store: StoreStatus) => number): number => members.reduce((total, store) => total + of(store), 0)
   return {
     // A string, because it can use all 64 bits.
     cluster_id: String(cluster.clusterId),
@@ -82,8 +82,8 @@ export const clusterStatusJson = ({
       count: members.length,
       alive: alive.length,
       leaving: members.filter(({ store }) => store.state === metapb.StoreState.Offline).length,
-      capacity_bytes: sum(({ stats }) => stats?.capacity),
-      available_bytes: sum(({ stats }) => stats?.available)
+      capacity_bytes: sum((store) => diskOf(store).capacity),
+      available_bytes: sum((store) => diskOf(store).available)
     },
     regions: {
       count: regions.length,

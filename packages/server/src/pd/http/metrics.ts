@@ -20,6 +20,7 @@ import { leadershipMetrics } from "../../monitoring/leadershipMetrics.ts"
 import { processMetrics } from "../../monitoring/processMetrics.ts"
 import { byLabel, counter, type Family, gauge, histogram, type Sample } from "../../monitoring/prometheus.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
+import { diskOf } from "../diskOf.ts"
 import type { PdCounts } from "../PdCounts.ts"
 import { backupMetrics } from "./backupRoutes.ts"
 import { healthMetrics } from "./healthMetrics.ts"
@@ -124,7 +125,8 @@ const storeMetrics = ({ config, stores }: MetricsInput): ReadonlyArray<Family> =
     const state = storeStateType(status)
     for (const type of storeStateTypes) add(type, type === state ? 1 : 0)
     if (store.state === metapb.StoreState.Tombstone) continue
-    const { available = 0, capacity = 0, usedSize = 0 } = stats ?? {}
+    const { available, capacity } = diskOf(status)
+    const usedSize = stats?.usedSize ?? 0
     add("store_low_space_count", capacity > 0 && 1 - available / capacity > config.lowSpaceRatio ? 1 : 0)
     add("region_count", status.regionCount)
     add("leader_count", status.leaderCount)

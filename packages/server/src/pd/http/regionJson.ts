@@ -1,6 +1,7 @@
 /** Regions and stores in PD's HTTP API. Names and units are PD's, for pd-ctl and dashboards. */
 import type { RegionStatus, StoreStatus } from "@reefkv/scheduler"
 import { metapb, type pdpb } from "@reefkv/wire"
+import { diskOf } from "../diskOf.ts"
 
 const MIB = 1024 * 1024
 
@@ -92,6 +93,7 @@ export const storeStateName = (status: StoreStatus): string => {
 
 export const storeJson = (status: StoreStatus) => {
   const { store, stats } = status
+  const disk = diskOf(status)
   // Protobuf has seconds.
   const startUnixMs = (stats?.startTime ?? store.startTimestamp) * 1_000
   const mib = (bytes: number) => Math.round(bytes / MIB)
@@ -104,6 +106,7 @@ export const storeJson = (status: StoreStatus) => {
       version: store.version,
       ...(store.peerAddress === "" ? {} : { peer_address: store.peerAddress }),
       ...(store.nodeAddress === "" ? {} : { node_address: store.nodeAddress.replace(/#\d+$/, "") }),
+      ...(store.engine === "" ? {} : { engine: store.engine }),
       status_address: store.statusAddress,
       git_hash: store.gitHash,
       start_timestamp: store.startTimestamp,
@@ -114,9 +117,10 @@ export const storeJson = (status: StoreStatus) => {
       state_name: storeStateName(status)
     },
     status: {
-      capacity: bytesText(stats?.capacity ?? 0),
-      available: bytesText(stats?.available ?? 0),
+      capacity: bytesText(disk.capacity),
+      available: bytesText(disk.available),
       used_size: bytesText(stats?.usedSize ?? 0),
+      ...(disk.isInMemory ? { is_in_memory: true } : {}),
       leader_count: status.leaderCount,
       leader_weight: 1,
       leader_score: status.leaderCount,
