@@ -5,7 +5,7 @@
 import { afterEach, expect, test } from "bun:test"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { awaitCondition, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/process/testing"
 import { packageManager } from "../../../package.json"
 import { gitInstalls, readmeCommands, wordsOf } from "./readmeCommands.ts"
 
@@ -72,7 +72,8 @@ testCommands(["bun start --engine memory"], async (start) => {
   expect(await stdoutOf(start("--port 0 --load none --exit"))).toContain("first write accepted")
 })
 
-testCommands(["bun run scheduler", "bun run store"], async (startScheduler, startStore) => {
+const byHand = ["bun run scheduler", "bun run store", "bun run ctl split m", "bun run ctl regions"]
+testCommands(byHand, async (startScheduler, startStore, split, regions) => {
   await using workplace = makeWorkplace()
   const placeOf = (name: string) => ({
     REEFKV_SERVER_ADDR: "127.0.0.1:0",
@@ -82,6 +83,12 @@ testCommands(["bun run scheduler", "bun run store"], async (startScheduler, star
   const [, address] = await scheduler.waitForLine(/listening on (\S+)/)
   const store = startStore(`--pd.endpoints ${address} --server.status-addr 127.0.0.1:0`, placeOf("store"))
   await store.waitForLine(/listening on/)
+  const twoRegions = /^ *\d+ +-∞ +m .*\n *\d+ +m +\+∞ .*$/m
+  expect(await stdoutOf(split("", { REEFKV_PD: address }))).toMatch(twoRegions)
+  await awaitCondition("the new region has sent its heartbeat", async () =>
+    (await (await fetch(`http://${address}/pd/api/v1/regions`)).json()).count === 2 ? true : undefined
+  )
+  expect(await stdoutOf(regions("", { REEFKV_PD: address }))).toMatch(twoRegions)
   {
     await using kv = await connect(address)
     await kv.put("tea", "green")
