@@ -6,6 +6,8 @@ import { appDefaults, benchApp } from "./app/app.ts"
 import { appRows, appSystems, suiteNames } from "./app/suites.ts"
 import { backupDefaults, benchBackup } from "./backup/backup.ts"
 import { benchContinuous, continuousParts } from "./backup/continuous.ts"
+import { costParts } from "./backup/costs.ts"
+import { restoreParts } from "./backup/restores.ts"
 import { benchBurst, burstDefaults, burstNames } from "./burst/burst.ts"
 import { benchCluster, clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
@@ -17,10 +19,13 @@ import { faultNames } from "./failover/faults/inject.ts"
 import { roleNames } from "./failover/faults/Subject.ts"
 import { benchSteady, setupNames, steadyDefaults } from "./failover/steady.ts"
 import { benchFill, fillDefaults } from "./fill/fill.ts"
+import { assertAllUsed, recordingReads } from "./flagUse.ts"
 import { benchGrowth, growthDefaults } from "./growth/growth.ts"
 import { benchIdle, idleDefaults } from "./idle/idle.ts"
 import { benchMemory, memoryDefaults, memoryParts } from "./memory/memory.ts"
-import { benchMicro } from "./micro/micro.ts"
+import { checkCheckout } from "./micro/against.ts"
+import { roundsMin } from "./micro/difference.ts"
+import { benchMicro, microDefaults } from "./micro/micro.ts"
 import { benchMixed, mixedDefaults } from "./mixed/mixed.ts"
 import { workloadNames } from "./mixed/workloads.ts"
 import { benchNewest, newestDefaults } from "./newest/newest.ts"
@@ -106,8 +111,22 @@ const { positionals, values: given } = parseOrExit()
 const valuesFor = (name: BenchName): typeof given =>
   given.tiny ? parseArgs({ ...flags, args: [...(tinyOptions[name].match(/\S+/g) ?? []), ...flags.args] }).values : given
 
-/** The options of the benchmark that is running. */
+/** The flags of the benchmark that is being planned. Reading a flag here is what makes the benchmark accept it. */
 let values = given
+
+type Run = () => Promise<void>
+
+const plan =
+  <Options>(bench: (options: Options) => Promise<void>, options: NoInfer<Options>): Run =>
+  () =>
+    bench(options)
+
+/** For a flag that only some parts of a benchmark use. It is rejected unless one of those `parts` is `chosen`. */
+const forParts = <Part extends string>(
+  flag: Exclude<keyof typeof given, "help" | "tiny">,
+  chosen: ReadonlyArray<Part>,
+  parts: ReadonlyArray<NoInfer<Part>>
+): string | undefined => (parts.some((part) => chosen.includes(part)) ? values[flag] : undefined)
 
 const number = (name: string, text: string | undefined, otherwise: number): number => {
   if (text === undefined) return otherwise
@@ -122,10 +141,10 @@ const positive = (name: string, text: string): number => {
   return value
 }
 
-const whole = (name: string, text: string, max: number): number => {
+const whole = (name: string, text: string, max: number, min = 1): number => {
   const value = Number(text)
-  if (Number.isInteger(value) && value >= 1 && value <= max) return value
-  throw new Error(`--${name}: expected a whole number from 1 to ${max}, found ${text}`)
+  if (Number.isInteger(value) && value >= min && value <= max) return value
+  throw new Error(`--${name}: expected a whole number from ${min} to ${max}, found ${text}`)
 }
 
 const ifGiven = <A>(text: string | undefined, read: (text: string) => A): A | undefined =>
@@ -161,13 +180,13 @@ const operations: ReadonlyArray<OperationKind> = ["put", "get", "batchPut", "bat
 /** Orders are drawn from 32-bit numbers, and the rows that write need further ones. */
 const appSizeMax = 1_000_000_000
 
-const appRoundsMax = 100
+const roundsMax = 100
 
 /** The servers of `app` also use the next two ports. */
 const firstPortMax = 65_533
 
-const steady = async (rate: string, json: string | undefined): Promise<void> =>
-  benchSteady({
+const steady = async (rate: string, json: string | undefined): Promise<Run> =>
+  plan(benchSteady, {
     engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
     rate: positive("rate", rate),
     seconds: ifGiven(values.seconds, (text) => positive("seconds", text)) ?? steadyDefaults.seconds,
@@ -179,7 +198,7 @@ const steady = async (rate: string, json: string | undefined): Promise<void> =>
 
 const benches = {
   app: (json: string | undefined) =>
-    benchApp({
+    plan(benchApp, {
       suites: listOf("suites", values.suites, suiteNames),
       systems: ifGiven(values.systems, (text) => listOf("systems", text, appSystems)),
       rows: ifGiven(values.rows, (text) => listOf("rows", text, appRows)),
@@ -188,7 +207,7 @@ const benches = {
       scale: ifGiven(values.scale, (text) => positive("scale", text)) ?? appDefaults.scale,
       seconds: ifGiven(values.seconds, (text) => positive("seconds", text)) ?? appDefaults.seconds,
       firstPort: ifGiven(values.port, (text) => whole("port", text, firstPortMax)),
-      rounds: ifGiven(values.rounds, (text) => whole("rounds", text, appRoundsMax)) ?? appDefaults.rounds,
+      rounds: ifGiven(values.rounds, (text) => whole("rounds", text, roundsMax)) ?? appDefaults.rounds,
       node: values.node,
       against: values.against?.split(",") ?? [],
       profile: values.profile,
@@ -196,22 +215,26 @@ const benches = {
       json
     }),
   micro: (json: string | undefined) =>
-    benchMicro({
+    plan(benchMicro, {
       engines: (values.engines ?? values.engine)?.split(",") ?? engineKinds,
       only: values.only,
-      timeMs: number("time", values.time, 400),
+      timeMs: number("time", values.time, microDefaults.timeMs),
+      against: ifGiven(values.against, (path) => ({
+        root: checkCheckout(path),
+        rounds: ifGiven(values.rounds, (text) => whole("rounds", text, roundsMax, roundsMin)) ?? microDefaults.rounds
+      })),
       directory: values.directory,
       json
     }),
   growth: async (json: string | undefined) =>
-    benchGrowth({
+    plan(benchGrowth, {
       engines: await enginesOf("engine", engineKinds),
       keys: number("keys", values.keys, growthDefaults.keys),
       directory: values.directory,
       json
     }),
   cluster: async (json: string | undefined) =>
-    benchCluster({
+    plan(benchCluster, {
       ...clusterDefaults,
       systems: await enginesOf("systems", systemNames),
       operations: listOf("operations", values.operations, operations),
@@ -228,7 +251,7 @@ const benches = {
       json
     }),
   path: async (json: string | undefined) =>
-    benchPath({
+    plan(benchPath, {
       engine: await engineOf("engine", values.engine ?? pathDefaults.engine),
       keys: number("keys", values.keys, pathDefaults.keys),
       against: values.against,
@@ -236,7 +259,7 @@ const benches = {
       json
     }),
   fill: async (json: string | undefined) =>
-    benchFill({
+    plan(benchFill, {
       systems: await enginesOf("systems", fillDefaults.systems),
       keys: number("keys", values.keys, fillDefaults.keys),
       readSeconds: number("seconds", values.seconds, 0),
@@ -246,7 +269,7 @@ const benches = {
       svg: values.svg
     }),
   mixed: async (json: string | undefined) =>
-    benchMixed({
+    plan(benchMixed, {
       systems: await enginesOf("systems", mixedDefaults.systems),
       workloads: listOf("workloads", values.workloads, workloadNames),
       records: number("records", values.records, mixedDefaults.records),
@@ -258,7 +281,7 @@ const benches = {
       json
     }),
   ycsb: async (json: string | undefined) =>
-    benchYcsb({
+    plan(benchYcsb, {
       systems: await enginesOf("systems", ycsbDefaults.systems),
       workloads: listOf("workloads", values.workloads, workloadNames),
       records: number("records", values.records, ycsbDefaults.records),
@@ -270,21 +293,27 @@ const benches = {
       json
     }),
   owners: (json: string | undefined) =>
-    benchOwners({ kills: number("kills", values.kills, ownersDefaults.kills), directory: values.directory, json }),
-  newest: (json: string | undefined) =>
-    benchNewest({ keys: number("keys", values.keys, newestDefaults.keys), directory: values.directory, json }),
-  embedded: (json: string | undefined) =>
-    benchEmbedded({
-      parts: listOf("only", values.only, embeddedParts),
-      rounds: number("rounds", values.rounds, embeddedDefaults.rounds),
-      starts: number("starts", values.starts, embeddedDefaults.starts),
-      node: values.node,
-      against: values.against,
+    plan(benchOwners, {
+      kills: number("kills", values.kills, ownersDefaults.kills),
       directory: values.directory,
       json
     }),
+  newest: (json: string | undefined) =>
+    plan(benchNewest, { keys: number("keys", values.keys, newestDefaults.keys), directory: values.directory, json }),
+  embedded: (json: string | undefined) => {
+    const parts = listOf("only", values.only, embeddedParts)
+    return plan(benchEmbedded, {
+      parts,
+      rounds: number("rounds", forParts("rounds", parts, ["tasks"]), embeddedDefaults.rounds),
+      starts: number("starts", forParts("starts", parts, ["start"]), embeddedDefaults.starts),
+      node: forParts("node", parts, ["start", "idle"]),
+      against: values.against,
+      directory: values.directory,
+      json
+    })
+  },
   burst: (json: string | undefined) =>
-    benchBurst({
+    plan(benchBurst, {
       bursts: values.workloads === undefined ? burstDefaults.bursts : listOf("workloads", values.workloads, burstNames),
       keys: number("keys", values.keys, burstDefaults.keys),
       rounds: number("rounds", values.rounds, burstDefaults.rounds),
@@ -294,7 +323,7 @@ const benches = {
       json
     }),
   idle: async (json: string | undefined) =>
-    benchIdle({
+    plan(benchIdle, {
       regions: number("regions", values.regions, idleDefaults.regions),
       spread: number("spread", values.spread, idleDefaults.spread),
       engine: await engineOf("engine", values.engine ?? idleDefaults.engine),
@@ -303,39 +332,41 @@ const benches = {
       directory: values.directory,
       json
     }),
-  memory: async (json: string | undefined) =>
-    benchMemory({
-      engine: await engineOf("engine", values.engine ?? memoryDefaults.engine),
-      keys: number("keys", values.keys, memoryDefaults.keys),
-      parts: listOf("only", values.only, memoryParts),
-      rows: number("rows", values.rows, memoryDefaults.rows),
-      against: values.against,
+  memory: async (json: string | undefined) => {
+    const parts = listOf("only", values.only, memoryParts)
+    return plan(benchMemory, {
+      engine: await engineOf("engine", forParts("engine", parts, ["store", "playground"]) ?? memoryDefaults.engine),
+      keys: number("keys", forParts("keys", parts, ["store"]), memoryDefaults.keys),
+      parts,
+      rows: number("rows", forParts("rows", parts, ["container", "node"]), memoryDefaults.rows),
+      against: forParts("against", parts, ["store", "playground"]),
       directory: values.directory,
       json
-    }),
+    })
+  },
   restart: async (json: string | undefined) =>
-    benchRestart({
+    plan(benchRestart, {
       engines: await enginesOf("engine", restartDefaults.engines, durable),
       keys: number("keys", values.keys, restartDefaults.keys),
       directory: values.directory,
       json
     }),
   scheduler: (json: string | undefined) =>
-    benchScheduler({
+    plan(benchScheduler, {
       stores: number("stores", values.stores, schedulerDefaults.stores),
       regions: number("regions", values.regions, schedulerDefaults.regions),
       directory: values.directory,
       json
     }),
   split: async (json: string | undefined) =>
-    benchSplits({
+    plan(benchSplits, {
       engines: await enginesOf("engine", engineKinds),
       keys: number("keys", values.keys, splitDefaults.keys),
       directory: values.directory,
       json
     }),
   spread: (json: string | undefined) =>
-    benchSpread({
+    plan(benchSpread, {
       parts: listOf("only", values.only, spreadParts),
       concurrency: number("concurrency", values.concurrency, spreadDefaults.concurrency),
       rounds: number("rounds", values.rounds, spreadDefaults.rounds),
@@ -347,7 +378,7 @@ const benches = {
       json
     }),
   stores: (json: string | undefined) =>
-    benchStores({
+    plan(benchStores, {
       concurrency: number("concurrency", values.concurrency, storesDefaults.concurrency),
       rounds: number("rounds", values.rounds, storesDefaults.rounds),
       seconds: number("seconds", values.seconds, storesDefaults.seconds),
@@ -355,7 +386,7 @@ const benches = {
       json
     }),
   pressure: async (json: string | undefined) =>
-    benchPressure({
+    plan(benchPressure, {
       engines: await enginesOf("engines", engineKinds),
       seconds: number("seconds", values.seconds, pressureDefaults.seconds),
       only: values.only,
@@ -364,7 +395,7 @@ const benches = {
       json
     }),
   txn: async (json: string | undefined) =>
-    benchTxn({
+    plan(benchTxn, {
       engines: await enginesOf("engine", engineKinds),
       concurrency: number("concurrency", values.concurrency, txnDefaults.concurrency),
       rounds: number("rounds", values.rounds, txnDefaults.rounds),
@@ -375,9 +406,9 @@ const benches = {
       directory: values.directory,
       json
     }),
-  scaling: (json: string | undefined) => benchScaling({ only: values.only, directory: values.directory, json }),
+  scaling: (json: string | undefined) => plan(benchScaling, { only: values.only, directory: values.directory, json }),
   watch: async (json: string | undefined) =>
-    benchWatch({
+    plan(benchWatch, {
       engine: await engineOf("engine", values.engine ?? watchDefaults.engine),
       concurrency: number("concurrency", values.concurrency, watchDefaults.concurrency),
       rounds: number("rounds", values.rounds, watchDefaults.rounds),
@@ -389,7 +420,7 @@ const benches = {
     values.rate !== undefined
       ? steady(values.rate, json)
       : values.faults !== undefined
-        ? benchFaults({
+        ? plan(benchFaults, {
             faults: listOf("faults", values.faults, faultNames),
             systems: listOf("systems", values.systems, faultSystems),
             role: oneOf("leads", values.leads ?? "all", roleNames),
@@ -399,7 +430,7 @@ const benches = {
             directory: values.directory,
             json
           })
-        : benchFailover({
+        : plan(benchFailover, {
             engine: await engineOf("engine", values.engine ?? failoverDefaults.engine, durable),
             kills: number("kills", values.kills, failoverDefaults.kills),
             stops: number("stops", values.stops, failoverDefaults.stops),
@@ -412,7 +443,7 @@ const benches = {
             json
           }),
   aging: async (json: string | undefined) =>
-    benchAging({
+    plan(benchAging, {
       engines: await enginesOf("engine", agingEngines, durable),
       systems: listOf("systems", values.systems, agingSystems),
       loads: listOf("workloads", values.workloads, agingLoads),
@@ -435,26 +466,34 @@ const benches = {
       megabytes: number("megabytes", values.megabytes, backupDefaults.megabytes),
       concurrency: number("concurrency", values.concurrency, backupDefaults.concurrency),
       rounds: number("rounds", values.rounds, backupDefaults.rounds),
-      against: values.against,
+      against: forParts("against", parts, [...restoreParts, ...costParts]),
       directory: values.directory,
       json
     }
-    if (only.includes("manual")) await benchBackup(options)
     const ownJson = json !== undefined && only.includes("manual") ? withPrefix("continuous", json) : json
-    if (parts.length > 0) await benchContinuous({ ...options, json: ownJson }, parts)
+    return async () => {
+      if (only.includes("manual")) await benchBackup(options)
+      if (parts.length > 0) await benchContinuous({ ...options, json: ownJson }, parts)
+    }
   }
-} satisfies Record<BenchName, (json: string | undefined) => Promise<void>>
+} satisfies Record<BenchName, (json: string | undefined) => Run | Promise<Run>>
 
 if (values.help) console.log(usage)
 else {
   try {
     const chosen = positionals.length === 0 ? benchNames : positionals.map((name) => oneOf("bench", name, benchNames))
     if (values.faults !== undefined && chosen.join() !== "failover") throw new Error("--faults is for failover alone")
+    const used = new Set(["help", "tiny"])
+    const runs: Array<readonly [BenchName, Run]> = []
     for (const name of chosen) {
-      if (chosen.length > 1) console.log(`\nbench ${name}`)
-      values = valuesFor(name)
+      values = recordingReads(valuesFor(name), used)
       const { json } = values
-      await benches[name](json === undefined || chosen.length === 1 ? json : withPrefix(name, json))
+      runs.push([name, await benches[name](json === undefined || chosen.length === 1 ? json : withPrefix(name, json))])
+    }
+    assertAllUsed(Object.keys(given), used, chosen)
+    for (const [name, run] of runs) {
+      if (chosen.length > 1) console.log(`\nbench ${name}`)
+      await run()
     }
   } catch (error) {
     printError(error)

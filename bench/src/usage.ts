@@ -17,6 +17,9 @@ import { readsPreparationSeconds } from "./fill/reads.ts"
 import { growthDefaults } from "./growth/growth.ts"
 import { idleDefaults } from "./idle/idle.ts"
 import { memoryDefaults, memoryParts } from "./memory/memory.ts"
+import { roundsMin } from "./micro/difference.ts"
+import { microDefaults } from "./micro/micro.ts"
+import { samplesMin } from "./micro/results.ts"
 import { mixedDefaults } from "./mixed/mixed.ts"
 import { newestDefaults } from "./newest/newest.ts"
 import { ownersDefaults } from "./owners/owners.ts"
@@ -42,9 +45,10 @@ export const usage = `bun run bench [${benchNames.join("|")}] [options]
   --tiny                 runs a benchmark within seconds, to see that it works; its figures then mean nothing
   --directory DIR        parent of the data directories (default: the system's temporary directory)
   --against DIR          another checkout of the project, to compare two versions in one run; for app, cluster, path, fill,
-                         mixed, embedded, burst, idle, memory, pressure, spread, txn, ycsb
+                         micro, mixed, embedded, burst, idle, memory, pressure, spread, txn, ycsb
 
 Where an option takes an engine's name, it also takes the path or package of your own engine.
+An option that none of the chosen benchmarks uses is an error.
 
 app
   --suites LIST          of ${suiteNames.join(", ")} (default all)
@@ -64,7 +68,9 @@ app
 micro
   --engines LIST         names, paths of modules or packages, side by side (default ${engineKinds.join(",")})
   --only TEXT            only benchmarks whose name contains TEXT
-  --time MS              time for each benchmark (default 400)
+  --time MS              time for each benchmark (default ${microDefaults.timeMs}); a slow one runs until it has ${samplesMin} samples
+  --against DIR          compares with that checkout (0.6 or later), and marks the differences that exceed the margin
+  --rounds N             rounds of that comparison, at least ${roundsMin} (default ${microDefaults.rounds})
 
 growth
   --engine LIST          of ${engineKinds.join(", ")} (default all)

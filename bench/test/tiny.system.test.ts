@@ -117,6 +117,45 @@ describe("micro with a module", () => {
 })
 
 test.skipIf(process.platform !== "linux")(
+  "micro counts the bytes of a custom engine",
+  async () => {
+    const engines = "../../examples/engine/logEngine.ts"
+    const { results } = (await runTiny(["micro"], "--engines", engines, "--only", "large data")).json.micro
+    expectRows(results, 3, (row) => row.samples >= 10 && row.marginPercent > 0)
+    expect(results.map(({ waitsForDisk }) => waitsForDisk)).toEqual([false, false, true])
+    const { dataBytes, diskBytes, putBytes, writtenBytes } = results[2].footprint
+    expect(diskBytes).toBeGreaterThan(dataBytes)
+    expect(writtenBytes).toBeGreaterThan(putBytes)
+  },
+  timeoutMs
+)
+
+test(
+  "micro --against has a ratio for each round",
+  async () => {
+    const flags = ["--against", "../..", "--rounds", "3", "--engines", "memory", "--only", "engine put"]
+    const { against, results } = (await runTiny(["micro"], ...flags)).json.micro
+    expectRows([...results, ...against.results], 4, (row) => row.samples >= 10)
+    expectRows(against.comparisons, 2, (row) => row.roundRatios.length === 3 && row.ratio > 0)
+  },
+  timeoutMs
+)
+
+test.each([
+  ["split", "--against .", "bench split does not use --against"],
+  ["micro", "--rounds 3", "bench micro does not use --rounds"],
+  ["failover", "--rate 20 --kills 1", "bench failover does not use --kills"],
+  ["backup", "--only manual --against .", "bench backup does not use --against"],
+  ["newest owners", "--keys 10 --svg a.svg", "none of the benchmarks newest, owners uses --svg;"]
+])(
+  "%s %s is rejected before any work",
+  async (names, flags, message) => {
+    expect(await runTiny(names.split(" "), ...flags.split(" ")).catch(String)).toContain(`with 1:\nerror: ${message}`)
+  },
+  timeoutMs
+)
+
+test.skipIf(process.platform !== "linux")(
   "failover --rate counts each planned call",
   async () => {
     const { json } = await runTiny(["failover"], "--rate", "20", "--seconds", "1", "--only", "one")

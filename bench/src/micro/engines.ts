@@ -11,7 +11,7 @@ import {
   WriteBatch
 } from "@reefkv/engine"
 import { verifyRows } from "@reefkv/engine/internal"
-import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { Clock, Context, Effect, Exit, Layer, Scope } from "effect"
 import { splitCheck } from "../../../packages/core/src/raftstore/workers/splitCheck.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
 import { sized } from "../tiny.ts"
@@ -28,9 +28,10 @@ const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) 
 
 const filledValue = randomBytes(seededRandom(seedDefault + 1), valueBytes)
 
-const openStore = async (factory: EngineFactory, directory: string) => {
+export const openStore = async (factory: EngineFactory, directory: string, cacheBytes?: number) => {
   const scope = Effect.runSync(Scope.make())
-  const store = await Effect.runPromise(Layer.buildWithScope(factory.layer({ directory }), scope))
+  const files = cacheBytes === undefined ? { directory } : { directory, cacheBytes }
+  const store = await Effect.runPromise(Layer.buildWithScope(factory.layer(files), scope))
   const close = (): Promise<void> => Effect.runPromise(Scope.close(scope, Exit.void))
   return { engine: Context.get(store, Engine), raftLog: Context.get(store, RaftLog), close }
 }
@@ -48,7 +49,7 @@ const fill = async (engine: EngineService, count: number): Promise<void> => {
   }
 }
 
-const assertBytes = (found: unknown, expected: Uint8Array): void =>
+export const assertBytes = (found: unknown, expected: Uint8Array): void =>
   assert.ok(found instanceof Uint8Array && Buffer.compare(found, expected) === 0, "a value is not the written one")
 
 const assertPositive = (count: unknown): void => assert.ok(Number(count) > 0, `expected more than 0, found ${count}`)
@@ -76,7 +77,7 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
       }
       return drive(engine.write(batch, { sync: false }))
     }
-    return { name: `engine put, batches of ${items}`, items, unit: "put", run, check: checkWrite }
+    return { name: `engine put, batches of ${items}`, items, unit: "put", waitsForDisk: true, run, check: checkWrite }
   }
   return [
     put(1),
@@ -124,6 +125,7 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
       name: "engine range delete of 100, put back",
       items: 100,
       unit: "entry",
+      waitsForDisk: true,
       run: () => {
         const { end, start } = range(100)
         const batch = new WriteBatch()
@@ -177,12 +179,20 @@ const logBenches = (raftLog: RaftLogService): ReadonlyArray<Micro> => {
   const check = (): void => {
     for (const [groupId, index] of last) assertBytes(raftLog.entries(groupId, index, index + 1, mib)[0]?.data, data)
   }
+  const common = { unit: "entry", waitsForDisk: true, check }
   return [
-    { name: "raft log append, 1 entry", items: 1, unit: "entry", check, run: append(1, 1, 1) },
-    { name: "raft log append, 64 entries of a group", items: 64, unit: "entry", check, run: append(2, 1, 64) },
-    { name: "raft log append, an entry of 64 groups", items: 64, unit: "entry", check, run: append(1_000, 64, 1) }
+    { name: "raft log append, 1 entry", items: 1, ...common, run: append(1, 1, 1) },
+    { name: "raft log append, 64 entries of a group", items: 64, ...common, run: append(2, 1, 64) },
+    { name: "raft log append, an entry of 64 groups", items: 64, ...common, run: append(1_000, 64, 1) }
   ]
 }
+
+/** A store sleeps between the slices of a long scan, to leave time for requests. Here the scan only yields. */
+const withoutPauses = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Clock.clockWith((clock) => {
+    const sleepless: Clock.Clock = Object.create(clock, { sleep: { value: () => Effect.yieldNow } })
+    return Effect.provideService(effect, Clock.Clock, sleepless)
+  })
 
 /** The split check and the check of the digests, each on a separate store because they need much data. */
 export const splitCheckSuite = async (factory: EngineFactory, directory: string): Promise<Suite> => {
@@ -200,12 +210,15 @@ export const splitCheckSuite = async (factory: EngineFactory, directory: string)
     name: "split check of a region of 64 MiB",
     items: regionKeys,
     unit: "entry",
-    run: async () => keep((await Effect.runPromise(splitCheck(engine, task, limits))).splitKeys.length),
+    // Revision 1 includes the pauses.
+    revision: 2,
+    run: async () => keep((await Effect.runPromise(withoutPauses(splitCheck(engine, task, limits)))).splitKeys.length),
     check: assertPositive
   }
   const digests = engine.digests === undefined ? undefined : digestCheck(factory, join(directory, "digests"))
   return {
-    benches: [{ ...bench, prepare: () => fill(engine, regionKeys) }, ...(digests?.benches ?? [])],
+    benches: [bench, ...(digests?.benches ?? [])],
+    prepare: () => fill(engine, regionKeys),
     close: async () => {
       await digests?.close()
       await close()

@@ -1,5 +1,5 @@
 /** CPU time and resident memory of other processes, from Linux's /proc. On other systems all values are 0. */
-import { readdirSync, readFileSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync } from "node:fs"
 
 /** USER_HZ, which is always 100 in Linux's interface to programs. */
 const ticksPerSecond = 100
@@ -61,6 +61,24 @@ export const threadWaits = (pid: number): number => {
 
 /** Bytes that the process has passed to the system, for files and sockets, since its start. */
 export const writtenBytes = (pid: number): number => numberIn(`/proc/${pid}/io`, "wchar")
+
+/**
+ * Starts to count the bytes that this process writes to files. The count is undefined if the system has none. It is the larger of
+ * two counters, because `wchar` misses writes to mapped files, and `write_bytes` misses file systems in memory.
+ */
+export const countWrittenBytes = (): (() => number | undefined) => {
+  const path = "/proc/self/io"
+  const counters = ["wchar", "write_bytes"].map((name) => ({ name, start: numberIn(path, name) }))
+  return () =>
+    existsSync(path) ? Math.max(...counters.map(({ name, start }) => numberIn(path, name) - start)) : undefined
+}
+
+/** The time for which the main thread has run or waited for a core, or undefined if the system does not count it. */
+export const runnableMs = (): number | undefined => {
+  if (!existsSync("/proc/self/schedstat")) return undefined
+  const [runNanos, waitNanos] = readFileSync("/proc/self/schedstat", "latin1").split(" ")
+  return (Number(runNanos) + Number(waitNanos)) / 1e6
+}
 
 /** Reads something of a process or a thread that may have ended meanwhile. */
 const unlessEnded = (read: () => number): number => {
