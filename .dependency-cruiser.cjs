@@ -86,7 +86,7 @@ const roomRules = [
     ["host"],
     ["sharing", "toNode"],
     ["clients"],
-    ["salvage"],
+    ["convert", "salvage"],
     ["internal"]
   ]),
   ...rooms("sharing", "packages/embedded/src/sharing", [["protocol"], ["owner", "guest"], ["open"]]),

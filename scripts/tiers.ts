@@ -34,7 +34,7 @@ const offline: ReadonlyArray<string> = [
   "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{kubernetes,life}/**",
   "packages/reefkv/test/{appNode,nodeStart,releases/cluster,releases/nodes,sharedNode}.system.test.ts",
-  "packages/reefkv/test/{directoryTools,onlyCopy,restore/commands,salvage/salvage}.system.test.ts",
+  "packages/reefkv/test/{convert/convert,directoryTools,onlyCopy,restore/commands,salvage/salvage}.system.test.ts",
   "packages/reefkv/test/backup/{handover,holder,keysAndKeep,tikv,writers}.system.test.ts"
 ]
 
@@ -60,7 +60,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/client/test/tikv/variants.test.ts",
     "packages/core/test/raft/gateway.test.ts",
     "packages/process/test/board.test.ts",
-    "packages/reefkv/test/{contention,hermitage/regions,salvage/trials,scaleDown}.system.test.ts",
+    "packages/reefkv/test/{contention,convert/underLoad,hermitage/regions,salvage/trials,scaleDown}.system.test.ts",
     "packages/reefkv/test/backup/{guide,moveGuide}.system.test.ts",
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/betterAuth/suites.system.test.ts",
@@ -104,6 +104,10 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     "the store rejects writes, serves reads, logs it, and accepts writes again"
   ],
   "apps/tab/test/lab.test.ts": ["does to the cluster (seed 2)", "does to the cluster (seed 3)"],
+  "packages/reefkv/test/convert/convert.system.test.ts": [
+    "a node starts on the new engine with its ids",
+    "a killed database of the first release keeps both of its stores"
+  ],
   "packages/reefkv/test/fromGit.system.test.ts": ["Bun runs no script of a dependency, so the first import builds"],
   "packages/reefkv/test/life/life.system.test.ts": ["the life of seed 4 from", "the life of seed 5 from"],
   "packages/sim/test/disk.test.ts": ["its replicas are replaced (seed 9)"],

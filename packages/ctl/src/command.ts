@@ -10,6 +10,7 @@ import { collections, row, rows } from "./commands/collections.ts"
 import { compare } from "./commands/compare.ts"
 import { config } from "./commands/config.ts"
 import { consistencyCheck } from "./commands/consistencyCheck.ts"
+import { convert } from "./commands/convert.ts"
 import { exportLines } from "./commands/export.ts"
 import { gc } from "./commands/gc.ts"
 import { importLines } from "./commands/import.ts"
@@ -77,6 +78,7 @@ const groups = [
       backup,
       restore,
       salvage,
+      convert,
       compare,
       exportLines,
       importLines,

@@ -3,10 +3,13 @@
  * data's format. They are checked before an engine creates or opens files. So a changed `[storage] engine` fails
  * instead of starting an empty store beside the old data, and a program does not misread what another release has
  * written.
+ *
+ * A conversion to another engine replaces the kind with a `ConversionMark`. Every release refuses a directory whose file `engine` has
+ * anything but its own kind, so the mark also stops releases that do not know it.
  */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
+import { syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
 import { EngineError } from "./EngineError.ts"
 
 const markerName = "engine"
@@ -40,10 +43,69 @@ const filesOfOthers = (kind: string): ReadonlyArray<string> => {
   return kind === "rocksdb" ? ["data.lock"] : ["data.db", "store.lock"]
 }
 
-/** The kind of the engine that wrote the directory; undefined if it has no marker. */
+export interface ConversionMark {
+  /** The source of a conversion becomes "retired". Its target is "unfinished" until then, and again after an undo. */
+  readonly state: "retired" | "unfinished"
+  /** The engine of the files in this directory. */
+  readonly kind: string
+  readonly source: string
+  readonly target: string
+  /** The same in all marks of one conversion. */
+  readonly id: string
+}
+
+/** The file `engine` as it is on the disk: a kind, a mark, or undefined if it is absent. */
+export const readMarkerFile = (directory: string): string | ConversionMark | undefined => {
+  const path = join(directory, markerName)
+  if (!existsSync(path)) return undefined
+  const text = readFileSync(path, "utf8").trim()
+  const [, state, fields] = /^(retired|unfinished) conversion (\{.*\})$/s.exec(text) ?? []
+  return fields === undefined ? text : { ...JSON.parse(fields), state }
+}
+
+/** Replaces the file `engine` durably. After a failure or a power loss it has the old or the new content. */
+export const replaceMarkerFile = (directory: string, marker: string | ConversionMark): void => {
+  const text =
+    typeof marker === "string"
+      ? marker
+      : `${marker.state} conversion ${JSON.stringify(marker, ["kind", "source", "target", "id"])}`
+  // `writeWholeFile` removes its file if the last sync fails, and a directory without a marker can be opened.
+  const next = join(directory, `${markerName}.next`)
+  writeWholeFile(next, `${text}\n`)
+  renameSync(next, join(directory, markerName))
+  syncDirectory(directory)
+}
+
+export const explainMark = ({ source, state, target }: ConversionMark): string =>
+  state === "retired"
+    ? `the directory is retired, because \`reefkv ctl convert\` has copied it to ${target}; use that directory. If the command was interrupted, run it again`
+    : `the directory is the target of a conversion from ${source} that is unfinished or was undone; run \`reefkv ctl convert\` again to finish it`
+
+/** Says why a conversion keeps the directory from being opened, if one does. */
+export const conversionProblem = (directory: string): string | undefined => {
+  // Beside a node's folders, an application may have a folder of this name.
+  const path = join(directory, markerName)
+  const marker = existsSync(path) && statSync(path).isFile() ? readMarkerFile(directory) : undefined
+  return typeof marker === "object" ? explainMark(marker) : undefined
+}
+
+const assumedKinds = new Map<string, string | undefined>()
+
+/**
+ * Lets a conversion open a directory that its mark closes to every other process. Until the returned function is called, this thread
+ * reads the marker as `kind`. With undefined the directory counts as new, so an engine creates its files.
+ */
+export const assumeMarker = (directory: string, kind: string | undefined): (() => void) => {
+  assumedKinds.set(directory, kind)
+  return () => void assumedKinds.delete(directory)
+}
+
+/** The kind of the engine that wrote the directory; undefined if it has no marker. Throws "other-store" if it has a `ConversionMark`. */
 export const readDirectoryMarker = (directory: string): string | undefined => {
-  const marker = join(directory, markerName)
-  return existsSync(marker) ? readFileSync(marker, "utf8").trim() : undefined
+  if (assumedKinds.has(directory)) return assumedKinds.get(directory)
+  const marker = readMarkerFile(directory)
+  if (typeof marker !== "object") return marker
+  throw new EngineError({ reason: "other-store", message: explainMark(marker), path: directory })
 }
 
 /**
@@ -65,9 +127,11 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
     return
   }
   if (found !== undefined) {
+    const convertAdvice =
+      kind === "memory" ? "" : ". To change the engine, use `reefkv ctl convert SOURCE TARGET --engine NAME`"
     throw new EngineError({
       reason: "other-engine",
-      message: `the directory was written by engine "${found}" and cannot be opened by "${kind}"; set the engine back or choose another directory`,
+      message: `the directory was written by engine "${found}" and cannot be opened by "${kind}"; set the engine back or choose another directory${convertAdvice}`,
       path: directory
     })
   }
@@ -125,6 +189,8 @@ const checkFormat = (directory: string, kind: string): void => {
  * alone. The engine has stored nothing by then, and its next start writes the other.
  */
 export const writeDirectoryMarker = (directory: string, kind: string): void => {
+  // A conversion may have retired the directory between the caller's check and its lock. This throws then.
+  readDirectoryMarker(directory)
   const markers = [
     [join(directory, formatName), `${dataFormat.newest}\n`],
     [join(directory, markerName), `${kind}\n`]

@@ -11,7 +11,7 @@ import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { codeOf, ensureFolder, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
 import { type Engine, type EngineError, type EngineFactory, emptyPeek, type Peek, type RaftLog } from "@reefkv/engine"
-import type { EngineKind } from "@reefkv/engine/internal"
+import { conversionProblem, type EngineKind } from "@reefkv/engine/internal"
 import { invalidArgument, KvError } from "@reefkv/network-client/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, type Layer, type Scope } from "effect"
@@ -122,6 +122,8 @@ export const checkDirectory = (directory: string): Effect.Effect<void, KvError> 
     if (isOfNode(directory)) return Effect.fail(nodeRefusal(directory))
     let problem: string | undefined
     try {
+      const converting = conversionProblem(directory)
+      if (converting !== undefined) return Effect.fail(cannotOpen(directory, converting))
       refuseForeignLinks(directory, (name) => PARTS.includes(name) || name === "transactions")
       refuseForeignLinks(join(directory, "scheduler"), (name) => /^(guest-|history$)/.test(name))
       problem = foreignContent(directory)

@@ -3,7 +3,16 @@ export { hashOf } from "../cache/hashOf.ts"
 export { type FilterSource, VersionFilter } from "../cache/VersionFilter.ts"
 export { isSumOfKeyIn, rowSumIn } from "../checksum/checksum.ts"
 export { damagedRange, disorderedRows } from "../damaged.ts"
-export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
+export {
+  assumeMarker,
+  type ConversionMark,
+  conversionProblem,
+  explainMark,
+  hasJournalMark,
+  readMarkerFile,
+  replaceMarkerFile,
+  setJournalMark
+} from "../directoryMarker.ts"
 export type { Digests, VerifiedStep } from "../Engine.ts"
 export {
   adviceForEngine,

@@ -13,6 +13,7 @@ import { finishJoining, inspectEmbedded, joinParts } from "@reefkv/client/embedd
 import { ConfigProblems } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
 import { Engine, readDirectoryMarker } from "@reefkv/engine"
+import { conversionProblem } from "@reefkv/engine/internal"
 import { automaticCommand, loadGcRecords, makeCommandLog, validateSchedulerConfig } from "@reefkv/scheduler"
 import { awaitEmptyPeers, listen } from "@reefkv/server"
 import { Effect } from "effect"
@@ -51,6 +52,11 @@ const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
 /** Does nothing, and returns false, for any other directory. */
 export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   const directory = expandHome(values.node.dataDir)
+  const converted = yield* Effect.try({
+    try: () => conversionProblem(directory) ?? conversionProblem(join(directory, "store")),
+    catch: (cause) => problem(`node.data-dir: ${directory} cannot be read: ${String(cause)}`)
+  })
+  if (converted !== undefined) return yield* problem(`node.data-dir: ${directory}: ${converted}`)
   yield* finishJoining(directory)
   if (!isEmbedded(directory)) return false
   const kind = readDirectoryMarker(join(directory, "store")) ?? "sqlite"

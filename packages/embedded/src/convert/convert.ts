@@ -1,0 +1,269 @@
+/**
+ * Converts a stopped data directory to another engine. Source and target have the same identity, so at no moment may a part of the
+ * source and a part of the target both be openable. The source's engines stay locked during these steps, and each step is durable
+ * before the next begins:
+ *
+ *   verify the source ─▶ mark the target unfinished ─▶ copy ─▶ reopen and compare ─▶ retire all of the source ─▶ publish the target
+ *
+ * After an interruption, a source whose parts are all retired has a complete copy, which the next run publishes. Otherwise no part of
+ * the target was ever openable, and a part of the source may have run since, so the next run starts over.
+ *
+ * An undo takes the last two steps backwards. A store makes each vote and each write durable before it acts on it, so a target that
+ * still equals the source has done nothing, whichever release has started it.
+ */
+import { randomUUID } from "node:crypto"
+import { existsSync, statSync } from "node:fs"
+import { basename, join } from "node:path"
+import { refuseForeignLinks } from "@reefkv/disk/internal"
+import type { EngineFactory } from "@reefkv/engine"
+import { type ConversionMark, explainMark, replaceMarkerFile } from "@reefkv/engine/internal"
+import { Effect } from "effect"
+import { nodeMark } from "../directory/engines.ts"
+import { changeFiles } from "../directory/fileErrors.ts"
+import { type EngineChoice, loadEngine } from "../engines/loadEngine.ts"
+import { type Contents, type Counts, copyContents, findDifference, identOf, verifyContents } from "./contents.ts"
+import { isInside, otherFiles, type Part, partFolders, partsOf, readPart, realPath } from "./layout.ts"
+import { assuming, factoryOf, openContents, openSource, refusal, type SourcePart } from "./openParts.ts"
+import { clearTarget, copyFiles, createTarget, isUnused, markUnfinished, removeTopMark } from "./target.ts"
+
+export interface Step {
+  readonly action: "verify" | "mark" | "copy" | "compare" | "retire" | "publish" | "reinstate"
+  /** The folder in the directory, or "" for the directory itself. */
+  readonly part: string
+  /** Rows and log entries, after each batch of "copy" and "compare". `total` is an estimate. */
+  readonly items?: { readonly done: number; readonly total: number }
+}
+
+export interface ConvertOptions {
+  /** Absolute paths. */
+  readonly source: string
+  readonly target: string
+  /** Called before each step, and after each batch. */
+  readonly onStep: (step: Step) => void
+}
+
+export interface Conversion {
+  /** The kind of the target's engine. */
+  readonly engine: string
+  /** Empty if an earlier run has made the copy. */
+  readonly copied: ReadonlyArray<Counts & { readonly part: string }>
+}
+
+/** The markers of both directories. */
+interface Markers {
+  readonly parts: ReadonlyArray<Part>
+  /** Those at the top of the target and in its folders. Undefined if the target is absent or empty. */
+  readonly copies: ReadonlyArray<Part> | undefined
+}
+
+const readMarkers = ({ source, target }: ConvertOptions) =>
+  changeFiles(`cannot convert ${source}`, (): Markers => {
+    const parts = partsOf(source)
+    const unfinished = parts.find(({ mark }) => mark?.state === "unfinished")?.mark
+    if (unfinished !== undefined) throw new Error(explainMark(unfinished))
+    if (["", ...parts.map(({ name }) => name)].some((name) => isInside(target, join(source, name)))) {
+      throw new Error(`the target ${target} is inside the source`)
+    }
+    if (existsSync(target) && !statSync(target).isDirectory()) throw new Error(`the target ${target} is a file`)
+    if (isUnused(target)) return { parts, copies: undefined }
+    for (const directory of [source, target]) {
+      refuseForeignLinks(directory, (name) => /^(scheduler|store(-\d+)?|transactions)$/.test(name))
+    }
+    // An empty marker is what a crash leaves of a new mark.
+    const copies = ["", ...partFolders(target)].flatMap((name) => readPart(target, name) ?? [])
+    return { parts, copies: copies.filter(({ kind }) => kind !== "") }
+  })
+
+/** Opens the source, and fails if another command has changed a marker before the locks were taken. */
+const lockSource = Effect.fnUntraced(function* (options: ConvertOptions, markers: Markers, known?: EngineFactory) {
+  const parts = yield* openSource(options.source, markers.parts, known)
+  const unchanged = Effect.filterOrFail(
+    readMarkers(options),
+    (now) => JSON.stringify(now) === JSON.stringify(markers),
+    () => refusal(`another process has changed ${options.source} or ${options.target}; run the command again`)
+  )
+  yield* unchanged
+  return { parts, unchanged }
+})
+
+const withRealPaths = (options: ConvertOptions) =>
+  changeFiles(`cannot convert ${options.source}`, () => ({
+    ...options,
+    source: realPath(options.source),
+    target: realPath(options.target)
+  }))
+
+/** A step that changes a marker. */
+const change = (options: ConvertOptions, action: Step["action"], part: string, work: () => void) =>
+  Effect.suspend(() => {
+    options.onStep({ action, part })
+    const directory = action === "retire" || action === "reinstate" ? options.source : options.target
+    return changeFiles(`cannot ${action} ${join(directory, part)}`, work)
+  })
+
+/** The top comes first: its mark also refuses a node or an embedded database while the parts' folders do not exist. */
+const markTarget = Effect.fnUntraced(function* (
+  options: ConvertOptions,
+  copies: ReadonlyArray<Pick<Part, "kind" | "name">>,
+  id: string
+) {
+  const { source, target } = options
+  const top = copies.some(({ name }) => name === "") ? [] : [{ name: "", kind: "none" }]
+  for (const { kind, name } of [...top, ...copies]) {
+    const mark: ConversionMark = { state: "unfinished", kind, source, target, id }
+    yield* change(options, "mark", name, () => markUnfinished(target, name, mark))
+  }
+})
+
+const reinstate = (options: ConvertOptions, parts: ReadonlyArray<Part>) =>
+  Effect.forEach(
+    parts.filter(({ mark }) => mark !== undefined),
+    ({ kind, name }) => change(options, "reinstate", name, () => replaceMarkerFile(join(options.source, name), kind))
+  )
+
+const reporting = ({ onStep }: ConvertOptions, action: Step["action"], part: string) => {
+  onStep({ action, part })
+  return (done: number, total: number) => onStep({ action, part, items: { done, total } })
+}
+
+const openCopy = ({ target }: ConvertOptions, part: SourcePart, factory: EngineFactory) =>
+  openContents(join(target, part.name), factory, { hasLog: part.raftLog !== undefined })
+
+const compare = (options: ConvertOptions, part: SourcePart, copy: Contents) =>
+  Effect.suspend(() => findDifference(part, copy, reporting(options, "compare", part.name)))
+
+const verifyCopy = Effect.fnUntraced(function* (options: ConvertOptions, part: SourcePart, factory: EngineFactory) {
+  const folder = join(options.target, part.name)
+  yield* assuming(folder, factory.kind)
+  const copy = yield* openCopy(options, part, factory)
+  const difference = yield* compare(options, part, copy)
+  if (difference !== undefined) {
+    return yield* refusal(`the copy in ${folder} differs from the source in ${difference}, so it is not used`)
+  }
+  yield* verifyContents(copy)
+}, Effect.scoped)
+
+const copyPart = Effect.fnUntraced(function* (options: ConvertOptions, part: SourcePart, factory: EngineFactory) {
+  const onItems = reporting(options, "copy", part.name)
+  yield* assuming(join(options.target, part.name), undefined)
+  return { part: part.name, ...(yield* copyContents(part, yield* openCopy(options, part, factory), onItems)) }
+}, Effect.scoped)
+
+/** An embedded database keeps its scheduler in SQLite on every engine. One whose first start as a node was given up has a log too. */
+const staysOnSqlite = Effect.fnUntraced(function* (source: string, part: SourcePart) {
+  if (basename(part.name) !== "scheduler" || part.kind !== "sqlite") return false
+  if (existsSync(join(source, nodeMark)) || !existsSync(join(source, "store"))) return false
+  return (yield* identOf(part)) === undefined
+})
+
+/** Returns the id of the conversion that an earlier run has begun, if there is one. Fails if the two directories do not fit. */
+const earlierId = Effect.fnUntraced(function* ({ source, target }: ConvertOptions, { copies, parts }: Markers) {
+  const top = copies?.find(({ name }) => name === "")?.mark
+  const id = top?.state === "unfinished" ? top.id : undefined
+  const retired = parts.find(({ mark }) => mark !== undefined && mark.id !== id)?.mark
+  if (retired !== undefined) {
+    return yield* refusal(`cannot convert ${source}: it is retired, because it was converted to ${retired.target}`)
+  }
+  if (copies === undefined || parts.every(({ mark }) => mark !== undefined)) return id
+  // Starting over deletes the target's files.
+  const isOwn = top?.source === source || parts.some(({ mark }) => mark !== undefined)
+  if (id !== undefined && isOwn && copies.every(({ mark }) => mark?.id === id)) return id
+  return yield* refusal(`cannot convert into ${target}: it is not empty; choose a new directory`)
+})
+
+export const convertDirectory = Effect.fnUntraced(function* (given: ConvertOptions, engine: EngineChoice) {
+  const chosen = yield* loadEngine(engine)
+  if (!chosen.durable) {
+    return yield* refusal(`cannot convert to the engine ${chosen.kind}: it is not durable, so it would lose the data`)
+  }
+  const options = yield* withRealPaths(given)
+  const { source, target } = options
+  const markers = yield* readMarkers(options)
+  const id = (yield* earlierId(options, markers)) ?? randomUUID()
+  // Listing the files can refuse the source, so it is tried before anything is written.
+  yield* changeFiles(`cannot convert ${source}`, () => otherFiles(source, markers.parts))
+  const { parts, unchanged } = yield* lockSource(options, markers, chosen)
+  const sqlite = yield* loadEngine("sqlite")
+  const plan = yield* Effect.forEach(parts, (part) =>
+    Effect.map(staysOnSqlite(source, part), (stays) => ({ part, factory: stays ? sqlite : chosen }))
+  )
+  const copied: Array<Conversion["copied"][number]> = []
+
+  if (parts.every(({ mark }) => mark !== undefined)) {
+    for (const { factory, part } of plan) {
+      const copy = markers.copies?.find(({ name }) => name === part.name)
+      if (copy?.kind !== factory.kind) {
+        const found = copy === undefined ? "is missing" : `has the engine ${copy.kind}`
+        return yield* refusal(`cannot finish the conversion to ${chosen.kind}: ${join(target, part.name)} ${found}`)
+      }
+      if (copy.mark?.state === "retired") return yield* refusal(`${join(target, part.name)}: ${explainMark(copy.mark)}`)
+      // A part that is published may have run since.
+      if (copy.mark !== undefined) yield* verifyCopy(options, part, factory)
+    }
+  } else {
+    yield* reinstate(options, parts)
+    for (const part of parts) {
+      options.onStep({ action: "verify", part: part.name })
+      yield* verifyContents(part)
+    }
+    // The verification can take minutes, in which a store may have started in the empty target.
+    if (markers.copies === undefined) yield* unchanged
+    const onTarget = (work: () => void) => changeFiles(`cannot convert into ${target}`, work)
+    yield* onTarget(() => createTarget(source, target))
+    const copies = plan.map(({ factory, part }) => ({ name: part.name, kind: factory.kind }))
+    yield* markTarget(options, copies, id)
+    const names = parts.map(({ name }) => name)
+    yield* onTarget(() => clearTarget(target, names))
+    for (const { factory, part } of plan) {
+      copied.push(yield* copyPart(options, part, factory))
+      yield* verifyCopy(options, part, factory)
+    }
+    yield* onTarget(() => copyFiles(source, target, otherFiles(source, parts)))
+  }
+
+  // The marks of an earlier run are written again, because its last sync may have failed.
+  for (const { kind, name } of parts) {
+    const mark: ConversionMark = { state: "retired", kind, source, target, id }
+    yield* change(options, "retire", name, () => replaceMarkerFile(join(source, name), mark))
+  }
+  for (const { factory, part } of plan.toReversed()) {
+    yield* change(options, "publish", part.name, () => replaceMarkerFile(join(target, part.name), factory.kind))
+  }
+  if (parts.every(({ name }) => name !== "")) yield* change(options, "publish", "", () => removeTopMark(target))
+  const conversion: Conversion = { engine: chosen.kind, copied }
+  return conversion
+}, Effect.scoped)
+
+/** Makes the source openable again and closes the target, unless the target has changed. `engine` is needed for a custom one. */
+export const undoConversion = Effect.fnUntraced(function* (given: ConvertOptions, engine: EngineChoice | undefined) {
+  const known = engine === undefined ? undefined : yield* loadEngine(engine)
+  const options = yield* withRealPaths(given)
+  const { source, target } = options
+  const refuse = (why: string) => refusal(`cannot undo the conversion of ${source}: ${why}`)
+  const markers = yield* readMarkers(options)
+  const retired = markers.parts.find(({ mark }) => mark !== undefined)?.mark
+  if (retired === undefined) return yield* refuse("it is not retired")
+  const copies: Array<Part> = []
+  for (const { mark, name } of markers.parts) {
+    const copy = markers.copies?.find((one) => one.name === name)
+    if (copy?.mark?.state === "retired") return yield* refuse(`${target} was converted to ${copy.mark.target} since`)
+    if (copy === undefined || [mark, copy.mark].some((one) => one !== undefined && one.id !== retired.id)) {
+      return yield* refuse(`${target} is not its copy, which was written to ${retired.target}`)
+    }
+    copies.push(copy)
+  }
+  const { parts } = yield* lockSource(options, markers, known)
+  for (const part of parts) {
+    const copy = copies.find(({ mark, name }) => name === part.name && mark === undefined)
+    if (copy === undefined) continue
+    // The copy stays open, so that it cannot start before it is marked.
+    const opened = yield* openCopy(options, part, yield* factoryOf(target, copy, known))
+    const difference = yield* compare(options, part, opened)
+    if (difference !== undefined) {
+      const why = `${join(target, part.name)} has been started, and differs from the source in ${difference}`
+      return yield* refuse(`${why}. Convert ${target} back into a new directory instead`)
+    }
+  }
+  yield* markTarget(options, copies, retired.id)
+  yield* reinstate(options, parts)
+}, Effect.scoped)

@@ -1,0 +1,98 @@
+/** Opens the engines of a conversion. They are closed, and their locks released, with the scope. */
+import { existsSync } from "node:fs"
+import { join } from "node:path"
+import { Engine, EngineError, type EngineFactory, RaftLog, rejoinAdvice } from "@reefkv/engine"
+import { assumeMarker, isCorruption, isEngineKind, withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import { peekSqlite, SqliteEngine } from "@reefkv/engine-sqlite/internal/embedded"
+import { lockForReading } from "@reefkv/engine-sqlite/internal/salvage"
+import { KvError } from "@reefkv/network-client/internal"
+import { Context, Effect, Layer, type Scope } from "effect"
+import { changeFiles } from "../directory/fileErrors.ts"
+import { messageOf } from "../engines/customLayer.ts"
+import { engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
+import { guestIds, guestLockPath } from "../sharing/protocol/files.ts"
+import type { Contents } from "./contents.ts"
+import { lacksLog, type Part } from "./layout.ts"
+
+export const refusal = (message: string, cause?: unknown): KvError => new KvError({ reason: "refused", message, cause })
+
+/** `kind` undefined: the folder has no files of an engine yet. */
+export const assuming = (folder: string, kind: string | undefined) =>
+  Effect.acquireRelease(
+    Effect.sync(() => assumeMarker(folder, kind)),
+    (end) => Effect.sync(end)
+  )
+
+/** `known` is used if it has the part's kind. Any other custom engine is found as by the other tools. */
+export const factoryOf = Effect.fnUntraced(function* (directory: string, part: Part, known: EngineFactory | undefined) {
+  if (known?.kind === part.kind) return known
+  if (isEngineKind(part.kind)) return yield* loadEngine(part.kind)
+  const folder = join(directory, part.name)
+  const name = yield* Effect.scoped(Effect.andThen(assuming(folder, part.kind), engineOfDirectory(folder)))
+  const factory = yield* loadEngine(name ?? part.kind)
+  if (factory.kind === part.kind && factory.durable) return factory
+  return yield* refusal(`${folder} was written by the engine ${part.kind}, but ${name} is the engine ${factory.kind}`)
+})
+
+const pathOf = (cause: unknown, folder: string): string => (cause instanceof EngineError && cause.path) || folder
+
+export const explainIn =
+  (folder: string) =>
+  (cause: unknown): KvError =>
+    refusal(`${pathOf(cause, folder)}: ${messageOf(cause)}`, cause)
+
+export const openContents = Effect.fnUntraced(function* (
+  folder: string,
+  factory: EngineFactory,
+  { explain = explainIn(folder), hasLog }: { readonly hasLog: boolean; readonly explain?: Contents["explain"] }
+): Effect.fn.Return<Contents, KvError, Scope.Scope> {
+  if (!hasLog) {
+    const opened = yield* Effect.mapError(Layer.build(SqliteEngine.layer({ directory: folder })), explain)
+    return { engine: Context.get(opened, Engine), raftLog: undefined, explain }
+  }
+  const opened = yield* Effect.mapError(Layer.build(factory.layer({ directory: folder })), explain)
+  return { engine: Context.get(opened, Engine), raftLog: Context.get(opened, RaftLog), explain }
+})
+
+/** A guest takes over when the owner of an embedded database ends, and an application's node has a lock of its own. */
+const refuseOtherUsers = (source: string) =>
+  changeFiles(`${source} is in use`, () => {
+    const guests = existsSync(join(source, "scheduler")) ? guestIds(source) : []
+    for (const path of [join(source, ".node.lock"), ...guests.map((id) => guestLockPath(source, id))]) {
+      lockForReading(path)()
+    }
+  })
+
+export type SourcePart = Part & Contents
+
+/** Looks into all parts before it opens one, so that the refusal of a running source changes no byte. */
+export const openSource = Effect.fnUntraced(function* (
+  source: string,
+  parts: ReadonlyArray<Part>,
+  known: EngineFactory | undefined
+): Effect.fn.Return<ReadonlyArray<SourcePart>, KvError, Scope.Scope> {
+  const isOnlyCopy = parts.some((part) => lacksLog(source, part))
+  yield* refuseOtherUsers(source)
+  const opens = yield* Effect.forEach(
+    parts,
+    Effect.fnUntraced(function* (part) {
+      const folder = join(source, part.name)
+      const factory = yield* factoryOf(source, part, known)
+      const hasLog = !lacksLog(source, part)
+      const explain = (cause: unknown): KvError => {
+        if (!isCorruption(cause)) return explainIn(folder)(cause)
+        const withPeers = cause.message.includes(rejoinAdvice) ? cause.message : `${cause.message}; ${rejoinAdvice}`
+        const message = isOnlyCopy ? withOnlyCopyAdvice(cause.message) : withPeers
+        return refusal(`the source is damaged: ${pathOf(cause, folder)}: ${message}`, cause)
+      }
+      if (part.mark !== undefined) yield* assuming(folder, part.kind)
+      const peek = hasLog ? factory.peek?.(folder) : peekSqlite(folder, "engine")
+      if (peek !== undefined) yield* Effect.mapError(Effect.scoped(peek), explain)
+      return Effect.map(openContents(folder, factory, { hasLog, explain }), (contents) => ({ ...part, ...contents }))
+    })
+  )
+  const opened = yield* Effect.all(opens)
+  // No process can become a guest while the engines are locked.
+  yield* refuseOtherUsers(source)
+  return opened
+})

@@ -1,0 +1,92 @@
+/** The files of a conversion's target that no engine writes. All functions throw. */
+import {
+  chmodSync,
+  constants,
+  copyFileSync,
+  existsSync,
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  readlinkSync,
+  rmSync,
+  type Stats,
+  statSync,
+  symlinkSync
+} from "node:fs"
+import { dirname, join } from "node:path"
+import { createEmptyFile, ensureFolder, makeDirectory, syncDirectory, syncFile } from "@reefkv/disk/internal"
+import { type ConversionMark, readMarkerFile, replaceMarkerFile } from "@reefkv/engine/internal"
+import { namesInPart } from "../directory/engines.ts"
+
+const markerName = "engine"
+
+/** Also true after a crash between the creation of the first marker and its content. */
+export const isUnused = (target: string): boolean =>
+  !existsSync(target) ||
+  namesInPart(target).length === 0 ||
+  (readMarkerFile(target) === "" && namesInPart(target).every((name) => /^engine(\.next(\.creating)?)?$/.test(name)))
+
+/** So that root can convert the directory of a service. */
+const keepOwner = (path: string, { gid, uid }: Stats): void => {
+  if (process.geteuid?.() === 0) lchownSync(path, uid, gid)
+}
+
+/** A new target takes the owner and the mode of the source. */
+export const createTarget = (source: string, target: string): void => {
+  const isNew = !existsSync(target)
+  makeDirectory(target)
+  if (!isNew) return
+  const stats = statSync(source)
+  keepOwner(target, stats)
+  chmodSync(target, (stats.mode & 0o2777) | 0o700)
+}
+
+/** Creates the folder `name` if it is absent, and keeps every release from opening it. */
+export const markUnfinished = (target: string, name: string, mark: ConversionMark): void => {
+  const folder = join(target, name)
+  for (const path of name === "" ? [] : [dirname(folder), folder]) {
+    ensureFolder(path)
+    makeDirectory(path)
+  }
+  // Even the empty file is refused. It comes before any draft, so no store can start beside a file of the conversion.
+  if (readMarkerFile(folder) === undefined) createEmptyFile(join(folder, markerName))
+  replaceMarkerFile(folder, mark)
+}
+
+/** Removes the mark at the top of a directory whose parts are in folders. */
+export const removeTopMark = (target: string): void => {
+  rmSync(join(target, markerName), { force: true })
+  syncDirectory(target)
+}
+
+/** Deletes the work of an earlier attempt. The markers at the top and in the folders `parts` stay. */
+export const clearTarget = (target: string, parts: ReadonlyArray<string>, folder = ""): void => {
+  for (const name of namesInPart(join(target, folder))) {
+    const path = join(folder, name)
+    if (parts.some((part) => part === path || dirname(part) === path)) clearTarget(target, parts, path)
+    else if (name !== markerName) rmSync(join(target, path), { recursive: true })
+  }
+  syncDirectory(join(target, folder))
+}
+
+/** Copies files, folders and symbolic links with their modes, and syncs them. */
+export const copyFiles = (source: string, target: string, paths: ReadonlyArray<string>): void => {
+  const copies = paths.map((path) => {
+    const [from, to] = [join(source, path), join(target, path)]
+    const stats = lstatSync(from)
+    if (stats.isSymbolicLink()) symlinkSync(readlinkSync(from), to)
+    else if (stats.isDirectory()) mkdirSync(to, { mode: 0o700 })
+    else {
+      copyFileSync(from, to, constants.COPYFILE_EXCL)
+      // A sync needs write access.
+      chmodSync(to, 0o600)
+      syncFile(to)
+    }
+    return { stats, to }
+  })
+  for (const { stats, to } of copies.toReversed()) {
+    if (!stats.isSymbolicLink()) chmodSync(to, stats.mode & 0o777)
+    keepOwner(to, stats)
+  }
+  for (const folder of new Set(copies.map(({ to }) => dirname(to)))) syncDirectory(folder)
+}

@@ -1,0 +1,1 @@
+export { type Conversion, convertDirectory, type Step, undoConversion } from "../convert/convert.ts"
