@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { Engine, EngineError, type EngineFactory, RaftLog, rejoinAdvice } from "@reefkv/engine"
-import { assumeMarker, isCorruption, isEngineKind, withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import { adviceForEngine, assumeMarker, isCorruption, isEngineKind, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { peekSqlite, SqliteEngine } from "@reefkv/engine-sqlite/internal/embedded"
 import { lockForReading } from "@reefkv/engine-sqlite/internal/salvage"
 import { KvError } from "@reefkv/network-client/internal"
@@ -81,8 +81,10 @@ export const openSource = Effect.fnUntraced(function* (
       const hasLog = !lacksLog(source, part)
       const explain = (cause: unknown): KvError => {
         if (!isCorruption(cause)) return explainIn(folder)(cause)
-        const withPeers = cause.message.includes(rejoinAdvice) ? cause.message : `${cause.message}; ${rejoinAdvice}`
-        const message = isOnlyCopy ? withOnlyCopyAdvice(cause.message) : withPeers
+        const advice = adviceForEngine(rejoinAdvice, part.kind)
+        const found = adviceForEngine(cause.message, part.kind)
+        const withPeers = found.includes(advice) ? found : `${found}; ${advice}`
+        const message = isOnlyCopy ? withOnlyCopyAdvice(cause.message, part.kind) : withPeers
         return refusal(`the source is damaged: ${pathOf(cause, folder)}: ${message}`, cause)
       }
       if (part.mark !== undefined) yield* assuming(folder, part.kind)

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
 import { readStoreIdent } from "@reefkv/core/internal/salvage"
 import type { ColumnFamily } from "@reefkv/engine"
+import { readMarkerFile } from "@reefkv/engine/internal"
 import {
   lockForReading,
   type Mismatch,
@@ -134,7 +135,9 @@ const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: Api
 
 /** `directory` is that of a database or a node, or the folder of a store. A database of the first release has two stores. */
 export const openSource = Effect.fnUntraced(function* (directory: string, apiVersion: ApiVersion | undefined) {
-  if (hasStage(directory) || hasAny(directory, replacedFolder)) {
+  const marker = yield* changeFiles(`cannot salvage ${directory}`, () => readMarkerFile(directory))
+  const isUnfinishedCopy = typeof marker === "object" && marker.state === "unfinished"
+  if (isUnfinishedCopy || hasStage(directory) || hasAny(directory, replacedFolder)) {
     return yield* refusal(`${directory} has a restore, a salvage or a conversion that has not finished`)
   }
   const first = [directory, join(directory, "store")].find(isStore)

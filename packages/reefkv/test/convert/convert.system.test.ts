@@ -18,7 +18,7 @@ import { MemoryEngine } from "../../../engine-memory/src/index.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
 import { checkoutOf, hasCommit } from "../releases/checkout.ts"
 import { centurySeconds, rawPairs } from "../releases/sample.ts"
-import { changeFile, scratch } from "../salvage/support.ts"
+import { changeFile, salvage, scratch } from "../salvage/support.ts"
 import { convert, failingAt, logEngine, undo, withLogEngine, withStore } from "./support.ts"
 
 const text = (value: string) => new TextEncoder().encode(value)
@@ -223,6 +223,7 @@ test("an engine that loses rows or lacks the raw families is not used", async ()
   using files = await unpack("384ad4f6/nodes-killed")
   const [source, target] = [join(files.directory, "node-1"), join(files.directory, "copy")]
   await expect(convert(source, target, forgetful(true))).rejects.toThrow("differs from the source")
+  await expect(salvage(target, `${target}-saved`)).rejects.toThrow("has not finished")
   const store = join(files.directory, "lone")
   cpSync(join(source, "store"), store, { recursive: true })
   await expect(convert(store, `${store}-copy`, forgetful(false))).rejects.toThrow("needs an engine with raw families")
