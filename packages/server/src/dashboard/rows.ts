@@ -3,7 +3,7 @@ import type { OperatorStatus, RegionStatus, SchedulerStatus, StoreStatus } from 
 import { boundText, fullBoundText, metapb } from "@reefkv/wire"
 import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import type { BackupRow, OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "../contract/dashboard.ts"
-import { diskOf } from "../pd/diskOf.ts"
+import { diskOf } from "../monitoring/diskOf.ts"
 
 const { PeerRole, StoreState } = metapb
 

@@ -17,8 +17,8 @@ import { metapb } from "@reefkv/wire"
 import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
+import { diskOf } from "../../monitoring/diskOf.ts"
 import { memberRows, problemsWithRisks } from "../../monitoring/memberRows.ts"
-import { diskOf } from "../diskOf.ts"
 
 export interface ClusterFacts {
   readonly backups: ReadonlyArray<BackupReport>
