@@ -5,7 +5,7 @@ import { join } from "node:path"
 const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8")
 const block = /^```(\w*)\n(.*?)^```$/gms
 const inBlocks = Array.from(readme.matchAll(block)).flatMap(([, language, text]) =>
-  language === "ts" ? [] : text.replaceAll(/#.*/g, "").split("\n")
+  language === "ts" || language === "text" ? [] : text.replaceAll(/#.*/g, "").split("\n")
 )
 const inText = Array.from(readme.replace(block, "$2").matchAll(/`([^`]+)`/g), ([, code]) => code).filter((code) =>
   /^([A-Z_]+=\S*\s+)*((bunx?|np[mx]|pnpm|yarn|node|deno|reefkv|git|docker|curl)\s|\.\w*\/)/.test(code)
