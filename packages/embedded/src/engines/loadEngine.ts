@@ -2,7 +2,7 @@
  * Turns the choice of an engine into its factory, for every program that starts a store. Loading a module runs its code, so a choice
  * comes only from local configuration. The `kind` in a directory's marker is compared, and never imported.
  */
-import { type EngineFactory, readDirectoryMarker } from "@reefkv/engine"
+import { EngineError, type EngineFactory, readDirectoryMarker } from "@reefkv/engine"
 import { isEngineKind } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { Effect } from "effect"
@@ -27,7 +27,7 @@ export const engineOfDirectory = Effect.fnUntraced(function* (
   const refused = (why: string) => new KvError({ reason: "refused", message: `${directory}: ${why}` })
   const kind = yield* Effect.try({
     try: () => readDirectoryMarker(directory),
-    catch: (cause) => refused(String(cause))
+    catch: (cause) => refused(cause instanceof EngineError ? cause.message : String(cause))
   })
   if (kind === undefined || isEngineKind(kind)) return kind
   const advice = `set ${engineVariable} to the path or package of its module`
