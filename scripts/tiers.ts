@@ -106,6 +106,7 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
   "apps/tab/test/lab.test.ts": ["does to the cluster (seed 2)", "does to the cluster (seed 3)"],
   "packages/reefkv/test/convert/convert.system.test.ts": [
     "a node starts on the new engine with its ids",
+    "after a failure at any step only one side opens",
     "a killed database of the first release keeps both of its stores"
   ],
   "packages/reefkv/test/fromGit.system.test.ts": ["Bun runs no script of a dependency, so the first import builds"],

@@ -284,6 +284,8 @@ test("a failed sync of the retirement leaves the mark, and the target closed", a
   expect([accepts(files.source, "sqlite"), accepts(files.target, "sqlite")]).toEqual([false, false])
   await expect(convert(files.source, files.target, "rocksdb")).rejects.toThrow("has the engine sqlite")
   expect((await convert(files.source, files.target, "sqlite")).copied).toEqual([])
+  await undo(files.source, files.target)
+  expect([accepts(files.source, "sqlite"), accepts(files.target, "sqlite")]).toEqual([true, false])
 })
 
 test.skipIf(!hasCommit("384ad4f6"))("0.6 refuses a retired source and an unfinished target", async () => {
