@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseDifferences, problemsOf } from "./released/differences.ts"
+import { withCurrentPhrases } from "./released/phrases.ts"
 import { releaseTree } from "./released/ReleaseTree.ts"
 import { relinked } from "./released/relink.ts"
 import { fingerprint } from "./released/select.ts"
@@ -67,6 +68,34 @@ test("a test counts as changed if a file that it imports was rewritten, but not 
     expect(printWith(`${entry}import { a } from "../src/rows/a.ts"\n`)).toBe(released)
     expect(printWith(`${entry}import { b as a } from "../src/a.ts"\n`)).not.toBe(released)
     expect(printWith(entry.replace("index", "open"))).not.toBe(printWith(entry))
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+})
+
+test.each([
+  ["must be a whole number from 1 to 100, this is 101", "must be an integer between 1 and 100, got 101"],
+  ["offset must be a whole number from 0 on, this is -1", "offset must be a non-negative integer, got -1"],
+  ["ttl must be a time from 1ms to 365000d", "ttl must be a duration between 1ms and 365000d"],
+  ["it was held until the waiting time of 50 ms was over", "timed out after 50 ms waiting for the lock"],
+  [`toThrow('this is "a"')`, `toThrow('got "a"')`],
+  ["expires must be a time such as 2024", "expires must be a time such as 2024"],
+  ["must be a timestamp, so this is refused", "must be a timestamp, so this is refused"]
+])("the released phrase %p becomes %p, and stays so in a second pass", (released, current) => {
+  expect(withCurrentPhrases(released)).toBe(current)
+  expect(withCurrentPhrases(current)).toBe(current)
+})
+
+test("a test that differs only by replaced phrases counts as unchanged", () => {
+  const folder = mkdtempSync(join(tmpdir(), "reefkv-released-"))
+  const printWith = (message: string): string => {
+    writeFileSync(join(folder, "a.test.ts"), `expect(call).toThrow("${message}")`)
+    return fingerprint(folder, { file, sources: ["a.test.ts"] })
+  }
+  try {
+    const released = printWith("must be a whole number from 1 to 100, this is 101")
+    expect(printWith("must be an integer between 1 and 100, got 101")).toBe(released)
+    expect(printWith("must be an integer between 1 and 100, got 102")).not.toBe(released)
   } finally {
     rmSync(folder, { recursive: true })
   }

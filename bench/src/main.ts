@@ -144,7 +144,7 @@ const positive = (name: string, text: string): number => {
 const whole = (name: string, text: string, max: number, min = 1): number => {
   const value = Number(text)
   if (Number.isInteger(value) && value >= min && value <= max) return value
-  throw new Error(`--${name}: expected a whole number from ${min} to ${max}, found ${text}`)
+  throw new Error(`--${name}: expected an integer between ${min} and ${max}, got ${text}`)
 }
 
 const ifGiven = <A>(text: string | undefined, read: (text: string) => A): A | undefined =>

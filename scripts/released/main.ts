@@ -10,6 +10,7 @@ import { exactly, testTimeoutMs, withoutThreads } from "../runTests.ts"
 import { buildTestExecutable } from "../testExecutable.ts"
 import { root, tierOf } from "../tiers.ts"
 import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
+import { withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
 import { relinked } from "./relink.ts"
 import { fingerprint, publicTests, type ReleasedTest } from "./select.ts"
@@ -45,7 +46,7 @@ const run = async (
   if (tests.length === 0) return []
   for (const file of new Set(tests.flatMap(({ sources }) => sources))) {
     const path = join(folder, file)
-    if (file.endsWith(".ts")) writeFileSync(path, await relinked(file, readFileSync(path, "utf8")))
+    if (file.endsWith(".ts")) writeFileSync(path, await relinked(file, withCurrentPhrases(readFileSync(path, "utf8"))))
   }
   const report = join(folder, "released.xml")
   const flags = ["--only-failures", `--timeout=${timeoutMs}`, "--reporter=junit", `--reporter-outfile=${report}`]

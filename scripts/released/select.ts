@@ -1,6 +1,7 @@
 /** Which tests of a release use the public API. The rule reads only the release, so no later change can drop a test. */
 import { existsSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, testFolder } from "./ReleaseTree.ts"
 
 export const publicEntry =
@@ -67,11 +68,16 @@ const withoutInternalPaths = (text: string): string => {
   return `${names.sort()}\n${rest}`
 }
 
-/** Equal for two workspaces if the test and its sources have the same bytes in both, apart from the paths of internal imports. */
+/**
+ * Equal for two workspaces if the test and its sources have the same bytes in both, apart from the paths of internal imports and
+ * the phrases that the runner replaces.
+ */
 export const fingerprint = (folder: string, { sources }: ReleasedTest): string =>
   sources
     .map((file) => {
       const path = join(folder, file)
-      return `${file} ${existsSync(path) && Bun.hash(withoutInternalPaths(readFileSync(path, "latin1")))}`
+      if (!existsSync(path)) return `${file} false`
+      const text = readFileSync(path, "latin1")
+      return `${file} ${Bun.hash(withoutInternalPaths(file.endsWith(".ts") ? withCurrentPhrases(text) : text))}`
     })
     .join()

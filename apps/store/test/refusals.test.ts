@@ -51,7 +51,7 @@ describe("an invalid configuration", () => {
     [
       "a wrong type",
       { "raftstore.heartbeat-ticks": "two" },
-      'raftstore.heartbeat-ticks (flag --raftstore.heartbeat-ticks): expected a whole number, found "two"'
+      'raftstore.heartbeat-ticks (flag --raftstore.heartbeat-ticks): expected an integer, found "two"'
     ],
     [
       "a lease longer than an election",

@@ -41,7 +41,7 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
-if (!/^[1-9]\d*$/.test(values.states)) refuse(`--states: expected a whole number above 0, found ${values.states}`)
+if (!/^[1-9]\d*$/.test(values.states)) refuse(`--states: expected a positive integer, got ${values.states}`)
 const names = new Set(positionals.length > 0 ? positionals.flatMap(namesOf) : scenarioNames)
 const obstacle = whyNoStrace()
 if (obstacle !== undefined) refuse(`power loss cannot be tested: ${obstacle}`)

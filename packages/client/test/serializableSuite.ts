@@ -210,7 +210,7 @@ export const serializableSuite = (name: string, open: () => Promise<Opened>): vo
     })
 
     test("an unknown isolation is refused before the function runs", async () => {
-      const message = 'isolation must be "snapshot" or "serializable", this is "strict"'
+      const message = 'isolation must be "snapshot" or "serializable", got "strict"'
       const refused = kv.transaction(() => expect.unreachable(), { isolation: "strict" })
       expect(await failureOf(refused)).toMatchObject({ reason: "invalid-argument", message })
     })

@@ -204,7 +204,7 @@ describe("any PD", () => {
     await using t = await withClients()
     for (const tikvHistoryMs of [0, 600, 59_999, -1, 60_000.5, Number.NaN, "600000", null]) {
       const { message, reason } = await failureOf(t.connect({ tikvHistoryMs }))
-      expect([reason, message]).toEqual(["invalid-argument", expect.stringContaining("from 60000 on")])
+      expect([reason, message]).toEqual(["invalid-argument", expect.stringContaining("at least 60000")])
     }
     await (await connect(t.cluster.address, { tikvHistoryMs: minuteMs })).close()
     const key = Buffer.from("/")

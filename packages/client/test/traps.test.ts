@@ -20,15 +20,11 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
   // biome-ignore lint/suspicious/noExplicitAny: as in a program without types
   const calls: ReadonlyArray<[string, (kv: any) => unknown, string]> = [
     ["scan('user/')", (kv) => kv.scan("user/"), "scan: the options must be an object with prefix, start, end, limit"],
-    [
-      "scan({ prefix: 1 })",
-      (kv) => kv.scan({ prefix: 1 }).toArray(),
-      "prefix must be a string or bytes, this is number"
-    ],
+    ["scan({ prefix: 1 })", (kv) => kv.scan({ prefix: 1 }).toArray(), "prefix must be a string or bytes, got number"],
     ["deleteRange()", (kv) => kv.deleteRange(), "deleteRange: the options must be an object with prefix, start, end"],
-    ["deleteRange('a')", (kv) => kv.deleteRange("a"), 'this is "a"'],
+    ["deleteRange('a')", (kv) => kv.deleteRange("a"), 'got "a"'],
     ["deleteRange({ prefix: undefined })", (kv) => kv.deleteRange({ prefix: undefined }), "prefix is undefined"],
-    ["putMany({})", (kv) => kv.putMany({}), "expected several entries [key, value]"],
+    ["putMany({})", (kv) => kv.putMany({}), "iterable of entries [key, value]"],
     ["putMany([{ key: 'a' }])", (kv) => kv.putMany([{ key: "a" }]), "an entry must be an array [key, value]"],
     ["put(…, { ttl: 1 })", (kv) => kv.put("a", "1", { ttl: 1 }), "put: unknown option ttl; there are ttlSeconds"],
     ["put('a')", (kv) => kv.put("b"), "a value must be"],
@@ -40,25 +36,25 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
       "a key has a lone surrogate"
     ],
     ["a bound with a lone surrogate", (kv) => kv.deleteRange({ end: "b\ud800" }), "end has a lone surrogate"],
-    ["getMany('a')", (kv) => kv.getMany("a"), "this is a single key"],
-    ["deleteMany()", (kv) => kv.deleteMany(), "expected several keys"],
+    ["getMany('a')", (kv) => kv.getMany("a"), "got a single key"],
+    ["deleteMany()", (kv) => kv.deleteMany(), "expected an array or another iterable of keys"],
     ["transaction()", (kv) => kv.transaction(), "transaction needs a function"],
     ["snapshot({ ts: 1n })", (kv) => kv.snapshot({ ts: 1n }), "snapshot: unknown option ts; there are timestamp"],
     ["collectGarbage()", (kv) => kv.collectGarbage(), "collectGarbage: the options must be an object with historyMs"],
     ["collectGarbage({ historyMs: -1 })", (kv) => kv.collectGarbage({ historyMs: -1 }), "historyMs must be"],
     ["open({ historyMs: '1h' })", () => open({ historyMs: "1h" } as object), "historyMs must be"],
     ["open({ dir })", () => open({ dir: "x" } as object), "open: unknown option dir; there are directory"],
-    ["open(URL)", () => open(new URL("file:///x") as object), "this is file:///x"],
+    ["open(URL)", () => open(new URL("file:///x") as object), "got file:///x"],
     ["a path with NUL", () => open("a\0b"), "a path cannot contain a NUL character"],
-    ["open(Promise)", () => open(Promise.resolve("x") as object), "this is [object Promise]"],
+    ["open(Promise)", () => open(Promise.resolve("x") as object), "got [object Promise]"],
     [
       "open({ directory: URL })",
       () => open({ directory: new URL("file:///x") } as object),
       "directory must be a string"
     ],
     ["connect(…, { timeout })", () => connect("a:1", { timeout: 1 } as object), "connect: unknown option timeout"],
-    ["connect(…, key)", () => connect("a:1", Buffer.from("-----BEGIN") as never), "this is a key or a token"],
-    ["get(…, [no prototype])", (kv) => kv.get("a", [Object.create(null)]), "this is an array"],
+    ["connect(…, key)", () => connect("a:1", Buffer.from("-----BEGIN") as never), "got a key or a token"],
+    ["get(…, [no prototype])", (kv) => kv.get("a", [Object.create(null)]), "got an array"],
     ["get(…, { escape })", (kv) => kv.get("a", { "\u001b[2J": 1 }), "get: unknown option \\"],
     ["connect()", () => connect(undefined as never), "endpoints"]
   ]

@@ -149,7 +149,7 @@ export const watchSuite = (name: string, open: () => Promise<Opened>): void => {
 
     test.each([
       ["an empty range", { start: "b", end: "a" }, "the range is empty"],
-      ["prefix and start", { prefix: "a", start: "b" }, "by prefix or by start and end"],
+      ["prefix and start", { prefix: "a", start: "b" }, "prefix cannot be combined with start or end"],
       ["a number as revision", { since: 5 as unknown as bigint }, "a bigint"],
       ["a revision of the future", { since: 2n ** 63n }, "in the future"]
     ])("%s is refused", async (_, options, message) => {

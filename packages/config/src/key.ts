@@ -67,7 +67,7 @@ export const text = (defaultText: string, doc: string): Key<string> => ({
 })
 
 export const integer = (defaultValue: number, doc: string): Key<number> =>
-  readBy("a whole number", String(defaultValue), doc, Schema.Number, (written) =>
+  readBy("an integer", String(defaultValue), doc, Schema.Number, (written) =>
     /^-?\d+$/.test(written) ? safe(Number(written)) : undefined
   )
 

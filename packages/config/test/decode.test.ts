@@ -74,7 +74,7 @@ describe("decodeConfig", () => {
       'storage.engine (reef.toml): expected one of sqlite, memory, found "rocks"',
       'raftstore.tick (environment REEFKV_RAFTSTORE_TICK): expected a duration such as "100ms", "3s", "10m", found "soon"',
       'raftstore.region-max-size (reef.toml): expected a size such as "96MiB", "512KiB" or a number of bytes, found "lots"',
-      'raftstore.ticks (flag --raftstore.ticks): expected a whole number, found "1.5"'
+      'raftstore.ticks (flag --raftstore.ticks): expected an integer, found "1.5"'
     ])
   })
 

@@ -94,6 +94,6 @@ test("ctl config shows each setting as a file has it; --json and the names of th
     "CtlError: store-disconnected (20s), store-unhealthy (3d) and max-store-down (2d) must rise in this order"
   )
   expect(await runAt(address, "config", "tso-save-interval", "1h")).toBe(
-    "CtlError: tso-save-interval must be at most 1m, is 1h"
+    "CtlError: tso-save-interval must be at most 1m, got 1h"
   )
 })

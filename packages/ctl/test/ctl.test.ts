@@ -216,9 +216,7 @@ describe("the cluster", () => {
   test("settings are listed and changed; schedulers are paused and resumed", async () => {
     expect(await run("config", "max-snapshot-count", "7")).toEqual(["The config is updated."])
     expect(await json("config", "max-snapshot-count")).toEqual({ "schedule.max-snapshot-count": 7 })
-    expect(await run("config", "max-snapshot-count", "many")).toMatch(
-      /^CtlError: .*must be a whole number, found "many"/
-    )
+    expect(await run("config", "max-snapshot-count", "many")).toMatch(/^CtlError: .*must be an integer, found "many"/)
     expect(await run("config", "nonsense")).toMatch(/^CtlError: there is no setting "nonsense"/)
     const isOn = async () =>
       ((await json("schedulers")) as ReadonlyArray<{ name: string; enabled: boolean }>).find(
@@ -253,7 +251,7 @@ describe("the cluster", () => {
   test("export and scan reject a prefix together with a start or an end", async () => {
     for (const command of ["export", "scan"]) {
       for (const bound of ["--start", "--end"]) {
-        expect(await run(command, "--prefix", "a", bound, "b")).toEndWith("by prefix or by start and end")
+        expect(await run(command, "--prefix", "a", bound, "b")).toEndWith("prefix cannot be combined with start or end")
       }
     }
   })
@@ -267,7 +265,7 @@ describe("the cluster", () => {
 
   test("config rejects values that would damage the cluster, by the names that it lists", async () => {
     expect(await run("config", "max-replicas", "0")).toBe(
-      "CtlError: max-replicas must be a whole number of at least 1, is 0"
+      "CtlError: max-replicas must be an integer of at least 1, got 0"
     )
     // A setting that was never changed follows this one; one that was changed does not.
     await run("config", "max-store-down-time", "5m")
@@ -276,7 +274,7 @@ describe("the cluster", () => {
       /^CtlError: store-disconnected \(\d+s\), store-unhealthy \(10m\) and max-store-down \(5m\) must rise in this order$/
     )
     expect(await run("config", "tso-save-interval-ms", "100000h")).toBe(
-      "CtlError: tso-save-interval must be at most 1m, is 100000h"
+      "CtlError: tso-save-interval must be at most 1m, got 100000h"
     )
     expect(await run("config", "id-reserve-step", String(Number.MAX_SAFE_INTEGER))).toContain("must be at most")
     expect(await run("config", "evict-leader-stores", '["a",null,-1]')).toContain("must be store ids")

@@ -125,8 +125,7 @@ export const valuesAt = (row: unknown, field: string, steps?: ReadonlyArray<stri
     const kind = typeof value === "object" ? kindOf(value) : typeof value
     const isList = kind === "Array" || kind === "Set"
     if (step === eachElement) {
-      if (!isList)
-        throw new Unindexable(field, `${pathOf(steps, at)} must be an array or a Set, this is of type ${kind}`)
+      if (!isList) throw new Unindexable(field, `${pathOf(steps, at)} must be an array or a Set, got ${kind}`)
       for (const element of value as Iterable<unknown>) collect(element, at + 1)
     } else if (at > 0 && (isList || kind === "Map")) {
       const advice = isList ? `its elements are ${pathOf(steps, at)}[]` : "a path cannot name its entries"

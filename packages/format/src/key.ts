@@ -58,7 +58,7 @@ const typeOf = (part: unknown): string => (isBytes(part) ? "bytes" : typeof part
 
 /** What is wrong with a part, or undefined. */
 export const problemOf = (part: unknown, expected: string | undefined = typeOf(part)): string | undefined => {
-  if (typeOf(part) !== expected) return `expected a ${expected}, this is ${part === null ? "null" : typeOf(part)}`
+  if (typeOf(part) !== expected) return `expected a ${expected}, got ${part === null ? "null" : typeOf(part)}`
   switch (typeof part) {
     case "number":
       return Number.isNaN(part) ? "NaN has no order" : undefined

@@ -67,6 +67,6 @@ test("values that have no order or no bytes of their own are refused", () => {
   expect(problemOf("\ud800")).toBe("the string has a lone surrogate")
   expect(problemOf(2n ** 2040n)).toBe("the bigint has more than 255 bytes")
   expect(problemOf(null)).toBe("object cannot be a part of a key")
-  expect(problemOf("1", "number")).toBe("expected a number, this is string")
+  expect(problemOf("1", "number")).toBe("expected a number, got string")
   expect(packKey([-0])).toEqual(packKey([0]))
 })

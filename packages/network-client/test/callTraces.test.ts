@@ -34,6 +34,6 @@ test("wrong options are named before the client connects", async () => {
   const url = "http://127.0.0.1:4318/v1/traces"
   const connect = (options: object) =>
     Effect.runPromise(Effect.scoped(makeNetworkClient({ endpoints: "127.0.0.1:1", ...options })))
-  await expect(connect({ tracing: { url: "nowhere" } })).rejects.toThrow("tracing.url must be an URL")
-  await expect(connect({ tracing: { url, ratio: 2 } })).rejects.toThrow("tracing.ratio must be from 0 to 1")
+  await expect(connect({ tracing: { url: "nowhere" } })).rejects.toThrow("tracing.url must be a URL")
+  await expect(connect({ tracing: { url, ratio: 2 } })).rejects.toThrow("tracing.ratio must be between 0 and 1")
 })

@@ -99,7 +99,7 @@ describe("region errors", () => {
         }
         const error = yield* advancing(Effect.flip(client.get("a", { timeoutMs: 3_000 })))
         expect(error.reason).toBe("deadline")
-        expect(error.message).toContain('get of "a": no answer within 3000 ms')
+        expect(error.message).toContain('get of "a": timed out after 3000 ms')
         expect(error.message).toContain("does not lead region 1")
         expect(cluster.counted("rawGet")).toBeLessThan(100)
       })
@@ -236,7 +236,7 @@ describe("connections and stores", () => {
         cluster.misbehave = () => "swallow"
         const error = yield* advancing(Effect.flip(write(client, { timeoutMs: 12_000 })))
         expect(error.reason).toBe("undetermined")
-        expect(error.message).toContain("no answer within 12000 ms (1 attempt")
+        expect(error.message).toContain("timed out after 12000 ms (1 attempt")
       })
     )
   )
@@ -421,7 +421,7 @@ describe("connections and stores", () => {
           const error = yield* Effect.flip(client.get("c"))
           expect(error.reason).toBe("unavailable")
           expect(error.code).toBe("too-many-calls")
-          expect(error.message).toContain("2 calls are open")
+          expect(error.message).toContain("2 calls are already pending")
           yield* Fiber.interruptAll(fibers)
         }),
       { openCallsMax: 2 }

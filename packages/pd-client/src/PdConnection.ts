@@ -214,7 +214,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
       const result = Deferred.await(joined.result)
       if (joined.deadlineMs <= deadlineMs) return result
       const duration = Math.max(0, deadlineMs - nowMs())
-      return Effect.timeoutOrElse(result, { duration, orElse: () => unanswered("no answer in time") })
+      return Effect.timeoutOrElse(result, { duration, orElse: () => unanswered("timed out") })
     })
 
   const askLeaderWithin = (timeoutMs: number) =>

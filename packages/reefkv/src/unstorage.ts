@@ -68,7 +68,7 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   checkOptions("the driver", options, ["collection", "connect", "database", "directory", "driver", "endpoints", "ttl"])
   const { collection: name = "unstorage", database, directory, endpoints } = options
   if ([database, directory, endpoints].filter((one) => one !== undefined).length > 1) {
-    const message = "the driver has a database, a directory or endpoints, not several of them"
+    const message = "the driver takes only one of a database, a directory and endpoints"
     throw new KvError({ reason: "invalid-argument", message })
   }
   if (options.connect !== undefined && endpoints === undefined)

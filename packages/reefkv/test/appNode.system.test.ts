@@ -87,7 +87,7 @@ test(
       failureOf(open(at("c"), { cluster: { host, peers: host, settings: { "log.levl": "info" } } }))
     ])
     expect(failures).toEqual([
-      expect.stringMatching(/^unavailable: open: the cluster did not serve within 100 ms: /),
+      expect.stringMatching(/^unavailable: open: timed out after 100 ms waiting for the cluster: /),
       expect.stringMatching(/^unavailable: .* the port is in use/),
       expect.stringMatching(/^invalid-argument: .*log\.levl/)
     ])

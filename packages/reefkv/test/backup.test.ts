@@ -153,6 +153,6 @@ test("a mistyped URL and a closed database create no folder", async () => {
 
 test("advanceClock refuses what is no duration, and what is no embedded database", async () => {
   await using db = await open()
-  expect(() => advanceClock(db, 5)).toThrow('must be a time like "500ms"')
+  expect(() => advanceClock(db, 5)).toThrow('must be a duration like "500ms"')
   expect(() => advanceClock({ raw: {} }, "1s")).toThrow("it needs a database from `open`")
 })

@@ -167,7 +167,7 @@ test(
 test("the interval is checked, and only a lag beyond it is a problem", () => {
   for (const interval of ["99ms", "61m", "10", 10, null]) {
     expect(() => checkBackup({ to: "s3://bucket/a", interval }, undefined)).toThrow(
-      "interval must be a time from 100ms"
+      "interval must be a duration between 100ms"
     )
   }
   const report = { to: "a", source: "option", writer: "", state: "following", restorable: [], reported_ms: 0 }

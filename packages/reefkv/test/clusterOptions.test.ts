@@ -7,16 +7,16 @@ const tls = { ca: "ca.pem", cert: "server.pem", key: "server.key" }
 const local = { host: "127.0.0.1", peers: "127.0.0.1" }
 
 test.each([
-  [{ host: "10.0.0.1", peers: "127.0.0.1" }, "10.0.0.1 is no loopback address"],
-  [{ host: "127.0.0.1", peers: ["127.0.0.1", "db-2:2380"] }, "db-2:2380 is no loopback address"],
-  [{ ...local, host: "127.0.0.1.example.org" }, "no loopback address"],
-  [{ ...local, host: "127.0.0.999" }, "no loopback address"],
+  [{ host: "10.0.0.1", peers: "127.0.0.1" }, "10.0.0.1 is not a loopback address"],
+  [{ host: "127.0.0.1", peers: ["127.0.0.1", "db-2:2380"] }, "db-2:2380 is not a loopback address"],
+  [{ ...local, host: "127.0.0.1.example.org" }, "not a loopback address"],
+  [{ ...local, host: "127.0.0.999" }, "not a loopback address"],
   [{ ...local, host: "0.0.0.0", insecure: false }, "insecure: true"],
   [{ ...local, host: "10.0.0.1", insecure: "false" }, "insecure must be true or false"],
   [{ ...local, host: "10.0.0.1", tls: {} }, "tls.ca must be"],
   [{ ...local, tls: { ...tls, key: undefined } }, "tls.key must be"],
   [{ ...local, tls, settings: { "security.cert-path": "" } }, "comes from the directory, host, peers or tls"],
-  [{ ...local, listen: "0.0.0.0" }, "0.0.0.0 is no loopback address"],
+  [{ ...local, listen: "0.0.0.0" }, "0.0.0.0 is not a loopback address"],
   [{ ...local, settings: { "node.listen": "0.0.0.0" } }, "comes from listen or probeAddr"],
   [{ ...local, listen: "" }, "listen must be an address"],
   [{ ...local, probeAddr: 2381 }, "probeAddr must be an address"],
@@ -51,7 +51,7 @@ test.each([
   [[":memory:", { cluster: local }], "a node needs a directory"],
   [[{ cluster: local }], "a node needs a directory"],
   [["app.db", { cluster: null }], "the options must be an object"],
-  [["app.db", { cluster: { ...local, startTimeoutMs: "5" } }], "startTimeoutMs must be a number"],
+  [["app.db", { cluster: { ...local, startTimeoutMs: "5" } }], "startTimeoutMs must be a positive number"],
   [["app.db", { directory: "other.db" }], "unknown option directory"],
   [[{}, {}], "the first must be the directory"]
 ])("open(...%j) rejects", async (args, text) => {

@@ -108,7 +108,7 @@ describe("rows", () => {
   test("a key of another type is refused", async () => {
     // @ts-expect-error: the key is a number
     const error = await failure(db.in(users).get("7"))
-    expect(error.message).toBe('users["7"]: part 1: expected a number, this is string')
+    expect(error.message).toBe('users["7"]: part 1: expected a number, got string')
     // @ts-expect-error: the key has two parts
     expect((await failure(db.in(accounts).get(1))).message).toBe("accounts[1]: a key has the parts [number, string]")
   })

@@ -28,8 +28,8 @@ test.each([
   const table = tableOf(line.transform((row) => ({ ...row, result: compute(row.price * row.count) })))
   await table.put([1], { price: 5, count: from })
   const stored = await table.update([1], (row) => ({ ...row, note: "gift" }))
-  await expect(table.update([1], (row) => ({ ...row, count }))).rejects.toThrow("would compute result")
-  await expect(table.put([1], { ...stored, count })).rejects.toThrow("would compute result")
+  await expect(table.update([1], (row) => ({ ...row, count }))).rejects.toThrow("cannot recompute result")
+  await expect(table.put([1], { ...stored, count })).rejects.toThrow("cannot recompute result")
   expect(await table.get(1)).toEqual({ price: 500, count: from, note: "gift", result: compute(500 * from) })
   expect((await table.patch([1], { count })).result).toBe(compute(500 * count))
 })
@@ -37,7 +37,7 @@ test.each([
 test("the total of an element is not computed from cents that are converted twice", async () => {
   const table = tableOf(z.array(line.transform((row) => ({ ...row, total: row.price * row.count }))))
   await table.put([1], [{ price: 5, count: 0 }])
-  await expect(table.update([1], ([one]) => [{ ...one, count: 2 }])).rejects.toThrow("would compute 0.total")
+  await expect(table.update([1], ([one]) => [{ ...one, count: 2 }])).rejects.toThrow("cannot recompute 0.total")
 })
 
 test("a salt in a field of its own stays with its hash", async () => {
@@ -81,15 +81,15 @@ test.each([
   const change = (fields) => table.update([1], ({ x }) => ({ x: { ...x, ...fields } }))
   await table.put([1], { x: { price: 5, count: 10 } })
   expect(await change({ count: 9 })).toEqual({ x: { price: 500, count: 9, free: true } })
-  await expect(change({ count: 1 })).rejects.toThrow("would compute x.free")
+  await expect(change({ count: 1 })).rejects.toThrow("cannot recompute x.free")
   expect(await change({ price: 5, count: 1 })).toEqual({ x: { price: 500, count: 1, free: false } })
-  await expect(change({ count: 10 })).rejects.toThrow("would compute x.free")
+  await expect(change({ count: 10 })).rejects.toThrow("cannot recompute x.free")
 })
 
 test("the flag of an element does not stay stale", async () => {
   const table = tableOf(z.array(flagged))
   await table.put([1], [{ price: 5, count: 10 }])
-  await expect(table.update([1], ([one]) => [{ ...one, count: 1 }])).rejects.toThrow("would compute 0.free")
+  await expect(table.update([1], ([one]) => [{ ...one, count: 1 }])).rejects.toThrow("cannot recompute 0.free")
 })
 
 const priced = z.object({ name: z.string(), euros: z.number().optional() })
@@ -113,7 +113,7 @@ test("a patch is refused if a field may come from a lost input, and does not adv
   const input = priced.extend({ captcha: z.string().optional() })
   const table = tableOf(input.transform(({ euros, name }) => ({ name, cents: toCents(euros ?? 0) })))
   await table.put([1], { name: "tea", euros: 5 })
-  await expect(table.patch([1], { captcha: "a" })).rejects.toThrow("Give its input for these parts. If")
+  await expect(table.patch([1], { captcha: "a" })).rejects.toThrow("Pass the original input for such fields. If")
   expect(await table.patch([1], { captcha: "a", euros: 5 })).toEqual({ name: "tea", cents: 500 })
 })
 
@@ -122,7 +122,7 @@ test("a job cannot send its message on with a stale flag", async () => {
   const { promise, resolve } = Promise.withResolvers()
   await first.send({ price: 5, count: 10 })
   first.consume(({ value }) => second.send({ ...value, count: 1 }).then(resolve, resolve))
-  expect(String(await promise)).toContain("would compute free")
+  expect(String(await promise)).toContain("cannot recompute free")
 })
 
 test("the rule holds through a reversible migration", async () => {
@@ -130,7 +130,7 @@ test("the rule holds through a reversible migration", async () => {
   const down = ({ count, ...rest }) => ({ ...rest, n: count })
   const table = db.in(collection("items", { key: [Number], value: flagged, migrations: [{ up, down }] }))
   await table.put([1], { price: 5, count: 10 })
-  await expect(table.update([1], (row) => ({ ...row, count: 1 }))).rejects.toThrow("would compute free")
+  await expect(table.update([1], (row) => ({ ...row, count: 1 }))).rejects.toThrow("cannot recompute free")
   await table.patch([1], { count: 1 })
   expect(await table.get(1)).toEqual({ price: 500, count: 1, free: false })
 })

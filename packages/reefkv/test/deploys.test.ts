@@ -222,9 +222,9 @@ describe("a migration with a way back", () => {
 
   test("wrong arguments are refused", async () => {
     await expect(newer.downgrade(users({ migrations: [up] }), { migrations: 0 })).rejects.toThrow(
-      "migration 1 has no way back"
+      "migration 1 is not reversible"
     )
-    await expect(newer.downgrade(second, { migrations: 2 })).rejects.toThrow("from 0 to 1")
+    await expect(newer.downgrade(second, { migrations: 2 })).rejects.toThrow("between 0 and 1")
     await expect(newer.downgrade(second)).rejects.toMatchObject({ reason: "invalid-argument" })
     await expect(newer.upgrade("users")).rejects.toThrow("must be a definition")
     await expect(newer.dropIndex(second, 5)).rejects.toThrow("needs a field")

@@ -100,7 +100,7 @@ describe("unstorage", () => {
   })
 
   test("two places for the data are refused", () =>
-    expect(() => driver({ directory: "a", endpoints: "b" })).toThrow("not several of them"))
+    expect(() => driver({ directory: "a", endpoints: "b" })).toThrow("takes only one of"))
 })
 
 test("items expire after their TTL", async () => {

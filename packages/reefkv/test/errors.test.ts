@@ -44,7 +44,7 @@ test("calls after close say that the client is closed", async () => {
 
 test("definitions without types are refused with the reason", () => {
   const define = collection as unknown as (...args: ReadonlyArray<unknown>) => unknown
-  expect(() => define("a")).toThrow("the options must be an object with key and value, this is undefined")
+  expect(() => define("a")).toThrow("the options must be an object with key and value, got undefined")
   const options = { key: [Number], value: unchecked() }
   expect(() => define("a", { ...options, unique: "email" })).toThrow('arrays of fields, like ["email"]')
   expect(CollectionError.name).toBe("CollectionError")

@@ -117,8 +117,8 @@ notOnTikv("it opens an embedded store")("advanceClock ends a window", async () =
 
 test("wrong options are refused, and nothing is written", async () => {
   for (const add of Object.values(adders).map((of) => of(db))) {
-    await expect(add(key, 1n, { ttl: "0s" })).rejects.toThrow("add: ttl must be a time from 1ms")
-    await expect(add(key, 1n, { ttl: 60 as never })).rejects.toThrow("add: ttl must be a time")
+    await expect(add(key, 1n, { ttl: "0s" })).rejects.toThrow("add: ttl must be a duration between 1ms")
+    await expect(add(key, 1n, { ttl: 60 as never })).rejects.toThrow("add: ttl must be a duration")
     await expect(add(key, 1n, { tll: ttl } as never)).rejects.toThrow("unknown option tll")
     await expect(add(["k".repeat(4_078)], 1n, { ttl })).rejects.toThrow("with a ttl the key takes 4093 bytes")
   }

@@ -134,11 +134,11 @@ test("a wrong declaration is refused", () => {
     (...index: Array<unknown>) =>
     () =>
       define({ index })
-  expect(declare("name", anyCase)).toThrow("a field has one index at most")
+  expect(declare("name", anyCase)).toThrow("a field can have at most one index")
   expect(declare({ on: "name", ignorecase: true })).toThrow("unknown option ignorecase of an index")
-  expect(declare({ nulls: true })).toThrow("has its field or fields in on")
+  expect(declare({ nulls: true })).toThrow("must name its field or fields")
   expect(declare({ on: "name", nulls: "yes" })).toThrow("must be true or false")
-  expect(declare({ on: ["name"], nulls: true })).toThrow("several fields names different ones")
+  expect(declare({ on: ["name"], nulls: true })).toThrow("fields must name distinct fields")
   expect(() => define({ value: z.object({ a: z.object({}) }), index: [{ on: "a.b", nulls: true }] })).toThrow(
     "no field b"
   )

@@ -267,7 +267,7 @@ describe("a wrong path", () => {
         await expect(use(any, path)).rejects.toThrow("a path has names with dots between them")
       }
       await expect(use(any, "address.__proto__.x")).rejects.toThrow("cannot have a property __proto__")
-      await expect(use(any, ["tags[]", "items[].sku"])).rejects.toThrow("can have one array at most")
+      await expect(use(any, ["tags[]", "items[].sku"])).rejects.toThrow("can have at most one array")
     }
     expect(await storedKeys()).toBe(0)
   })
@@ -285,7 +285,7 @@ describe("a wrong path", () => {
 
   test.each([
     ["items.sku", { items: [] }, "items is of type Array; its elements are items[]"],
-    ["tags[]", { tags: "a" }, "tags must be an array or a Set, this is of type string"],
+    ["tags[]", { tags: "a" }, "tags must be an array or a Set, got string"],
     ["tags", { tags: ["a"] }, "An index on its elements is tags[]"]
   ])("is refused with the first row that shows it: %s", async (field, row, problem) => {
     const table = db.in(collection("orders", { key, value, index: [field as never] }))

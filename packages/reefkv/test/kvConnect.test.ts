@@ -204,7 +204,7 @@ describe("refusals", () => {
       const response = await fetch(server.url + path, { method: "POST", body, headers: { ...headers, ...more } })
       return `${response.status} ${await response.text()}`
     }
-    expect(await post("/", {}, "{")).toStartWith("400 the request is no JSON")
+    expect(await post("/", {}, "{")).toStartWith("400 the request is not valid JSON")
     expect(await post("/", {}, "null")).toStartWith("400 the client must support")
     expect(await post("/v2/snapshot_read")).toStartWith("400 this address has another database")
     const metadata = await fetch(server.url, { method: "POST", headers, body: '{"supportedVersions":[2,3,4]}' })
@@ -212,7 +212,7 @@ describe("refusals", () => {
     expect(version).toBe(3)
     const right = { "x-denokv-database-id": databaseId }
     expect(await post("/v2/snapshot_read", right, "\xff")).toStartWith(
-      "400 the request is no valid denokv.SnapshotRead"
+      "400 the request is not a valid denokv.SnapshotRead"
     )
     expect(await post("/v2/nothing", right)).toStartWith("404")
     expect(await post("/v2/atomic_write", right, "x".repeat(2_000_001))).toStartWith("413")

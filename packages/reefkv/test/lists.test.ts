@@ -167,7 +167,7 @@ describe("reads", () => {
 
   test("bad options are refused", async () => {
     const table = db.in(posts)
-    expect(() => table.list({ offset: -1 })).toThrow("offset must be a whole number from 0 on, this is -1")
+    expect(() => table.list({ offset: -1 })).toThrow("offset must be a non-negative integer, got -1")
     expect(() => table.list({ startsWith: "a" })).toThrow("needs a string as part 1")
     expect(() => table.listBy("slug", { startsWith: "\ud83d" })).toThrow("lone surrogate")
     expect(() => table.listBy(["user", "at"], { prefix: ["a", 1], startsWith: "" })).toThrow("has no more")

@@ -352,7 +352,7 @@ describe("on virtual time", () => {
       await settle(turnMs)
       expect(last.results).toEqual(["done"])
       await settle(waitMsMax)
-      expect(hanging[0].error.message).toBe("live: the query has waited 60 s for something else than its reads")
+      expect(hanging[0].error.message).toBe("live: the query has waited 60 s for something other than its reads")
       expect(holds).toBe(0)
     })
   })
@@ -500,7 +500,7 @@ describe("on virtual time", () => {
     })
 
     test("wrong arguments are refused at once", () => {
-      expect(() => db.live("scores")).toThrow("live: the query must be a function, this is string")
+      expect(() => db.live("scores")).toThrow("live: the query must be a function, got string")
       expect(() => db.live(idsIn(), { since: 1n })).toThrow("unknown option since")
       expect(() => db.live(idsIn(), { signal: new AbortController() })).toThrow("signal must be an AbortSignal")
     })

@@ -54,7 +54,7 @@ test("a held lock is refused when the waiting time is over, and other keys are f
     expect(error).toBeInstanceOf(KvError)
     expect(error).toMatchObject({
       reason: "deadline",
-      message: 'lock ["report"]: it was held until the waiting time of 0 ms was over'
+      message: 'lock ["report"]: timed out after 0 ms waiting for the lock'
     })
     expect(await other.lock(["report", 2], { ttl: "30s", wait: "0s" }, () => 1)).toBe(1)
   })
@@ -144,7 +144,7 @@ test("wrong arguments are named", async () => {
   const lock = (key: unknown, options: unknown, body: unknown) =>
     failure(one.lock(key as [], options as never, body as never)).then(String)
   expect(await lock(["report"], () => 1, undefined)).toContain("lock: the options must be an object with ttl, wait")
-  expect(await lock(["report"], { ttl: 30 }, () => 1)).toContain("ttl must be a time")
+  expect(await lock(["report"], { ttl: 30 }, () => 1)).toContain("ttl must be a duration")
   expect(await lock(["report"], { ttl: "30s", timeout: 1 }, () => 1)).toContain("unknown option timeout")
   expect(await lock(["report"], { ttl: "30s" }, undefined)).toContain("the last argument must be a function")
 })

@@ -96,7 +96,7 @@ test("nonsense and calls that are too large are refused", async () => {
     "67108864 bytes at most"
   )
   await expect(table.putMany({} as never)).rejects.toThrow("putMany needs an array of [key, value]")
-  await expect(table.putMany([{ email }] as never)).rejects.toThrow("a row is [key, value]")
+  await expect(table.putMany([{ email }] as never)).rejects.toThrow("a row must be [key, value]")
   await expect(table.clear({ prefix: undefined } as never)).rejects.toThrow("clear: prefix is undefined")
   await expect(table.clear(["a"] as never)).rejects.toThrow("the options must be an object")
   expect(await table.count()).toBe(1)

@@ -176,6 +176,6 @@ test("without onEvent, five slow calls of a collection are printed", () => {
 })
 
 test.each([-1, "1s", Number.NaN])("slowMs %p is refused", async (slowMs) => {
-  await expect(open({ slowMs })).rejects.toThrow("slowMs must be a number")
-  await expect(connect("127.0.0.1:1", { slowMs })).rejects.toThrow("slowMs must be a number")
+  await expect(open({ slowMs })).rejects.toThrow("slowMs must be a non-negative number")
+  await expect(connect("127.0.0.1:1", { slowMs })).rejects.toThrow("slowMs must be a non-negative number")
 })

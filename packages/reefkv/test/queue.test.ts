@@ -346,14 +346,14 @@ test("nonsense is refused, and named", async () => {
   // @ts-expect-error: the value is wrong
   await expect(db.in(mail).send({ for: "ada" })).rejects.toThrow("mail: to: ")
   await expect(db.in(mail).send({ to: "ada" }, { delay: "soon" as never })).rejects.toThrow(
-    "mail: delay must be a time"
+    "mail: delay must be a duration"
   )
   expect(() => db.in(mail).consume((() => {}) as Handle, { concurrency: 0 })).toThrow(
-    "mail: concurrency must be a whole number from 1 to 1000, this is 0"
+    "mail: concurrency must be an integer between 1 and 1000, got 0"
   )
   expect(() => db.in(mail).consume(undefined as never)).toThrow("mail: consume needs a function")
-  await expect(db.in(mail).resend(7 as never)).rejects.toThrow("mail: the id must be a string that is not empty")
-  expect(() => db.in("mail" as never)).toThrow("in needs what collection() or queue() has returned, this is string")
+  await expect(db.in(mail).resend(7 as never)).rejects.toThrow("mail: the id must be a non-empty string")
+  expect(() => db.in("mail" as never)).toThrow("in needs a definition from collection() or queue(), got string")
   // @ts-expect-error: a message is no row
   expect(() => db.in(mail).put([1], { to: "ada" })).toThrow(TypeError)
 })

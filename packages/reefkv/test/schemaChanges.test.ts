@@ -85,8 +85,8 @@ describe("update", () => {
     const summed = item.transform((row) => ({ ...row, total: row.price * row.stock }))
     expect(await after(summed, tea, (row) => ({ ...row, price: 7 }))).toEqual({ price: 700, stock: 1, total: 700 })
     expect(await after(summed, tea, (row) => row)).toEqual({ price: 500, stock: 1, total: 500 })
-    await expect(after(summed, tea, (row) => ({ ...row, stock: 2 }))).rejects.toThrow("would compute total from parts")
-    await expect(after(summed, tea, ({ price }) => ({ price, stock: 2 }))).rejects.toThrow("would compute total")
+    await expect(after(summed, tea, (row) => ({ ...row, stock: 2 }))).rejects.toThrow("cannot recompute total")
+    await expect(after(summed, tea, ({ price }) => ({ price, stock: 2 }))).rejects.toThrow("cannot recompute total")
   })
 })
 

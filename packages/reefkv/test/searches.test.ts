@@ -148,7 +148,7 @@ test("wrong fields and values are errors of the compiler and of the program", as
   // @ts-expect-error: there is no such field
   collection("other", { key, value, index: [["user", "time"]] })
   // @ts-expect-error: one field needs no array
-  expect(() => collection("other", { key, value, index: [["user"]] })).toThrow("several fields names different ones")
+  expect(() => collection("other", { key, value, index: [["user"]] })).toThrow("fields must name distinct fields")
   // @ts-expect-error: there is no such index
   expect(() => table.by(["user", "slug"], ["ada"])).toThrow(
     '["user","slug"] has no index; there are slug, ["user","at"]'

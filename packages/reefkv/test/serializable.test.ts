@@ -208,7 +208,7 @@ notOnTikv("it opens an embedded store")("the package's own transactions do not t
 })
 
 test("open and connect refuse an unknown isolation before they start anything", async () => {
-  const refusal = { reason: "invalid-argument", message: expect.stringContaining('this is "SERIALIZABLE"') }
+  const refusal = { reason: "invalid-argument", message: expect.stringContaining('got "SERIALIZABLE"') }
   const isolation = "SERIALIZABLE"
   await expect(open({ isolation })).rejects.toMatchObject(refusal)
   await expect(open({ isolation, cluster: {} })).rejects.toMatchObject(refusal)

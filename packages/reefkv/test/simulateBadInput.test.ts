@@ -27,20 +27,20 @@ const realSetTimeout = setTimeout
 const wait = () => new Promise((resolve) => realSetTimeout(resolve, 0))
 
 test.each([
-  [{ processes: {} }, "from 1 to 1000 processes"],
+  [{ processes: {} }, "between 1 and 1000 processes"],
   [{ processes: [ada] }, "processes must be an object"],
   [{ processes: { ada: Promise.resolve() } }, "processes.ada must be a function"],
   [{ workers: { ada } }, '"ada" is the name of a process and of a worker'],
   [{ chek: ada }, "unknown option chek"],
   [{ state: {} }, "state must be a function"],
   [{ state: async () => ({}) }, "state must return the state itself, and not a promise"],
-  [{ seeds: 0 }, "seeds must be a whole number"],
-  [{ seed: 1.5 }, "seed must be a whole number"],
+  [{ seeds: 0 }, "seeds must be an integer"],
+  [{ seed: 1.5 }, "seed must be an integer"],
   [{ faults: { kill: false } }, "unknown option kill"],
   [{ faults: { kills: 0.5 } }, "faults.kills must be true or false"],
   [{ options: { isolation: "strict" } }, "isolation"],
-  [{ options: { timeoutMs: 0 } }, "timeoutMs must be a number above 0"],
-  [{ timeLimit: 5 }, "timeLimit must be a time"]
+  [{ options: { timeoutMs: 0 } }, "timeoutMs must be a positive number"],
+  [{ timeLimit: 5 }, "timeLimit must be a duration"]
 ])("wrong options %#", async (options, text) => {
   const error = await ofProcess(ada, options)
   expect(error).toStartWith("invalid-argument: simulate")
@@ -50,7 +50,7 @@ test.each([
 test("REEFKV_SEED chooses one seed, unless the options have one", () => {
   expect(seedsOf({ seeds: 5 }, "7")).toEqual({ first: 7, count: 1 })
   expect(seedsOf({ seed: 3 }, "7")).toEqual({ first: 3, count: 1 })
-  expect(() => seedsOf({}, "seven")).toThrow("REEFKV_SEED must be a whole number")
+  expect(() => seedsOf({}, "seven")).toThrow("REEFKV_SEED must be an integer")
 })
 
 test("fetch fails the run, even if the application catches the error", async () => {

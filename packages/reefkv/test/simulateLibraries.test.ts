@@ -227,7 +227,7 @@ test("a handler that returns after its timeout, or at its signal, has not succee
         printer: (db) => db.in(receipts).consume(({ signal }) => once(signal, "abort"), { attempts: 1, timeout: "1s" })
       }
     })
-    expect(warnings.mock.calls).toEqual(Array(2).fill([expect.stringContaining("has not ended within its timeout")]))
+    expect(warnings.mock.calls).toEqual(Array(2).fill([expect.stringContaining("the job timed out")]))
   } finally {
     warnings.mockRestore()
   }
@@ -246,7 +246,7 @@ const warningsOf = async (options) => {
 test("a handler that always exceeds its timeout gets a warning, although faults can cause timeouts", async () => {
   const mailer = (db) => db.in(mails).consume(() => sleep(3_000), { attempts: 2, timeout: "1s" })
   expect(await warningsOf({ seed: 1, workers: { mailer } })).toEqual([
-    expect.stringMatching(/no job of mails has succeeded in mailer.*has not ended within its timeout/)
+    expect.stringMatching(/no job of mails has succeeded in mailer.*the job timed out/)
   ])
 })
 

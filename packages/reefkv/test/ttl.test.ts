@@ -139,11 +139,11 @@ test("nonsense is refused, and named", async () => {
   const put = (options: object) => db.in(plain).put([1], "a", options)
   const message = async (options: object) => put(options).catch((error: Error) => error.message)
   const units = 'like "500ms", "30s", "5m", "1.5h" or "7d"'
-  expect(await message({ ttl: "5 minutes" })).toBe(`plain: ttl must be a time ${units}, this is "5 minutes"`)
-  expect(await message({ ttl: 300 })).toBe(`plain: ttl must be a time ${units}, this is 300`)
-  expect(await message({ ttl: "-5m" })).toContain('this is "-5m"')
-  expect(await message({ ttl: "0s" })).toContain("from 1ms to 365000d")
-  expect(await message({ ttl: "1e9d" })).toContain("must be a time")
+  expect(await message({ ttl: "5 minutes" })).toBe(`plain: ttl must be a duration ${units}, got "5 minutes"`)
+  expect(await message({ ttl: 300 })).toBe(`plain: ttl must be a duration ${units}, got 300`)
+  expect(await message({ ttl: "-5m" })).toContain('got "-5m"')
+  expect(await message({ ttl: "0s" })).toContain("between 1ms and 365000d")
+  expect(await message({ ttl: "1e9d" })).toContain("must be a duration")
   expect(await message({ ttlSeconds: 5 })).toBe("plain: unknown option ttlSeconds; there are fresh, ttl")
   expect(await db.in(plain).get(1)).toBeUndefined()
   // @ts-expect-error: a unit is absent

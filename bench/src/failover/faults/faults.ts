@@ -55,10 +55,10 @@ const lateSecond = 15
 export const benchFaults = async (options: FaultsOptions): Promise<void> => {
   const { faults, regions, seconds } = options
   if (!Number.isInteger(seconds) || seconds <= earlySecond) {
-    throw new Error(`--seconds: expected a whole number above ${earlySecond}, found ${seconds}`)
+    throw new Error(`--seconds: expected an integer greater than ${earlySecond}, got ${seconds}`)
   }
   if (!Number.isInteger(regions) || regions < 1 || regions > keyCount) {
-    throw new Error(`--regions: expected a whole number from 1 to ${keyCount}, found ${regions}`)
+    throw new Error(`--regions: expected an integer between 1 and ${keyCount}, got ${regions}`)
   }
   if (!isInOwnNamespace()) {
     process.exitCode = await runInOwnNamespace(faults.includes("slow") ? ["strace"] : [])

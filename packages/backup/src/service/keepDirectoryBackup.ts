@@ -248,7 +248,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
         return otherArchive === undefined ? flushed?.unsentBecause : problem
       if (answer === "unsupported") file ??= withFiles(() => createFlushFile(shared))
       if (waitedMs() >= (state === "stopped" ? ownerStartMs : flushMsMax))
-        return problem ?? "the owner of the directory has not sent them in time"
+        return problem ?? "timed out waiting for the owner of the directory to send them"
       yield* Effect.delay(startIfOwner, closeCheckMs)
     }
     return undefined

@@ -212,7 +212,7 @@ export const runTransaction = <A>(
   isEmbedded: boolean
 ): Promise<A> => {
   if (typeof body !== "function") {
-    return Promise.reject(invalidArgument(`transaction needs a function, this is ${typeof body}`))
+    return Promise.reject(invalidArgument(`transaction needs a function, got ${typeof body}`))
   }
   const transaction = () => client.transactionAsync((txn) => body(new PromisedTransaction(txn)), options)
   // A call with a deadline of its own must not wait behind a burst: it may be the renewal of a lease.

@@ -180,7 +180,7 @@ export class WriteQueue {
     return new KvError({
       reason: "unavailable",
       code: "too-many-calls",
-      message: `${openWritesMax} writes are open; wait for some of them`
+      message: `${openWritesMax} writes are pending; wait for some of them to finish`
     })
   }
 
@@ -286,6 +286,6 @@ const stallReasons: ReadonlyArray<KvError["reason"]> = ["conflict", "deadline", 
 const closedError = (): KvError => new KvError({ reason: "closed", message: `the database is closed${nothingWritten}` })
 
 const timedOut = (): Promise<never> => {
-  const message = `the time was over while the call waited for an earlier write of the same key${nothingWritten}`
+  const message = `timed out waiting for an earlier write of the same key${nothingWritten}`
   return Promise.reject(new KvError({ reason: "deadline", message }))
 }

@@ -12,7 +12,7 @@ import { isObject, warnOfArgument } from "./unusedArguments.ts"
 export const wrongOptions = (where: string, options: unknown, known: ReadonlyArray<string>): KvError | undefined => {
   if (!isObject(options)) {
     const given = !Array.isArray(options) && looksSecret(textOf(options)) ? "a key or a token" : shown(options)
-    return errorIn(where, `the options must be an object with ${known.join(", ")}, this is ${given}`)
+    return errorIn(where, `the options must be an object with ${known.join(", ")}, got ${given}`)
   }
   const unknown = Object.keys(options).filter((option) => !known.includes(option))
   warnOfTypes(where, options)
@@ -40,6 +40,6 @@ const warnOfTypes = (where: string, options: object): void => {
     const type = types.get(name)
     const found = typeof Reflect.get(options, name)
     if (type === undefined || found === type || found === "undefined") continue
-    warnOfArgument(where, `${name} must be a ${type}, this has the type ${found}`)
+    warnOfArgument(where, `${name} must be a ${type}, got ${found}`)
   }
 }

@@ -37,7 +37,7 @@ export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readon
     )
   }
   if (options.directory !== undefined && typeof options.directory !== "string") {
-    throw invalidArgument(`open: directory must be a string, this is ${String(options.directory)}`)
+    throw invalidArgument(`open: directory must be a string, got ${String(options.directory)}`)
   }
   // Engines open more files later, and the program may have changed its working directory by then.
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options

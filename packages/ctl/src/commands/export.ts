@@ -41,7 +41,7 @@ export const exportLines = Command.make(
       "--definition": flags.definition
     })
     if (Option.isSome(prefix) && (Option.isSome(start) || Option.isSome(end))) {
-      return yield* new CtlError({ message: "a range is given by prefix or by start and end", exitCode: 2 })
+      return yield* new CtlError({ message: "prefix cannot be combined with start or end", exitCode: 2 })
     }
     const cluster = yield* openData()
     const data = yield* chosenKind(cluster, flags)

@@ -31,7 +31,7 @@ const rangesFlag = (name: string, description: string) =>
   )
 
 const checkedName = (text: string): string => {
-  if (text === "") throw new Error("a name that is not empty")
+  if (text === "") throw new Error("a non-empty name")
   return text
 }
 

@@ -93,7 +93,7 @@ const openClient = Effect.fnUntraced(function* (
   const { directory, historyMs = historyMsDefault } = options
   // GC runs in the background, where its errors are ignored.
   if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
-    return yield* invalidArgument(`historyMs must be a whole number from 0 on, this is ${historyMs}`)
+    return yield* invalidArgument(`historyMs must be a non-negative integer, got ${historyMs}`)
   }
   const { timeoutMs } = yield* settingsOf(options)
   const engine = yield* loadEngine(options.engine ?? (directory === undefined ? "memory" : "sqlite"))

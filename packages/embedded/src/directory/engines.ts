@@ -81,7 +81,7 @@ export const engineLayers = Effect.fnUntraced(function* (
   }
   if (!directory) return yield* invalidArgument(`the ${factory.kind} engine needs a directory`)
   if (directory.includes("\0")) {
-    return yield* invalidArgument(`a path cannot contain a NUL character, this is ${JSON.stringify(directory)}`)
+    return yield* invalidArgument(`a path cannot contain a NUL character, got ${JSON.stringify(directory)}`)
   }
   yield* refuseUnfinishedRestore(directory)
   yield* checkDirectory(directory)

@@ -87,7 +87,7 @@ export const defineEngine = (definition: EngineDefinition): DefinedEngine => {
     ["open", "function"]
   ] as const) {
     const found = typeof definition?.[name]
-    if (found !== type) throw new TypeError(`defineEngine: ${name} must be a ${type}, and its type is ${found}`)
+    if (found !== type) throw new TypeError(`defineEngine: ${name} must be a ${type}, got ${found}`)
   }
   return {
     kind: definition.kind,

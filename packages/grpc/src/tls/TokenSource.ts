@@ -49,7 +49,7 @@ export const makeTokenSource = Effect.fnUntraced(function* (
   let token = yield* take
   const takeInTime = Effect.timeoutOrElse(take, {
     duration: renewalMsMax,
-    orElse: () => Effect.fail(new TokenError({ message: `the function has returned none within ${renewalMsMax} ms` }))
+    orElse: () => Effect.fail(new TokenError({ message: `the token function timed out after ${renewalMsMax} ms` }))
   })
   let renewals = 0
   const oneAtATime = Semaphore.makeUnsafe(1)

@@ -136,7 +136,7 @@ const connect = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ClientsAndRaw, KvError, Scope.Scope> {
   const { batchMax = BATCH_MAX, connectionsPerStore = 1, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options
   if (!(connectionsPerStore >= 1 && connectionsPerStore <= CONNECTIONS_MAX)) {
-    return yield* invalidArgument(`connectionsPerStore must be from 1 to ${CONNECTIONS_MAX}`)
+    return yield* invalidArgument(`connectionsPerStore must be between 1 and ${CONNECTIONS_MAX}`)
   }
   if (!(batchMax >= 1)) return yield* invalidArgument("batchMax must be at least 1")
   if (options.keyspace !== undefined && (options.apiVersion ?? "V2") !== "V2") {
@@ -145,7 +145,7 @@ const connect = Effect.fnUntraced(function* (
   const { tikvHistoryMs } = options
   if (tikvHistoryMs !== undefined && !isHistory(tikvHistoryMs)) {
     return yield* invalidArgument(
-      `tikvHistoryMs must be a whole number of milliseconds from ${HISTORY_MS_MIN} on, this is ${shown(tikvHistoryMs)}`
+      `tikvHistoryMs must be an integer of at least ${HISTORY_MS_MIN}, got ${shown(tikvHistoryMs)}`
     )
   }
   // Wrong options are reported before the wait for the cluster.

@@ -34,7 +34,7 @@ export const checkWellFormed = (name: string, key: Bytes): void => {
 export const checkedKey = (key: Bytes): Uint8Array => {
   checkWellFormed("a key", key)
   const bytes = toBytes(key)
-  if (!isBytes(bytes)) throw invalidArgument(`a key must be a string or bytes, this is ${typeof key}`)
+  if (!isBytes(bytes)) throw invalidArgument(`a key must be a string or bytes, got ${typeof key}`)
   if (bytes.length === 0) throw invalidArgument("the key is empty")
   return bytes
 }
@@ -45,7 +45,7 @@ export const toKey = (key: Bytes): Uint8Array => (typeof key === "string" ? chec
 /** The bytes of a value, which may be empty. Throws KvError if it is neither a string nor bytes. */
 export const checkedValue = (value: Bytes): Uint8Array => {
   const bytes = toBytes(value)
-  if (!isBytes(bytes)) throw invalidArgument(`a value must be a string or bytes, this is ${typeof value}`)
+  if (!isBytes(bytes)) throw invalidArgument(`a value must be a string or bytes, got ${typeof value}`)
   return bytes
 }
 

@@ -17,7 +17,7 @@ export const defaultTimeoutMs = 15_000
 export const timeoutOf = (options: CallOptions | undefined, otherwiseMs: number): number => {
   const timeoutMs = options?.timeoutMs ?? otherwiseMs
   if (timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs
-  throw invalidArgument(`timeoutMs must be between 1 and ${TIMEOUT_MAX_MS}, this is ${timeoutMs}`)
+  throw invalidArgument(`timeoutMs must be between 1 and ${TIMEOUT_MAX_MS}, got ${timeoutMs}`)
 }
 
 /** The column family for requests; the empty name means `default`. */
@@ -28,12 +28,12 @@ export const ttlOf = (options: PutOptions | undefined): number => {
   const ttl = options?.ttlSeconds
   if (ttl === undefined) return 0
   if (Number.isSafeInteger(ttl) && ttl > 0) return ttl
-  throw invalidArgument(`ttlSeconds must be a whole number of seconds from 1 on, this is ${ttl}`)
+  throw invalidArgument(`ttlSeconds must be a positive integer, got ${ttl}`)
 }
 
 export const countOf = (name: string, count: number, least = 0): number => {
   if (Number.isSafeInteger(count) && count >= least) return count
-  throw invalidArgument(`${name} must be a whole number from ${least} on, this is ${count}`)
+  throw invalidArgument(`${name} must be an integer of at least ${least}, got ${count}`)
 }
 
 /** The most entries of a scan. */
@@ -43,12 +43,12 @@ export const limitOf = (limit: number | undefined): number =>
 /** Without types an object is easily given for a list. */
 const checkIterable = (what: string, items: unknown): void => {
   if (typeof items === "object" && items !== null && Symbol.iterator in items) return
-  throw invalidArgument(`expected several ${what}, in an array or another iterable; this is ${typeof items}`)
+  throw invalidArgument(`expected an array or another iterable of ${what}, got ${typeof items}`)
 }
 
 export const keyItems = (keys: Iterable<Bytes>): Array<KeyItem> => {
   if (typeof keys === "string" || isBytes(keys)) {
-    throw invalidArgument("expected several keys, in an array or another iterable; this is a single key")
+    throw invalidArgument("expected an array or another iterable of keys, got a single key")
   }
   checkIterable("keys", keys)
   const items: Array<KeyItem> = []
@@ -63,7 +63,7 @@ export const pairItems = (
   checkIterable("entries [key, value]", entries)
   const items: Array<PairItem> = []
   for (const entry of entries) {
-    if (!Array.isArray(entry)) throw invalidArgument(`an entry must be an array [key, value], this is ${typeof entry}`)
+    if (!Array.isArray(entry)) throw invalidArgument(`an entry must be an array [key, value], got ${typeof entry}`)
     if (entry.length > 2) onSurplus?.(entry.slice(2))
     items.push({ key: toKey(entry[0]), value: toValue(entry[1]) })
   }
@@ -75,7 +75,7 @@ const boundOf = (name: string, bound: Bytes): Uint8Array => {
   checkWellFormed(name, bound)
   const bytes = toBytes(bound)
   if (isBytes(bytes)) return own(bytes)
-  throw invalidArgument(`${name} must be a string or bytes, this is ${typeof bound}`)
+  throw invalidArgument(`${name} must be a string or bytes, got ${typeof bound}`)
 }
 
 /** `[start, end)`; an empty bound is open. */
@@ -86,7 +86,7 @@ export const boundsOf = ({ end, prefix, start }: KeyRangeOptions): Range => {
       end: end === undefined ? EMPTY : boundOf("end", end)
     }
   }
-  if (start !== undefined || end !== undefined) throw invalidArgument("a range is given by prefix or by start and end")
+  if (start !== undefined || end !== undefined) throw invalidArgument("prefix cannot be combined with start or end")
   const from = boundOf("prefix", prefix)
   return { start: from, end: prefixEnd(from) }
 }
@@ -95,7 +95,7 @@ export const boundsOf = ({ end, prefix, start }: KeyRangeOptions): Range => {
 export const sinceOf = ({ since }: WatchOptions): bigint | undefined => {
   if (since === undefined || (typeof since === "bigint" && since >= 0n && since < TIMESTAMP_MAX)) return since
   throw invalidArgument(
-    `since must be the revision of a change or the timestamp of a snapshot, a bigint; this is ${since}`
+    `since must be the revision of a change or the timestamp of a snapshot (a bigint), got ${since}`
   )
 }
 
@@ -112,7 +112,7 @@ export const rangeOf = (options: KeyRangeOptions): Range | undefined => {
 export const wrongIsolation = (isolation: unknown): KvError | undefined =>
   isolation === undefined || isolation === "snapshot" || isolation === "serializable"
     ? undefined
-    : invalidArgument(`isolation must be "snapshot" or "serializable", this is ${shown(isolation)}`)
+    : invalidArgument(`isolation must be "snapshot" or "serializable", got ${shown(isolation)}`)
 
 export const isolationOf = (isolation: Isolation | undefined): Isolation | undefined => {
   const error = wrongIsolation(isolation)

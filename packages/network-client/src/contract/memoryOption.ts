@@ -22,6 +22,6 @@ export const planOfOption = (memory: unknown, hasFiles: boolean): Effect.Effect<
           const bytes = ["string", "number"].includes(typeof memory) ? parseSize(String(memory).trim(), "B") : undefined
           if (bytes !== undefined && bytes >= memoryBytesMin) return Effect.succeed(planFor(bytes))
           const rule = bytes === undefined ? 'a size such as "256MiB"' : tooLittleText
-          return Effect.fail(invalidArgument(`open: memory must be ${rule}, this is ${shown(memory)}`))
+          return Effect.fail(invalidArgument(`open: memory must be ${rule}, got ${shown(memory)}`))
         }
       )

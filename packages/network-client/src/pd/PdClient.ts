@@ -144,7 +144,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
         Effect.mapError(({ message }) => denied(`there is no new token: ${message}`)),
         Effect.timeoutOrElse({
           duration: Math.max(1, deadlineMs - monotonicMs(clock)),
-          orElse: () => Effect.fail(denied("there was no new token in time"))
+          orElse: () => Effect.fail(denied("timed out waiting for a new token"))
         })
       )
     })
@@ -215,7 +215,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
     }
     return yield* new KvError({
       reason: "unavailable",
-      message: `the scheduler did not answer ${what} (endpoints ${connection.addresses().join(", ")}): ${last ?? "no time was left"}`
+      message: `the scheduler did not answer ${what} (endpoints ${connection.addresses().join(", ")}): ${last ?? "timed out"}`
     })
   })
 

@@ -79,7 +79,7 @@ export class TimestampStream {
     const look = Effect.sync(() => {
       this.isWatched = false
       if (this.asked.length === 0) return
-      if (this.requests === request) this.reset(`no timestamp within ${this.answerMsMax} ms`)
+      if (this.requests === request) this.reset(`the timestamp request timed out after ${this.answerMsMax} ms`)
       else this.watch()
     })
     this.fork(Effect.andThen(Effect.sleep(this.answerMsMax), look))

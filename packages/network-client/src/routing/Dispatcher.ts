@@ -110,7 +110,7 @@ export class Dispatcher implements CallOwner {
       this.fail(
         call,
         "unavailable",
-        `${this.options.openCallsMax} calls are open already; wait for some of them`,
+        `${this.options.openCallsMax} calls are already pending; wait for some of them to finish`,
         "too-many-calls"
       )
     } else {

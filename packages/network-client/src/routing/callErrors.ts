@@ -46,13 +46,13 @@ export const endAtDeadline = (call: Call, locator: Locator): string => {
   if (isSilent && call.unreached?.has(call.peer?.storeId ?? 0) !== true) call.noteUnreached()
   if (call.region === undefined && call.trouble === "") call.trouble = locator.waitsFor
   if (!call.abandonAttempt() && isQueued && call.trouble === "") {
-    call.trouble = `store ${call.peer?.storeId} is slow: the request still waited to be sent`
+    call.trouble = `store ${call.peer?.storeId} is slow: the request was still waiting to be sent`
   }
   const unreached = [...(call.unreached?.values() ?? [])]
   const last = call.trouble === "" || unreached.includes(call.trouble) ? "" : `; last: ${call.trouble}`
   const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
   const stores = unreached.length === 0 ? "" : `: ${unreachableStores(unreached)}`
-  return `no answer within ${Math.round(call.timeoutMs)} ms (${tried}${last})${stores}`
+  return `timed out after ${Math.round(call.timeoutMs)} ms (${tried}${last})${stores}`
 }
 
 /** Errors that every request to this store would get. */

@@ -85,7 +85,8 @@ export const settingsOf = (given: Partial<ClientOptions>): Effect.Effect<ClientO
 
 const checked = (options: ClientOptions): Effect.Effect<ClientOptions, KvError> => {
   for (const name of ["timeoutMs", "attemptTimeoutMs", "regionsMax", "openCallsMax", "watchBytesMax"] as const) {
-    if (!(options[name] > 0)) return Effect.fail(invalidArgument(`${name} must be above 0, this is ${options[name]}`))
+    if (!(options[name] > 0))
+      return Effect.fail(invalidArgument(`${name} must be greater than 0, got ${options[name]}`))
   }
   const error = wrongIsolation(options.isolation)
   return error === undefined ? Effect.succeed(options) : Effect.fail(error)

@@ -135,7 +135,12 @@ export class BatchLane implements Lane, RoundLane {
   /** Fails all requests with `onLost`. The next one opens a new stream. */
   abandon(): void {
     const { stream } = this
-    this.onEnded(new GrpcError({ code: GrpcCode.unavailable, message: "the client has changed its way to the store" }))
+    this.onEnded(
+      new GrpcError({
+        code: GrpcCode.unavailable,
+        message: "the client has switched to another connection to the store"
+      })
+    )
     stream?.cancel()
   }
 

@@ -8,10 +8,10 @@ export const makeCallTraces = Effect.fnUntraced(function* ({
   url
 }: TracingOptions): Effect.fn.Return<CallTraces, KvError, Scope.Scope> {
   if (!URL.canParse(url)) {
-    return yield* invalidArgument(`tracing.url must be an URL such as http://127.0.0.1:4318/v1/traces, this is ${url}`)
+    return yield* invalidArgument(`tracing.url must be a URL such as http://127.0.0.1:4318/v1/traces, got ${url}`)
   }
   if (ratio !== undefined && !(ratio >= 0 && ratio <= 1)) {
-    return yield* invalidArgument(`tracing.ratio must be from 0 to 1, this is ${ratio}`)
+    return yield* invalidArgument(`tracing.ratio must be between 0 and 1, got ${ratio}`)
   }
   const { makeOtlpTracer } = yield* Effect.promise(() => import("@reefkv/grpc/otlp"))
   const tracer = yield* makeOtlpTracer({ url, serviceName: "reefkv-client" })

@@ -358,7 +358,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   }
   onDue(): void {
     const limitMs = Math.round(this.deadlineMs - this.time.startMs)
-    const message = `transaction: its function has not ended within ${limitMs} ms${nothingWritten}. It may have waited for a store; otherwise shorten it, or raise timeoutMs`
+    const message = `transaction: timed out after ${limitMs} ms while its function was running${nothingWritten}. The function may have been waiting for a store; otherwise shorten it, or raise timeoutMs`
     this.abandon(this.call.contention.explained(new KvError({ reason: "deadline", message }), limitMs))
   }
 

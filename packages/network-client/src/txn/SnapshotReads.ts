@@ -526,7 +526,7 @@ export class SnapshotReads {
 const stillLocked = ({ key, lockVersion }: kvrpcpb.LockInfo): KvError =>
   new KvError({
     reason: "deadline",
-    message: `transaction: ${printable(key)} was locked by transaction ${lockVersion} until the time was over`
+    message: `transaction: timed out while ${printable(key)} was locked by transaction ${lockVersion}`
   })
 
 const readOf = (range: Range, rest: Range | undefined, reverse: boolean): Range =>

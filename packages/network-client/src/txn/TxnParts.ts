@@ -114,7 +114,7 @@ const shownError = (error: kvrpcpb.KeyError): string =>
 export const hasEnded = (): KvError => invalidArgument("the transaction has ended; is an `await` missing in its body?")
 
 export const existsAlready = (key: Uint8Array): KvError => {
-  const message = `transaction: ${printable(key)} exists already, so it cannot be inserted`
+  const message = `transaction: ${printable(key)} already exists, so it cannot be inserted`
   return new KvError({ reason: "exists", message, keyHex: hex(key) })
 }
 

@@ -10,7 +10,7 @@ import { conflictAt } from "./TxnParts.ts"
 export const timeIsOver = (): KvError =>
   new KvError({
     reason: "deadline",
-    message: `transaction: its time was over before the commit${nothingWritten}. Raise timeoutMs`
+    message: `transaction: timed out before the commit${nothingWritten}. Raise timeoutMs`
   })
 
 /** Renews the limits that lie before `ts`. Nothing was written yet, so a failed renewal is no more than a reason to run again. */

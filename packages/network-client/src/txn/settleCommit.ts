@@ -14,7 +14,7 @@ export const undetermined = ({ code, message }: KvError): KvError => {
   return new KvError({
     reason: "undetermined",
     code,
-    message: `transaction: its end is not known (${why}); ${mayBeApplied}`
+    message: `transaction: the outcome is unknown (${why}); ${mayBeApplied}`
   })
 }
 

@@ -166,7 +166,7 @@ export const makeWatch = Effect.fnUntraced(function* (
         Effect.succeed({ range: rangeOf(options), since: sinceOf(options) })
       )
       if (range === undefined)
-        return yield* invalidArgument("watch: the range is empty, because its end is not above its start")
+        return yield* invalidArgument("watch: the range is empty, because its end is not after its start")
       const now = yield* parts.timestamp(deadlineMs())
       if (since !== undefined && since > now) {
         return yield* invalidArgument(`watch: revision ${since} is in the future of this cluster, which is at ${now}`)

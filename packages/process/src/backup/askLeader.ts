@@ -57,7 +57,7 @@ const exchange = Effect.fnUntraced(function* (
   }).pipe(
     Effect.timeoutOrElse({
       duration: timeoutMs,
-      orElse: () => unavailable(`${address} has not answered within ${timeoutMs} ms`)
+      orElse: () => unavailable(`the request to ${address} timed out after ${timeoutMs} ms`)
     })
   )
   const answer = Result.getOrElse(

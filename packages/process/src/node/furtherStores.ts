@@ -40,7 +40,7 @@ export const checkStores = (
   const overlap = storePort !== 0 && statusPort !== 0 && Math.abs(statusPort - storePort) < stores
   if (stores > 1 && (overlap || Math.max(storePort, statusPort) + stores - 1 > portMax)) {
     return refuse(
-      `${stores} ports each, from store-port ${storePort} and status-port ${statusPort} on, overlap or exceed ${portMax}`
+      `${stores} ports each, starting at store-port ${storePort} and status-port ${statusPort}, overlap or exceed ${portMax}`
     )
   }
   const left = entries.find((name) => (storeNumberOf(name) ?? 0) > stores)

@@ -37,7 +37,7 @@ const parseLabel = (text: string) => {
 const makeTracer = Effect.fnUntraced(function* (endpoint: string) {
   if (!URL.canParse(endpoint)) {
     return yield* refuse(
-      `tracing.endpoint: expected an URL such as http://127.0.0.1:4318/v1/traces, found "${endpoint}"`
+      `tracing.endpoint: expected a URL such as http://127.0.0.1:4318/v1/traces, found "${endpoint}"`
     )
   }
   const { makeOtlpTracer } = yield* Effect.promise(() => import("@reefkv/grpc/otlp"))

@@ -34,7 +34,7 @@ type Work<A> = Effect.Effect<A, KvError | Error, Scope.Scope>
 
 const pathOf = (where: string, path: unknown): string => {
   if (typeof path === "string" && path !== "") return path
-  throw errorIn(where, `expected the path of a folder, this is ${path === "" ? "empty" : typeof path}`)
+  throw errorIn(where, `expected the path of a folder, got ${path === "" ? "empty" : typeof path}`)
 }
 
 const locationOf = (where: string, text: unknown): string => {
@@ -50,7 +50,7 @@ const tell = (onProgress: CallOptions["onProgress"], progress: BackupProgress): 
 /** The options that both calls have. The archive checks the keys and `s3`. */
 const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions) => {
   if (onProgress !== undefined && typeof onProgress !== "function") {
-    throw errorIn(where, `onProgress must be a function, this is ${typeof onProgress}`)
+    throw errorIn(where, `onProgress must be a function, got ${typeof onProgress}`)
   }
   const progressOf = (_label: string, step: "check-base" | "base"): ShownProgress => ({
     show: (done, total, note) => tell(onProgress, { step, done, total, note }),
@@ -64,7 +64,7 @@ const momentOf = (at: unknown): Moment | undefined => {
   if (at instanceof Date && at.getTime() >= 0) return at.getTime()
   const found =
     at instanceof Date ? "an invalid Date, or one before 1970" : typeof at === "bigint" ? "out of range" : typeof at
-  throw errorIn("restore", `at must be a Date, or a timestamp as a bigint, this is ${found}`)
+  throw errorIn("restore", `at must be a Date, or a timestamp as a bigint, got ${found}`)
 }
 
 const ifAny = (leftOut: ReadonlyArray<string>) => (leftOut.length > 0 ? { leftOut } : {})

@@ -30,16 +30,16 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
   if (typeof to !== "string" || to.trim() === "") {
     // An object, such as a URL, may contain credentials.
     const found = typeof to === "object" && to !== null ? "an object" : shown(to)
-    throw errorIn(where, `to must be a folder or s3://bucket/prefix, this is ${found}`)
+    throw errorIn(where, `to must be a folder or s3://bucket/prefix, got ${found}`)
   }
   for (const [name, value] of Object.entries({ durable, restoreIfEmpty })) {
-    if (typeof value !== "boolean") throw errorIn(where, `${name} must be true or false, this is ${shown(value)}`)
+    if (typeof value !== "boolean") throw errorIn(where, `${name} must be true or false, got ${shown(value)}`)
   }
   if (durable && !restoreIfEmpty) throw errorIn(where, "durable includes restoreIfEmpty, so that cannot be false")
   const keepMs = Math.round(millisOf(`${where}: keep`, keep, 1_000))
   const intervalMs = Math.round((typeof interval === "string" ? parseDuration(interval) : undefined) ?? Number.NaN)
   if (!isBackupInterval(intervalMs)) {
-    throw errorIn(where, `interval must be ${backupIntervalText} like "10s", this is ${shown(interval)}`)
+    throw errorIn(where, `interval must be ${backupIntervalText} like "10s", got ${shown(interval)}`)
   }
   const location = continuousLocation(to, typeof directory === "string" && directory !== "" ? directory : undefined)
   if (Result.isFailure(location)) throw errorIn(where, location.failure.message)

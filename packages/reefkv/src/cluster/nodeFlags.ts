@@ -20,17 +20,17 @@ const peersOf = ({ peers }: ClusterOptions): ReadonlyArray<string> => {
   const all = given.every(isText) ? given.flatMap((text) => text.split(",")).filter(isText) : []
   // With a variable that is not set, each machine would found a cluster of its own.
   if (all.length === 0)
-    throw invalid(`peers must name the first nodes, like "10.0.0.1,10.0.0.2,10.0.0.3", this is ${shown(peers)}`)
+    throw invalid(`peers must name the first nodes, like "10.0.0.1,10.0.0.2,10.0.0.3", got ${shown(peers)}`)
   return all.map((peer) => peer.trim())
 }
 
 const tlsFlags = ({ insecure = false, tls }: ClusterOptions, hosts: ReadonlyArray<string>): NodeFlags => {
-  if (typeof insecure !== "boolean") throw invalid(`insecure must be true or false, this is ${shown(insecure)}`)
+  if (typeof insecure !== "boolean") throw invalid(`insecure must be true or false, got ${shown(insecure)}`)
   if (tls === undefined) {
     const open = insecure ? undefined : hosts.find((host) => !isLoopback(host))
     if (open === undefined) return {}
     throw invalid(
-      `${open} is no loopback address, so other machines could read and change all data. Give the option tls (\`reefkv ctl certs\` makes its files), or insecure: true on a network that you trust`
+      `${open} is not a loopback address, so other machines could read and change all data. Give the option tls (\`reefkv ctl certs\` makes its files), or insecure: true on a network that you trust`
     )
   }
   const names = ["ca", "cert", "key"] as const
@@ -43,7 +43,7 @@ const tlsFlags = ({ insecure = false, tls }: ClusterOptions, hosts: ReadonlyArra
 const addressFlag = (flag: string, option: string, value: unknown, example: string): NodeFlags => {
   if (value === undefined) return {}
   if (isText(value)) return { [flag]: value.trim() }
-  throw invalid(`${option} must be an address like "${example}", this is ${shown(value)}`)
+  throw invalid(`${option} must be an address like "${example}", got ${shown(value)}`)
 }
 
 const ownKeys = /^(node\.(data-dir|host|peers)|security\.(ca|cert|key)-path)$/
@@ -54,7 +54,7 @@ const settingFlags = ({ settings = {} }: ClusterOptions): NodeFlags => {
     if (ownKeys.test(name)) throw invalid(`settings: ${name} comes from the directory, host, peers or tls`)
     if (/^node\.(listen|probe-addr)$/.test(name)) throw invalid(`settings: ${name} comes from listen or probeAddr`)
     if (!["string", "number", "boolean"].includes(typeof value)) {
-      throw invalid(`settings: ${name} must be a string, a number or a boolean, this is ${shown(value)}`)
+      throw invalid(`settings: ${name} must be a string, a number or a boolean, got ${shown(value)}`)
     }
   }
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
@@ -64,7 +64,7 @@ const historyFlags = (historyMs: number | undefined): NodeFlags => {
   if (historyMs === undefined) return {}
   if (historyMs === Number.POSITIVE_INFINITY) return { "schedule.gc-mode": "off" }
   if (Number.isSafeInteger(historyMs) && historyMs >= 0) return { "schedule.gc-life-time": `${historyMs}ms` }
-  throw errorIn("open", `historyMs must be a whole number from 0 on, this is ${shown(historyMs)}`)
+  throw errorIn("open", `historyMs must be a non-negative integer, got ${shown(historyMs)}`)
 }
 
 /** Adds the option `memory` of `open`. Throws KvError. */
@@ -104,10 +104,10 @@ export const nodeFlags = (
     "tls"
   ])
   if (!isText(directory) || directory === ":memory:" || directory.includes("\0")) {
-    throw invalid(`a node needs a directory for its replicas, this is ${shown(directory)}`)
+    throw invalid(`a node needs a directory for its replicas, got ${shown(directory)}`)
   }
   if (!isText(cluster.host)) {
-    throw invalid(`host must be the address of this machine, like "10.0.0.1", this is ${shown(cluster.host)}`)
+    throw invalid(`host must be the address of this machine, like "10.0.0.1", got ${shown(cluster.host)}`)
   }
   const host = cluster.host.trim()
   const peers = peersOf(cluster)

@@ -53,7 +53,7 @@ export const openNode = async (
   const flags = withEngine(withMemory(nodeFlags(directory, cluster, historyMs, backup), options.memory), options.engine)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
   if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {
-    throw errorIn("open: cluster", `startTimeoutMs must be a number above 0, this is ${shown(startTimeoutMs)}`)
+    throw errorIn("open: cluster", `startTimeoutMs must be a positive number, got ${shown(startTimeoutMs)}`)
   }
   const { release, thread } = await useNode(
     { flags, backupSecrets: backup?.secrets ?? {}, plan: options.plan },
@@ -102,7 +102,11 @@ const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEv
   try {
     const endpoints = await Promise.race([failed, thread.serves, timeout])
     if (endpoints === "late") {
-      throw errorIn("open", `the cluster did not serve within ${timeoutMs} ms: ${thread.waitsFor}`, "unavailable")
+      throw errorIn(
+        "open",
+        `timed out after ${timeoutMs} ms waiting for the cluster: ${thread.waitsFor}`,
+        "unavailable"
+      )
     }
     if ((await Promise.race([failed, thread.replicated, timeout, after(replicasWaitMs)])) === "late") {
       tell(`open goes on, although the cluster is not complete: ${thread.waitsFor}`)

@@ -15,7 +15,7 @@ export const msMax = 365_000 * unitMs.d
 export const millisOf = (option: string, duration: Duration, leastMs = 1): number => {
   const ms = (typeof duration === "string" ? parseDuration(duration) : undefined) ?? Number.NaN
   if (ms >= leastMs && ms <= msMax) return ms
-  const range = Number.isNaN(ms) ? "" : ` from ${leastMs}ms to ${msMax / unitMs.d}d`
-  const message = `${option} must be a time${range} like "500ms", "30s", "5m", "1.5h" or "7d", this is ${shown(duration)}`
+  const range = Number.isNaN(ms) ? "" : ` between ${leastMs}ms and ${msMax / unitMs.d}d,`
+  const message = `${option} must be a duration${range} like "500ms", "30s", "5m", "1.5h" or "7d", got ${shown(duration)}`
   throw new KvError({ reason: "invalid-argument", message: terminalLine(message) })
 }

@@ -12,7 +12,7 @@ export const storedKey = (given: ReadonlyArray<KeyPart> | KeyPart, kind: "counte
   const details = { collection: kind }
   const key = partsOf(given)
   if (key.length === 0) {
-    throw new CollectionError("invalid-key", 'a key is an array, like ["visits"]', details)
+    throw new CollectionError("invalid-key", 'a key must be an array, like ["visits"]', details)
   }
   for (const part of key) {
     const problem = problemOf(part)

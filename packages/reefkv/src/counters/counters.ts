@@ -22,7 +22,7 @@ export interface AddOptions {
 export const checkedChange = (key: Key, amount: bigint, options: AddOptions | undefined): Change => {
   const packed = storedKey(key, "counter")
   if (typeof amount !== "bigint") {
-    const problem = `an amount is a bigint, this is ${typeof amount}`
+    const problem = `the amount must be a bigint, got ${typeof amount}`
     throw new CollectionError("invalid-value", problem, { collection: "counter", key: partsOf(key) })
   }
   if (options !== undefined) checkOptions("add", options, ["ttl"])

@@ -313,7 +313,7 @@ export const makeDatabase = (
     (given: ByteStore) =>
     async <A>(body: (tx: DatabaseTransaction) => A | Promise<A>, options?: TransactionOptions, meter?: CallMeter) => {
       if (typeof body !== "function") {
-        const message = `transaction needs a function, this is ${typeof body}`
+        const message = `transaction needs a function, got ${typeof body}`
         throw new KvError({ reason: "invalid-argument", message })
       }
       queries.checkOutside("a transaction of db")

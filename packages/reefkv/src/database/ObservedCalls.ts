@@ -17,7 +17,7 @@ const collectionsMax = 8
 
 export const checkSlowMs = (where: string, slowMs: unknown): void => {
   if (slowMs === undefined || (typeof slowMs === "number" && slowMs >= 0)) return
-  throw errorIn(where, `slowMs must be a number of milliseconds from 0 on, this is ${shown(slowMs)}`)
+  throw errorIn(where, `slowMs must be a non-negative number of milliseconds, got ${shown(slowMs)}`)
 }
 
 /** Replaces each method of `calls`, none of which may use `this`. */

@@ -75,8 +75,7 @@ export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer, rewritten: 
     const definition = checked("checkIndexes", collection)
     checkOptions("checkIndexes", options, ["repair"])
     const { repair = false } = options
-    if (typeof repair !== "boolean")
-      throw errorIn("checkIndexes", `repair must be true or false, this is ${shown(repair)}`)
+    if (typeof repair !== "boolean") throw errorIn("checkIndexes", `repair must be true or false, got ${shown(repair)}`)
     const { verifyIndexes } = await loadIndexCheck()
     return hold(rewritten.during(definition.name, () => verifyIndexes(work, definition, repair)))
   },

@@ -34,7 +34,7 @@ const parse = <A>(codec: Codec<A>, body: Uint8Array): A => {
   try {
     return decode(codec, body)
   } catch (error) {
-    if (error instanceof WireError) throw new Refusal(400, `the request is no valid ${codec.name}: ${error.message}`)
+    if (error instanceof WireError) throw new Refusal(400, `the request is not a valid ${codec.name}: ${error.message}`)
     throw error
   }
 }
@@ -53,7 +53,7 @@ export const parseRead = (body: Uint8Array): denokv.SnapshotRead => {
     checkKey(end, boundBytesMax)
     entries += limit
   }
-  refuseIf(entries > entriesMax, `the limits of all ranges must be ${entriesMax} entries together, or less`)
+  refuseIf(entries > entriesMax, `the limits of all ranges must add up to at most ${entriesMax} entries`)
   return request
 }
 

@@ -59,7 +59,7 @@ export const serveKvConnect = async (db: Database, options: KvConnectOptions = {
     const path = new URL(request.url ?? "/", "http://server").pathname
     if (request.method !== "POST") {
       response.setHeader("allow", "POST, OPTIONS")
-      if (request.method !== "OPTIONS") throw new Refusal(405, "KV Connect has POST requests only")
+      if (request.method !== "OPTIONS") throw new Refusal(405, "KV Connect accepts only POST requests")
       response.statusCode = 204
       response.end()
       return
@@ -141,7 +141,7 @@ const versionFor = (body: Uint8Array): number => {
     try {
       supported = JSON.parse(text)?.supportedVersions
     } catch {
-      throw new Refusal(400, "the request is no JSON")
+      throw new Refusal(400, "the request is not valid JSON")
     }
   }
   const version = Array.isArray(supported) ? versions.find((one) => supported.includes(one)) : undefined

@@ -78,7 +78,7 @@ export class Runs {
       if (run.signal.aborted) return
       this.endTurn(run)
     }
-    throw errorIn("live", `the query has waited ${waitMsMax / 1_000} s for something else than its reads`)
+    throw errorIn("live", `the query has waited ${waitMsMax / 1_000} s for something other than its reads`)
   }
 
   private takeTurn(run: object): Promise<void> | undefined {

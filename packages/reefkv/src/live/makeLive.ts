@@ -19,7 +19,7 @@ export const makeLive = (parts: RunHost, closing: AbortSignal) => {
     for (const loop of host.open) loop.onFailure(closing.reason)
   })
   return <A>(query: Query<A>, options: LiveOptions = {}): AsyncIterable<A> => {
-    if (typeof query !== "function") throw errorIn("live", `the query must be a function, this is ${typeof query}`)
+    if (typeof query !== "function") throw errorIn("live", `the query must be a function, got ${typeof query}`)
     checkOptions("live", options, ["signal"])
     const { signal } = options
     checkSignal("live", signal)

@@ -116,12 +116,12 @@ const cancelled = (name: string, { reason: cause }: AbortSignal): Error =>
   Object.assign(errorIn(`lock ${name}`, "its signal was aborted before the function began", "closed"), { cause })
 
 const notInTime = (name: string, waitMs: number): Error =>
-  errorIn(`lock ${name}`, `it was held until the waiting time of ${waitMs} ms was over`, "deadline")
+  errorIn(`lock ${name}`, `timed out after ${waitMs} ms waiting for the lock`, "deadline")
 
 const tooSlow = (name: string, ttlMs: number): Error =>
   errorIn(
     `lock ${name}`,
-    `its ttl of ${ttlMs} ms was nearly over each time that the store answered. Raise ttl`,
+    `its ttl of ${ttlMs} ms had almost expired each time the store answered. Raise ttl`,
     "deadline"
   )
 

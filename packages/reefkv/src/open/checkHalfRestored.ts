@@ -36,7 +36,7 @@ export const checkHalfRestored = async (
   const mark = records.find(({ name }) => name === markName)
   if (mark === undefined) return
   const { from, isAutomatic } = JSON.parse(mark.text) as Mark
-  const problem = `the database is not whole: its restore from ${from} is not finished`
+  const problem = `the database is incomplete: its restore from ${from} is not finished`
   if (isAutomatic === true) {
     await store.close()
     const advice = "Let it finish, or repeat it with `reefkv ctl restore` or the option restoreIfEmpty"

@@ -306,11 +306,7 @@ export class Attempt<Output> {
   private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {
     await this.worker.clock.pause(timeoutMs, ended)
     if (ended.aborted || this.isInterrupted) return
-    const error = errorIn(
-      this.worker.queue.name,
-      `the job has not ended within its timeout of ${timeoutMs} ms`,
-      "deadline"
-    )
+    const error = errorIn(this.worker.queue.name, `the job timed out after ${timeoutMs} ms`, "deadline")
     this.refusal = error
     this.outcome.resolve({ type: "failed", error })
     this.timedOut.abort(error)

@@ -139,13 +139,13 @@ const checkPurge = (name: string, options: PurgeOptions): void => {
   checkOptions(name, options, ["limit", "sentBefore", "state"])
   const { limit = 0, sentBefore, state = "waiting" } = options
   if (state !== "waiting" && state !== "delayed") {
-    throw errorIn(name, `state must be "waiting" or "delayed", this is ${shown(state)}`)
+    throw errorIn(name, `state must be "waiting" or "delayed", got ${shown(state)}`)
   }
   if (!Number.isSafeInteger(limit) || limit < 0) {
-    throw errorIn(name, `limit must be a whole number from 0 on, this is ${shown(limit)}`)
+    throw errorIn(name, `limit must be a non-negative integer, got ${shown(limit)}`)
   }
   if (sentBefore !== undefined && (!isDate(sentBefore) || Number.isNaN(Number(sentBefore)))) {
-    throw errorIn(name, `sentBefore must be a valid Date, this is ${shown(sentBefore)}`)
+    throw errorIn(name, `sentBefore must be a valid Date, got ${shown(sentBefore)}`)
   }
 }
 

@@ -266,8 +266,7 @@ const checked = (name: string, options: ConsumeOptions) => {
   checkOptions(`${name}: consume`, options, known)
   checkSignal(`${name}: consume`, options.signal)
   const { keepOrder = false, groupConcurrency = keepOrder ? 1 : undefined } = options
-  if (typeof keepOrder !== "boolean")
-    throw errorIn(name, `keepOrder must be true or false, this is ${shown(keepOrder)}`)
+  if (typeof keepOrder !== "boolean") throw errorIn(name, `keepOrder must be true or false, got ${shown(keepOrder)}`)
   return {
     keepOrder,
     concurrency: countOf(name, "concurrency", options.concurrency ?? 1, concurrencyMax),
@@ -283,5 +282,5 @@ const checked = (name: string, options: ConsumeOptions) => {
 
 const countOf = (name: string, option: string, count: number, most: number): number => {
   if (Number.isSafeInteger(count) && count >= 1 && count <= most) return count
-  throw errorIn(name, `${option} must be a whole number from 1 to ${most}, this is ${shown(count)}`)
+  throw errorIn(name, `${option} must be an integer between 1 and ${most}, got ${shown(count)}`)
 }

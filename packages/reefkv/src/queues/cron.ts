@@ -26,10 +26,10 @@ export const parseCron = async (
 ): Promise<NextAfter> => {
   // The library would take a text with a colon for a single date.
   if (typeof cron !== "string" || cron.length > expressionLengthMax || cron.includes(":")) {
-    throw errorIn(where, `cron must be an expression like "30 6 * * 1-5", this is ${shown(cron)}`)
+    throw errorIn(where, `cron must be an expression like "30 6 * * 1-5", got ${shown(cron)}`)
   }
   if (!isTimeZone(timeZone)) {
-    throw errorIn(where, `timeZone must be an IANA name like "Europe/Berlin", this is ${shown(timeZone)}`)
+    throw errorIn(where, `timeZone must be an IANA name like "Europe/Berlin", got ${shown(timeZone)}`)
   }
   const { Cron } = await loadCronLibrary()
   let parsed: InstanceType<typeof Cron>
@@ -52,7 +52,7 @@ export const parseCron = async (
     const hint = /^\s*(?:\S+\s+){5}(?:\*|\d{4}\S*)\s*$/.test(cron)
       ? ". Six fields begin with the second, and have no year"
       : ""
-    throw errorIn(where, `the cron expression ${shown(cron)} is wrong: ${cause}${hint}`)
+    throw errorIn(where, `the cron expression ${shown(cron)} is invalid: ${cause}${hint}`)
   }
   return (ms) => {
     const next = parsed.nextRun(new Date(ms))

@@ -22,8 +22,8 @@ export const laneFields = (
   { group, priority = 0 }: LaneOptions
 ): Pick<Message, "group" | "priority"> => {
   if (!Number.isInteger(priority) || Math.abs(priority) > priorityMax) {
-    const range = `from ${-priorityMax} to ${priorityMax}`
-    throw errorIn(where, `priority must be a whole number ${range}, this is ${shown(priority)}`)
+    const range = `between ${-priorityMax} and ${priorityMax}`
+    throw errorIn(where, `priority must be an integer ${range}, got ${shown(priority)}`)
   }
   if (group !== undefined) {
     const bytes = typeof group === "string" ? Buffer.byteLength(group) : 0

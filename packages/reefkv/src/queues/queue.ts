@@ -89,7 +89,7 @@ export const isQueue = (definition: unknown): definition is Queue<unknown, unkno
     if ("messages" in definition) return true
     if ("keyTypes" in definition) return false
   }
-  const message = `in needs what collection() or queue() has returned, this is ${typeof definition}`
+  const message = `in needs a definition from collection() or queue(), got ${typeof definition}`
   throw new KvError({ reason: "invalid-argument", message })
 }
 
@@ -168,7 +168,7 @@ export const listedValue = <Output>(
 /** Checks the id of a message or the name of a schedule. Both become a part of keys. */
 export const checkName = (queue: string, what: string, name: unknown): void => {
   if (typeof name !== "string" || name === "") {
-    throw errorIn(queue, `${what} must be a string that is not empty, this is ${shown(name)}`)
+    throw errorIn(queue, `${what} must be a non-empty string, got ${shown(name)}`)
   }
   if (!name.isWellFormed()) throw errorIn(queue, `${what} has a lone surrogate`)
   const bytes = Buffer.byteLength(name)

@@ -40,10 +40,10 @@ export const retryMsMax = 3_600_000
 export const retryDelayOf = (queue: string, { backoff, jitter = 0, retry }: RetryOptions): RetryDelay => {
   const retryMs = millisOf(`${queue}: retry`, retry ?? "1s")
   if (backoff !== undefined && typeof backoff !== "function") {
-    throw errorIn(queue, `backoff must be a function like (attempt) => "30s", this is ${shown(backoff)}`)
+    throw errorIn(queue, `backoff must be a function like (attempt) => "30s", got ${shown(backoff)}`)
   }
   if (typeof jitter !== "number" || !(jitter >= 0 && jitter <= 1)) {
-    throw errorIn(queue, `jitter must be a number from 0 to 1, this is ${shown(jitter)}`)
+    throw errorIn(queue, `jitter must be a number between 0 and 1, got ${shown(jitter)}`)
   }
   return (failed, report) => {
     let ms = Math.max(retryMs, Math.min(retryMsMax, retryMs * 2 ** failed.countedBefore))
@@ -70,7 +70,7 @@ const backoffMs = (
   if (result instanceof Promise) {
     // The next line reports the mistake. A rejection must not end the process as well.
     result.catch(() => {})
-    throw errorIn(queue, 'backoff must return a time like "30s", not a promise')
+    throw errorIn(queue, 'backoff must return a duration like "30s", not a promise')
   }
   return millisOf(`${queue}: the result of backoff`, result as Duration, 0)
 }

@@ -100,7 +100,7 @@ export const makeSchedules = <Input, Output>(
     checkOptions(where, options, ["cron", "group", "overlap", "priority", "timeZone"])
     const { cron, overlap = "allow", timeZone = "UTC" } = options
     if (overlap !== "allow" && overlap !== "skip") {
-      throw errorIn(where, `overlap must be "allow" or "skip", this is ${shown(overlap)}`)
+      throw errorIn(where, `overlap must be "allow" or "skip", got ${shown(overlap)}`)
     }
     const lane = laneFields(where, options)
     const dropped: Array<DroppedField> = []

@@ -186,7 +186,7 @@ export const isDate = (value: unknown): value is Date => Object.prototype.toStri
 /** Checks a delay or a date. */
 export const dueTimeOf = (option: string, until: Duration | Date): Due => {
   const atMs = isDate(until) ? Number(until) : undefined
-  if (Number.isNaN(atMs)) throw errorIn(option, "this is an invalid Date")
+  if (Number.isNaN(atMs)) throw errorIn(option, "got an invalid Date")
   const delayMs = isDate(until) ? 0 : millisOf(option, until, 0)
   return { atMs, delayMs }
 }
@@ -196,7 +196,7 @@ const checked = (name: string, options: SendOptions) => {
   const { at, delay, id, keepId } = options
   if (at !== undefined && delay !== undefined) throw errorIn(name, "a message has at or delay, not both")
   const atMs = isDate(at) ? Number(at) : Number.NaN
-  if (at !== undefined && Number.isNaN(atMs)) throw errorIn(name, `at must be a valid Date, this is ${shown(at)}`)
+  if (at !== undefined && Number.isNaN(atMs)) throw errorIn(name, `at must be a valid Date, got ${shown(at)}`)
   if (id !== undefined) checkName(name, "the id", id)
   else if (keepId !== undefined) throw errorIn(name, "keepId needs an id")
   const fields: Pick<Message, "group" | "id" | "keepMs" | "priority"> = {

@@ -47,7 +47,7 @@ export const olderForm = async (
   const path = differenceOf(wanted, await read(older))
   if (path === undefined) return older
   const field = shownPath(path)
-  const problem = `${field || "the value"} would be lost: down and then up of the migrations do not bring it back. The form of version ${version} must hold it, unless db.upgrade has been called`
+  const problem = `${field || "the value"} would be lost: migrating down and then up does not restore it. The form of version ${version} must hold it, unless db.upgrade has been called`
   throw new CollectionError("invalid-value", problem, field === "" ? details : { ...details, field })
 }
 

@@ -18,7 +18,7 @@ import { type Fields, isFields } from "./withDefaults.ts"
 /** Returns a copy. It throws for the fields that fit no row. */
 export const checkedPatch = (schema: Schema, fields: unknown, details: CollectionErrorDetails): Fields => {
   if (!isFields(fields)) {
-    throw errorIn(details.collection, `patch needs a plain object with the new fields, this is ${shown(fields)}`)
+    throw errorIn(details.collection, `patch needs a plain object with the new fields, got ${shown(fields)}`)
   }
   const own = copyOfFields(fields)
   // A variable that was never set must neither erase a field nor be ignored.

@@ -55,7 +55,7 @@ export const inputFor = (schema: Schema, value: unknown): unknown =>
 export const freshIn = (name: string, options: { readonly fresh?: boolean } | undefined): boolean | undefined => {
   const fresh = options?.fresh
   if (fresh === undefined || typeof fresh === "boolean") return fresh
-  throw errorIn(name, `fresh must be true or false, this is ${shown(fresh)}`)
+  throw errorIn(name, `fresh must be true or false, got ${shown(fresh)}`)
 }
 
 /** `atKey` is the stored value, or undefined. Neither it nor `value` is changed. */

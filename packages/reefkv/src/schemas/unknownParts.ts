@@ -98,7 +98,7 @@ const splitFields = (
 }
 
 const mixedUp =
-  "cannot be told from the other elements after the schema's transform, so their unknown fields could be mixed up. Give the elements an id that the transform keeps"
+  "cannot be distinguished from the other elements after the schema's transform, so their unknown fields could be mixed up. Give the elements an id that the transform keeps"
 
 const splitElements = (pair: Pair, given: Container, parts: Parts, how: Splitting, path: Path): Split => {
   const splits = Array.from(pair.parts.keys(), (key) => parts.get(key))

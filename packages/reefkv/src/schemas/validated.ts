@@ -93,10 +93,10 @@ export const inTime = <A>(transaction: (body: () => Promise<A>) => Promise<A>, c
 export type Path = ReadonlyArray<unknown>
 
 /** The refusal of a write whose meaning is in doubt. `problem` continues a sentence that begins with the path. */
-export const inDoubt = (path: Path, problem: string, details: CollectionErrorDetails): CollectionError => {
+export const inDoubt = (path: Path, problem: string, details: CollectionErrorDetails, prefix = ""): CollectionError => {
   const field = shownPath(path)
   const more = field === "" ? details : { ...details, field }
-  return new CollectionError("invalid-value", `${field || "the value"} ${problem}`, more)
+  return new CollectionError("invalid-value", `${prefix}${field || "the value"} ${problem}`, more)
 }
 
 export const pathOf = ({ path = [] }: StandardSchemaV1.Issue): Array<PropertyKey> =>

@@ -78,7 +78,7 @@ export const planOf = <State>(given: SimulateOptions<State>): Plan<State> => {
   const workers = namedFunctions("workers", given.workers ?? {})
   const count = processes.length + workers.length
   if (count === 0 || count > processesMax) {
-    throw wrong(`there must be from 1 to ${processesMax} processes and workers, and there are ${count}`)
+    throw wrong(`there must be between 1 and ${processesMax} processes and workers, got ${count}`)
   }
   const twice = workers.find(([name]) => Object.hasOwn(given.processes, name))
   if (twice !== undefined) throw wrong(`${shown(twice[0])} is the name of a process and of a worker`)
@@ -110,16 +110,16 @@ export const seedsOf = (
 
 const wholeNumber = (name: string, value: unknown, least: number): number => {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= least) return value
-  throw wrong(`${name} must be a whole number of at least ${least}, this is ${shown(value)}`)
+  throw wrong(`${name} must be an integer of at least ${least}, got ${shown(value)}`)
 }
 
 const checkFunction = (name: string, value: unknown): void => {
-  if (typeof value !== "function") throw wrong(`${name} must be a function, this is ${shown(value)}`)
+  if (typeof value !== "function") throw wrong(`${name} must be a function, got ${shown(value)}`)
 }
 
 const namedFunctions = <State>(option: string, given: SimulateOptions<State>["processes"]): Named<State> => {
   if (Object.prototype.toString.call(given) !== "[object Object]") {
-    throw wrong(`${option} must be an object like { ada: async (db) => … }, this is ${shown(given)}`)
+    throw wrong(`${option} must be an object like { ada: async (db) => … }, got ${shown(given)}`)
   }
   const named = Object.entries(given)
   for (const [name, main] of named) checkFunction(`${option}.${name}`, main)
@@ -130,11 +130,11 @@ const checkDatabaseOptions = (options: CommonOptions): void => {
   checkOptions("simulate: options", options, ["isolation", "onEvent", "timeoutMs"])
   const { isolation, onEvent, timeoutMs } = options
   if (isolation !== undefined && isolation !== "snapshot" && isolation !== "serializable") {
-    throw wrong(`options.isolation must be "snapshot" or "serializable", this is ${shown(isolation)}`)
+    throw wrong(`options.isolation must be "snapshot" or "serializable", got ${shown(isolation)}`)
   }
   if (onEvent !== undefined) checkFunction("options.onEvent", onEvent)
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0)) {
-    throw wrong(`options.timeoutMs must be a number above 0, this is ${shown(timeoutMs)}`)
+    throw wrong(`options.timeoutMs must be a positive number, got ${shown(timeoutMs)}`)
   }
 }
 
@@ -143,7 +143,7 @@ const enabledFaults = (faults: FaultOptions | boolean): ReadonlyArray<FaultKind>
   checkOptions("simulate: faults", faults, faultKinds)
   return faultKinds.filter((kind) => {
     const isOn = faults[kind] ?? true
-    if (typeof isOn !== "boolean") throw wrong(`faults.${kind} must be true or false, this is ${shown(isOn)}`)
+    if (typeof isOn !== "boolean") throw wrong(`faults.${kind} must be true or false, got ${shown(isOn)}`)
     return isOn
   })
 }

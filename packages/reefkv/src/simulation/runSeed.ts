@@ -162,7 +162,7 @@ class Run<State> {
     }
     this.queues.forget()
     if (!(await driver.poll(isDone, horizonMs)) && knownHorizonMs === undefined) {
-      driver.tell({ who: "simulate", text: "the time limit is over, and there are still messages, calls or timers" })
+      driver.tell({ who: "simulate", text: "timed out with messages, calls or timers still pending" })
     }
     await this.awaitAll(all, isReady, "has not returned", advice)
     return horizonMs()

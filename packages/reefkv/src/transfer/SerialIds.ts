@@ -25,7 +25,7 @@ export class SerialIds {
 
   noteExported({ lastId = 0 }: FileRow): void {
     if (typeof lastId !== "number" || !Number.isSafeInteger(lastId)) {
-      throw new BadInput(`the last id must be an integer, this is ${shown(lastId)}`)
+      throw new BadInput(`the last id must be an integer, got ${shown(lastId)}`)
     }
     this.lastExported = Math.max(this.lastExported, lastId)
   }

@@ -86,7 +86,8 @@ export class StoredWriter {
   }
 
   noteShape(shape: unknown): void {
-    if (!isShape(shape)) throw new BadInput("shape is not as `export` has written it. Remove it, and add --definition")
+    if (!isShape(shape))
+      throw new BadInput("shape is not in the format that `export` writes. Remove it, and add --definition")
     this.exported = shape
   }
 

@@ -81,7 +81,7 @@ const startOf = (head: string, isAll: boolean): Start | undefined => {
   const isSpaced = delimiter !== "\t" && later.length > 0 && later.every((name) => name.startsWith(" "))
   if (other === undefined) return { delimiter, isSpaced, text, line: 1 }
   const both = usual.map((one) => JSON.stringify(one)).join(" and ")
-  throw new BadInput(`the header has ${both}, so the delimiter is in doubt. State it in a first line such as sep=;`, 1)
+  throw new BadInput(`the header has ${both}, so the delimiter is ambiguous. State it in a first line such as sep=;`, 1)
 }
 
 const strayQuote =

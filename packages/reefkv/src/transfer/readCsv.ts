@@ -60,7 +60,7 @@ const checkLength = ({ cells }: CsvRecord, { names }: Columns, { ignoreUnknown }
 const notesOf = (text: string): Record<string, unknown> => {
   const notes = parseJson(text)
   if (isFields(notes)) return notes
-  throw new BadInput("this is not as `export` has written it")
+  throw new BadInput("this is not in the format that `export` writes")
 }
 
 const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: ImportOptions): FileRow => {

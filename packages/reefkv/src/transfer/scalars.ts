@@ -41,7 +41,7 @@ const plainDigits = (given: string, { decimal, mayGroupByPoints }: NumberStyle):
       (mayGroupByPoints && /^[+-]?[1-9]\d{0,2}(\.\d{3})+$/.test(text))
     if (!isInDoubt) return text
     throw new BadInput(
-      `the decimal mark of ${shown(given)} is in doubt. Add --decimal comma for 1.234,5 or --decimal point for 1,234.5`
+      `the decimal mark of ${shown(given)} is ambiguous. Add --decimal comma for 1.234,5 or --decimal point for 1,234.5`
     )
   }
   if (groupedBy[decimal].test(text)) {
@@ -111,7 +111,7 @@ export const timeOf = (text: string, zone?: string): Date => {
   const time = new Date(clock + offset)
   // `Date` takes February 30 for a day in March.
   if (inUtc.toJSON() !== `${clock}Z` || Number.isNaN(time.getTime())) {
-    throw new BadInput(`${shown(text)} is not in the calendar`)
+    throw new BadInput(`${shown(text)} is not a valid date`)
   }
   if (own !== undefined || (zone === undefined && hour === undefined)) return time
   if (zone === undefined)

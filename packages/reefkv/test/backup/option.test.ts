@@ -27,7 +27,7 @@ test("a wrong option is refused before anything is created, and the error shows 
     [new URL("s3://me:hunter2@bucket"), /must be an object/],
     [{ to: files.at("s3://me:hunter2@bucket") }, /mistyped URL/],
     [{ to: `file://${directory}/archive` }, /inside the database's directory/],
-    [{ to, keep: 30 }, /keep must be a time/],
+    [{ to, keep: 30 }, /keep must be a duration/],
     [{ to, restoreIfEmpty: "false" }, /restoreIfEmpty must be true or false/],
     [{ to, restoreIfempty: true }, /restoreIfempty/],
     [{ to, key: "hunter2" }, /key/],

@@ -214,7 +214,7 @@ describe("a purge of a group", () => {
   test.each([undefined, null, "", 7])("refuses the group %j", async (group) => {
     const { jobs } = start()
     await jobs.send("stays")
-    expect(await jobs.purgeGroup(group).catch(String)).toContain("the group must be a string that is not empty")
+    expect(await jobs.purgeGroup(group).catch(String)).toContain("the group must be a non-empty string")
     expect(await valuesOf(jobs.waiting())).toEqual(["stays"])
   })
 })

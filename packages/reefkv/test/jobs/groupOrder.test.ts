@@ -164,5 +164,5 @@ test("the rows of a group whose messages an older package has ended hold nothing
 })
 
 test("keepOrder must be a boolean", () => {
-  expect(() => record({ keepOrder: "yes" })).toThrow('keepOrder must be true or false, this is "yes"')
+  expect(() => record({ keepOrder: "yes" })).toThrow('keepOrder must be true or false, got "yes"')
 })

@@ -143,8 +143,8 @@ test("an ordinary message costs one write to send, two to take and one to delete
 })
 
 test.each([
-  [{ id: "" }, "the id must be a string that is not empty"],
-  [{ id: 7 }, "the id must be a string that is not empty, this is 7"],
+  [{ id: "" }, "the id must be a non-empty string"],
+  [{ id: 7 }, "the id must be a non-empty string, got 7"],
   [{ id: "é".repeat(257) }, "the id takes 514 bytes, and the limit is 512"],
   [{ at: Date.UTC(2030) }, "at must be a valid Date"],
   [{ at: new Date("soon") }, "at must be a valid Date"],

@@ -78,11 +78,11 @@ test("backoff gets the attempt and the error, and is not asked after the last at
 
 test.each<[() => unknown, string]>([
   [() => JSON.parse("{"), "work: backoff has thrown SyntaxError"],
-  [() => 5_000, 'the result of backoff must be a time like "500ms", "30s", "5m", "1.5h" or "7d", this is 5000'],
-  [() => undefined, "this is undefined"],
-  [() => "NaNs", 'this is "NaNs"'],
-  [() => "-1s", 'this is "-1s"'],
-  [() => "999999d", "from 0ms to 365000d"],
+  [() => 5_000, 'the result of backoff must be a duration like "500ms", "30s", "5m", "1.5h" or "7d", got 5000'],
+  [() => undefined, "got undefined"],
+  [() => "NaNs", 'got "NaNs"'],
+  [() => "-1s", 'got "-1s"'],
+  [() => "999999d", "between 0ms and 365000d"],
   [fail, "not a promise"]
 ])("a wrong backoff is reported, and retry applies: %#", async (backoff, message) => {
   const { jobs } = start()
@@ -107,9 +107,9 @@ test.each([{ retry: "100s" }, { backoff: () => "100s" }])(
 
 test.each([
   [{ backoff: { type: "exponential" } }, "backoff must be a function"],
-  [{ jitter: 1.5 }, "jitter must be a number from 0 to 1, this is 1.5"],
-  [{ jitter: Number.NaN }, "this is NaN"],
-  [{ jitter: "0.5" }, 'this is "0.5"']
+  [{ jitter: 1.5 }, "jitter must be a number between 0 and 1, got 1.5"],
+  [{ jitter: Number.NaN }, "got NaN"],
+  [{ jitter: "0.5" }, 'got "0.5"']
 ])("consume refuses %j", (options, message) => {
   expect(() => start().jobs.consume(fail, options)).toThrow(message)
 })
@@ -177,9 +177,9 @@ test.each([{}, { group: "a" }])("a transaction that does not await postpone lose
 })
 
 test.each<[(db) => Array<unknown>, string]>([
-  [() => [5_000], "the time of postpone must be a time like"],
-  [() => [], "this is undefined"],
-  [() => [new Date("soon")], "this is an invalid Date"],
+  [() => [5_000], "the time of postpone must be a duration like"],
+  [() => [], "got undefined"],
+  [() => [new Date("soon")], "got an invalid Date"],
   [() => ["1s", null], "must be the tx of db.transaction"],
   [(db) => ["1s", db], "must be the tx of db.transaction"]
 ])("a wrong postpone fails the attempt, even if the handler returns: %#", async (argumentsOf, message) => {
@@ -223,6 +223,6 @@ test("postpone rejects as soon as the attempt has timed out, so the attempt coun
   }
   jobs.consume(handle, { attempts: 1, timeout: "1s" })
   await pause(1_100)
-  expect(await promise).toContain("has not ended within its timeout")
+  expect(await promise).toContain("the job timed out")
   expect(await jobs.counts()).toEqual({ ...none, dead: 1 })
 })

@@ -122,7 +122,7 @@ test.each([
 })
 
 test.each([
-  [{ cron: "61 * * * *" }, 'the cron expression "61 * * * *" is wrong: Invalid value for minute: 61'],
+  [{ cron: "61 * * * *" }, 'the cron expression "61 * * * *" is invalid: Invalid value for minute: 61'],
   [{ cron: "* * *" }, "it needs five fields"],
   [{ cron: "0 0 0 1 1 * 2030" }, "it needs five fields"],
   [{ cron: "0 0 30 2 *" }, '"0 0 30 2 *" never occurs'],
@@ -130,11 +130,11 @@ test.each([
   [{}, "cron must be an expression"],
   [
     { cron: "@daily", timeZone: "Europe/Berlim" },
-    'timeZone must be an IANA name like "Europe/Berlin", this is "Europe/Berlim"'
+    'timeZone must be an IANA name like "Europe/Berlin", got "Europe/Berlim"'
   ],
   [{ cron: "@daily", timeZone: "" }, "timeZone must be an IANA name"],
   [{ cron: "0 12 * * ? 2030" }, "Six fields begin with the second, and have no year"],
-  [{ cron: "@daily", overlap: false }, 'overlap must be "allow" or "skip", this is false'],
+  [{ cron: "@daily", overlap: false }, 'overlap must be "allow" or "skip", got false'],
   [{ cron: "@daily", tz: "UTC" }, "unknown option tz"]
 ])("%j is refused, and the schedule stays as it was", async (options, message) => {
   const { jobs } = start()

@@ -58,7 +58,7 @@ test("a lock whose answers always take longer than its ttl fails, and names the 
   const locking = withLateAnswers(4_000, 4_000).lock(["report"], { ttl: "3s", wait: "1s" }, () => "has run")
   expect(await locking.catch((error) => error)).toMatchObject({
     reason: "deadline",
-    message: 'lock ["report"]: its ttl of 3000 ms was nearly over each time that the store answered. Raise ttl'
+    message: 'lock ["report"]: its ttl of 3000 ms had almost expired each time the store answered. Raise ttl'
   })
 })
 

@@ -397,14 +397,14 @@ test.each([{}, { group: "a" }])(
 test("a priority, a group or a limit that makes no sense is refused", async () => {
   const { jobs } = start()
   for (const priority of [101, -101, 0.5, Number.NaN, "1", null]) {
-    const problem = "priority must be a whole number from -100 to 100"
+    const problem = "priority must be an integer between -100 and 100"
     expect(await jobs.send("a", { priority }).catch(String)).toContain(problem)
     expect(await jobs.repeat("a", "a", { cron: "@daily", priority }).catch(String)).toContain(problem)
   }
   for (const group of ["", 7, null, "\ud800", "é".repeat(129)]) {
     expect(await jobs.send("a", { group }).catch(String)).toContain("work: the group")
   }
-  expect(() => jobs.consume(never, { groupConcurrency: 0 })).toThrow("groupConcurrency must be a whole number from 1")
+  expect(() => jobs.consume(never, { groupConcurrency: 0 })).toThrow("groupConcurrency must be an integer between 1")
   expect(await rows()).toEqual([])
 })
 

@@ -45,7 +45,7 @@ test(
     await (await open(directory)).close()
     const start = (...step) => files.start(join(import.meta.dir, "restorer.ts"), [to, directory, ...step]).awaitEnd()
     expect(await start("log")).toMatchObject({ signal: "SIGKILL" })
-    await expect(open(directory)).rejects.toThrow("is not whole")
+    await expect(open(directory)).rejects.toThrow("is incomplete")
     const found = (await Promise.all([start(), start()])).map(({ code, lines }) => {
       expect(code, lines.join("\n")).toBe(0)
       return JSON.parse(lines.at(-1))

@@ -264,10 +264,10 @@ const whyNotLocations = ({ isolationLevel, locationLabels }: SchedulerConfig): s
   if (malformed !== undefined) return `locationLabels: ${malformed}`
   const keys = new Set(locationLabels.map((key) => key.toLowerCase()))
   if (keys.size < locationLabels.length || keys.size > locationLabelsMax) {
-    return `locationLabels must be at most ${locationLabelsMax} different keys, is ${locationLabels.join(",")}`
+    return `locationLabels must be at most ${locationLabelsMax} different keys, got ${locationLabels.join(",")}`
   }
   if (isolationLevel === "" || locationLabels.includes(isolationLevel)) return undefined
-  return `isolationLevel must be empty or one of locationLabels (${locationLabels.join(",") || "none"}), is ${JSON.stringify(isolationLevel)}`
+  return `isolationLevel must be empty or one of locationLabels (${locationLabels.join(",") || "none"}), got ${JSON.stringify(isolationLevel)}`
 }
 
 /** One sentence for each rule that the configuration violates; empty if it is valid. */
@@ -275,26 +275,24 @@ export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<
   const broken: Array<string> = []
   for (const name of positive) {
     const value = config[name]
-    if (!Number.isSafeInteger(value) || value < 1)
-      broken.push(`${name} must be a whole number of at least 1, is ${value}`)
+    if (!Number.isSafeInteger(value) || value < 1) broken.push(`${name} must be an integer of at least 1, got ${value}`)
   }
   for (const name of notNegative) {
     const value = config[name]
-    if (!Number.isSafeInteger(value) || value < 0)
-      broken.push(`${name} must be a whole number of at least 0, is ${value}`)
+    if (!Number.isSafeInteger(value) || value < 0) broken.push(`${name} must be an integer of at least 0, got ${value}`)
   }
   for (const name of ratios) {
     const value = config[name]
-    if (!(value >= 0 && value <= 1)) broken.push(`${name} must be between 0 and 1, is ${value}`)
+    if (!(value >= 0 && value <= 1)) broken.push(`${name} must be between 0 and 1, got ${value}`)
   }
   for (const [name, most] of reserveMax) {
-    if (config[name] > most) broken.push(`${name} must be at most ${most}, is ${config[name]}`)
+    if (config[name] > most) broken.push(`${name} must be at most ${most}, got ${config[name]}`)
   }
   if (!config.evictLeaderStores.every((id) => Number.isSafeInteger(id) && id >= 1)) {
-    broken.push(`evictLeaderStores must be store ids, is ${JSON.stringify(config.evictLeaderStores)}`)
+    broken.push(`evictLeaderStores must be store ids, got ${JSON.stringify(config.evictLeaderStores)}`)
   }
   if (!gcModes.includes(config.gcMode))
-    broken.push(`gcMode must be one of ${gcModes.join(", ")}, is ${JSON.stringify(config.gcMode)}`)
+    broken.push(`gcMode must be one of ${gcModes.join(", ")}, got ${JSON.stringify(config.gcMode)}`)
   if (config.scheduleIntervalMinMs > config.scheduleIntervalMaxMs) {
     broken.push(
       `scheduleIntervalMinMs (${config.scheduleIntervalMinMs}) must not be above scheduleIntervalMaxMs (${config.scheduleIntervalMaxMs})`

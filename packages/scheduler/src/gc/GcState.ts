@@ -186,7 +186,7 @@ export const makeGcState = (
   const setBarrier = Effect.fnUntraced(function* (kind: GcHoldKind, id: string, ts: bigint, ttlSeconds: bigint) {
     const wrong = whyNotBarrierId(id)
     if (wrong !== undefined) return yield* schedulerError("refused", wrong)
-    if (ttlSeconds <= 0n) return yield* schedulerError("refused", `a barrier's TTL must be positive, is ${ttlSeconds}`)
+    if (ttlSeconds <= 0n) return yield* schedulerError("refused", `a barrier's TTL must be positive, got ${ttlSeconds}`)
     if (ts < floorOf(kind)) {
       return yield* schedulerError(
         "refused",

@@ -76,7 +76,8 @@ const whyNotGroup = ({ mode, name, priority, rUSettings }: resource_manager.Reso
   if (nameBytes === 0 || nameBytes > NAME_BYTES_MAX) {
     return `the name of a resource group must have 1 to ${NAME_BYTES_MAX} bytes, has ${nameBytes}`
   }
-  if (priority > PRIORITY_MAX) return `the priority of a resource group must be 0 to ${PRIORITY_MAX}, is ${priority}`
+  if (priority > PRIORITY_MAX)
+    return `the priority of a resource group must be between 0 and ${PRIORITY_MAX}, got ${priority}`
   if (mode !== GroupMode.RUMode) return "a resource group must have mode RUMode: no other is supported"
   return rUSettings?.rU?.settings === undefined ? "a resource group of mode RUMode needs r_u_settings" : undefined
 }

@@ -57,7 +57,7 @@ export const makeIdAllocator = (log: CommandLog, windowEnd: number, step: () => 
     takeUnsafe: () => (next < end ? next++ : undefined),
     alloc: Effect.fnUntraced(function* (count: number) {
       if (!Number.isSafeInteger(count) || count < 1 || count > idBatchMax) {
-        return yield* schedulerError("refused", `the number of ids must be between 1 and ${idBatchMax}, is ${count}`)
+        return yield* schedulerError("refused", `the number of ids must be between 1 and ${idBatchMax}, got ${count}`)
       }
       // Another caller may have taken ids between the reservation and this check.
       while (end - next < count) yield* ensure(count)

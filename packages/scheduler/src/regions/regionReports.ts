@@ -53,7 +53,7 @@ export const makeRegionReports = (parts: Parts) => {
     if (!Number.isSafeInteger(count) || count < 1 || count > splitCountMax) {
       return yield* schedulerError(
         "refused",
-        `the number of new regions must be between 1 and ${splitCountMax}, is ${count}`
+        `the number of new regions must be between 1 and ${splitCountMax}, got ${count}`
       )
     }
     const stale = whyNotSplit(region)

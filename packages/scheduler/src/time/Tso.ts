@@ -256,7 +256,7 @@ export const makeTso = Effect.fnUntraced(function* (
     ),
     next: Effect.fnUntraced(function* (count: number) {
       if (!isValid(count)) {
-        return yield* schedulerError("refused", `tso count must be between 1 and ${logicalEnd - 1}, is ${count}`)
+        return yield* schedulerError("refused", `tso count must be between 1 and ${logicalEnd - 1}, got ${count}`)
       }
       for (;;) {
         const next = nextUnsafe(count)

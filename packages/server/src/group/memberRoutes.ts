@@ -11,7 +11,7 @@ const Properties = Schema.fromJsonString(Schema.Struct({ "leader-priority": Sche
 const priorityIn = ({ body }: HttpRequest) =>
   Schema.decodeUnknownEffect(Properties)(Buffer.from(body).toString()).pipe(
     Effect.map((properties) => properties["leader-priority"]),
-    Effect.catch(() => refuse(400, 'expected {"leader-priority": N}, with a whole number'))
+    Effect.catch(() => refuse(400, 'expected {"leader-priority": N}, where N is an integer'))
   )
 
 const removalJson = ({ address, costs, hasSeat, obstacle, replicas, state, storeIds }: NodeRemoval) =>

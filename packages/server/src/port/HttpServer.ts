@@ -336,7 +336,7 @@ export const makeHttpServer = Effect.fnUntraced(function* (
       const fiber = run(
         Effect.timeoutOrElse(reserved(handler, request, reservation), {
           duration: HTTP_REQUEST_DEADLINE_MS,
-          orElse: () => Effect.succeed(json("no answer before the deadline", 503))
+          orElse: () => Effect.succeed(json("the request timed out", 503))
         })
       )
       response.on("close", () => fiber.interruptUnsafe())

@@ -46,7 +46,7 @@ export const idParam = (name: string, value: string | undefined): Effect.Effect<
   const id = Number(value)
   return /^\d{1,16}$/.test(value ?? "") && Number.isSafeInteger(id) && id > 0
     ? Effect.succeed(id)
-    : refuse(400, `${name} must be a positive whole number, found ${JSON.stringify(value)}`)
+    : refuse(400, `${name} must be a positive integer, got ${JSON.stringify(value)}`)
 }
 
 const match = (pattern: ReadonlyArray<string>, path: ReadonlyArray<string>): { [name: string]: string } | undefined => {

@@ -26,7 +26,8 @@ export const handOverReplicas = (
   }).pipe(
     Effect.timeout(stopMs * shareOfStop),
     Effect.catch((error) => {
-      const cause = error._tag === "TimeoutError" ? "the scheduler has not reported the end in time" : error.message
+      const cause =
+        error._tag === "TimeoutError" ? "timed out waiting for the scheduler to report completion" : error.message
       return Effect.logInfo(`store ${storeId} stops before its replicas have moved: ${cause}`)
     })
   )

@@ -77,7 +77,7 @@ describe("groups", () => {
       const refusals = [
         [group(""), "1 to 32 bytes, has 0"],
         [group("é".repeat(17)), "1 to 32 bytes, has 34"],
-        [group("a", { priority: 17 }), "0 to 16, is 17"],
+        [group("a", { priority: 17 }), "between 0 and 16, got 17"],
         [group("a", { mode: 2 }), "mode RUMode"],
         [group("a", { rUSettings: undefined }), "needs r_u_settings"],
         [undefined, "no resource group"]

@@ -31,7 +31,7 @@ export const backupSilentMs = 30_000
 /** The option `interval`. The default leaves the rest of a second for the upload, and the alert BackupFarBehind allows the maximum. */
 export const backupIntervalMs = { min: 100, default: 750, max: 3_600_000 } as const
 export const isBackupInterval = (ms: number): boolean => ms >= backupIntervalMs.min && ms <= backupIntervalMs.max
-export const backupIntervalText = "a time from 100ms to 1h"
+export const backupIntervalText = "a duration between 100ms and 1h"
 /** A lag that exceeds the interval by more than this is a problem. */
 export const backupLagMsMax = 30_000
 /** A report has only the newest intervals. */

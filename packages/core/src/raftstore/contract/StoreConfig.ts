@@ -158,7 +158,7 @@ export const validateStoreConfig = (config: StoreConfig): ReadonlyArray<string> 
     const mayBeZero = zeroAllowed.has(key)
     if (!Number.isSafeInteger(value) || value < (mayBeZero ? 0 : 1)) {
       problems.push(
-        `${key} must be ${mayBeZero ? "a whole number, 0 or more" : "a positive whole number"}, found ${value}`
+        `${key} must be ${mayBeZero ? "an integer of at least 0" : "an integer of at least 1"}, got ${value}`
       )
     }
   }

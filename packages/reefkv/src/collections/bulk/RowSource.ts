@@ -14,7 +14,7 @@ export class RowSource {
     const rows: Partial<Iterable<unknown> & AsyncIterable<unknown>> = typeof given === "object" ? (given ?? {}) : {}
     const iterator = rows[Symbol.asyncIterator]?.() ?? rows[Symbol.iterator]?.()
     if (iterator === undefined) {
-      throw errorIn(collection, `load needs an iterable or async iterable of rows, this is ${typeof given}`)
+      throw errorIn(collection, `load needs an iterable or async iterable of rows, got ${typeof given}`)
     }
     this.iterator = iterator
     this.signal = signal

@@ -97,7 +97,7 @@ const checkedSource = ({ keyTypes, name }: AnyCollection, table: unknown, option
   checkOptions(name, options, ["from", "overwrite", "prefix", "to"])
   const { overwrite = false } = options
   if (typeof overwrite !== "boolean")
-    throw errorIn(name, `copyFrom: overwrite must be true or false, this is ${shown(overwrite)}`)
+    throw errorIn(name, `copyFrom: overwrite must be true or false, got ${shown(overwrite)}`)
   checkBoundsSet(name, "copyFrom", options)
   const [own, others] = [keyTypes.join(", "), source.definition.keyTypes.join(", ")]
   if (own !== others)

@@ -79,7 +79,7 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
 const checkLoadOptions = (name: string, options: LoadOptions): void => {
   checkOptions(name, options, ["fresh", "onProgress", "overwrite", "signal", "ttl"])
   const { onProgress, overwrite, signal } = options
-  const wrong = (rule: string, value: unknown) => errorIn(name, `load: ${rule}, this is ${shown(value)}`)
+  const wrong = (rule: string, value: unknown) => errorIn(name, `load: ${rule}, got ${shown(value)}`)
   if (overwrite !== undefined && typeof overwrite !== "boolean")
     throw wrong("overwrite must be true or false", overwrite)
   if (onProgress !== undefined && typeof onProgress !== "function")

@@ -164,11 +164,11 @@ export const collection = <
 > => {
   checkSurplus("collection", 2, surplus)
   const wrong = (problem: string) => errorIn(`collection ${shown(name)}`, problem)
-  if (typeof name !== "string" || name === "") throw wrong("the name must be a string that is not empty")
+  if (typeof name !== "string" || name === "") throw wrong("the name must be a non-empty string")
   // Different names would be stored as the same one.
   if (!name.isWellFormed()) throw wrong("the name has a lone surrogate")
   if (typeof options !== "object" || options === null) {
-    throw wrong(`the options must be an object with key and value, this is ${shown(options)}`)
+    throw wrong(`the options must be an object with key and value, got ${shown(options)}`)
   }
   const {
     fresh,
@@ -191,7 +191,7 @@ export const collection = <
   if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
   const keyTypes = key.map((type) => {
     const found = typeName(type)
-    if (found === undefined) throw wrong("a part of a key is Number, String, BigInt, Boolean or Uint8Array")
+    if (found === undefined) throw wrong("each part of a key must be Number, String, BigInt, Boolean or Uint8Array")
     return found
   })
   if (typeof value?.["~standard"]?.validate !== "function") {
@@ -202,15 +202,14 @@ export const collection = <
   checkDeclaredIndexes({ name, schema: value }, unique, index)
   if (!Array.isArray(migrations) || !Array.from(migrations).every(isMigration)) {
     throw wrong(
-      "migrations is an array of functions, each from a stored value to that of the next version, or of { up, down, keeps, renames }"
+      "migrations must be an array of functions, each from a stored value to that of the next version, or of { up, down, keeps, renames }"
     )
   }
-  if (fresh !== undefined && typeof fresh !== "boolean")
-    throw wrong(`fresh must be true or false, this is ${shown(fresh)}`)
+  if (fresh !== undefined && typeof fresh !== "boolean") throw wrong(`fresh must be true or false, got ${shown(fresh)}`)
   if (groupCommit !== undefined && typeof groupCommit !== "boolean")
-    throw wrong(`groupCommit must be true or false, this is ${shown(groupCommit)}`)
+    throw wrong(`groupCommit must be true or false, got ${shown(groupCommit)}`)
   if (onWrite !== undefined && typeof onWrite !== "function") {
-    throw wrong(`onWrite must be a function that returns the value to store, this is ${shown(onWrite)}`)
+    throw wrong(`onWrite must be a function that returns the value to store, got ${shown(onWrite)}`)
   }
   type Input = StandardSchemaV1.InferInput<Schema>
   type Output = StandardSchemaV1.InferOutput<Schema>

@@ -34,7 +34,7 @@ export const checkDeclaredIndexes = (
   index: ReadonlyArray<IndexFields>
 ): void => {
   if (!Array.isArray(unique) || !Array.isArray(index)) {
-    throw refusal(name, 'unique and index are arrays of fields, like ["email"]')
+    throw refusal(name, 'unique and index must be arrays of fields, like ["email"]')
   }
   const indexes: ReadonlyArray<IndexFields> = [...unique, ...index]
   for (const one of indexes) {
@@ -43,11 +43,11 @@ export const checkDeclaredIndexes = (
     if (!Array.isArray(fields)) continue
     const isRight = new Set(fields).size === fields.length && fields.every((field) => typeof field === "string")
     if (!isRight || fields.length < 2) {
-      throw refusal(name, 'an index on several fields names different ones, like ["user", "at"]')
+      throw refusal(name, 'an index on several fields must name distinct fields, like ["user", "at"]')
     }
   }
   if (new Set(indexes.map(nameOf).map(plainNameOf)).size < indexes.length)
-    throw refusal(name, "a field has one index at most")
+    throw refusal(name, "a field can have at most one index")
   const withPaths = indexes.map(nameOf).filter((one) => fieldsOf(one).some((field) => stepsOf(field)?.length !== 1))
   // If the schema does not show its fields, each text can be the name of one, and the store can have an index on it.
   if (withPaths.length > 0 && outputPartOf(partOf(schema)).output === "object")
@@ -63,11 +63,11 @@ const checkIndexOptions = (
     throw refusal(collection, `unknown option ${unknown.join(", ")} of an index; there are on, ignoreCase and nulls`)
   }
   if (typeof on !== "string" && !Array.isArray(on)) {
-    throw refusal(collection, `an index with options has its field or fields in on, this is ${shown(on)}`)
+    throw refusal(collection, `an index with options must name its field or fields in "on", got ${shown(on)}`)
   }
   for (const [option, value] of Object.entries({ ignoreCase, nulls })) {
     if (value === undefined || typeof value === "boolean") continue
-    throw refusal(collection, `${option} of the index on ${shown(on)} must be true or false, this is ${shown(value)}`)
+    throw refusal(collection, `${option} of the index on ${shown(on)} must be true or false, got ${shown(value)}`)
   }
 }
 
@@ -76,11 +76,11 @@ export const checkAddedIndexes = ({ name, schema }: Definition, added: ReadonlyA
   for (const fields of added.map(fieldsOf)) {
     for (const field of fields) {
       const problem = problemOfField(schema, field)
-      if (problem !== undefined) throw refusal(name, `the index on ${shown(field)} is wrong: ${problem}`)
+      if (problem !== undefined) throw refusal(name, `the index on ${shown(field)} is invalid: ${problem}`)
     }
     const arrays = [...new Set(fields)].filter((field) => hasElements(field) && !isProperty(schema, field))
     if (arrays.length > 1) {
-      throw refusal(name, `an index on several fields can have one array at most, this has ${arrays.join(" and ")}`)
+      throw refusal(name, `an index on several fields can have at most one array, got ${arrays.join(" and ")}`)
     }
   }
 }

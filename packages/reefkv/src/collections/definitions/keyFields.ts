@@ -61,7 +61,7 @@ export const keyOptionsProblem = (
   if (generate === "serial") return keyTypes.join() === "number" ? undefined : '"serial" needs the key [Number]'
   if (generate === "uuidv7")
     return keyTypes.at(-1) === "string" ? undefined : '"uuidv7" needs a key that ends with String'
-  return generate === undefined ? undefined : `generate must be "uuidv7" or "serial", this is ${shown(generate)}`
+  return generate === undefined ? undefined : `generate must be "uuidv7" or "serial", got ${shown(generate)}`
 }
 
 /** An inherited property is not stored. */

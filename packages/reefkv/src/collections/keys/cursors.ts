@@ -49,7 +49,7 @@ export const placeOfCursor = (
 ): Uint8Array | undefined => {
   if (cursor === undefined || cursor === null || cursor === "") return undefined
   if (typeof cursor !== "string") {
-    throw errorIn(collection, `the cursor is the one of an earlier list, this is ${typeof cursor}`)
+    throw errorIn(collection, `the cursor must be a string that an earlier list returned, got ${typeof cursor}`)
   }
   if (cursor.length <= cursorLengthMax) {
     const place = Buffer.from(/^[.~]/.test(cursor) ? cursor.slice(markBits) : cursor, "base64url")

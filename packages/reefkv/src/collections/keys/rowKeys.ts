@@ -52,7 +52,7 @@ export const checkedKey = (
   if (!Array.isArray(key)) {
     // A text is not taken for a whole part, because in other stores a prefix is the beginning of a text.
     const advice = typeof key === "string" ? ". For the beginning of a text, a list has startsWith" : ""
-    throw new CollectionError("invalid-key", `a ${form} is an array of ${shape()}, this is ${typeof key}${advice}`, {
+    throw new CollectionError("invalid-key", `a ${form} must be an array of ${shape()}, got ${typeof key}${advice}`, {
       collection
     })
   }
@@ -85,8 +85,7 @@ export const checkBoundsSet = (collection: string, call: string, options: object
 }
 
 export const checkedText = (collection: string, startsWith: unknown): string => {
-  if (typeof startsWith !== "string")
-    throw errorIn(collection, `startsWith must be a string, this is ${shown(startsWith)}`)
+  if (typeof startsWith !== "string") throw errorIn(collection, `startsWith must be a string, got ${shown(startsWith)}`)
   if (startsWith.isWellFormed()) return startsWith
   throw errorIn(collection, "startsWith has a lone surrogate; cut a text between its code points")
 }
@@ -140,5 +139,5 @@ export const rangeOf = (
 
 export const checkIterable = (collection: string, call: string, given: unknown, what: string): void => {
   if (typeof given === "object" && given !== null && Symbol.iterator in given) return
-  throw errorIn(collection, `${call} needs an array of ${what}, this is ${typeof given}`)
+  throw errorIn(collection, `${call} needs an array of ${what}, got ${typeof given}`)
 }

@@ -147,7 +147,7 @@ export const listOf = <Key, Value>(
       checkSurplus("page", 1, surplus)
       checkOptions(name, options, ["total"])
       const { total = false } = options
-      if (typeof total !== "boolean") throw errorIn(name, `total must be a boolean, this is ${shown(total)}`)
+      if (typeof total !== "boolean") throw errorIn(name, `total must be a boolean, got ${shown(total)}`)
       return page(total)
     }) as List<Key, Value>["page"],
     count: async (...surplus: ReadonlyArray<unknown>) => {

@@ -24,7 +24,7 @@ export const selectionOf = (
 ): Selection => {
   const check = (option: string, number: number | undefined): void => {
     if (number === undefined || (Number.isSafeInteger(number) && number >= 0)) return
-    throw errorIn(definition.name, `${option} must be a whole number from 0 on, this is ${shown(number)}`)
+    throw errorIn(definition.name, `${option} must be a non-negative integer, got ${shown(number)}`)
   }
   check("limit", limit)
   check("offset", offset)
@@ -37,8 +37,8 @@ export const selectionOf = (
 
 const testOf = (definition: AnyCollection, where: (value: never, key: never) => unknown): Selection["where"] => {
   const { keyTypes, name: collection } = definition
-  if (typeof where !== "function") throw errorIn(collection, `where must be a function, this is ${shown(where)}`)
-  const notSynchronous = () => errorIn(collection, "where must be synchronous, but this one returns a promise")
+  if (typeof where !== "function") throw errorIn(collection, `where must be a function, got ${shown(where)}`)
+  const notSynchronous = () => errorIn(collection, "where must be synchronous, but it returned a promise")
   // The mistake must also show while the list is empty.
   if (Reflect.get(where, Symbol.toStringTag) === "AsyncFunction") throw notSynchronous()
   const keyStart = rowsOf(collection).length

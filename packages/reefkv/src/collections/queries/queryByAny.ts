@@ -38,7 +38,7 @@ const searchesOf = (whole: Search, fields: IndexFields, values: Iterable<unknown
     if (length > 1 && !(Array.isArray(value) && value.length === length)) {
       throw errorIn(
         definition.name,
-        `each value of byAny is an array with a value for each field of ${plainNameOf(name)}`
+        `each value of byAny must be an array with a value for each field of ${plainNameOf(name)}`
       )
     }
     const search = searchOf(definition, fields, { value }, reverse)

@@ -67,7 +67,7 @@ export class Indexer {
     const { shapes, store } = this.work
     const { name: collection } = definition
     if (![fields].flat().every((one) => typeof one === "string")) {
-      throw errorIn(collection, `dropIndex needs a field or an array of fields, this is ${shown(fields)}`)
+      throw errorIn(collection, `dropIndex needs a field or an array of fields, got ${shown(fields)}`)
     }
     const field = nameOf(Array.isArray(fields) && fields.length === 1 ? fields.join() : fields)
     const declared = (await needsOf(definition)).find((need) => plainNameOf(need.field) === field)

@@ -56,10 +56,13 @@ export const downgradeTargetOf = (name: string, migrations: Migrations, options:
   checkOptions(`${name}: downgrade`, options, ["migrations"])
   const { migrations: target } = options
   if (!Number.isInteger(target) || target < 0 || target > migrations.length) {
-    throw errorIn(name, `downgrade: migrations is a number from 0 to ${migrations.length}, this is ${shown(target)}`)
+    throw errorIn(
+      name,
+      `downgrade: migrations must be an integer between 0 and ${migrations.length}, got ${shown(target)}`
+    )
   }
   const oldest = oldestVersionOf(migrations)
-  if (target < oldest) throw errorIn(name, `downgrade: migration ${oldest} has no way back; write it as { up, down }`)
+  if (target < oldest) throw errorIn(name, `downgrade: migration ${oldest} is not reversible; write it as { up, down }`)
   return target
 }
 

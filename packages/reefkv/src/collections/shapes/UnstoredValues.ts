@@ -31,7 +31,7 @@ export class UnstoredValues {
       this.report(
         name,
         "",
-        `old rows are migrated at each read, so a value from the clock or from chance can change. ${wayOut}`
+        `old rows are migrated at each read, so a value that depends on the clock or on randomness can change. ${wayOut}`
       )
     }
     const checks = added.map(([path, value]) => {
@@ -44,7 +44,7 @@ export class UnstoredValues {
         this.report(
           name,
           field,
-          `${field} is not stored in some rows, so the schema makes it anew at each read. ${wayOut}`
+          `${field} is not stored in some rows, so the schema generates it again on each read. ${wayOut}`
         )
       })
     })

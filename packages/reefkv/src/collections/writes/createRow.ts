@@ -45,7 +45,7 @@ export const createRow = async (
   const creation = { writer, field, ttlMs, fresh: freshIn(collection, options) }
   if (generate === undefined || fieldOf(value, field) !== undefined) return createWithKey(creation, value)
   if (!isFields(value)) {
-    const problem = `create adds ${field} to a plain object, and this is ${shown(value)}`
+    const problem = `create needs a plain object to add ${field} to, got ${shown(value)}`
     throw new CollectionError("invalid-value", problem, { collection })
   }
   if (generate === "uuidv7") {

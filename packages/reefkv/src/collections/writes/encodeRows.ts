@@ -39,7 +39,7 @@ export const encodeRows = (
   try {
     for (let index = 0; index < pairs.length; index++) {
       const pair = pairs[index]
-      if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row is [key, value]`)
+      if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row must be [key, value]`)
       const key = partsOf(pair[0])
       const packed = packedKey(prefix, definition, key)
       if (wrongValue !== undefined) continue

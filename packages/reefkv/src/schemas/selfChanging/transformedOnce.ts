@@ -59,8 +59,9 @@ export function* transformedOnce(write: Write): Steps<unknown> {
     // A patch passes on only the fields of the row itself, and it cannot restore a lost input.
     const canPatch = write.fresh.length === 0 && !write.passed && merge.unclear.length === 1
     const orPatch = canPatch && merge.kept.every(([name]) => pair.parts.has(name)) ? ", or use patch" : ""
-    const problem = `is as it was stored, and the schema would compute ${shownPath(merge.unclear) || "the value"} from parts that it has transformed before. Give its input for these parts${orPatch}. If all is new input, put it with { fresh: true }`
-    throw inDoubt(merge.kept[0] ?? [], problem, details)
+    const problem = `is already transformed. Pass the original input for such fields${orPatch}. If the whole value is new input, use put with { fresh: true }`
+    const failure = `cannot recompute ${shownPath(merge.unclear) || "the value"}: `
+    throw inDoubt(merge.kept[0] ?? [], problem, details, failure)
   }
   for (const path of merge.kept) onKept?.(fieldsOn(pair, path))
   return merge.value
@@ -155,6 +156,6 @@ export const explainIndexError = (
   if (unchanged === undefined) return error
   const { length: start } = new CollectionError(reason, "", details).message
   const field = shownPath(unchanged)
-  const way = `${field} is as it was stored, but the schema checks it as input. If a transform has made it, give its input again, or let the schema accept its own output`
+  const way = `${field} is unchanged from the stored row, but the schema validates it as input. If a transform produced it, pass the original input again, or let the schema accept its own output`
   return new CollectionError(reason, `${message.slice(start).trimStart()}. ${way}`, { ...details, field, issues })
 }

@@ -1,0 +1,64 @@
+/**
+ * Tests of releases match the wording of error messages, which is not part of the API. The runner replaces each old phrase with
+ * the current one, so that these tests still check the message and everything after it.
+ */
+
+/** Applied in order, so a specific phrase comes before a general one. No replacement may contain an old phrase. */
+const phrases: ReadonlyArray<readonly [released: string | RegExp, current: string]> = [
+  // The value that was received.
+  [", this is of type ", ", got "],
+  [/(, |["'`])this is /g, "$1got "],
+
+  // Numbers and ranges.
+  ["a whole number from 0 on", "a non-negative integer"],
+  ['limit must be a whole number"', 'limit must be a non-negative integer"'],
+  [/a whole number from (-?\d+) to /g, "an integer between $1 and "],
+  ["must be a whole number from ", "must be an integer between "],
+  ["must be a whole number", "must be an integer"],
+  ["timeoutMs must be a number above 0", "timeoutMs must be a positive number"],
+  ["startTimeoutMs must be a number", "startTimeoutMs must be a positive number"],
+  ["slowMs must be a number", "slowMs must be a non-negative number"],
+  [/(must be a number |")from 0 to 1(?=[,"])/g, "$1between 0 and 1"],
+  ["from 1 to 1000 processes", "between 1 and 1000 processes"],
+
+  // Durations.
+  [/from (\d+ms) to 365000d/g, "between $1 and 365000d"],
+  ["must be a time from ", "must be a duration between "],
+  [/must be a time\b(?! such as)/g, "must be a duration"],
+
+  // Timeouts.
+  [/it was held until the waiting time of (\d+) ms was over/g, "timed out after $1 ms waiting for the lock"],
+  [/the cluster did not serve within (\d+) ms/g, "timed out after $1 ms waiting for the cluster"],
+  ["has not ended within its timeout", "the job timed out"],
+  ["within its timeout of ", "timed out after "],
+  ['"within 5000 ms"', '"timed out after 5000 ms"'],
+  ["was nearly over each time that the store", "had almost expired each time the store"],
+
+  // Single messages.
+  ["a string that is not empty", "a non-empty string"],
+  ["an amount is a bigint", "the amount must be a bigint"],
+  ["a key is an array", "a key must be an array"],
+  ["a row is [key, value]", "a row must be [key, value]"],
+  ["what collection() or queue() has returned", "a definition from collection() or queue()"],
+  ["a field has one index at most", "a field can have at most one index"],
+  ["has its field or fields in on", "must name its field or fields"],
+  ["several fields names different ones", "fields must name distinct fields"],
+  ["can have one array at most", "can have at most one array"],
+  [/would compute ([\w.]+)(?: from parts)?/g, "cannot recompute $1"],
+  ["Give its input for these parts", "Pass the original input for such fields"],
+  [/(migration \d+) has no way back/g, "$1 is not reversible"],
+  ["calls are open already", "calls are already pending"],
+  ["no loopback address", "not a loopback address"],
+  ["not several of them", "takes only one of"],
+  ['" is wrong: Invalid value', '" is invalid: Invalid value'],
+  ["the request is no JSON", "the request is not valid JSON"],
+  ["the request is no valid", "the request is not a valid"],
+  ["something else than its reads", "something other than its reads"],
+  ['"is not whole"', '"is incomplete"'],
+  ["not in the calendar", "not a valid date"],
+  ["delimiter is in doubt", "delimiter is ambiguous"]
+]
+
+/** Returns the source of a test with the current wording. Its lines keep their numbers. */
+export const withCurrentPhrases = (source: string): string =>
+  phrases.reduce((text, [released, current]) => text.replaceAll(released, current), source)
