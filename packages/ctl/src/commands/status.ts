@@ -76,9 +76,9 @@ const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): stri
   const storeParts = [
     `${stores.alive} of ${stores.count} send heartbeats`,
     ...(stores.leaving === 0 ? [] : [`${stores.leaving} being removed`]),
-    ...(stores.capacity_bytes === 0
-      ? []
-      : [`${bytesText(stores.available_bytes)} of ${bytesText(stores.capacity_bytes)} free`])
+    stores.capacity_bytes === 0
+      ? "no disk reported"
+      : `${bytesText(stores.available_bytes)} of ${bytesText(stores.capacity_bytes)} free`
   ]
   const regionParts = [
     `${regions.count}`,
