@@ -17,16 +17,6 @@ export type {
 } from "@reefkv/client/facade"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
 export type { IndexFault, IndexFields, IndexReport } from "@reefkv/format/internal"
-export type {
-  ArchiveAccess,
-  BackupProgress,
-  Backups,
-  CallOptions,
-  Copied,
-  Restored,
-  RestoreOptions,
-  S3Credentials
-} from "./backup/BackupCalls.ts"
 export type { BackupOptions } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./collections/contract/arguments.ts"
@@ -64,6 +54,16 @@ export {
 } from "./collections/definitions/Collection.ts"
 export type { IndexableField, IndexName, IndexOn, ValueAt } from "./collections/definitions/IndexOn.ts"
 export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
+export type {
+  ArchiveAccess,
+  BackupProgress,
+  Backups,
+  CallOptions,
+  Copied,
+  Restored,
+  RestoreOptions,
+  S3Credentials
+} from "./common/BackupCalls.ts"
 export type { BackupStatus } from "./common/BackupStatus.ts"
 export type { Duration } from "./common/duration.ts"
 export {

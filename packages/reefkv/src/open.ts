@@ -24,6 +24,7 @@ import { guarded, makeWarn } from "./common/events.ts"
 import { refuseOldNode } from "./common/oldNode.ts"
 import { type Database, makeDatabase } from "./database/Database.ts"
 import { embeddedOf } from "./database/embeddedOf.ts"
+import { clusterLeaseMs, embeddedLeaseMs } from "./database/leases.ts"
 import { checkSlowMs } from "./database/ObservedCalls.ts"
 import type { CommonOptions } from "./open/CommonOptions.ts"
 import { checkHalfRestored } from "./open/checkHalfRestored.ts"
@@ -106,14 +107,6 @@ export interface TlsOptions {
   readonly cert?: string
   readonly key?: string
 }
-
-/**
- * How long writes rely on what they have read of the indexes. Each process reads it twice in that time if it writes, and an index that
- * is added waits twice for that time. All programs of a cluster must have the same.
- */
-export const clusterLeaseMs = 5_000
-/** Reading it costs less in process. */
-export const embeddedLeaseMs = 200
 
 /** As in SQLite and Deno KV. */
 export const inMemory = ":memory:"

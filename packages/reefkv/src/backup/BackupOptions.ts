@@ -1,5 +1,5 @@
+import type { ArchiveAccess } from "../common/BackupCalls.ts"
 import type { Duration } from "../common/duration.ts"
-import type { ArchiveAccess } from "./BackupCalls.ts"
 
 /** The option `backup` of `open`. */
 export interface BackupOptions extends ArchiveAccess {

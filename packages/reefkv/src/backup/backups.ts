@@ -21,9 +21,9 @@ import { checkOptions, endpointsOf, warnOfArgument, warnOfRejection, withSecurit
 import { runCall } from "@reefkv/client/parts"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
+import type { BackupProgress, Backups, CallOptions } from "../common/BackupCalls.ts"
 import { codeOf } from "../common/codeOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
-import type { BackupProgress, Backups, CallOptions } from "./BackupCalls.ts"
 import { warnOfAccess } from "./warnOfAccess.ts"
 
 /** Regions at the same time. The work shares its thread with the program. */

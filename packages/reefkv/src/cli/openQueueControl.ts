@@ -4,7 +4,7 @@ import { unchecked } from "../collections/definitions/Collection.ts"
 import { makeWarn } from "../common/events.ts"
 import { refuseWhileRestoring } from "../common/isRestoring.ts"
 import { makeDatabase } from "../database/Database.ts"
-import { clusterLeaseMs, embeddedLeaseMs } from "../open.ts"
+import { clusterLeaseMs, embeddedLeaseMs } from "../database/leases.ts"
 import { queue } from "../queues/queue.ts"
 
 export const openQueueControl: OpenQueueControl = async ({ isEmbedded, store }, name) => {

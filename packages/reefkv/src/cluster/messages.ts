@@ -1,7 +1,7 @@
 /** What the application's thread and the node's thread send to each other. */
 import type { MemoryPlan } from "@reefkv/wire/internal/memory"
-import type { S3Credentials } from "../backup/BackupCalls.ts"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
+import type { S3Credentials } from "../common/BackupCalls.ts"
 import type { KvErrorCode, KvErrorReason } from "../common/errors.ts"
 
 /** Keys of `reefkv node`, as flags. */

@@ -12,7 +12,6 @@ import {
   WriteQueue
 } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
-import type { Backups } from "../backup/BackupCalls.ts"
 import type { LiveTable, Table } from "../collections/contract/Table.ts"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { IndexFields } from "../collections/definitions/indexEntries.ts"
@@ -28,6 +27,7 @@ import { type TransactionAccess, transactionAccess } from "../collections/tables
 import { watchRows } from "../collections/tables/watchRows.ts"
 import { reportingDropped } from "../collections/writes/droppedFieldEvents.ts"
 import { Background } from "../common/Background.ts"
+import type { Backups } from "../common/BackupCalls.ts"
 import type { BackupStatus } from "../common/BackupStatus.ts"
 import { attachMeter, type CallMeter, startingMeter } from "../common/CallMeter.ts"
 import { type Clock, type PeekTime, realClock } from "../common/Clock.ts"

@@ -4,8 +4,8 @@ import { shown } from "@reefkv/format"
 import type { Cluster } from "@reefkv/sim-world/internal"
 import { millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
+import { clusterLeaseMs } from "../database/leases.ts"
 import type { CommonOptions } from "../open/CommonOptions.ts"
-import { clusterLeaseMs } from "../open.ts"
 import type { FaultOptions, ProcessFunction, SimulateOptions } from "./SimulateOptions.ts"
 
 export type FaultKind = keyof FaultOptions

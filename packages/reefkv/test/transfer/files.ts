@@ -3,7 +3,7 @@ import { join } from "node:path"
 import { openStore } from "@reefkv/client/internal"
 import type { ExportOptions, ImportOptions } from "@reefkv/ctl/internal"
 import { makeDatabase } from "../../src/database/Database.ts"
-import { embeddedLeaseMs } from "../../src/open.ts"
+import { embeddedLeaseMs } from "../../src/database/leases.ts"
 import { BadInput } from "../../src/transfer/FileRow.ts"
 import { rowFiles } from "../../src/transfer/index.ts"
 
