@@ -26,19 +26,24 @@ const rooms = (name, house, rows) =>
   )
 
 const roomRules = [
-  ...rooms("reefkv", "packages/reefkv/src", [
+  ...rooms("database", "packages/database/src", [
     ["common"],
-    ["schemas", "counters", "locks", "backup"],
-    ["collections", "cluster"],
+    ["schemas", "counters", "locks"],
+    ["collections"],
     ["queues"],
     ["live"],
     ["database"],
+    ["internal"]
+  ]),
+  ...rooms("reefkv", "packages/reefkv/src", [
+    ["backup"],
+    ["cluster"],
     ["open"],
     ["betterAuth", "keyValueAdapters", "kvConnect", "simulation", "transfer"],
     ["cli"],
     ["internal"]
   ]),
-  ...rooms("collections", "packages/reefkv/src/collections", [
+  ...rooms("collections", "packages/database/src/collections", [
     ["definitions"],
     ["contract", "keys", "shapes"],
     ["rows"],
@@ -160,7 +165,8 @@ module.exports = {
     only("ctl", "packages/ctl", ["backup", "client", "config", "core", "disk", "engine", "format", "grpc", "process", "storage", "wire"]),
     only("backup", "packages/backup", ["archive", "checksum", "client", "disk", "wire"]),
     only("format", "packages/format", ["wire"]),
-    only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "disk", "engine", "format", "process", "sim-world", "wire"]),
+    only("database", "packages/database", ["client", "format", "wire"]),
+    only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "database", "disk", "engine", "format", "process", "sim-world", "wire"]),
     only("server", "packages/server", ["config", "core", "disk", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
     only("network-client", "packages/network-client", ["grpc", "pd-client", "wire"]),
     only("embedded", "packages/embedded", ["core", "disk", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "network-client", "scheduler", "storage", "wire"]),

@@ -1,4 +1,4 @@
-/** The rooms and calls in the map of the package `reefkv` are those of the code. */
+/** The rooms and calls in the maps of the packages `reefkv` and `database` are those of the code. */
 import { expect, test } from "bun:test"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -9,18 +9,21 @@ interface Rule {
   readonly to: { readonly pathNot?: ReadonlyArray<string> }
 }
 
-const source = "packages/reefkv/src"
-const read = (path: string): string => readFileSync(join(root, source, path), "utf8")
-const [ofPackage = "", ofCollections = "", put = "", search = ""] = read("README.md").split(/^## /m)
+const library = "packages/database"
+const read = (path: string): string => readFileSync(join(root, library, path), "utf8")
+const [ofLibrary = "", ofCollections = "", put = "", search = ""] = read("README.md").split(/^## /m)
 const rules: ReadonlyArray<Rule> = require("../.dependency-cruiser.cjs").forbidden
 
 test.each([
-  [source, ofPackage],
-  [`${source}/collections`, ofCollections]
+  ["packages/reefkv/src", read("../reefkv/src/README.md")],
+  [`${library}/src`, ofLibrary],
+  [`${library}/src/collections`, ofCollections]
 ])("the map has each folder of %s, in the enforced order", (house, table) => {
   const rows = Array.from(table.matchAll(/^\| `(.*?)` \|/gm), ([, rooms = ""]) => rooms.split("`, `"))
   const entries = readdirSync(join(root, house), { withFileTypes: true })
-  const rooms = entries.filter((entry) => entry.isDirectory() || house !== source).map(({ name }) => name)
+  const rooms = entries
+    .filter((entry) => entry.isDirectory() || house !== "packages/reefkv/src")
+    .map(({ name }) => name)
   expect(rows.flat().sort()).toEqual(rooms.sort())
   const pathOf = (room: string): string => `^${house}/${room}${room === "open" ? "[/.]" : "/"}`
   for (const [level, row] of rows.entries()) {
@@ -37,7 +40,7 @@ test.each([
 ])("each step of a %s is in the linked file, and the file of the outer step calls it", (_, walk) => {
   const steps = [...walk.matchAll(/^( *)- \[`(\w+)`\]\((.*?)\)/gm)]
   expect(steps.length).toBeGreaterThan(5)
-  const callers = [read("database/Database.ts")]
+  const callers = [read("src/database/Database.ts")]
   for (const [, indent = "", name, path = ""] of steps) {
     const depth = indent.length / 2
     expect(read(path)).toContain(`export const ${name} =`)

@@ -37,6 +37,7 @@ test("an internal import follows its name, and a public one does not", async () 
     /^import { makeDatabase as make } from ".*\/Database.ts";$/
   )
   expect(await relinked(file, 'import("../src/old/DenoStore.ts")')).toContain("/kvConnect/DenoStore.ts")
+  expect(await relinked(file, 'import("../src/queues/cron.ts")')).toContain("/packages/database/src/queues/cron.ts")
   const ofEntry = 'import { makeDatabase } from "../src/index.ts"'
   expect(await relinked(file, ofEntry)).toBe(ofEntry)
 })
@@ -66,6 +67,7 @@ test("a test counts as changed if a file that it imports was rewritten, but not 
     const entry = 'import { open } from "../src/index.ts"\n'
     const released = printWith(`import { a } from "../src/a.ts"\n${entry}`)
     expect(printWith(`${entry}import { a } from "../src/rows/a.ts"\n`)).toBe(released)
+    expect(printWith(`import { a } from "../../database/src/a.ts"\n${entry}`)).toBe(released)
     expect(printWith(`${entry}import { b as a } from "../src/a.ts"\n`)).not.toBe(released)
     expect(printWith(entry.replace("index", "open"))).not.toBe(printWith(entry))
   } finally {

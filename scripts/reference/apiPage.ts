@@ -127,17 +127,21 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
       types.length === 0 ? "" : `Types: ${linksTo(types)}.`
     ]
   }
-  return page("API of the package `reefkv`", "the docstrings of packages/reefkv and packages/client", [
-    "[The package's README](../../packages/reefkv/README.md) has examples. `open` and `connect` return a [Database](#database).",
-    "Each chapter begins with the names that you can import. Its other sections explain the types that those names use.",
-    ...chapters.flatMap(({ sections, source, specifier }) => [
-      `## Import from ${code(specifier)}`,
-      linksTo(
-        exportsOf(source)
-          .toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1))
-          .flatMap((name) => resolve(source, name).slice(0, 1))
-      ),
-      ...sections.flatMap((section) => [`### ${headingOf(section[0])}`, ...section.flatMap(blocksOf)])
-    ])
-  ])
+  return page(
+    "API of the package `reefkv`",
+    "the docstrings of packages/reefkv, packages/database and packages/client",
+    [
+      "[The package's README](../../packages/reefkv/README.md) has examples. `open` and `connect` return a [Database](#database).",
+      "Each chapter begins with the names that you can import. Its other sections explain the types that those names use.",
+      ...chapters.flatMap(({ sections, source, specifier }) => [
+        `## Import from ${code(specifier)}`,
+        linksTo(
+          exportsOf(source)
+            .toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1))
+            .flatMap((name) => resolve(source, name).slice(0, 1))
+        ),
+        ...sections.flatMap((section) => [`### ${headingOf(section[0])}`, ...section.flatMap(blocksOf)])
+      ])
+    ]
+  )
 }

@@ -16,9 +16,13 @@ const inProcessMembers = ["getNow: undefined, scanNow: undefined", "readNow: und
 const namedImport = /^import \{([^}]*)\} from "((?:\.\.\/)+(?:[\w-]+\/)?src\/[^"]+|@reefkv\/[\w-]+\/internal[^"]*)"/gm
 const dynamicImport = /(?<=import\(["`])(?:\.\.\/)+src\/[\w/]+\.ts/g
 
-const filesIn = (workspace: string): ReadonlyArray<string> => [
-  ...new Bun.Glob(`packages/${workspace}/src/**/*.ts`).scanSync({ cwd: root, absolute: true })
-]
+/** The folders below `packages` that have code which the releases had in `packages/reefkv/src`. */
+const foldersOfReefkv: ReadonlyArray<string> = ["reefkv/src", "database/src"]
+
+const filesIn = (workspace: string): ReadonlyArray<string> =>
+  (workspace === "reefkv" ? foldersOfReefkv : [`${workspace}/src`]).flatMap((folder) => [
+    ...new Bun.Glob(`packages/${folder}/**/*.ts`).scanSync({ cwd: root, absolute: true })
+  ])
 
 const theOnly = (files: ReadonlyArray<string>): string | undefined => (files.length === 1 ? files[0] : undefined)
 

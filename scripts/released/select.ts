@@ -58,7 +58,7 @@ export const publicTests = (tree: ReleaseTree): ReadonlyArray<ReleasedTest> =>
 const withoutInternalPaths = (text: string): string => {
   const names: Array<string> = []
   const rest = text.replace(
-    /^import (?:type )?\{([^}]*)\} from "((?:\.\.\/)+src\/[^"]+)"\n/gm,
+    /^import (?:type )?\{([^}]*)\} from "((?:\.\.\/)+(?:[\w-]+\/)?src\/[^"]+)"\n/gm,
     (statement, list: string, path: string) => {
       if (publicEntry.test(path)) return statement
       names.push(...list.split(",").map((name) => name.trim().replace(/^type /, "")))

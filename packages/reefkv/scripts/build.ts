@@ -44,6 +44,7 @@ const buildDeclarations = (): void => {
 
   const packagePaths = new Map([
     ["@reefkv/client/facade", "client/src/facade/index.ts"],
+    ["@reefkv/database/internal/api", "database/src/internal/api.ts"],
     ["@reefkv/engine/internal/plain", "engine/src/internal/plain.ts"],
     ["@reefkv/engine/internal/testEngine", "engine/src/internal/testEngine.ts"],
     ["@reefkv/network-client/internal/types", "network-client/src/internal/types.ts"],

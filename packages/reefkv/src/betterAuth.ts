@@ -4,13 +4,13 @@
  * better-auth's factory maps names, fills in defaults and converts ids. It then calls the methods of `betterAuth/methods.ts`.
  */
 import { checkSurplus } from "@reefkv/client/internal"
+import { errorIn } from "@reefkv/database/internal"
+import type { Database } from "@reefkv/database/internal/api"
 import type { BetterAuthOptions } from "better-auth"
 import { type AdapterFactoryConfig, createAdapterFactory, type DBAdapter } from "better-auth/adapters"
 import { accessInTransaction, accessToDatabase } from "./betterAuth/Access.ts"
 import { type Models, modelsOf } from "./betterAuth/Model.ts"
 import { methodsOf } from "./betterAuth/methods.ts"
-import { errorIn } from "./common/errors.ts"
-import type { Database } from "./database/Database.ts"
 
 const config: AdapterFactoryConfig = {
   adapterId: "reefkv",

@@ -15,80 +15,91 @@ export type {
   TransactionOptions,
   Watch
 } from "@reefkv/client/facade"
+export {
+  type AddOptions,
+  type ArchiveAccess,
+  type BackupProgress,
+  type BackupStatus,
+  type Backups,
+  type CallOptions,
+  type Collection,
+  CollectionError,
+  type CollectionErrorReason,
+  type CollectionOptions,
+  type ConsumeOptions,
+  type Consumer,
+  type Copied,
+  type CopyOptions,
+  collection,
+  type Database,
+  type DatabaseEvent,
+  type DatabaseSnapshot,
+  type DatabaseTransaction,
+  type DeadLetter,
+  type DowngradeOptions,
+  type Duration,
+  type FindOptions,
+  type Given,
+  type GivenBound,
+  type GivenKey,
+  type GivenKeys,
+  type GivenPrefix,
+  type HeldGroup,
+  type HungHandler,
+  type IndexableField,
+  type IndexListOptions,
+  type IndexName,
+  type IndexOn,
+  type InputOf,
+  type Job,
+  type KeyRange,
+  KvError,
+  type KvErrorCode,
+  type KvErrorReason,
+  type Lease,
+  type List,
+  type ListOptions,
+  type LiveOptions,
+  type LiveTable,
+  type LoadOptions,
+  type LockOptions,
+  type Migration,
+  type NewRowOf,
+  type Page,
+  type PurgeOptions,
+  type PutOptions,
+  type Queue,
+  type QueueAccess,
+  type QueueCounts,
+  type QueuedMessage,
+  type QueueOptions,
+  type QueueSender,
+  type QueueStatus,
+  type QueueWriter,
+  queue,
+  type RepeatingJob,
+  type RepeatOptions,
+  type Restored,
+  type RestoreOptions,
+  type ReversibleMigration,
+  type RowChange,
+  type RowKeyOf,
+  type RowOf,
+  type RowWatch,
+  type S3Credentials,
+  type SearchValue,
+  type SendOptions,
+  type Table,
+  type TableReader,
+  UnrecoverableError,
+  unchecked,
+  type ValueAt,
+  type ValuesOf,
+  type WatchOptions,
+  type WritableList
+} from "@reefkv/database/internal/api"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
 export type { IndexFault, IndexFields, IndexReport } from "@reefkv/format/internal"
 export type { BackupOptions } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
-export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./collections/contract/arguments.ts"
-export type {
-  FindOptions,
-  IndexListOptions,
-  KeyRange,
-  List,
-  ListOptions,
-  Page,
-  WritableList
-} from "./collections/contract/List.ts"
-export type {
-  CopyOptions,
-  LiveTable,
-  LoadOptions,
-  PutOptions,
-  RowChange,
-  RowWatch,
-  SearchValue,
-  Table,
-  TableReader,
-  ValuesOf,
-  WatchOptions
-} from "./collections/contract/Table.ts"
-export {
-  type Collection,
-  type CollectionOptions,
-  collection,
-  type InputOf,
-  type NewRowOf,
-  type RowKeyOf,
-  type RowOf,
-  unchecked
-} from "./collections/definitions/Collection.ts"
-export type { IndexableField, IndexName, IndexOn, ValueAt } from "./collections/definitions/IndexOn.ts"
-export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
-export type {
-  ArchiveAccess,
-  BackupProgress,
-  Backups,
-  CallOptions,
-  Copied,
-  Restored,
-  RestoreOptions,
-  S3Credentials
-} from "./common/BackupCalls.ts"
-export type { BackupStatus } from "./common/BackupStatus.ts"
-export type { Duration } from "./common/duration.ts"
-export {
-  CollectionError,
-  type CollectionErrorReason,
-  KvError,
-  type KvErrorCode,
-  type KvErrorReason
-} from "./common/errors.ts"
-export type { DatabaseEvent } from "./common/events.ts"
-export type { AddOptions } from "./counters/counters.ts"
-export type { Database, DatabaseTransaction } from "./database/Database.ts"
-export type { DatabaseSnapshot } from "./live/DatabaseSnapshot.ts"
-export type { LiveOptions } from "./live/LiveOptions.ts"
-export type { Lease, LockOptions } from "./locks/lock.ts"
 export { type ConnectOptions, connect, type OpenOptions, open, type TlsOptions } from "./open.ts"
-export type { Job } from "./queues/Attempt.ts"
-export type { PurgeOptions, QueuedMessage } from "./queues/backlog.ts"
-export type { ConsumeOptions, Consumer } from "./queues/consume.ts"
-export type { QueueCounts } from "./queues/counts.ts"
-export type { DeadLetter } from "./queues/deadLetters.ts"
-export type { HeldGroup, HungHandler, QueueStatus } from "./queues/pausing.ts"
-export type { QueueAccess } from "./queues/QueueAccess.ts"
-export { type Queue, type QueueOptions, queue } from "./queues/queue.ts"
-export type { RepeatingJob, RepeatOptions } from "./queues/schedules.ts"
-export type { QueueSender, QueueWriter, SendOptions } from "./queues/send.ts"
-export { UnrecoverableError } from "./queues/UnrecoverableError.ts"
-export type { Migration, ReversibleMigration } from "./schemas/upgraded.ts"

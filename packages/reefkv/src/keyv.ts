@@ -1,12 +1,9 @@
 /** `reefkv/keyv`: a database as the store of Keyv 5 and 6. */
 
 import { warnOfUnknown } from "@reefkv/client/internal"
+import { errorIn, msMax } from "@reefkv/database/internal"
+import { collection, type Database, type PutOptions, unchecked } from "@reefkv/database/internal/api"
 import { shown } from "@reefkv/format"
-import type { PutOptions } from "./collections/contract/Table.ts"
-import { collection, unchecked } from "./collections/definitions/Collection.ts"
-import { msMax } from "./common/duration.ts"
-import { errorIn } from "./common/errors.ts"
-import type { Database } from "./database/Database.ts"
 import { deletePrefix } from "./keyValueAdapters/stringKeys.ts"
 
 export interface KeyvStoreOptions {

@@ -1,13 +1,12 @@
 /** The program of the node's thread. It is an entry of the package, and shares its chunks with the command `reefkv`. */
 import { parentPort, workerData } from "node:worker_threads"
+import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
 import { BackupSecrets, layerQueueControl, OnBackupIncomplete } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./cluster/messages.ts"
-import { codeOf } from "./common/codeOf.ts"
-import type { KvErrorReason } from "./common/errors.ts"
 
 if (parentPort === null) throw new Error("nodeWorker runs as a thread of `open` only")
 const port = parentPort

@@ -15,17 +15,22 @@ import {
   warnOfArgument
 } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
+import {
+  checkSlowMs,
+  clusterLeaseMs,
+  embeddedLeaseMs,
+  embeddedOf,
+  errorIn,
+  guarded,
+  makeDatabase,
+  makeRealClock,
+  makeWarn,
+  refuseOldNode
+} from "@reefkv/database/internal"
+import type { Database } from "@reefkv/database/internal/api"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
-import { makeRealClock } from "./common/Clock.ts"
-import { errorIn } from "./common/errors.ts"
-import { guarded, makeWarn } from "./common/events.ts"
-import { refuseOldNode } from "./common/oldNode.ts"
-import { type Database, makeDatabase } from "./database/Database.ts"
-import { embeddedOf } from "./database/embeddedOf.ts"
-import { clusterLeaseMs, embeddedLeaseMs } from "./database/leases.ts"
-import { checkSlowMs } from "./database/ObservedCalls.ts"
 import type { CommonOptions } from "./open/CommonOptions.ts"
 import { checkHalfRestored } from "./open/checkHalfRestored.ts"
 import { simulatedOpenOf } from "./open/simulatedOpen.ts"

@@ -2,10 +2,8 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { type Duration, millisOf } from "./common/duration.ts"
-import { KvError } from "./common/errors.ts"
-import type { Database } from "./database/Database.ts"
-import { embeddedOf } from "./database/embeddedOf.ts"
+import { embeddedOf, millisOf } from "@reefkv/database/internal"
+import { type Database, type Duration, KvError } from "@reefkv/database/internal/api"
 import { inMemory, type OpenOptions, open } from "./open.ts"
 
 export type {

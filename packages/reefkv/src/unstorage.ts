@@ -3,14 +3,16 @@
  */
 
 import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
+import { compoundWriteOf, errorIn, msMax, packedKey } from "@reefkv/database/internal"
+import {
+  collection,
+  type Database,
+  type DatabaseTransaction,
+  KvError,
+  type PutOptions,
+  unchecked
+} from "@reefkv/database/internal/api"
 import { rowsOf } from "@reefkv/format"
-import type { PutOptions } from "./collections/contract/Table.ts"
-import { collection, unchecked } from "./collections/definitions/Collection.ts"
-import { packedKey } from "./collections/keys/rowKeys.ts"
-import { msMax } from "./common/duration.ts"
-import { errorIn, KvError } from "./common/errors.ts"
-import { compoundWriteOf } from "./database/compoundWrite.ts"
-import type { Database, DatabaseTransaction } from "./database/Database.ts"
 import { deletePrefix } from "./keyValueAdapters/stringKeys.ts"
 import { mountAdvice, UnnamedMount } from "./keyValueAdapters/unnamedMounts.ts"
 import { type ConnectOptions, connect, open } from "./open.ts"

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
 import { indexOf, join, packKey, tuplesWith, unpackKey } from "@reefkv/format"
-import { changeShape, readShape } from "../src/collections/shapes/storedShape.ts"
+import { changeShape, readShape } from "../../database/src/collections/shapes/storedShape.ts"
 import { type Collection, CollectionError, collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

@@ -1,7 +1,7 @@
 /** Work on many rows is divided into turns of the event loop, and programs see no difference. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
+import { rowsPerTurn } from "../../database/src/common/Turns.ts"
 import { WriteBuffer } from "../../network-client/src/txn/WriteBuffer.ts"
-import { rowsPerTurn } from "../src/common/Turns.ts"
 import { collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

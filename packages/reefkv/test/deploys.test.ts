@@ -1,7 +1,7 @@
 /** Two versions of a program use one store, and the older one can come back. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { indexOf, tuplesWith } from "@reefkv/format"
-import { readShape } from "../src/collections/shapes/storedShape.ts"
+import { readShape } from "../../database/src/collections/shapes/storedShape.ts"
 import { collection, type Database, type DatabaseEvent, queue, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

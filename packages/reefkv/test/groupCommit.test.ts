@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { z } from "zod"
-import { followersMax, followersMsMax } from "../src/collections/tables/groupCommit.ts"
+import { followersMax, followersMsMax } from "../../database/src/collections/tables/groupCommit.ts"
 import { collection, type Database, KvError } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { makeKv } from "@reefkv/client/parts"
 import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
+import { makeDatabase } from "../../database/src/database/Database.ts"
 import { clientsOfPart } from "../../embedded/src/inProcess/StorePart.ts"
-import { makeDatabase } from "../src/database/Database.ts"
 import { collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

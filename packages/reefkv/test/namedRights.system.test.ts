@@ -21,10 +21,10 @@ import {
 import { startLocalCluster } from "@reefkv/process"
 import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
 import { Effect, Exit, Scope } from "effect"
+import { expiryTiming } from "../../database/src/collections/rows/deleteExpired.ts"
+import { makeDatabase } from "../../database/src/database/Database.ts"
 import { filesIn, makeCertificateSet } from "../../grpc/src/certificates/index.ts"
 import { signToken } from "../../grpc/src/tokens/index.ts"
-import { expiryTiming } from "../src/collections/rows/deleteExpired.ts"
-import { makeDatabase } from "../src/database/Database.ts"
 import { collection, queue, unchecked } from "../src/index.ts"
 import { ctlAt, queueControl } from "./queueCommands.ts"
 

@@ -1,7 +1,7 @@
 /** Errors name the program's lines, and slow calls give an event. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { withCaller } from "../src/common/callerStack.ts"
-import { makeWarn } from "../src/common/events.ts"
+import { withCaller } from "../../database/src/common/callerStack.ts"
+import { makeWarn } from "../../database/src/common/events.ts"
 import {
   collection,
   connect,

@@ -1,7 +1,7 @@
 /** Serializable isolation for collections and counters. The client's own suite covers keys and ranges. */
 import { describe, expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
-import { makeDatabase } from "../src/database/Database.ts"
+import { makeDatabase } from "../../database/src/database/Database.ts"
 import { collection, connect, open, queue, unchecked } from "../src/index.ts"
 import { notOnTikv } from "./tikv/target.ts"
 import { virtualStore } from "./virtualStore.ts"

@@ -1,8 +1,8 @@
 /** A change of indexes or of the version meets expired rows, a process that is paused, or one that knows an older shape. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { indexOf, join, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
-import { changeShape, readShape } from "../src/collections/shapes/storedShape.ts"
-import { makeClock } from "../src/common/Clock.ts"
+import { changeShape, readShape } from "../../database/src/collections/shapes/storedShape.ts"
+import { makeClock } from "../../database/src/common/Clock.ts"
 import { collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

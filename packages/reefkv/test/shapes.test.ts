@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
-import { Shapes } from "../src/collections/shapes/shapes.ts"
-import { readShape } from "../src/collections/shapes/storedShape.ts"
-import { realClock } from "../src/common/Clock.ts"
-import { makeDatabase } from "../src/database/Database.ts"
+import { Shapes } from "../../database/src/collections/shapes/shapes.ts"
+import { readShape } from "../../database/src/collections/shapes/storedShape.ts"
+import { realClock } from "../../database/src/common/Clock.ts"
+import { makeDatabase } from "../../database/src/database/Database.ts"
 import { collection, unchecked } from "../src/index.ts"
 
 test("the first writes of a collection, many at once in two processes, store its shape once", async () => {

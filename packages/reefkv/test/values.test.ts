@@ -5,7 +5,7 @@ import { decodeValue, encodeExactly } from "@reefkv/format"
 import { Encoder } from "cbor-x/encode"
 import fc from "fast-check"
 import { z } from "zod"
-import { warn } from "../src/common/events.ts"
+import { warn } from "../../database/src/common/events.ts"
 import { collection, open, queue, unchecked } from "../src/index.ts"
 
 const db = await open()

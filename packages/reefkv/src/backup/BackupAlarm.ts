@@ -1,8 +1,8 @@
 /** Turns the reports of a backup into what an application sees: its status, and events. */
+
+import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
 import { terminalLine } from "@reefkv/wire"
 import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
-import type { BackupStatus } from "../common/BackupStatus.ts"
-import type { OnEvent } from "../common/events.ts"
 
 type Place = Parameters<typeof findBackupProblem>[1]
 

@@ -1,5 +1,4 @@
-import type { ArchiveAccess } from "../common/BackupCalls.ts"
-import type { Duration } from "../common/duration.ts"
+import type { ArchiveAccess, Duration } from "@reefkv/database/internal/api"
 
 /** The option `backup` of `open`. */
 export interface BackupOptions extends ArchiveAccess {

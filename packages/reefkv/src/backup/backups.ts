@@ -19,11 +19,10 @@ import type { Kv, NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { checkOptions, endpointsOf, warnOfArgument, warnOfRejection, withSecurity } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
+import { codeOf, errorIn } from "@reefkv/database/internal"
+import { type BackupProgress, type Backups, type CallOptions, KvError } from "@reefkv/database/internal/api"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
-import type { BackupProgress, Backups, CallOptions } from "../common/BackupCalls.ts"
-import { codeOf } from "../common/codeOf.ts"
-import { errorIn, KvError } from "../common/errors.ts"
 import { warnOfAccess } from "./warnOfAccess.ts"
 
 /** Regions at the same time. The work shares its thread with the program. */

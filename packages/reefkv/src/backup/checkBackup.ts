@@ -2,12 +2,11 @@
 
 import { continuousLocation } from "@reefkv/backup/internal/location"
 import { checkOptions } from "@reefkv/client/internal"
+import { errorIn, millisOf } from "@reefkv/database/internal"
 import { shown } from "@reefkv/format"
 import { parseDuration } from "@reefkv/wire/internal"
 import { backupIntervalMs, backupIntervalText, isBackupInterval } from "@reefkv/wire/internal/backupReport"
 import { Result } from "effect"
-import { millisOf } from "../common/duration.ts"
-import { errorIn } from "../common/errors.ts"
 import type { BackupOptions } from "./BackupOptions.ts"
 import { warnOfAccess } from "./warnOfAccess.ts"
 

@@ -2,8 +2,8 @@
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
+import type { BackupStatus } from "@reefkv/database/internal/api"
 import { makeReportReader } from "@reefkv/process/internal/backup"
-import type { BackupStatus } from "../common/BackupStatus.ts"
 import { mainReport, statusOf } from "./BackupAlarm.ts"
 
 /** `pd` is absent if the cluster runs in this program. */

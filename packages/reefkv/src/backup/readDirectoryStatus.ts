@@ -1,8 +1,8 @@
 /** `open` without the option `backup`, of a directory that has had a continuous backup. Other directories never load this file. */
 import { markUnattended, readReports } from "@reefkv/backup/internal/reports"
+import { errorIn } from "@reefkv/database/internal"
+import type { BackupStatus } from "@reefkv/database/internal/api"
 import { backupAsOf } from "@reefkv/wire/internal/backupReport"
-import type { BackupStatus } from "../common/BackupStatus.ts"
-import { errorIn } from "../common/errors.ts"
 import { mainReport, statusOf } from "./BackupAlarm.ts"
 
 /**

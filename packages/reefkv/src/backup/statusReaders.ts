@@ -4,9 +4,8 @@ import { join } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import type { PdClient } from "@reefkv/client/internal"
-import type { BackupStatus } from "../common/BackupStatus.ts"
-import type { CatchUp } from "../common/catchUp.ts"
-import type { OnEvent } from "../common/events.ts"
+import type { CatchUp } from "@reefkv/database/internal"
+import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
 
 export type ReadBackupStatus = () => Promise<BackupStatus | undefined>
 

@@ -1,5 +1,5 @@
 import { warnOfArgument } from "@reefkv/client/internal"
-import type { ArchiveAccess } from "../common/BackupCalls.ts"
+import type { ArchiveAccess } from "@reefkv/database/internal/api"
 
 /** For an archive that is written. With a variable that is not set, the data would be readable, or would go to another server. */
 export const warnOfAccess = (

@@ -1,7 +1,7 @@
 /** The events of a backup whose writer runs elsewhere: in the leader of the schedulers, in another process, or nowhere. */
 import { realTimers } from "@reefkv/client/parts"
-import type { BackupStatus } from "../common/BackupStatus.ts"
-import { guarded, type OnEvent } from "../common/events.ts"
+import { guarded } from "@reefkv/database/internal"
+import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
 import { BackupAlarm } from "./BackupAlarm.ts"
 
 const checkEveryMs = 2_000

@@ -1,6 +1,5 @@
 /** Where a method of the adapter runs: in a snapshot or transaction of its own, or in the transaction that better-auth has begun. */
-import type { TableReader } from "../collections/contract/Table.ts"
-import type { Database, DatabaseTransaction } from "../database/Database.ts"
+import type { Database, DatabaseTransaction, TableReader } from "@reefkv/database/internal/api"
 import type { Id, Model, Models, Row } from "./Model.ts"
 import { asViolation } from "./violations.ts"
 

@@ -1,8 +1,8 @@
 /** better-auth's schema as collections, with their indexes and the references between them. Names are the stored ones. */
+
+import { type Collection, collection } from "@reefkv/database/internal/api"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import type { BetterAuthDBSchema, DBFieldAttribute } from "better-auth/db"
-import type { Collection } from "../collections/definitions/Collection.ts"
-import { collection } from "../collections/definitions/Collection.ts"
 
 export type Id = string | number
 /** What an index can hold. */

@@ -2,8 +2,8 @@
  * Writes rows and keeps the references between them, as SQL's foreign keys do. Each function checks before it writes, so a refused
  * call leaves nothing in a transaction that continues. The checks rely on serializable isolation.
  */
-import { errorIn } from "../common/errors.ts"
-import type { DatabaseTransaction } from "../database/Database.ts"
+import { errorIn } from "@reefkv/database/internal"
+import type { DatabaseTransaction } from "@reefkv/database/internal/api"
 import { comparable, compare, oneOf } from "./conditions.ts"
 import { findRows } from "./findRows.ts"
 import type { Fields, Id, Model, Reference, Row } from "./Model.ts"

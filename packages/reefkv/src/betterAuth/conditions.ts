@@ -1,6 +1,7 @@
 /** better-auth's conditions and sort order, with the meaning that its SQL adapters give them. */
+
+import { errorIn } from "@reefkv/database/internal"
 import type { CleanedWhere } from "better-auth/adapters"
-import { errorIn } from "../common/errors.ts"
 import type { Model, Row } from "./Model.ts"
 
 export interface Condition {

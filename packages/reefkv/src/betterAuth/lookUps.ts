@@ -1,6 +1,5 @@
 /** Chooses the keys or the index by which a filter's rows are read. The look-ups find all rows that match, and may find others. */
-import type { FindOptions, List } from "../collections/contract/List.ts"
-import type { TableReader } from "../collections/contract/Table.ts"
+import type { FindOptions, List, TableReader } from "@reefkv/database/internal/api"
 import type { Condition, Filter } from "./conditions.ts"
 import { type Id, type Model, nameOf, type Row, type Scalar } from "./Model.ts"
 

@@ -1,7 +1,8 @@
 /** The methods that better-auth calls. As in its SQL adapters, `update` and `delete` apply to all rows that match. */
+
+import { errorIn } from "@reefkv/database/internal"
+import type { DatabaseTransaction } from "@reefkv/database/internal/api"
 import type { CleanedWhere, CustomAdapter, JoinConfig } from "better-auth/adapters"
-import { errorIn } from "../common/errors.ts"
-import type { DatabaseTransaction } from "../database/Database.ts"
 import type { Access } from "./Access.ts"
 import { createRow, deleteRows, updateRows } from "./changeRows.ts"
 import { filterOf, oneOf } from "./conditions.ts"

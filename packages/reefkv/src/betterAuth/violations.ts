@@ -1,5 +1,5 @@
 /** The errors of broken constraints. Each has SQL's standard state as its `code`, by which better-auth recognizes a duplicate. */
-import { CollectionError } from "../common/errors.ts"
+import { CollectionError } from "@reefkv/database/internal/api"
 import type { Reference } from "./Model.ts"
 
 /** Throws the error, as a unique violation if it is one. */

@@ -1,11 +1,14 @@
 /** Gives `ctl` and the dashboard the calls of a queue. None of them reads the value of a message, so they need no definition. */
+
+import {
+  clusterLeaseMs,
+  embeddedLeaseMs,
+  makeDatabase,
+  makeWarn,
+  refuseWhileRestoring
+} from "@reefkv/database/internal"
+import { queue, unchecked } from "@reefkv/database/internal/api"
 import type { OpenQueueControl } from "@reefkv/process/internal"
-import { unchecked } from "../collections/definitions/Collection.ts"
-import { makeWarn } from "../common/events.ts"
-import { refuseWhileRestoring } from "../common/isRestoring.ts"
-import { makeDatabase } from "../database/Database.ts"
-import { clusterLeaseMs, embeddedLeaseMs } from "../database/leases.ts"
-import { queue } from "../queues/queue.ts"
 
 export const openQueueControl: OpenQueueControl = async ({ isEmbedded, store }, name) => {
   const definition = queue(name, { value: unchecked() })

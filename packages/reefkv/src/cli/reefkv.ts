@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 /** `npx reefkv …`: runs a cluster, one of its processes or a server for Deno's clients, and controls clusters. */
 import { ctlWith } from "@reefkv/ctl/internal"
+import { whyNodeIsTooOld } from "@reefkv/database/internal"
 import {
   dashboardCommand,
   furtherStoreCommand,
@@ -11,7 +12,6 @@ import {
 } from "@reefkv/process"
 import { layerQueueControl } from "@reefkv/process/internal"
 import { Command } from "effect/cli"
-import { whyNodeIsTooOld } from "../common/oldNode.ts"
 import { dashboardFiles } from "./dashboardFiles.ts"
 import { kvConnect } from "./kvConnect.ts"
 import { start } from "./start.ts"

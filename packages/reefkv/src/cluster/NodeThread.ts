@@ -6,9 +6,9 @@
 
 import { existsSync } from "node:fs"
 import { Worker } from "node:worker_threads"
+import { errorIn } from "@reefkv/database/internal"
+import type { KvError, OnEvent } from "@reefkv/database/internal/api"
 import { batchSize } from "@reefkv/wire/internal/memory"
-import { errorIn, type KvError } from "../common/errors.ts"
-import type { OnEvent } from "../common/events.ts"
 import { answerFor, withoutFunction } from "./credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 

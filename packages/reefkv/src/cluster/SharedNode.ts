@@ -6,8 +6,8 @@
  */
 import { createHash } from "node:crypto"
 import { warnOfArgument } from "@reefkv/client/internal"
-import { errorIn, KvError } from "../common/errors.ts"
-import type { OnEvent } from "../common/events.ts"
+import { errorIn } from "@reefkv/database/internal"
+import { KvError, type OnEvent } from "@reefkv/database/internal/api"
 import { loadClaimNode, type NodeClaim, type NodeRecord, readRecord } from "./claimNode.ts"
 import type { NodeStart } from "./messages.ts"
 import { NodeThread } from "./NodeThread.ts"

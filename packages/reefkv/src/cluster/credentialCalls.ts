@@ -1,6 +1,6 @@
 /** A function cannot be sent to the node's thread. So that thread asks the application's thread to call `s3.credentials`. */
 import type { MessagePort } from "node:worker_threads"
-import type { S3Credentials } from "../common/BackupCalls.ts"
+import type { S3Credentials } from "@reefkv/database/internal/errors"
 import type { CredentialsAnswer, FromNode, NodeStart, ToNode } from "./messages.ts"
 
 export const withoutFunction = (start: NodeStart): NodeStart => {

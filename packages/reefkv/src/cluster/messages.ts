@@ -1,8 +1,8 @@
 /** What the application's thread and the node's thread send to each other. */
+
+import type { KvErrorCode, KvErrorReason, S3Credentials } from "@reefkv/database/internal/api"
 import type { MemoryPlan } from "@reefkv/wire/internal/memory"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
-import type { S3Credentials } from "../common/BackupCalls.ts"
-import type { KvErrorCode, KvErrorReason } from "../common/errors.ts"
 
 /** Keys of `reefkv node`, as flags. */
 export type NodeFlags = Readonly<Record<string, string>>

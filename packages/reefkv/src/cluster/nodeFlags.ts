@@ -1,9 +1,9 @@
 /** Checks the options of a node inside an application, before anything is opened, and writes them as flags of `reefkv node`. */
 import { resolve } from "node:path"
 import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
+import { errorIn } from "@reefkv/database/internal"
 import { shown } from "@reefkv/format"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
-import { errorIn } from "../common/errors.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
 import type { NodeFlags } from "./messages.ts"
 

@@ -1,6 +1,6 @@
 /** One node for each directory, which ends with its last user. So a module that is loaded again can open its node again. */
-import { errorIn, type KvError } from "../common/errors.ts"
-import type { OnEvent } from "../common/events.ts"
+import { errorIn } from "@reefkv/database/internal"
+import type { KvError, OnEvent } from "@reefkv/database/internal/api"
 import type { NodeStart } from "./messages.ts"
 import { flagsText, SharedNode } from "./SharedNode.ts"
 

@@ -1,12 +1,8 @@
 /** Collections whose keys are one string, by the beginning of that string. */
 
+import { afterDeletes, compoundWriteOf, pageBytesMax, textsWith } from "@reefkv/database/internal"
+import type { Collection, Database } from "@reefkv/database/internal/api"
 import { encodeValue, packKey } from "@reefkv/format"
-import type { Collection } from "../collections/definitions/Collection.ts"
-import { textsWith } from "../collections/keys/rowKeys.ts"
-import { pageBytesMax } from "../common/PageSize.ts"
-import { afterDeletes } from "../common/rowsChanged.ts"
-import { compoundWriteOf } from "../database/compoundWrite.ts"
-import type { Database } from "../database/Database.ts"
 
 /** The most rows that one transaction deletes. */
 const deletedAtOnce = 256

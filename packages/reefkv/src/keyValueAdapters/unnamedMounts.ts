@@ -4,9 +4,8 @@
  */
 import { statSync } from "node:fs"
 import { resolve } from "node:path"
-import { collection, unchecked } from "../collections/definitions/Collection.ts"
-import type { Database } from "../database/Database.ts"
-import { embeddedOf } from "../database/embeddedOf.ts"
+import { embeddedOf } from "@reefkv/database/internal"
+import { collection, type Database, unchecked } from "@reefkv/database/internal/api"
 
 /** Where a driver has its items. */
 export interface Place {

@@ -13,11 +13,9 @@
  */
 import { randomUUID } from "node:crypto"
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { type Changes, changesUnder, pageBytesMax, realClock } from "@reefkv/database/internal"
 import { join, packKey } from "@reefkv/format"
 import { compareBytes, denokv } from "@reefkv/wire"
-import { realClock } from "../common/Clock.ts"
-import { type Changes, changesUnder } from "../common/changes.ts"
-import { pageBytesMax } from "../common/PageSize.ts"
 import { isArithmetic, Refusal, VERSIONSTAMP_BYTES } from "./requests.ts"
 
 const name = new TextEncoder().encode("deno-kv")

@@ -4,10 +4,10 @@
  */
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { runCall } from "@reefkv/client/parts"
+import { errorIn } from "@reefkv/database/internal"
+import type { OnEvent } from "@reefkv/database/internal/api"
 import { pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { errorIn } from "../common/errors.ts"
-import type { OnEvent } from "../common/events.ts"
 
 /** The record of `restoreMark.ts` in the package `backup`, which `open` must not load. */
 const markName = "restore"

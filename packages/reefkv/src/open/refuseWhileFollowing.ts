@@ -2,9 +2,9 @@
 import type { Kv } from "@reefkv/client"
 import { hasRestoreMark, schedulers } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
+import { errorIn } from "@reefkv/database/internal"
+import type { OnEvent } from "@reefkv/database/internal/api"
 import { Effect } from "effect"
-import { errorIn } from "../common/errors.ts"
-import type { OnEvent } from "../common/events.ts"
 
 /** It closes the store if it rejects. */
 export const refuseWhileFollowing = async (store: Kv, onEvent: OnEvent, answerMs = 10_000): Promise<void> => {

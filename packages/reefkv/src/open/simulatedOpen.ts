@@ -1,6 +1,6 @@
 /** How `open` and `connect` find the simulation, without loading it. */
 import type { LocalProcess } from "@reefkv/client/internal"
-import type { Database } from "../database/Database.ts"
+import type { Database } from "@reefkv/database/internal/api"
 import type { CommonOptions } from "./CommonOptions.ts"
 
 /** `place` tells databases apart. It is undefined if the call names no directory or address. */

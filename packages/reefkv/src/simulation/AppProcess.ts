@@ -6,9 +6,8 @@
  *     └─ kill, or an uncaught error that a fault explains
  */
 import { checkNotLazy } from "@reefkv/client/internal"
+import { type Database, KvError } from "@reefkv/database/internal/api"
 import { Host, type Rng } from "@reefkv/sim-world/internal"
-import { KvError } from "../common/errors.ts"
-import type { Database } from "../database/Database.ts"
 import { errorName, errorText, isError } from "./describeValue.ts"
 import { Incarnation, type Owner, passingReasons, type Surroundings } from "./Incarnation.ts"
 import { narrated } from "./narrated.ts"

@@ -4,8 +4,7 @@
  * world, because only the first run may call it.
  */
 
-import { KvError } from "../common/errors.ts"
-import type { Database } from "../database/Database.ts"
+import { type Database, KvError } from "@reefkv/database/internal/api"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 import { Driver } from "./Driver.ts"
 import { Incarnation } from "./Incarnation.ts"

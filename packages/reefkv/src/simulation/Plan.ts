@@ -1,10 +1,8 @@
 /** Checks the options of `simulate`, and fills in their defaults. */
 import { checkOptions } from "@reefkv/client/internal"
+import { clusterLeaseMs, errorIn, millisOf } from "@reefkv/database/internal"
 import { shown } from "@reefkv/format"
 import type { Cluster } from "@reefkv/sim-world/internal"
-import { millisOf } from "../common/duration.ts"
-import { errorIn } from "../common/errors.ts"
-import { clusterLeaseMs } from "../database/leases.ts"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 import type { FaultOptions, ProcessFunction, SimulateOptions } from "./SimulateOptions.ts"
 

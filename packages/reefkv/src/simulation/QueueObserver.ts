@@ -1,8 +1,8 @@
 /** Finds out whether the consumers have more to do. It is a process of its own, which has no faults and is not in the story. */
+
+import type { Messages } from "@reefkv/database/internal"
+import { type Database, KvError } from "@reefkv/database/internal/api"
 import { epochUnixMs, Host } from "@reefkv/sim-world/internal"
-import { KvError } from "../common/errors.ts"
-import type { Database } from "../database/Database.ts"
-import type { Messages } from "../queues/queue.ts"
 import { errorText } from "./describeValue.ts"
 import { Incarnation, type Surroundings } from "./Incarnation.ts"
 

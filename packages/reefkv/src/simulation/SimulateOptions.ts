@@ -1,7 +1,6 @@
 /** The options and the result of `simulate`. */
 
-import type { Duration } from "../common/duration.ts"
-import type { Database } from "../database/Database.ts"
+import type { Database, Duration } from "@reefkv/database/internal/api"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 
 /** The second argument of every function that `simulate` runs. */

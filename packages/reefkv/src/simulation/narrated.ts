@@ -3,12 +3,8 @@
  * ends, with its result. The wrapper knows only the methods that run a function of the application, and treats all others alike.
  */
 import { checkNotLazy } from "@reefkv/client/internal"
-import { type Duration, millisOf } from "../common/duration.ts"
-import { KvError } from "../common/errors.ts"
-import type { Database } from "../database/Database.ts"
-import type { Job } from "../queues/Attempt.ts"
-import { type Consumer, defaultLease } from "../queues/consume.ts"
-import type { Messages } from "../queues/queue.ts"
+import { defaultLease, type Messages, millisOf } from "@reefkv/database/internal"
+import { type Consumer, type Database, type Duration, type Job, KvError } from "@reefkv/database/internal/api"
 import { Driver } from "./Driver.ts"
 import { describeArguments, describeValue, errorName } from "./describeValue.ts"
 import type { Incarnation, OpenBody, OpenCall } from "./Incarnation.ts"

@@ -1,7 +1,7 @@
 /** Runs the seeds of a simulation, and makes sure that its verdict can be repeated. */
 import { stripVTControlCharacters } from "node:util"
+import { print } from "@reefkv/database/internal"
 import { terminalText } from "@reefkv/wire"
-import { print } from "../common/events.ts"
 import { runAndBlameClocks, type Verdict } from "./blameClocks.ts"
 import type { Failure } from "./Driver.ts"
 import { shortened } from "./describeValue.ts"

@@ -1,7 +1,5 @@
 /** The entry of the simulation. It imports the simulator only when it is called. */
-import { areTimersFaked } from "../common/Clock.ts"
-import { errorIn } from "../common/errors.ts"
-import { refuseOldNode } from "../common/oldNode.ts"
+import { areTimersFaked, errorIn, refuseOldNode } from "@reefkv/database/internal"
 import { removeLeftovers } from "./Patches.ts"
 import type { SimulateOptions, SimulationReport } from "./SimulateOptions.ts"
 

@@ -1,6 +1,7 @@
 /** What the readers of JSON Lines and CSV give to an import. */
+
+import type { AnyCollection } from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
 
 /** The file or a flag is wrong. The message is a sentence for the user. `fileLine` is undefined if no line is to blame. */
 export class BadInput extends Error {

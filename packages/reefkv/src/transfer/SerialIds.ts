@@ -1,10 +1,7 @@
 /** Keeps the serial ids of an import apart: those that it generates, those in the file, and those that the source has used. */
 import type { ByteStore } from "@reefkv/client/facade"
+import { type AnyCollection, fieldOf, keepIds, lockLastId, readShape } from "@reefkv/database/internal/rows"
 import { shown } from "@reefkv/format"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { fieldOf } from "../collections/definitions/keyFields.ts"
-import { keepIds, lockLastId } from "../collections/keys/serialIds.ts"
-import { readShape } from "../collections/shapes/storedShape.ts"
 import { BadInput, type FileRow } from "./FileRow.ts"
 
 export class SerialIds {

@@ -4,25 +4,34 @@
  * the rows that were edited after the export.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { packedKey } from "@reefkv/database/internal"
+import { CollectionError } from "@reefkv/database/internal/api"
+import {
+  type AnyCollection,
+  type Copied,
+  checkKeyFields,
+  encoded,
+  fieldsOf,
+  findRow,
+  inVersion,
+  isEqual,
+  keyInOutput,
+  onWriteResult,
+  PackedRows,
+  readShape,
+  rowIn,
+  type Shape,
+  type Shapes,
+  type StoredShape,
+  valueToStore,
+  writeCopies,
+  writeMany,
+  writeRow,
+  writeShape
+} from "@reefkv/database/internal/rows"
 import { join, lacksField, msOf, type Row, rowsOf, shown } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { Schema } from "effect"
-import { type Copied, inVersion, writeCopies } from "../collections/bulk/copyRows.ts"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { fieldsOf } from "../collections/definitions/indexEntries.ts"
-import { checkKeyFields, keyInOutput } from "../collections/definitions/keyFields.ts"
-import { packedKey } from "../collections/keys/rowKeys.ts"
-import { PackedRows } from "../collections/rows/PackedRows.ts"
-import { valueToStore } from "../collections/rows/readValue.ts"
-import { writeMany } from "../collections/rows/writeMany.ts"
-import { findRow, writeRow } from "../collections/rows/writeRow.ts"
-import type { Shape, Shapes } from "../collections/shapes/shapes.ts"
-import { readShape, type StoredShape, writeShape } from "../collections/shapes/storedShape.ts"
-import { onWriteResult } from "../collections/writes/finalRows.ts"
-import { CollectionError } from "../common/errors.ts"
-import { rowIn } from "../common/storedRows.ts"
-import { isEqual } from "../schemas/compare.ts"
-import { encoded } from "../schemas/validated.ts"
 import { checkExported } from "./checkExported.ts"
 import { BadInput, type FileRow, missingCollection } from "./FileRow.ts"
 

@@ -3,14 +3,19 @@
  * result of the check is not stored. Complaints about what a newer program has made do not count, and neither do those about
  * what a transform has made or what did not fit at the export, unless it was edited.
  */
+
+import {
+  type AnyCollection,
+  elementIn,
+  fieldIn,
+  inputOutlineOf,
+  isEqual,
+  isFields,
+  type Outline,
+  pathOf
+} from "@reefkv/database/internal/rows"
 import { copyOf, shown, shownPath } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { isEqual } from "../schemas/compare.ts"
-import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
-import { elementIn, fieldIn, type Outline } from "../schemas/Outline.ts"
-import { pathOf } from "../schemas/validated.ts"
-import { isFields } from "../schemas/withDefaults.ts"
 import { editedFieldsOf, fieldAt, hasConvertedPart, isConverted, wasMisfit } from "./convertedParts.ts"
 import { BadInput, type FileRow } from "./FileRow.ts"
 import { type Misfit, misfitsOf, type Path, untidyTexts } from "./misfits.ts"

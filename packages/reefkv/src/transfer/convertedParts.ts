@@ -4,8 +4,7 @@
  * stored although it does not fit the schema, such as a text from before a `trim()`.
  */
 import { createHash } from "node:crypto"
-import { type Option, type Outline, variantsOf } from "../schemas/Outline.ts"
-import { isFields } from "../schemas/withDefaults.ts"
+import { isFields, type Option, type Outline, variantsOf } from "@reefkv/database/internal/rows"
 import { fieldOf } from "./fieldTypes.ts"
 import { toTagged } from "./taggedJson.ts"
 

@@ -1,10 +1,15 @@
 /** Decides from the header, the schema and the flags what each column of a CSV file is. The cells have no say in that. */
 import type { CellType, ImportOptions } from "@reefkv/ctl/internal"
+import {
+  anything,
+  type Outline,
+  outputOfField,
+  outputPartOf,
+  partOf,
+  pathOf,
+  type Schema
+} from "@reefkv/database/internal/rows"
 import { shown } from "@reefkv/format"
-import { partOf } from "../schemas/libraries.ts"
-import { anything, type Outline } from "../schemas/Outline.ts"
-import { outputOfField, outputPartOf, type Schema } from "../schemas/parts.ts"
-import { pathOf } from "../schemas/validated.ts"
 import { isConverted } from "./convertedParts.ts"
 import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"

@@ -2,6 +2,15 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { ExportOptions, RowStore } from "@reefkv/ctl/internal"
 import {
+  type AnyCollection,
+  checkFit,
+  hasExpired,
+  PageSize,
+  readPage,
+  readShape,
+  readValue
+} from "@reefkv/database/internal/rows"
+import {
   decodeValue,
   describeKey,
   type Range,
@@ -12,12 +21,6 @@ import {
   tuplesWith,
   unpackKey
 } from "@reefkv/format/internal"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { readValue } from "../collections/rows/readValue.ts"
-import { checkFit } from "../collections/shapes/fitShape.ts"
-import { readShape } from "../collections/shapes/storedShape.ts"
-import { PageSize } from "../common/PageSize.ts"
-import { hasExpired, readPage } from "../common/storedRows.ts"
 import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
 import { outlineIn } from "./fieldTypes.ts"

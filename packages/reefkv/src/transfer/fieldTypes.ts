@@ -1,10 +1,17 @@
 /** What a schema says about the types in a file, which has only text or JSON. */
 import type { CellType } from "@reefkv/ctl/internal"
+import {
+  type AnyCollection,
+  anything,
+  elementIn,
+  fieldIn,
+  inputOutlineOf,
+  isFields,
+  type Option,
+  type Outline,
+  variantsOf
+} from "@reefkv/database/internal/rows"
 import { shownPath } from "@reefkv/format"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
-import { anything, elementIn, fieldIn, type Option, type Outline, variantsOf } from "../schemas/Outline.ts"
-import { isFields } from "../schemas/withDefaults.ts"
 import { BadInput } from "./FileRow.ts"
 import { fromMongo } from "./mongoJson.ts"
 import { LongInteger, timeOf } from "./scalars.ts"

@@ -1,19 +1,20 @@
 /** Stores the rows of a file in their order. After a bad row, exactly the rows before it are stored. */
 
 import type { ImportOptions, RowStore } from "@reefkv/ctl/internal"
+import { clusterLeaseMs, embeddedLeaseMs, makeDatabase, makeWarn, print, realClock } from "@reefkv/database/internal"
+import { CollectionError, type Database, KvError } from "@reefkv/database/internal/api"
+import {
+  type AnyCollection,
+  checkFit,
+  demandsOf,
+  fieldOf,
+  isComplete,
+  leadOf,
+  reportingDropped,
+  Shapes
+} from "@reefkv/database/internal/rows"
 import { copyOf, msOf } from "@reefkv/format"
 import { TextError } from "@reefkv/wire"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { fieldOf } from "../collections/definitions/keyFields.ts"
-import { checkFit, demandsOf, isComplete } from "../collections/shapes/fitShape.ts"
-import { Shapes } from "../collections/shapes/shapes.ts"
-import { reportingDropped } from "../collections/writes/droppedFieldEvents.ts"
-import { realClock } from "../common/Clock.ts"
-import { CollectionError, KvError } from "../common/errors.ts"
-import { makeWarn, print } from "../common/events.ts"
-import { leadOf } from "../common/leadOf.ts"
-import { type Database, makeDatabase } from "../database/Database.ts"
-import { clusterLeaseMs, embeddedLeaseMs } from "../database/leases.ts"
 import { BadInput, type Entry, type FileRow } from "./FileRow.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { readJsonLines } from "./readJsonLines.ts"

@@ -2,9 +2,8 @@
 import { existsSync } from "node:fs"
 import { resolve } from "node:path"
 import { pathToFileURL } from "node:url"
+import { type AnyCollection, isFields } from "@reefkv/database/internal/rows"
 import { shown, textOf } from "@reefkv/format"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { isFields } from "../schemas/withDefaults.ts"
 import { BadInput } from "./FileRow.ts"
 
 /** The module can have its own copy of this package. */

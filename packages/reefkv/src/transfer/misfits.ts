@@ -1,8 +1,7 @@
 /** Finds the parts of a stored value that its schema would refuse or tidy. It runs no transform of the program. */
+
+import { elementIn, fieldIn, isFields, memoized, type Outline, variantsOf } from "@reefkv/database/internal/rows"
 import { copyOf } from "@reefkv/format"
-import { elementIn, fieldIn, type Outline, variantsOf } from "../schemas/Outline.ts"
-import { memoized } from "../schemas/Part.ts"
-import { isFields } from "../schemas/withDefaults.ts"
 import { fieldsOf, hasConvertedPart, isConverted } from "./convertedParts.ts"
 import { allows } from "./fieldTypes.ts"
 

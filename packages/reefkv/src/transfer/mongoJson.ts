@@ -1,5 +1,5 @@
 /** The wrappers that mongoexport writes. Source: MongoDB's manual, "MongoDB Extended JSON (v2)". */
-import { isFields } from "../schemas/withDefaults.ts"
+import { isFields } from "@reefkv/database/internal/rows"
 import { bigintOf, numberOf } from "./scalars.ts"
 
 const style = { decimal: undefined, mayGroupByPoints: false }

@@ -1,7 +1,7 @@
 /** A queue is stored as a collection, but its rows refer to each other and to running consumers. */
 import type { KvSnapshot } from "@reefkv/client/facade"
+import type { StoredShape } from "@reefkv/database/internal/rows"
 import { isQueueKey, isQueueShape, rowsOf, shown, tuplesWith, unpackKey } from "@reefkv/format/internal"
-import type { StoredShape } from "../collections/shapes/storedShape.ts"
 import { BadInput } from "./FileRow.ts"
 
 export const refuseQueue = async (reader: KvSnapshot, name: string, shape: StoredShape): Promise<void> => {

@@ -5,8 +5,9 @@
  * Release 0.6 refuses an exported row with a new property. The digest is therefore an entry of `digests`, under a name that is no
  * field of the value. It begins with the digest of an absent field, and that is all that 0.6 compares.
  */
+
+import { isFields } from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
-import { isFields } from "../schemas/withDefaults.ts"
 import { digestOf, digestOfJson } from "./convertedParts.ts"
 import type { FileRow } from "./FileRow.ts"
 import { isTag, toTagged } from "./taggedJson.ts"

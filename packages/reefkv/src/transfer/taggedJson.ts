@@ -2,8 +2,9 @@
  * Every storable value as JSON. What JSON lacks is an object with one property whose name is a tag, such as
  * `{ "$bigint": "7" }`. docs/guide/import-export.md lists the tags.
  */
+
+import { isFields } from "@reefkv/database/internal/rows"
 import { kindOf, shown } from "@reefkv/format"
-import { isFields } from "../schemas/withDefaults.ts"
 import { BadInput } from "./FileRow.ts"
 import { bytesOf, LongInteger, timeOf } from "./scalars.ts"
 

@@ -1,12 +1,14 @@
 /** Writes rows as CSV. A first pass over the rows finds the columns, because any row can have a field of its own. */
 import type { CellType } from "@reefkv/ctl/internal"
+import {
+  type AnyCollection,
+  isEqual,
+  isFields,
+  fieldOf as keyFieldOf,
+  type Outline
+} from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
 import { stringify } from "csv-stringify/sync"
-import type { AnyCollection } from "../collections/definitions/Collection.ts"
-import { fieldOf as keyFieldOf } from "../collections/definitions/keyFields.ts"
-import { isEqual } from "../schemas/compare.ts"
-import type { Outline } from "../schemas/Outline.ts"
-import { isFields } from "../schemas/withDefaults.ts"
 import { fieldsOf, isConvertedField } from "./convertedParts.ts"
 import { columnOfField, guarded, keyColumnsOf, own } from "./csvText.ts"
 import { fieldOf, outlineIn, typeIn, typesOf } from "./fieldTypes.ts"

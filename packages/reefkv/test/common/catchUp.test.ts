@@ -1,6 +1,6 @@
 /** The error of a transaction that times out on a standby depends on whether it has caught up. */
 import { expect, test } from "bun:test"
-import { catchingUp } from "../../src/common/catchUp.ts"
+import { catchingUp } from "../../../database/src/common/catchUp.ts"
 import { virtualStore } from "../virtualStore.ts"
 
 test.each([

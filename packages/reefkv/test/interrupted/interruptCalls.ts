@@ -3,9 +3,9 @@
  * unhandled rejection behind, fail with anything but an error of ReefKV, or stay open.
  */
 import { expect, spyOn } from "bun:test"
-import { loadIndexCheck } from "../../src/collections/schemaChanges/loadIndexCheck.ts"
+import { loadIndexCheck } from "../../../database/src/collections/schemaChanges/loadIndexCheck.ts"
+import { loadCronLibrary } from "../../../database/src/queues/cron.ts"
 import { CollectionError, KvError } from "../../src/index.ts"
-import { loadCronLibrary } from "../../src/queues/cron.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 import {
   type Call,

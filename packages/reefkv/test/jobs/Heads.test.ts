@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { laneStep, priorityStep } from "@reefkv/format/internal"
-import { Heads } from "../../src/queues/Heads.ts"
-import { keyAt } from "../../src/queues/keyOrder.ts"
+import { Heads } from "../../../database/src/queues/Heads.ts"
+import { keyAt } from "../../../database/src/queues/keyOrder.ts"
 
 test("with more groups than there is room for, each one has a turn again and again", async () => {
   const groups = 16_400

@@ -5,9 +5,9 @@ import { findFailures } from "@reefkv/format/internal/browse"
 import { changeQueue } from "@reefkv/process/internal"
 import { Effect } from "effect"
 import { needsLook, queueLines } from "../../../ctl/src/queueLines.ts"
+import { readPlan } from "../../../database/src/queues/readPlan.ts"
 import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
 import { openQueueControl } from "../../src/cli/openQueueControl.ts"
-import { readPlan } from "../../src/queues/readPlan.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { nowMs, pause, rows, start, world } = jobWorld()

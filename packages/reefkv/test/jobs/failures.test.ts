@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test"
-import { makeWarn } from "../../src/common/events.ts"
+import { makeWarn } from "../../../database/src/common/events.ts"
 import { queue, unchecked } from "../../src/index.ts"
 import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
 

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 // Virtual time would run on while the first `repeat` waits for this import.
 import "croner"
+import { dueOccurrences, parseCron } from "../../../database/src/queues/cron.ts"
 import { queue, unchecked } from "../../src/index.ts"
-import { dueOccurrences, parseCron } from "../../src/queues/cron.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { events, pause, rows, start, world } = jobWorld()

@@ -2,8 +2,8 @@
 import { join } from "node:path"
 import { openStore } from "@reefkv/client/internal"
 import type { ExportOptions, ImportOptions } from "@reefkv/ctl/internal"
-import { makeDatabase } from "../../src/database/Database.ts"
-import { embeddedLeaseMs } from "../../src/database/leases.ts"
+import { makeDatabase } from "../../../database/src/database/Database.ts"
+import { embeddedLeaseMs } from "../../../database/src/database/leases.ts"
 import { BadInput } from "../../src/transfer/FileRow.ts"
 import { rowFiles } from "../../src/transfer/index.ts"
 

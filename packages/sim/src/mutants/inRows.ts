@@ -1,4 +1,4 @@
-/** Bugs in the collections of `reefkv`: in writes, in the filling of indexes, and in migrations. */
+/** Bugs in the collections of `database`: in writes, in the filling of indexes, and in migrations. */
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inRows: MutantsByName = {

@@ -1,4 +1,4 @@
-// `packages/reefkv/src/common/errorReasons.ts` explains each reason.
+// `packages/database/src/common/errorReasons.ts` explains each reason.
 
 /**
  * A failed write can have been applied only if the reason is `undetermined`. The exceptions are the calls that are not

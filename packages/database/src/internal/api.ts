@@ -1,0 +1,77 @@
+/**
+ * The names that `reefkv` offers to users, and the types that its declarations need. The published declarations include each file
+ * that is named here.
+ */
+
+export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "../collections/contract/arguments.ts"
+export type {
+  FindOptions,
+  IndexListOptions,
+  KeyRange,
+  List,
+  ListOptions,
+  Page,
+  WritableList
+} from "../collections/contract/List.ts"
+export type {
+  CopyOptions,
+  LiveTable,
+  LoadOptions,
+  PutOptions,
+  RowChange,
+  RowWatch,
+  SearchValue,
+  Table,
+  TableReader,
+  ValuesOf,
+  WatchOptions
+} from "../collections/contract/Table.ts"
+export {
+  type Collection,
+  type CollectionOptions,
+  collection,
+  type InputOf,
+  type NewRowOf,
+  type RowKeyOf,
+  type RowOf,
+  unchecked
+} from "../collections/definitions/Collection.ts"
+export type { IndexableField, IndexName, IndexOn, ValueAt } from "../collections/definitions/IndexOn.ts"
+export type { DowngradeOptions } from "../collections/schemaChanges/changeVersion.ts"
+export type {
+  ArchiveAccess,
+  BackupProgress,
+  Backups,
+  CallOptions,
+  Copied,
+  Restored,
+  RestoreOptions,
+  S3Credentials
+} from "../common/BackupCalls.ts"
+export type { BackupStatus } from "../common/BackupStatus.ts"
+export type { Duration } from "../common/duration.ts"
+export {
+  CollectionError,
+  type CollectionErrorReason,
+  KvError,
+  type KvErrorCode,
+  type KvErrorReason
+} from "../common/errors.ts"
+export type { DatabaseEvent, OnEvent } from "../common/events.ts"
+export type { AddOptions } from "../counters/counters.ts"
+export type { Database, DatabaseTransaction } from "../database/Database.ts"
+export type { DatabaseSnapshot } from "../live/DatabaseSnapshot.ts"
+export type { LiveOptions } from "../live/LiveOptions.ts"
+export type { Lease, LockOptions } from "../locks/lock.ts"
+export type { Job } from "../queues/Attempt.ts"
+export type { PurgeOptions, QueuedMessage } from "../queues/backlog.ts"
+export type { ConsumeOptions, Consumer } from "../queues/consume.ts"
+export type { QueueCounts } from "../queues/counts.ts"
+export type { DeadLetter } from "../queues/deadLetters.ts"
+export type { HeldGroup, HungHandler, QueueStatus } from "../queues/pausing.ts"
+export type { QueueAccess } from "../queues/QueueAccess.ts"
+export { type Queue, type QueueOptions, queue } from "../queues/queue.ts"
+export type { RepeatingJob, RepeatOptions } from "../queues/schedules.ts"
+export type { QueueSender, QueueWriter, SendOptions } from "../queues/send.ts"
+export { UnrecoverableError } from "../queues/UnrecoverableError.ts"
+export type { Migration, ReversibleMigration } from "../schemas/upgraded.ts"
