@@ -39,7 +39,7 @@ const roomRules = [
     ["backup"],
     ["cluster"],
     ["open"],
-    ["betterAuth", "keyValueAdapters", "kvConnect", "simulation", "transfer"],
+    ["betterAuth", "keyValueAdapters", "kvConnect", "simulation"],
     ["cli"],
     ["internal"]
   ]),
@@ -162,7 +162,7 @@ module.exports = {
     only("pd-client", "packages/pd-client", ["grpc", "wire"]),
     only("sim-world", "packages/sim-world", ["client", "core", "engine", "engine-memory", "grpc", "pd-client", "scheduler", "scheduler-group", "server", "storage", "wire"]),
     only("sim", "packages/sim", ["archive", "backup", "client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "format", "grpc", "pd-client", "process", "reefkv", "scheduler", "scheduler-group", "server", "sim-world", "storage", "wire"]),
-    only("ctl", "packages/ctl", ["backup", "client", "config", "core", "disk", "engine", "format", "grpc", "process", "storage", "wire"]),
+    only("ctl", "packages/ctl", ["backup", "client", "config", "core", "database", "disk", "engine", "format", "grpc", "process", "storage", "wire"]),
     only("backup", "packages/backup", ["archive", "checksum", "client", "disk", "wire"]),
     only("format", "packages/format", ["wire"]),
     only("database", "packages/database", ["client", "format", "wire"]),

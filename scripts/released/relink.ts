@@ -17,7 +17,7 @@ const namedImport = /^import \{([^}]*)\} from "((?:\.\.\/)+(?:[\w-]+\/)?src\/[^"
 const dynamicImport = /(?<=import\(["`])(?:\.\.\/)+src\/[\w/]+\.ts/g
 
 /** The folders below `packages` that have code which the releases had in `packages/reefkv/src`. */
-const foldersOfReefkv: ReadonlyArray<string> = ["reefkv/src", "database/src"]
+const foldersOfReefkv: ReadonlyArray<string> = ["reefkv/src", "database/src", "ctl/src/transfer"]
 
 const filesIn = (workspace: string): ReadonlyArray<string> =>
   (workspace === "reefkv" ? foldersOfReefkv : [`${workspace}/src`]).flatMap((folder) => [

@@ -35,7 +35,7 @@ else
         nodeCommand(process.env, dashboardFiles()),
         schedulerCommand(process.env, dashboardFiles()),
         storeCommand(process.env),
-        ctlWith(async () => (await import("../transfer/index.ts")).rowFiles),
+        ctlWith(async () => (await import("@reefkv/ctl/internal/transfer")).rowFiles),
         dashboardCommand(dashboardFiles()),
         kvConnect
       ]),

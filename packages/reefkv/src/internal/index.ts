@@ -1,5 +1,6 @@
 /** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves, and for the apps. */
 
+export { rowFiles } from "@reefkv/ctl/internal/transfer"
 export { openQueueControl } from "../cli/openQueueControl.ts"
 export { splitAt } from "../simulation/clusterFaults.ts"
 export { Driver } from "../simulation/Driver.ts"
@@ -7,4 +8,3 @@ export { Incarnation } from "../simulation/Incarnation.ts"
 export { type Plan, planOf } from "../simulation/Plan.ts"
 export { runSeed, type SeedResult } from "../simulation/runSeed.ts"
 export type { SimulateOptions } from "../simulation/SimulateOptions.ts"
-export { rowFiles } from "../transfer/index.ts"

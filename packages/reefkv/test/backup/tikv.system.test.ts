@@ -240,7 +240,7 @@ test("a TiKV with V2 follows an archive with raw keys, and refuses programs unti
   ]) {
     expect(await textAt(tikv.address, ...write)).toContain("half restored, and follows an archive")
   }
-  const rowFiles = Layer.succeed(LoadRowFiles, () => import("../../src/transfer/index.ts"))
+  const rowFiles = Layer.succeed(LoadRowFiles, () => import("../../../ctl/src/transfer/index.ts"))
   for (const write of [
     ["import", lines, "--collection", "rows"],
     ["check-indexes", "--repair"]

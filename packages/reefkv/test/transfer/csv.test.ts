@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { parse } from "csv-parse/sync"
 import fc from "fast-check"
-import { guarded, unguarded } from "../../src/transfer/csvText.ts"
+import { guarded, unguarded } from "../../../ctl/src/transfer/csvText.ts"
 import { libraries, people, texts, tickets } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 

@@ -2,10 +2,10 @@
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
 import { parse } from "csv-parse/sync"
 import { stringify } from "csv-stringify/sync"
+import { editedFieldsOf } from "../../../ctl/src/transfer/convertedParts.ts"
+import { outlineIn } from "../../../ctl/src/transfer/fieldTypes.ts"
+import { fromTagged } from "../../../ctl/src/transfer/taggedJson.ts"
 import { collection, unchecked } from "../../src/index.ts"
-import { editedFieldsOf } from "../../src/transfer/convertedParts.ts"
-import { outlineIn } from "../../src/transfer/fieldTypes.ts"
-import { fromTagged } from "../../src/transfer/taggedJson.ts"
 import { anyProducts, keyedProducts, oldStock, products } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 

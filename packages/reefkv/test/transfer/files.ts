@@ -2,10 +2,10 @@
 import { join } from "node:path"
 import { openStore } from "@reefkv/client/internal"
 import type { ExportOptions, ImportOptions } from "@reefkv/ctl/internal"
+import { BadInput } from "../../../ctl/src/transfer/FileRow.ts"
+import { rowFiles } from "../../../ctl/src/transfer/index.ts"
 import { makeDatabase } from "../../../database/src/database/Database.ts"
 import { embeddedLeaseMs } from "../../../database/src/database/leases.ts"
-import { BadInput } from "../../src/transfer/FileRow.ts"
-import { rowFiles } from "../../src/transfer/index.ts"
 
 export const definition = join(import.meta.dir, "definitions.ts")
 

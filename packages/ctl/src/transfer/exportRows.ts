@@ -1,6 +1,5 @@
 /** The rows of a collection as text, from one snapshot: as they are stored, or as a definition reads them. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import type { ExportOptions, RowStore } from "@reefkv/ctl/internal"
 import {
   type AnyCollection,
   checkFit,
@@ -21,6 +20,7 @@ import {
   tuplesWith,
   unpackKey
 } from "@reefkv/format/internal"
+import type { ExportOptions, RowStore } from "../RowFiles.ts"
 import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
 import { outlineIn } from "./fieldTypes.ts"

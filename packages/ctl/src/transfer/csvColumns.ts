@@ -1,5 +1,5 @@
 /** Decides from the header, the schema and the flags what each column of a CSV file is. The cells have no say in that. */
-import type { CellType, ImportOptions } from "@reefkv/ctl/internal"
+
 import {
   anything,
   type Outline,
@@ -10,6 +10,7 @@ import {
   type Schema
 } from "@reefkv/database/internal/rows"
 import { shown } from "@reefkv/format"
+import type { CellType, ImportOptions } from "../RowFiles.ts"
 import { isConverted } from "./convertedParts.ts"
 import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"

@@ -1,7 +1,8 @@
 /** Reads the rows of a CSV file. A row with a `$version` is an exported one, and any other row is new input. */
-import { type CellType, cellTypes, type ImportOptions } from "@reefkv/ctl/internal"
+
 import { anything, isFields, type Outline } from "@reefkv/database/internal/rows"
 import { type KeyPart, shown } from "@reefkv/format"
+import { type CellType, cellTypes, type ImportOptions } from "../RowFiles.ts"
 import { wasExportedAs } from "./convertedParts.ts"
 import { type Columns, columnsOf, type ValueColumn } from "./csvColumns.ts"
 import { type CsvRecord, csvRecords } from "./csvRecords.ts"

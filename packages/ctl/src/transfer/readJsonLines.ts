@@ -1,8 +1,9 @@
 /** Reads JSON Lines: the rows of an export, which have the property `$row`, or the plain values of another program. */
-import type { ImportOptions } from "@reefkv/ctl/internal"
+
 import { isFields } from "@reefkv/database/internal/rows"
 import { type KeyPart, shown } from "@reefkv/format"
 import { TextReader } from "@reefkv/wire"
+import type { ImportOptions } from "../RowFiles.ts"
 import { BadInput, checkKeyFields, type Destination, type Entry, type FileRow, missingKey } from "./FileRow.ts"
 import { fieldOf, outlineIn, typedJson } from "./fieldTypes.ts"
 import { fromMongo } from "./mongoJson.ts"

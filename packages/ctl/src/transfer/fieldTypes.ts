@@ -1,5 +1,5 @@
 /** What a schema says about the types in a file, which has only text or JSON. */
-import type { CellType } from "@reefkv/ctl/internal"
+
 import {
   type AnyCollection,
   anything,
@@ -12,6 +12,7 @@ import {
   variantsOf
 } from "@reefkv/database/internal/rows"
 import { shownPath } from "@reefkv/format"
+import type { CellType } from "../RowFiles.ts"
 import { BadInput } from "./FileRow.ts"
 import { fromMongo } from "./mongoJson.ts"
 import { LongInteger, timeOf } from "./scalars.ts"

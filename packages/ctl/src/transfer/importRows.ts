@@ -1,6 +1,5 @@
 /** Stores the rows of a file in their order. After a bad row, exactly the rows before it are stored. */
 
-import type { ImportOptions, RowStore } from "@reefkv/ctl/internal"
 import { clusterLeaseMs, embeddedLeaseMs, makeDatabase, makeWarn, print, realClock } from "@reefkv/database/internal"
 import { CollectionError, type Database, KvError } from "@reefkv/database/internal/api"
 import {
@@ -15,6 +14,7 @@ import {
 } from "@reefkv/database/internal/rows"
 import { copyOf, msOf } from "@reefkv/format"
 import { TextError } from "@reefkv/wire"
+import type { ImportOptions, RowStore } from "../RowFiles.ts"
 import { BadInput, type Entry, type FileRow } from "./FileRow.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { readJsonLines } from "./readJsonLines.ts"

@@ -1,5 +1,5 @@
 /** Writes rows as CSV. A first pass over the rows finds the columns, because any row can have a field of its own. */
-import type { CellType } from "@reefkv/ctl/internal"
+
 import {
   type AnyCollection,
   isEqual,
@@ -9,6 +9,7 @@ import {
 } from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
 import { stringify } from "csv-stringify/sync"
+import type { CellType } from "../RowFiles.ts"
 import { fieldsOf, isConvertedField } from "./convertedParts.ts"
 import { columnOfField, guarded, keyColumnsOf, own } from "./csvText.ts"
 import { fieldOf, outlineIn, typeIn, typesOf } from "./fieldTypes.ts"
