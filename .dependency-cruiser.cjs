@@ -157,7 +157,7 @@ module.exports = {
     only("scheduler-group", "packages/scheduler-group", ["core", "engine", "scheduler", "wire"]),
     only("storage", "packages/storage", ["core", "engine", "wire"]),
     only("config", "packages/config", ["core", "engine", "scheduler", "wire"]),
-    only("process", "packages/process", ["backup", "client", "config", "core", "disk", "format", "engine", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
+    only("process", "packages/process", ["backup", "client", "config", "core", "database", "disk", "format", "engine", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
     only("grpc", "packages/grpc", ["disk", "wire"]),
     only("pd-client", "packages/pd-client", ["grpc", "wire"]),
     only("sim-world", "packages/sim-world", ["client", "core", "engine", "engine-memory", "grpc", "pd-client", "scheduler", "scheduler-group", "server", "storage", "wire"]),

@@ -10,6 +10,10 @@ import { publicEntry } from "./select.ts"
 /** Today's names of internal exports that have been renamed. */
 const renamed: ReadonlyMap<string, string> = new Map([])
 
+/** Deleted internal exports that tests use only to put a program together. The module has a substitute for each. */
+const substituted: ReadonlySet<string> = new Set(["layerQueueControl", "LoadRowFiles", "rowFiles"])
+const substitutes = join(root, "packages/reefkv/test/releases/deletedNames.ts")
+
 /** Tests that hide from a client that its store is in their process unset these members of the internal `Stores`. */
 const inProcessMembers = ["getNow: undefined, scanNow: undefined", "readNow: undefined"] as const
 
@@ -17,7 +21,7 @@ const namedImport = /^import \{([^}]*)\} from "((?:\.\.\/)+(?:[\w-]+\/)?src\/[^"
 const dynamicImport = /(?<=import\(["`])(?:\.\.\/)+src\/[\w/]+\.ts/g
 
 /** The folders below `packages` that have code which the releases had in `packages/reefkv/src`. */
-const foldersOfReefkv: ReadonlyArray<string> = ["reefkv/src", "database/src", "ctl/src/transfer"]
+const foldersOfReefkv: ReadonlyArray<string> = ["reefkv/src", "database/src", "ctl/src/transfer", "process/src/queues"]
 
 const filesIn = (workspace: string): ReadonlyArray<string> =>
   (workspace === "reefkv" ? foldersOfReefkv : [`${workspace}/src`]).flatMap((folder) => [
@@ -41,7 +45,7 @@ const importOf = async (binding: string, specifier: string, folder: string): Pro
   }
   const name = renamed.get(released) ?? released
   const [, workspace = ""] = relative(root, path).split("/")
-  const home = declaring(workspace, name)
+  const home = substituted.has(name) ? substitutes : declaring(workspace, name)
   if (home !== undefined) return `import { ${name} as ${local} } from ${JSON.stringify(home)};`
   const refuse = `throw new Error("no single file of packages/${workspace} exports the internal name ${name}")`
   return `const ${local} = new Proxy(function () {}, new Proxy({}, { get() { ${refuse} } }));`

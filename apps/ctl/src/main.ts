@@ -1,13 +1,5 @@
 /** `bun run ctl …`: inspects and changes a cluster. */
-import { ctlWith } from "@reefkv/ctl/internal"
+import { ctl } from "@reefkv/ctl"
 import { runProcess } from "@reefkv/process"
-import { layerQueueControl } from "@reefkv/process/internal"
-import { Command } from "effect/cli"
 
-const ctl = ctlWith(async () => (await import("reefkv/internal")).rowFiles)
-runProcess(
-  Command.provide(
-    ctl,
-    layerQueueControl(() => import("reefkv/internal"))
-  )
-)
+runProcess(ctl)

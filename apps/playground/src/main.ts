@@ -17,7 +17,7 @@ import {
   startLocalCluster,
   storeEventLine
 } from "@reefkv/process"
-import { engineFlag, layerQueueControl } from "@reefkv/process/internal"
+import { engineFlag } from "@reefkv/process/internal"
 import { changeOf, makeFirstReport } from "@reefkv/server"
 import { Clock, Effect, FileSystem, Option } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -257,9 +257,4 @@ const usageLines = (schedulerAddress: string, url: string, isUp: boolean): Array
   "Ctrl-C stops it."
 ]
 
-runProcess(
-  Command.provide(
-    playground,
-    layerQueueControl(() => import("reefkv/internal"))
-  )
-)
+runProcess(playground)

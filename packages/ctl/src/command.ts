@@ -1,7 +1,6 @@
 /** All commands of the tool. */
 
 import { Shell, version } from "@reefkv/process"
-import { Layer } from "effect"
 import { Command, Completions } from "effect/cli"
 import { backup } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
@@ -33,7 +32,6 @@ import { token } from "./commands/token.ts"
 import { unsafe } from "./commands/unsafe.ts"
 import { versions } from "./commands/versions.ts"
 import { connections } from "./connections.ts"
-import { LoadRowFiles, type RowFiles } from "./RowFiles.ts"
 import { root } from "./root.ts"
 import { warnOfRootFlags } from "./unusedFlags.ts"
 
@@ -103,6 +101,3 @@ export const ctl = root.pipe(
   (command) => Command.provideEffectDiscard(command, (input) => warnOfRootFlags(input)),
   Command.provideEffectDiscard(Shell.use(({ mustFinish }) => mustFinish))
 )
-
-/** The tool with `--collection` for `export` and `import`. `load` is called at their first use. */
-export const ctlWith = (load: () => Promise<RowFiles>) => Command.provide(ctl, Layer.succeed(LoadRowFiles, load))

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
-import { BackupSecrets, layerQueueControl, OnBackupIncomplete } from "@reefkv/process/internal"
+import { BackupSecrets, OnBackupIncomplete } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"
@@ -62,7 +62,6 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
     })
     return yield* Effect.raceFirst(node.failed, Effect.andThen(report, Effect.never))
   }).pipe(
-    Effect.provide(layerQueueControl(() => import("./cli/openQueueControl.ts"))),
     Effect.provideService(BackupSecrets, backupSecrets),
     Effect.provideService(OnBackupIncomplete, (message) =>
       Effect.sync(() => send({ type: "backup-incomplete", message }))

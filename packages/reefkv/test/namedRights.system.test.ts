@@ -26,7 +26,7 @@ import { makeDatabase } from "../../database/src/database/Database.ts"
 import { filesIn, makeCertificateSet } from "../../grpc/src/certificates/index.ts"
 import { signToken } from "../../grpc/src/tokens/index.ts"
 import { collection, queue, unchecked } from "../src/index.ts"
-import { ctlAt, queueControl } from "./queueCommands.ts"
+import { ctlAt } from "./queueCommands.ts"
 
 const testTimeoutMs = 120_000
 const folder = mkdtempSync(join(tmpdir(), "reefkv-named-"))
@@ -55,7 +55,7 @@ beforeAll(async () => {
       storeFlags: { ...quickStoreFlags, "storage.api-version": version, ...flags },
       onStoreEvent: () => {},
       onSchedulerEvent: () => {}
-    }).pipe(Scope.provide(scope), Effect.provide(queueControl), Effect.runPromise)
+    }).pipe(Scope.provide(scope), Effect.runPromise)
     addresses[version] = schedulerAddress
   }
 }, testTimeoutMs)

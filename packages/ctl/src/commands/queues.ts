@@ -13,7 +13,7 @@ import {
   statusOfQueue,
   timeText
 } from "@reefkv/format/internal/browse"
-import { changeQueue, OpenQueueControl, type QueueChange } from "@reefkv/process/internal"
+import { changeQueue, type QueueChange } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -161,7 +161,7 @@ const dead = Command.make(
 
 const change = Effect.fnUntraced(function* (asked: QueueChange) {
   const { data } = yield* root
-  const target = { clients: yield* clientsForWrite, isEmbedded: Option.isSome(data), open: yield* OpenQueueControl }
+  const target = { clients: yield* clientsForWrite, isEmbedded: Option.isSome(data) }
   const changed = yield* changeQueue(target, asked)
   yield* print(changed, () => terminalLine(changed.text))
 }, Effect.scoped)

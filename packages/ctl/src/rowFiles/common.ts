@@ -9,8 +9,8 @@ import { Flag } from "effect/cli"
 import { CtlError, messageOf } from "../CtlError.ts"
 import { clients } from "../client.ts"
 import { openDirectory } from "../directory.ts"
-import type { RowStore } from "../RowFiles.ts"
 import { root } from "../root.ts"
+import type { RowStore } from "../transfer/options.ts"
 
 export const collectionFlags = {
   collection: Flag.String("collection").pipe(

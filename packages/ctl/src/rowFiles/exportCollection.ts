@@ -7,7 +7,6 @@ import { collectionNamed } from "@reefkv/format/internal/browse"
 import { Shell } from "@reefkv/process"
 import { Effect, Option, Stream } from "effect"
 import { type CtlError, onFile } from "../CtlError.ts"
-import { LoadRowFiles } from "../RowFiles.ts"
 import { print, printData, printJson } from "../root.ts"
 import { type CollectionFlags, extensionOf, failureOf, formatOf, openRowStore } from "./common.ts"
 import { progressInScope } from "./progressInScope.ts"
@@ -47,7 +46,7 @@ export const exportCollection = Effect.fnUntraced(function* (
   const format = yield* formatOf(file, flags)
   const { reads, rowStore } = yield* openRowStore({ mayCreate: false })
   yield* collectionNamed(reads, collection)
-  const { exportRows } = yield* Effect.tryPromise({ try: yield* LoadRowFiles, catch: failureOf })
+  const { exportRows } = yield* Effect.tryPromise({ try: () => import("../transfer/index.ts"), catch: failureOf })
   const progress = yield* progressInScope("export", {
     isWanted: file !== undefined || (yield* Shell).isTerminal !== true
   })

@@ -9,8 +9,8 @@ import { Flag } from "effect/cli"
 import { messageOf, onFile } from "../CtlError.ts"
 import { countFlag, switchFlag } from "../flags.ts"
 import { noteWrite } from "../noteWrite.ts"
-import { type CellType, cellTypes, type ImportProgress, LoadRowFiles } from "../RowFiles.ts"
 import { print } from "../root.ts"
+import { type CellType, cellTypes, type ImportProgress } from "../transfer/options.ts"
 import { type CollectionFlags, failureOf, formatOf, openRowStore, refuseGiven, usageError } from "./common.ts"
 import { progressInScope } from "./progressInScope.ts"
 
@@ -87,7 +87,7 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
     yield* refuseGiven("is only for CSV", { "--type": flags.type.length > 0, "--decimal": flags.decimal })
   const types = yield* typesOf(flags.type)
   const { size, stream } = yield* openInput(file)
-  const { importRows } = yield* Effect.tryPromise({ try: yield* LoadRowFiles, catch: failureOf })
+  const { importRows } = yield* Effect.tryPromise({ try: () => import("../transfer/index.ts"), catch: failureOf })
   const { rowStore } = yield* openRowStore({ mayCreate: true })
   yield* noteWrite
   const progress = yield* progressInScope("import")

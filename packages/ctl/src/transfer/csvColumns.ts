@@ -10,11 +10,11 @@ import {
   type Schema
 } from "@reefkv/database/internal/rows"
 import { shown } from "@reefkv/format"
-import type { CellType, ImportOptions } from "../RowFiles.ts"
 import { isConverted } from "./convertedParts.ts"
 import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"
 import { allows, fieldOf, outlineIn, typeIn } from "./fieldTypes.ts"
+import type { CellType, ImportOptions } from "./options.ts"
 
 export interface ValueColumn {
   readonly at: number

@@ -20,12 +20,12 @@ import {
   tuplesWith,
   unpackKey
 } from "@reefkv/format/internal"
-import type { ExportOptions, RowStore } from "../RowFiles.ts"
 import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
 import { outlineIn } from "./fieldTypes.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { misfitsOf } from "./misfits.ts"
+import type { ExportOptions, RowStore } from "./options.ts"
 import { refuseQueue } from "./refuseQueue.ts"
 import { withRowDigest } from "./rowDigest.ts"
 import { toTagged } from "./taggedJson.ts"

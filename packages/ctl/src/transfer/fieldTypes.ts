@@ -12,9 +12,9 @@ import {
   variantsOf
 } from "@reefkv/database/internal/rows"
 import { shownPath } from "@reefkv/format"
-import type { CellType } from "../RowFiles.ts"
 import { BadInput } from "./FileRow.ts"
 import { fromMongo } from "./mongoJson.ts"
+import type { CellType } from "./options.ts"
 import { LongInteger, timeOf } from "./scalars.ts"
 import { fromTagged, isTag, mapFields } from "./taggedJson.ts"
 

@@ -1,6 +1,3 @@
-/** `ctl export --collection` and `ctl import --collection`. `ctl` is below this package, so a program hands them to it. */
-import type { RowFiles } from "../RowFiles.ts"
-import { exportRows } from "./exportRows.ts"
-import { importRows } from "./importRows.ts"
-
-export const rowFiles: RowFiles = { exportRows, importRows }
+/** `export --collection` and `import --collection`. They need the library, so the commands load this file at their first use. */
+export { exportRows } from "./exportRows.ts"
+export { importRows } from "./importRows.ts"

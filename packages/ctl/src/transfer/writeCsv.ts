@@ -9,10 +9,10 @@ import {
 } from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
 import { stringify } from "csv-stringify/sync"
-import type { CellType } from "../RowFiles.ts"
 import { fieldsOf, isConvertedField } from "./convertedParts.ts"
 import { columnOfField, guarded, keyColumnsOf, own } from "./csvText.ts"
 import { fieldOf, outlineIn, typeIn, typesOf } from "./fieldTypes.ts"
+import type { CellType } from "./options.ts"
 import { base64Of, toTagged } from "./taggedJson.ts"
 
 export interface ExportedRow {

@@ -3,41 +3,38 @@ import { makeNetworkClient } from "@reefkv/client"
 import type { ConnectKeys } from "@reefkv/server/dashboard"
 import { Effect, Stream } from "effect"
 import { changeQueue } from "../queues/changeQueue.ts"
-import type { OpenQueueControl } from "../queues/QueueControl.ts"
 import { collectionsOver } from "./collections.ts"
 
 const timeoutMs = 10_000
 
-export const connectKeysWith =
-  (open: OpenQueueControl): ConnectKeys =>
-  ({ apiVersion, endpoint }) =>
-    Effect.map(
-      makeNetworkClient({ endpoints: endpoint, apiVersion: apiVersion === "V2" ? "V2" : "V1", timeoutMs }),
-      ({ raw, txn }) => ({
-        collections: {
-          ...collectionsOver(Effect.succeed(txn)),
-          // Such a cluster refuses transactions, so it has no queues.
-          ...(apiVersion === "V1TTL" ? { queues: Effect.succeed([]) } : {}),
-          changeQueue: (change) => changeQueue({ clients: { raw, txn }, isEmbedded: false, open }, change)
-        },
-        raw: {
-          get: (key) => raw.get(key),
-          put: (key, value) => raw.put(key, value),
-          delete: (key) => raw.delete(key),
-          scan: (start, end, limit) => Stream.runCollect(raw.scan({ start, end, limit }))
-        },
-        transaction: (use) =>
-          txn.transaction((own) =>
-            Effect.gen(function* () {
-              const startTs = yield* own.timestamp
-              const result = yield* use({
-                get: (key) => own.get(key),
-                put: (key, value) => Effect.sync(() => own.put(key, value)),
-                delete: (key) => Effect.sync(() => own.delete(key)),
-                scan: (start, end, limit) => Stream.runCollect(own.scan({ start, end, limit }))
-              })
-              return { startTs, result }
+export const connectKeys: ConnectKeys = ({ apiVersion, endpoint }) =>
+  Effect.map(
+    makeNetworkClient({ endpoints: endpoint, apiVersion: apiVersion === "V2" ? "V2" : "V1", timeoutMs }),
+    ({ raw, txn }) => ({
+      collections: {
+        ...collectionsOver(Effect.succeed(txn)),
+        // Such a cluster refuses transactions, so it has no queues.
+        ...(apiVersion === "V1TTL" ? { queues: Effect.succeed([]) } : {}),
+        changeQueue: (change) => changeQueue({ clients: { raw, txn }, isEmbedded: false }, change)
+      },
+      raw: {
+        get: (key) => raw.get(key),
+        put: (key, value) => raw.put(key, value),
+        delete: (key) => raw.delete(key),
+        scan: (start, end, limit) => Stream.runCollect(raw.scan({ start, end, limit }))
+      },
+      transaction: (use) =>
+        txn.transaction((own) =>
+          Effect.gen(function* () {
+            const startTs = yield* own.timestamp
+            const result = yield* use({
+              get: (key) => own.get(key),
+              put: (key, value) => Effect.sync(() => own.put(key, value)),
+              delete: (key) => Effect.sync(() => own.delete(key)),
+              scan: (start, end, limit) => Stream.runCollect(own.scan({ start, end, limit }))
             })
-          )
-      })
-    )
+            return { startTs, result }
+          })
+        )
+    })
+  )

@@ -11,7 +11,6 @@ import { terminalLine } from "@reefkv/wire"
 import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { changeQueue } from "../queues/changeQueue.ts"
-import { OpenQueueControl } from "../queues/QueueControl.ts"
 import { noteToolWrite } from "../runtime/noteToolWrite.ts"
 import { collectionsOver } from "./collections.ts"
 
@@ -50,11 +49,10 @@ export const dashboardCommand = (files: DashboardOptions["files"]) =>
     Effect.fnUntraced(function* ({ directory, port }) {
       const clients = clientsOf(resolve(directory))
       yield* Effect.scoped(clients)
-      const open = yield* OpenQueueControl
       const collections = {
         ...collectionsOver(Effect.map(clients, ({ txn }) => txn)),
         changeQueue: Effect.fnUntraced(function* (change: QueueChange) {
-          const target = { clients: yield* clients, isEmbedded: true, open }
+          const target = { clients: yield* clients, isEmbedded: true }
           yield* noteToolWrite("dashboard", directory)
           return yield* changeQueue(target, change)
         }, Effect.scoped)

@@ -6,10 +6,9 @@ import { checkQueue, deadLetterAt, deadLettersWith, hasDeadLetters, messageAt } 
 import type { QueueChange, QueueChanged } from "@reefkv/server/internal/dashboard"
 import { fromHex } from "@reefkv/wire"
 import { Effect, Option, Schema, Stream } from "effect"
-import type { OpenQueueControl } from "./QueueControl.ts"
 
 export class QueueRefusal extends Schema.TaggedError<QueueRefusal>()("QueueRefusal", {
-  /** `not-found`, `in-use`, or the reason of the error of the package `reefkv`. */
+  /** `not-found`, `in-use`, or the reason of the library's error. */
   reason: Schema.String,
   message: Schema.String
 }) {}
@@ -17,7 +16,6 @@ export class QueueRefusal extends Schema.TaggedError<QueueRefusal>()("QueueRefus
 export interface QueueTarget {
   readonly clients: Clients
   readonly isEmbedded: boolean
-  readonly open: OpenQueueControl
 }
 
 const call = <A>(run: () => Promise<A>): Effect.Effect<A, KvError | QueueRefusal> =>
@@ -56,17 +54,16 @@ const whyNotCancelled = Effect.fnUntraced(function* ({ txn }: Clients, queue: st
   return new QueueRefusal({ reason: "in-use", message })
 })
 
-export const changeQueue = Effect.fnUntraced(function* (
-  { clients, isEmbedded, open }: QueueTarget,
-  change: QueueChange
-) {
+export const changeQueue = Effect.fnUntraced(function* ({ clients, isEmbedded }: QueueTarget, change: QueueChange) {
   const { queue } = change
   const { txn } = clients
   // A mistyped name must not become a new queue, and a collection must not get the rows of one.
   yield* checkQueue(txn.snapshot(), queue)
+  // Most runs of a program change no queue, so the library is loaded only here.
+  const { openQueueControl } = yield* call(() => import("./openQueueControl.ts"))
   const control = yield* Effect.acquireRelease(
     // The caller closes the clients.
-    call(() => open({ store: makeKv(clients, async () => {}), isEmbedded }, queue)),
+    call(() => openQueueControl({ store: makeKv(clients, async () => {}), isEmbedded }, queue)),
     (opened) => Effect.promise(() => opened.close())
   )
   const changed = (count: number | boolean, text: string): QueueChanged => ({ count: Number(count), text })

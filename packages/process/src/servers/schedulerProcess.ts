@@ -13,8 +13,7 @@ import {
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Effect, Layer } from "effect"
 import { makeLeaderBackup } from "../backup/leaderBackup.ts"
-import { connectKeysWith } from "../dashboard/connectKeys.ts"
-import { OpenQueueControl } from "../queues/QueueControl.ts"
+import { connectKeys } from "../dashboard/connectKeys.ts"
 import { layerMachineTime } from "../runtime/machineTime.ts"
 import { ownNameOnly } from "../security/rights.ts"
 import { securityLayer } from "../security/security.ts"
@@ -61,7 +60,7 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
           name: values.server.name,
           advertiseAddress: values.server.advertiseAddr === "" ? undefined : values.server.advertiseAddr,
           scheduler: { config: values.schedule, ...(clusterId === undefined ? {} : { clusterId, isRecovery: true }) },
-          dashboard: { connectKeys: connectKeysWith(yield* OpenQueueControl), files: dashboardFiles },
+          dashboard: { connectKeys, files: dashboardFiles },
           startBackup
         },
         engine,
@@ -103,7 +102,7 @@ export const memberProcess = (
         tls === undefined || caPath === "" || rightsPath !== ""
           ? undefined
           : yield* Effect.mapError(ownNameOnly(tls), (text) => new ConfigProblems({ problems: [`security: ${text}`] }))
-      const dashboard = { connectKeys: connectKeysWith(yield* OpenQueueControl), files: dashboardFiles, publicNames }
+      const dashboard = { connectKeys, files: dashboardFiles, publicNames }
       const { gate, startBackup } = yield* makeLeaderBackup(values.backup, seats.seat.name)
       const options = { host, port, ...seats, config: values.schedule, dashboard, peers, startBackup }
       return Layer.provide(memberServerLayerInDirectory(options, engine, files), gate)

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** `npx reefkv …`: runs a cluster, one of its processes or a server for Deno's clients, and controls clusters. */
-import { ctlWith } from "@reefkv/ctl/internal"
+import { ctl } from "@reefkv/ctl"
 import { whyNodeIsTooOld } from "@reefkv/database/internal"
 import {
   dashboardCommand,
@@ -10,7 +10,6 @@ import {
   schedulerCommand,
   storeCommand
 } from "@reefkv/process"
-import { layerQueueControl } from "@reefkv/process/internal"
 import { Command } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
 import { kvConnect } from "./kvConnect.ts"
@@ -35,10 +34,9 @@ else
         nodeCommand(process.env, dashboardFiles()),
         schedulerCommand(process.env, dashboardFiles()),
         storeCommand(process.env),
-        ctlWith(async () => (await import("@reefkv/ctl/internal/transfer")).rowFiles),
+        ctl,
         dashboardCommand(dashboardFiles()),
         kvConnect
-      ]),
-      Command.provide(layerQueueControl(() => import("./openQueueControl.ts")))
+      ])
     )
   )

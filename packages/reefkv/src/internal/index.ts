@@ -1,7 +1,5 @@
-/** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves, and for the apps. */
+/** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves. */
 
-export { rowFiles } from "@reefkv/ctl/internal/transfer"
-export { openQueueControl } from "../cli/openQueueControl.ts"
 export { splitAt } from "../simulation/clusterFaults.ts"
 export { Driver } from "../simulation/Driver.ts"
 export { Incarnation } from "../simulation/Incarnation.ts"

@@ -5,12 +5,11 @@ import { join } from "node:path"
 import { type BackupEndpoint, connectEndpoint } from "@reefkv/backup/internal"
 import { makeWorkplace } from "@reefkv/process/testing"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
-import { Effect, Exit, Layer, Scope } from "effect"
+import { Effect, Exit, Scope } from "effect"
 import { makeRealCluster } from "../../../client/test/RealCluster.ts"
 import { noLeader } from "../../../client/test/tikv/pdHttp.ts"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
-import { LoadRowFiles } from "../../../ctl/src/RowFiles.ts"
-import { jsonAt, runAt, runWith, startAt } from "../../../ctl/test/support/runCtl.ts"
+import { jsonAt, runAt, startAt } from "../../../ctl/test/support/runCtl.ts"
 import { collection, connect, open, unchecked } from "../../src/index.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked<number>() })
@@ -240,12 +239,11 @@ test("a TiKV with V2 follows an archive with raw keys, and refuses programs unti
   ]) {
     expect(await textAt(tikv.address, ...write)).toContain("half restored, and follows an archive")
   }
-  const rowFiles = Layer.succeed(LoadRowFiles, () => import("../../../ctl/src/transfer/index.ts"))
   for (const write of [
     ["import", lines, "--collection", "rows"],
     ["check-indexes", "--repair"]
   ]) {
-    expect(await runWith(rowFiles, tikv.address, ...write)).toContain("the restore of this database is not finished")
+    expect(await runAt(tikv.address, ...write)).toContain("the restore of this database is not finished")
   }
   expect(await textAt(tikv.address, "restore", to)).toContain("all keys restored")
   expect((await follower.ended)._tag).toBe("Success")

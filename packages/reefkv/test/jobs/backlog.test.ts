@@ -5,7 +5,8 @@ import { changeQueue } from "@reefkv/process/internal"
 import { Effect } from "effect"
 import { queueLines } from "../../../ctl/src/queueLines.ts"
 import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
-import { openQueueControl } from "../../src/cli/openQueueControl.ts"
+// Virtual time would run on while the first change waits for this import.
+import "../../../process/src/queues/openQueueControl.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { nowMs, pause, rows, start, world } = jobWorld()
@@ -89,7 +90,7 @@ test("a tool's purge leaves what was sent after its question", async () => {
   const backlog = await Effect.runPromise(browse().backlog("work", "waiting"))
   await pause(1_000)
   await jobs.send("urgent", { priority: 5 })
-  const target = { clients: world(), isEmbedded: true, open: openQueueControl }
+  const target = { clients: world(), isEmbedded: true }
   const { text } = await Effect.runPromise(changeQueue(target, { action: "purge", ...backlog }))
   expect([text, await valuesOf(jobs.waiting())]).toEqual(['Purged 3 waiting messages of "work".', ["urgent"]])
 })

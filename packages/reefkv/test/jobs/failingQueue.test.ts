@@ -7,7 +7,8 @@ import { Effect } from "effect"
 import { needsLook, queueLines } from "../../../ctl/src/queueLines.ts"
 import { readPlan } from "../../../database/src/queues/readPlan.ts"
 import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
-import { openQueueControl } from "../../src/cli/openQueueControl.ts"
+// Virtual time would run on while the first change waits for this import.
+import "../../../process/src/queues/openQueueControl.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { nowMs, pause, rows, start, world } = jobWorld()
@@ -15,7 +16,7 @@ const { nowMs, pause, rows, start, world } = jobWorld()
 const browse = () => collectionsOver(Effect.succeed(world().txn))
 const overview = async () => (await Effect.runPromise(browse().queues))[0]
 const change = (action, more) =>
-  changeQueue({ clients: world(), isEmbedded: true, open: openQueueControl }, { action, queue: "work", ...more }).pipe(
+  changeQueue({ clients: world(), isEmbedded: true }, { action, queue: "work", ...more }).pipe(
     Effect.match({ onSuccess: ({ text }) => text, onFailure: ({ message, reason }) => `${reason}: ${message}` }),
     Effect.runPromise
   )

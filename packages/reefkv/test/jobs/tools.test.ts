@@ -4,7 +4,8 @@ import { overviewOfQueues } from "@reefkv/format/internal/browse"
 import { changeQueue } from "@reefkv/process/internal"
 import { Effect, Stream } from "effect"
 import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
-import { openQueueControl } from "../../src/cli/openQueueControl.ts"
+// Virtual time would run on while the first change waits for this import.
+import "../../../process/src/queues/openQueueControl.ts"
 import { collection, queue, unchecked } from "../../src/index.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
@@ -12,7 +13,7 @@ const { pause, rows, start, world } = jobWorld()
 
 const browse = () => collectionsOver(Effect.succeed(world().txn))
 const change = (action, more = {}) =>
-  changeQueue({ clients: world(), isEmbedded: true, open: openQueueControl }, { action, queue: "work", ...more }).pipe(
+  changeQueue({ clients: world(), isEmbedded: true }, { action, queue: "work", ...more }).pipe(
     Effect.match({ onSuccess: ({ text }) => text, onFailure: ({ message, reason }) => `${reason}: ${message}` }),
     Effect.runPromise
   )

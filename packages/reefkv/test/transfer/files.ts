@@ -1,9 +1,9 @@
 /** A database in memory, with the export and import of `ctl`. */
 import { join } from "node:path"
 import { openStore } from "@reefkv/client/internal"
-import type { ExportOptions, ImportOptions } from "@reefkv/ctl/internal"
 import { BadInput } from "../../../ctl/src/transfer/FileRow.ts"
-import { rowFiles } from "../../../ctl/src/transfer/index.ts"
+import { exportRows, importRows } from "../../../ctl/src/transfer/index.ts"
+import type { ExportOptions, ImportOptions } from "../../../ctl/src/transfer/options.ts"
 import { makeDatabase } from "../../../database/src/database/Database.ts"
 import { embeddedLeaseMs } from "../../../database/src/database/leases.ts"
 
@@ -24,7 +24,7 @@ export const openFiles = async () => {
         delimiter: ",",
         onProgress: () => {}
       } as const
-      return `${(await Array.fromAsync(rowFiles.exportRows(rowStore, { ...usual, ...options }))).join("\n")}\n`
+      return `${(await Array.fromAsync(exportRows(rowStore, { ...usual, ...options }))).join("\n")}\n`
     },
     /** Returns the number of stored rows, or the error with that number. */
     imported: async (
@@ -39,7 +39,7 @@ export const openFiles = async () => {
       }
       let stored = 0
       try {
-        await rowFiles.importRows(rowStore, chunks(), {
+        await importRows(rowStore, chunks(), {
           collection,
           format: "jsonl",
           definition: undefined,

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { allIndexesOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
 import fc from "fast-check"
-import { rowFiles } from "../../../ctl/src/transfer/index.ts"
+import { exportRows } from "../../../ctl/src/transfer/index.ts"
 import { collection, type Database, queue, unchecked } from "../../src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { anything, indexedUsers, newUsers, notes, oldUsers, people, prices, tickets } from "./definitions.ts"
@@ -50,7 +50,7 @@ test("an export leaves out a row that has expired and is not deleted yet", async
     delimiter: ",",
     onProgress() {}
   } as const
-  const texts = await Array.fromAsync(rowFiles.exportRows({ store: world.store, isEmbedded: true }, options))
+  const texts = await Array.fromAsync(exportRows({ store: world.store, isEmbedded: true }, options))
   expect(texts).toEqual(["$key,mail,$version", "2,alive,0"])
 })
 

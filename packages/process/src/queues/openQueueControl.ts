@@ -1,5 +1,6 @@
 /** Gives `ctl` and the dashboard the calls of a queue. None of them reads the value of a message, so they need no definition. */
 
+import type { ByteStore } from "@reefkv/client/facade"
 import {
   clusterLeaseMs,
   embeddedLeaseMs,
@@ -8,9 +9,12 @@ import {
   refuseWhileRestoring
 } from "@reefkv/database/internal"
 import { queue, unchecked } from "@reefkv/database/internal/api"
-import type { OpenQueueControl } from "@reefkv/process/internal"
 
-export const openQueueControl: OpenQueueControl = async ({ isEmbedded, store }, name) => {
+/** `close` also closes the store. A running call ends after its current transaction. */
+export const openQueueControl = async (
+  { isEmbedded, store }: { readonly store: ByteStore; readonly isEmbedded: boolean },
+  name: string
+) => {
   const definition = queue(name, { value: unchecked() })
   await refuseWhileRestoring(store, name)
   const db = makeDatabase(store, { leaseMs: isEmbedded ? embeddedLeaseMs : clusterLeaseMs, onEvent: makeWarn() })

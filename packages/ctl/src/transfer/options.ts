@@ -1,9 +1,5 @@
-/**
- * The export and import of a collection. They run the definitions of programs, so the package `reefkv` implements them. That
- * package is above this one, and passes them to `ctlWith`.
- */
+/** The arguments of `exportRows` and `importRows`. The commands import this file at the start, so it loads no other module. */
 import type { ByteStore } from "@reefkv/client/facade"
-import { Context } from "effect"
 
 export const cellTypes = ["string", "number", "boolean", "bigint", "date", "bytes", "json"] as const
 export type CellType = (typeof cellTypes)[number]
@@ -44,14 +40,3 @@ export interface ImportOptions extends FileOptions {
   readonly signal: AbortSignal
   readonly onProgress: (progress: ImportProgress) => void
 }
-
-/** An error about one line of the file has the property `fileLine`. */
-export interface RowFiles {
-  /** Each text is whole lines, without the last line end. */
-  exportRows(from: RowStore, options: ExportOptions): AsyncIterable<string>
-  importRows(to: RowStore, chunks: AsyncIterable<Uint8Array>, options: ImportOptions): Promise<void>
-}
-
-export const LoadRowFiles = Context.Reference<() => Promise<RowFiles>>("@reefkv/ctl/LoadRowFiles", {
-  defaultValue: () => () => Promise.reject(new Error("this program has no --collection; use `reefkv ctl`"))
-})
