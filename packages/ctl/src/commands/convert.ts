@@ -38,7 +38,7 @@ const showingSteps = Effect.acquireRelease(
   ({ end }) => Effect.sync(end)
 )
 
-const describe = (source: string, target: string, { copied, engine }: Conversion): ReadonlyArray<string> => [
+const describe = (source: string, target: string, engine: string, { copied }: Conversion): ReadonlyArray<string> => [
   ...copied.map(
     ({ entries, groups, part, rows }) =>
       `${part === "" ? "Copied" : `${part}: copied`} and verified ${rows} rows, and ${entries} log entries of ${groups} Raft groups.`
@@ -77,7 +77,7 @@ export const convert = Command.make(
     if (engine === undefined) return yield* usage("name the engine of the target")
     const conversion = yield* convertDirectory({ source, target, onStep }, engine)
     yield* print({ source, target, ...conversion }, () =>
-      describe(source, target, conversion).map(terminalLine).join("\n")
+      describe(source, target, engine, conversion).map(terminalLine).join("\n")
     )
   }, Effect.scoped)
 ).pipe(

@@ -12,7 +12,7 @@
  * still equals the source has done nothing, whichever release has started it.
  */
 import { randomUUID } from "node:crypto"
-import { existsSync, statSync } from "node:fs"
+import { existsSync, lstatSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
 import { refuseForeignLinks } from "@reefkv/disk/internal"
 import type { EngineFactory } from "@reefkv/engine"
@@ -24,7 +24,16 @@ import { type EngineChoice, loadEngine } from "../engines/loadEngine.ts"
 import { type Contents, type Counts, copyContents, findDifference, identOf, verifyContents } from "./contents.ts"
 import { isInside, otherFiles, type Part, partFolders, partsOf, readPart, realPath } from "./layout.ts"
 import { assuming, factoryOf, openContents, openSource, refusal, type SourcePart } from "./openParts.ts"
-import { clearTarget, copyFiles, createTarget, isUnused, markUnfinished, removeTopMark } from "./target.ts"
+import {
+  clearTarget,
+  copyFiles,
+  createTarget,
+  hasConversionId,
+  isUnused,
+  markUnfinished,
+  removeTopMark,
+  writeConversionId
+} from "./target.ts"
 
 export interface Step {
   readonly action: "verify" | "mark" | "copy" | "compare" | "retire" | "publish" | "reinstate"
@@ -63,6 +72,9 @@ const readMarkers = ({ source, target }: ConvertOptions) =>
     if (unfinished !== undefined) throw new Error(explainMark(unfinished))
     if (["", ...parts.map(({ name }) => name)].some((name) => isInside(target, join(source, name)))) {
       throw new Error(`the target ${target} is inside the source`)
+    }
+    if (!existsSync(target) && lstatSync(target, { throwIfNoEntry: false }) !== undefined) {
+      throw new Error(`the target ${target} is a symbolic link to a directory that does not exist`)
     }
     if (existsSync(target) && !statSync(target).isDirectory()) throw new Error(`the target ${target} is a file`)
     if (isUnused(target)) return { parts, copies: undefined }
@@ -219,6 +231,7 @@ export const convertDirectory = Effect.fnUntraced(function* (given: ConvertOptio
       yield* verifyCopy(options, part, factory)
     }
     yield* onTarget(() => copyFiles(source, target, otherFiles(source, parts)))
+    yield* onTarget(() => writeConversionId(target, id))
   }
 
   // The marks of an earlier run are written again, because its last sync may have failed.
@@ -243,11 +256,12 @@ export const undoConversion = Effect.fnUntraced(function* (given: ConvertOptions
   const markers = yield* readMarkers(options)
   const retired = markers.parts.find(({ mark }) => mark !== undefined)?.mark
   if (retired === undefined) return yield* refuse("it is not retired")
+  const isCopy = yield* changeFiles(`cannot read ${target}`, () => hasConversionId(target, retired.id))
   const copies: Array<Part> = []
   for (const { mark, name } of markers.parts) {
     const copy = markers.copies?.find((one) => one.name === name)
     if (copy?.mark?.state === "retired") return yield* refuse(`${target} was converted to ${copy.mark.target} since`)
-    if (copy === undefined || [mark, copy.mark].some((one) => one !== undefined && one.id !== retired.id)) {
+    if (!isCopy || copy === undefined || [mark, copy.mark].some((one) => one !== undefined && one.id !== retired.id)) {
       return yield* refuse(`${target} is not its copy, which was written to ${retired.target}`)
     }
     copies.push(copy)

@@ -7,6 +7,7 @@ import {
   lchownSync,
   lstatSync,
   mkdirSync,
+  readFileSync,
   readlinkSync,
   rmSync,
   type Stats,
@@ -14,11 +15,19 @@ import {
   symlinkSync
 } from "node:fs"
 import { dirname, join } from "node:path"
-import { createEmptyFile, ensureFolder, makeDirectory, syncDirectory, syncFile } from "@reefkv/disk/internal"
+import {
+  createEmptyFile,
+  ensureFolder,
+  makeDirectory,
+  syncDirectory,
+  syncFile,
+  writeWholeFile
+} from "@reefkv/disk/internal"
 import { type ConversionMark, readMarkerFile, replaceMarkerFile } from "@reefkv/engine/internal"
 import { namesInPart } from "../directory/engines.ts"
 
 const markerName = "engine"
+const idName = ".conversion"
 
 /** Also true after a crash between the creation of the first marker and its content. */
 export const isUnused = (target: string): boolean =>
@@ -31,15 +40,23 @@ const keepOwner = (path: string, { gid, uid }: Stats): void => {
   if (process.geteuid?.() === 0) lchownSync(path, uid, gid)
 }
 
-/** A new target takes the owner and the mode of the source. */
+/** The target takes the owner and the mode of the source, and the engines' files inherit them. New parents take its owner too. */
 export const createTarget = (source: string, target: string): void => {
-  const isNew = !existsSync(target)
+  const folders = [target]
+  for (let at = dirname(target); !existsSync(at); at = dirname(at)) folders.push(at)
   makeDirectory(target)
-  if (!isNew) return
   const stats = statSync(source)
-  keepOwner(target, stats)
-  chmodSync(target, (stats.mode & 0o2777) | 0o700)
+  for (const folder of folders) keepOwner(folder, stats)
+  // A mount point can belong to another user, and then only root may change its mode.
+  const user = process.geteuid?.() ?? 0
+  if (user === 0 || statSync(target).uid === user) chmodSync(target, (stats.mode & 0o2777) | 0o700)
 }
+
+/** The id outlasts the marks. An undo needs it to tell the target from another directory with the same data, such as a backup. */
+export const writeConversionId = (target: string, id: string): void => writeWholeFile(join(target, idName), id)
+
+export const hasConversionId = (target: string, id: string): boolean =>
+  existsSync(join(target, idName)) && readFileSync(join(target, idName), "utf8") === id
 
 /** Creates the folder `name` if it is absent, and keeps every release from opening it. */
 export const markUnfinished = (target: string, name: string, mark: ConversionMark): void => {

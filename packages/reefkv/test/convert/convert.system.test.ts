@@ -2,7 +2,17 @@
 
 import { Database } from "bun:sqlite"
 import { expect, test } from "bun:test"
-import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync
+} from "node:fs"
 import { join } from "node:path"
 import { open } from "@reefkv/client"
 import { watchSyncs } from "@reefkv/disk/testing"
@@ -209,6 +219,47 @@ test.each([
     /the source is damaged: .*from its peers/
   )
   expect([accepts(files.source, "sqlite"), accepts(files.target, "rocksdb")]).toEqual([true, false])
+})
+
+test("an undo takes no backup of the source for the target", async () => {
+  using files = scratch()
+  await fillStore(files.source)
+  const backup = join(files.root, "backup")
+  cpSync(files.source, backup, { recursive: true })
+  await convert(files.source, files.target, "sqlite")
+  await expect(undo(files.source, backup)).rejects.toThrow("is not its copy")
+  expect([accepts(files.source, "sqlite"), accepts(backup, "sqlite")]).toEqual([false, true])
+})
+
+test.each([
+  ["a vote", (_, raftLog) => raftLog.append([{ groupId: 1, entries: [], state: text("other vote!") }])],
+  ["a value", (engine) => engine.write(new WriteBatch().put("write", text("row 1"), text("9")), { sync: true })]
+])("an undo is refused if the target has changed only %s", async (_, changeTarget) => {
+  using files = scratch()
+  await fillStore(files.source)
+  await convert(files.source, files.target, "sqlite")
+  await withStore(files.target, "sqlite", changeTarget)
+  await expect(undo(files.source, files.target)).rejects.toThrow("has been started")
+})
+
+test.each(["mounted", "new/inner"])("the target %s gets the owner and the mode of the source", async (name) => {
+  using files = scratch()
+  await fillStore(files.source)
+  mkdirSync(join(files.root, "mounted"), { mode: 0o755 })
+  chmodSync(files.source, 0o700)
+  if (process.geteuid() === 0) chownSync(files.source, 1234, 1234)
+  const target = join(files.root, name)
+  await convert(files.source, target, "sqlite")
+  const paths = [join(files.root, name.split("/")[0]), target, join(target, "data.db")]
+  expect(paths.map((path) => statSync(path).uid)).toEqual(Array(3).fill(statSync(files.source).uid))
+  expect(paths.map((path) => statSync(path).mode & 0o077)).toEqual([0, 0, 0])
+})
+
+test("a target that is a dangling link is refused", async () => {
+  using files = scratch()
+  await fillStore(files.source)
+  symlinkSync(join(files.root, "absent"), files.target)
+  await expect(convert(files.source, files.target, "sqlite")).rejects.toThrow("is a symbolic link")
 })
 
 /** It claims to be durable, and is empty at each open. */
