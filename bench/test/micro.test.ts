@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { checkCheckout, obstacleOf } from "../src/micro/against.ts"
+import { checkCheckout, obstacleOf, takeTurns } from "../src/micro/against.ts"
 import { differenceOf } from "../src/micro/difference.ts"
 import { resultOf } from "../src/micro/results.ts"
 import { sample } from "../src/micro/sample.ts"
@@ -33,6 +33,13 @@ test.each([3, 5, 12])("noise alone marks about one row in a hundred with %d roun
   const noise = () => Math.exp(random() + random() + random() - 1.5)
   const verdicts = Array.from({ length: 2_000 }, () => differenceOf(Array.from({ length: rounds }, noise)).verdict)
   expect(verdicts.filter((verdict) => verdict !== "within the margin").length).toBeLessThan(40)
+})
+
+test("a round divides the time of this checkout by that of the other", async () => {
+  const runner = (ms: number) => ({ prepare: () => {}, sample: () => ({ samplesMs: [ms] }), finish: () => {} })
+  const tally = { row, ratios: [], sides: [{ turns: [] }, { turns: [] }] }
+  await takeTurns([runner(4), runner(1)], tally, 10)
+  expect(tally.ratios).toEqual([4])
 })
 
 test("only rows that both checkouts measure in the same way are compared", () => {

@@ -126,7 +126,7 @@ const talliesOf = (part: Part, own: ReadonlyArray<Row>, other: ReadonlyArray<Row
 }
 
 /** One round of a row. Each checkout is measured for half of `timeMs`. */
-const takeTurns = async (pair: Pair, { ratios, row: { name }, sides }: Tally, timeMs: number): Promise<void> => {
+export const takeTurns = async (pair: Pair, { ratios, row: { name }, sides }: Tally, timeMs: number): Promise<void> => {
   await Promise.all(pair.map((runner) => runner.prepare(name, warmUpMsOf(timeMs))))
   const turnRatios: Array<number> = []
   for (let turn = 0; turn < turnsPerRound; turn++) {

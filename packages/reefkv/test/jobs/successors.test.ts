@@ -96,7 +96,7 @@ test("again refuses wrong arguments, and a job whose time is over", async () => 
     expect.stringContaining("id"),
     "work: the third argument of again must be the tx of db.transaction",
     "work: the transaction must be the third argument, as in job.again(value, {}, tx)",
-    expect.stringContaining("timeout")
+    expect.stringContaining("timed out")
   ])
   expect(await jobs.counts()).toEqual({ ...none, dead: 1 })
 })
