@@ -12,7 +12,7 @@ import { Engine, EngineError, type EngineFactory } from "@reefkv/engine"
 import { type EngineKind, Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
-import { untilRecordsDamaged } from "@reefkv/scheduler/internal"
+import { IsVolatile, untilRecordsDamaged } from "@reefkv/scheduler/internal"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { ClientOutage } from "@reefkv/storage/internal"
 import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
@@ -135,6 +135,7 @@ const start = Effect.fnUntraced(function* (
   const scheduler = yield* makeSingleStoreScheduler.pipe(
     Effect.provideService(Clock.Clock, clock),
     Effect.provideContext(schedulerEngine),
+    Effect.provideService(IsVolatile, options.directory === undefined),
     Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, options.onClockWarning))
   )
   yield* Effect.addFinalizer(() => scheduler.time.close)

@@ -15,7 +15,7 @@
  * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
  */
 import { physicalMsOf } from "@reefkv/wire"
-import { type Clock, Effect, Latch, Semaphore } from "effect"
+import { type Clock, Context, Effect, Latch, Semaphore } from "effect"
 import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import type { CommandLog, Persisted } from "../records/persist.ts"
 import { gapAdvice, gapText, notableGapMs, stepText } from "./gap.ts"
@@ -38,6 +38,10 @@ const raisedMsMax = Date.UTC(3_000, 0)
 
 /** The window of a process that has just started. */
 const windowMsMin = 100
+/** A short window only shortens the wait after a crash. At its end, a read without a promise gets no timestamp. */
+const volatileWindowMs = 60_000
+/** True if the records end with the process, so that no restart waits for the limit. */
+export const IsVolatile = Context.Reference<boolean>("@reefkv/scheduler/IsVolatile", { defaultValue: () => false })
 /** The window of releases that saved no time, unless it was configured. */
 const oldWindowMs = 3_000
 /** The gap to the wall clock is saved when it has changed by this. A crash can move the time by as much. */
@@ -79,6 +83,7 @@ export const makeTso = Effect.fnUntraced(function* (
   persisted: Pick<Persisted, "time" | "tsoWindowMs">,
   saveAheadMs: () => number
 ): Effect.fn.Return<Tso> {
+  const isVolatile = yield* IsVolatile
   const { elapsedOf, warn } = yield* MachineTime
   const wallMs = () => clock.currentTimeMillisUnsafe()
   const resumed = resume(persisted, wallMs(), Math.max(oldWindowMs, saveAheadMs()))
@@ -152,7 +157,8 @@ export const makeTso = Effect.fnUntraced(function* (
 
   const save = Effect.fnUntraced(function* () {
     if (isClosed || (physical < saveFromMs && !isGapUnsaved())) return
-    const windowMs = Math.min(saveAheadMs(), Math.max(windowMsMin, Math.floor(monotonicMsOf(clock) - startedMs)))
+    const ageMs = Math.floor(monotonicMsOf(clock) - startedMs)
+    const windowMs = isVolatile ? volatileWindowMs : Math.min(saveAheadMs(), Math.max(windowMsMin, ageMs))
     const limit = limitAt(Math.max(saved, Math.max(physical, nowMs()) + windowMs))
     yield* log.write([limit], { sync: true })
     saved = limit.untilMs
