@@ -32,6 +32,8 @@ const batchTimeoutMs = 3_000
 const lanesMax = 65_536
 /** Longer than the default timeout of the senders that a move queues behind. */
 const moveTimeoutMs = 60_000
+/** How long a consumer that stops waits for its moves. Another consumer repeats one that is given up. */
+const stopWaitMs = 2_000
 /** After an error of the store. */
 const pauseMs = 1_000
 
@@ -64,6 +66,8 @@ export class Promoter {
   /** The lanes that have had a move since the last `settle`. */
   private readonly changed = new Set<number>()
   private readonly added = new Map<number, Promise<void>>()
+  private readonly givenUp = new AbortController()
+  private onIdle: (() => void) | undefined
   private moves = 0
   private batches = 0
 
@@ -134,9 +138,18 @@ export class Promoter {
         const size = outcome === "all" ? left.length : Math.ceil(lanes.length / batchParts)
         for (let at = 0; at < left.length; at += size) this.unfinished.push(left.slice(at, at + size))
         this.startMoves()
+        if (this.moves === 0) this.onIdle?.()
         if (outcome !== "none") onMoved()
       })
     }
+  }
+
+  /** Call it after the last take. It lets the running moves end, unless the database is closing. */
+  async end(closing: AbortSignal): Promise<void> {
+    const idle = new AbortController()
+    this.onIdle = () => idle.abort(null)
+    if (this.moves > 0) await this.options.clock.pause(stopWaitMs, AbortSignal.any([idle.signal, closing]))
+    this.givenUp.abort()
   }
 
   private nextNewLanes(): Array<number> {
@@ -174,7 +187,10 @@ export class Promoter {
     const knownMs = (): number => Math.min(...all.map(({ fromMs }) => fromMs))
     try {
       const limits = isBatch ? { attempts: 1, timeoutMs: batchTimeoutMs } : { timeoutMs: moveTimeoutMs }
-      const moved = await transaction((tx) => this.move(tx, lanes, knownMs()), { ...limits, signal: stopped })
+      const moved = await transaction((tx) => this.move(tx, lanes, knownMs()), {
+        ...limits,
+        signal: this.givenUp.signal
+      })
       const { fromMs, keys, nowMs, restMs } = moved
       this.scanner.forget(keys)
       // A take may have found an earlier message meanwhile.

@@ -103,7 +103,7 @@ export class Taker {
   private readonly options: TakerOptions
   private readonly size = new PageSize(pageRowsMax)
   private readonly endedLeases: EndedLeases
-  private readonly promoter: Promoter
+  readonly promoter: Promoter
   private readonly promotions: Promotions
   private waitsForMovesFromMs = 0
   private isWaitWanted = false

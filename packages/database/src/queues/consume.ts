@@ -237,6 +237,7 @@ export const consume = <Input, Output>(
     stopped.addEventListener("abort", interruptLater, { once: true })
     suspects.onOpen.add(wake)
     await takeUntilEnded()
+    await taker.promoter.end(closing)
     suspects.onOpen.delete(wake)
     allEnded.abort()
   }

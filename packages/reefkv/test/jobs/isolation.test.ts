@@ -227,3 +227,22 @@ test("a wrong groupOrder, and keepOrder without an order, are refused", () => {
   const jobs = start().db.in(unordered)
   expect(() => jobs.consume(() => {}, { keepOrder: true })).toThrow('keepOrder needs a queue with groupOrder: "commit"')
 })
+
+test("a consumer that stops lets its running move end", async () => {
+  const { db, jobs } = start()
+  await jobs.send("delayed", { ...large, delay: "10ms" })
+  await pause(20)
+  const transaction = async (body, options) => {
+    if (options?.signal !== undefined) await pause(300)
+    return world().store.transaction(body, options)
+  }
+  const slow = world().process({}, { transaction }).in(work)
+  const consumer = slow.consume(() => {})
+  await pause(100)
+  await consumer.stop()
+  const [key] = await db
+    .in(work.messages)
+    .list({ prefix: ["waiting"] })
+    .keys()
+  expect(key[1]).toBe(laneOf(large))
+})
