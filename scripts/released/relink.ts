@@ -30,9 +30,11 @@ const filesIn = (workspace: string): ReadonlyArray<string> =>
 
 const theOnly = (files: ReadonlyArray<string>): string | undefined => (files.length === 1 ? files[0] : undefined)
 
-const declaring = (workspace: string, name: string): string | undefined => {
+/** Of several files that export the name, it takes the one that has kept its file name. */
+const declaring = (workspace: string, name: string, fileName: string): string | undefined => {
   const declaration = new RegExp(`^export (const|class|(async )?function\\*?) ${name}\\b`, "m")
-  return theOnly(filesIn(workspace).filter((file) => declaration.test(readFileSync(file, "utf8"))))
+  const files = filesIn(workspace).filter((file) => declaration.test(readFileSync(file, "utf8")))
+  return theOnly(files) ?? theOnly(files.filter((file) => basename(file) === fileName))
 }
 
 const importOf = async (binding: string, specifier: string, folder: string): Promise<string> => {
@@ -45,7 +47,7 @@ const importOf = async (binding: string, specifier: string, folder: string): Pro
   }
   const name = renamed.get(released) ?? released
   const [, workspace = ""] = relative(root, path).split("/")
-  const home = substituted.has(name) ? substitutes : declaring(workspace, name)
+  const home = substituted.has(name) ? substitutes : declaring(workspace, name, basename(path))
   if (home !== undefined) return `import { ${name} as ${local} } from ${JSON.stringify(home)};`
   const refuse = `throw new Error("no single file of packages/${workspace} exports the internal name ${name}")`
   return `const ${local} = new Proxy(function () {}, new Proxy({}, { get() { ${refuse} } }));`
