@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { Rng } from "@reefkv/sim/rng"
-import { linkOf, placeOf } from "../src/page/state/link.ts"
+import { linkOf, linkTargetOf } from "../src/page/state/link.ts"
 import { type Tour, type TourStep, tours } from "../src/page/tours/tours.ts"
 import { perform } from "../src/world/commands/index.ts"
 import { conditionOf } from "../src/world/conditionOf.ts"
@@ -103,7 +103,7 @@ test.each([1, 2, 3])("no rule breaks, whatever a person does to the cluster (see
 
 test("a link keeps the seed, what was done and the moment", () => {
   const recipe: Recipe = { seed: 7, stores: 4, deeds: [{ atMs: 12, command: 'put "a b" ü&=%' }] }
-  expect(placeOf(linkOf(recipe, 2_000))).toEqual({ type: "cluster", recipe, atMs: 2_000, plays: false })
+  expect(linkTargetOf(linkOf(recipe, 2_000))).toEqual({ type: "cluster", recipe, atMs: 2_000, plays: false })
 })
 
 /** The lines of each step. Fails if a step ends only because its time is over. */

@@ -12,7 +12,7 @@ import { etcdVersion } from "../cluster/etcd.ts"
 import { plotSvg } from "../plot.ts"
 import { environment, environmentLine, table, withPrefix, writeJson } from "../report.ts"
 import { type Deleted, type DeletedSizes, diskShareMax, measureDeleted, regionsLeftMax } from "./deleted.ts"
-import { clusterSubject, etcdSubject, type Place } from "./subjects.ts"
+import { clusterSubject, etcdSubject, type SubjectOptions } from "./subjects.ts"
 import { type LoadName, loadNames, measureTenths, type Sizes, type Tenth } from "./tenths.ts"
 
 export { agingEngines } from "./subjects.ts"
@@ -67,9 +67,15 @@ const inDirectory = async <A>(parent: string | undefined, use: (directory: strin
   }
 }
 
-const runEmbedded = async (load: LoadName, place: Place, sizes: Sizes): Promise<ReadonlyArray<Tenth>> => {
+const runEmbedded = async (
+  load: LoadName,
+  subjectOptions: SubjectOptions,
+  sizes: Sizes
+): Promise<ReadonlyArray<Tenth>> => {
   const program = fileURLToPath(new URL("embeddedRun.ts", import.meta.url))
-  const child = Bun.spawn([process.execPath, program, JSON.stringify({ load, place, sizes })], { stderr: "inherit" })
+  const child = Bun.spawn([process.execPath, program, JSON.stringify({ load, subjectOptions, sizes })], {
+    stderr: "inherit"
+  })
   const stop = (): void => child.kill("SIGKILL")
   process.once("exit", stop)
   const output = await new Response(child.stdout).text()
@@ -80,9 +86,9 @@ const runEmbedded = async (load: LoadName, place: Place, sizes: Sizes): Promise<
 
 const age = (options: AgingOptions, load: LoadName, system: AgingOptions["systems"][number], engine: string) =>
   inDirectory(options.directory, async (directory) => {
-    const place = { directory, engine, lifeMs: options.lifeSeconds * 1_000 }
-    if (system === "embedded") return runEmbedded(load, place, options)
-    const subject = await (system === "etcd" ? etcdSubject(place) : clusterSubject(place))
+    const subjectOptions = { directory, engine, lifeMs: options.lifeSeconds * 1_000 }
+    if (system === "embedded") return runEmbedded(load, subjectOptions, options)
+    const subject = await (system === "etcd" ? etcdSubject(subjectOptions) : clusterSubject(subjectOptions))
     return measureTenths(subject, load, options, directory).finally(subject.close)
   })
 

@@ -3,7 +3,7 @@ import { defaultSchedulerConfig } from "@reefkv/scheduler"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
 import { diskMb, inParallel, mb, median, memoryMb } from "./Subject.ts"
-import { connectToBytes, type Place, pidsOf, regionsOf, startCluster } from "./subjects.ts"
+import { connectToBytes, pidsOf, regionsOf, type SubjectOptions, startCluster } from "./subjects.ts"
 
 export interface DeletedSizes {
   readonly megabytes: number
@@ -40,8 +40,8 @@ const momentMs = 5_000
 /** The rate before the deletes is measured for so many moments. */
 const momentsBefore = 3
 
-export const measureDeleted = async (place: Place, sizes: DeletedSizes): Promise<Deleted> => {
-  const cluster = await startCluster(place)
+export const measureDeleted = async (subjectOptions: SubjectOptions, sizes: DeletedSizes): Promise<Deleted> => {
+  const cluster = await startCluster(subjectOptions)
   const kv = await connectToBytes(cluster)
   const setMerges = (limit: number) =>
     fetch(`http://${cluster.schedulerAddress}/pd/api/v1/config`, {
@@ -65,7 +65,7 @@ export const measureDeleted = async (place: Place, sizes: DeletedSizes): Promise
     return {
       seconds: seconds(),
       regions: await regionsOf(cluster),
-      diskMb: diskMb(place.directory),
+      diskMb: diskMb(subjectOptions.directory),
       memoryMb: memoryMb(pidsOf(cluster)),
       perSecond: (latencies.length * 1_000) / forMs,
       latencyMs: median(latencies)

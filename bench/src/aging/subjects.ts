@@ -9,7 +9,7 @@ import { inParallel, type Queue, type Subject } from "./Subject.ts"
 
 export const agingEngines = ["sqlite", "rocksdb"] as const
 
-export interface Place {
+export interface SubjectOptions {
   readonly engine: string
   readonly directory: string
   readonly lifeMs: number
@@ -61,15 +61,15 @@ const subjectOf = (db: Database, rest: Pick<Subject, "pids" | "regions" | "close
 })
 
 export const startCluster = (
-  place: Place,
+  subjectOptions: SubjectOptions,
   schedulerFlags: Readonly<Record<string, string>> = {}
 ): Promise<ReefCluster> =>
   startReef({
-    ...place,
+    ...subjectOptions,
     stores: 3,
     // Splits by load would change the speed in the first tenths, on a machine whose cores the stores share.
     schedulerFlags: {
-      "schedule.gc-life-time": `${place.lifeMs}ms`,
+      "schedule.gc-life-time": `${subjectOptions.lifeMs}ms`,
       "schedule.hot-region-schedule-limit": "0",
       ...schedulerFlags
     }
@@ -85,14 +85,14 @@ export const regionsOf = async ({ schedulerAddress }: ReefCluster): Promise<numb
   return ((await response.json()) as { regions: { count: number } }).regions.count
 }
 
-export const clusterSubject = async (place: Place): Promise<Subject> => {
-  const cluster = await startCluster(place)
+export const clusterSubject = async (subjectOptions: SubjectOptions): Promise<Subject> => {
+  const cluster = await startCluster(subjectOptions)
   const db = await connect(cluster.schedulerAddress)
   const close = () => db.close().then(cluster.stop)
   return subjectOf(db, { pids: pidsOf(cluster), regions: () => regionsOf(cluster), close })
 }
 
-export const embeddedSubject = async ({ directory, engine, lifeMs: historyMs }: Place): Promise<Subject> => {
+export const embeddedSubject = async ({ directory, engine, lifeMs: historyMs }: SubjectOptions): Promise<Subject> => {
   const db = await open({ directory, engine, historyMs })
   return subjectOf(db, { pids: [process.pid], regions: async () => undefined, close: db.close })
 }
@@ -100,7 +100,7 @@ export const embeddedSubject = async ({ directory, engine, lifeMs: historyMs }: 
 export const connectToBytes = ({ schedulerAddress }: ReefCluster) => connectBytes(schedulerAddress)
 
 /** etcd compacts its history after the same life time. It gives disk space back only when an operator defragments it. */
-export const etcdSubject = async ({ directory, lifeMs }: Omit<Place, "engine">): Promise<Subject> => {
+export const etcdSubject = async ({ directory, lifeMs }: Omit<SubjectOptions, "engine">): Promise<Subject> => {
   const etcd = await startEtcd(directory, [
     "--auto-compaction-mode",
     "periodic",

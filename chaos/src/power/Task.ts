@@ -3,7 +3,7 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
-import type { Place } from "./scenarios/Scenario.ts"
+import type { Sandbox } from "./scenarios/Scenario.ts"
 
 /** The highest acknowledged number of each name. */
 export type Acks = Record<string, number>
@@ -15,12 +15,12 @@ export interface CrashState {
 
 export interface Task {
   readonly scenario: string
-  readonly place: Place
+  readonly sandbox: Sandbox
   /** The setup, the number of a step, or states to check. A check prints a JSON array with each state's problem, or null. */
   readonly part: "setup" | number | ReadonlyArray<CrashState>
 }
 
-export const acksFileOf = ({ home }: Place): string => join(home, "acks")
+export const acksFileOf = ({ home }: Sandbox): string => join(home, "acks")
 
 const timeoutMs = 240_000
 

@@ -8,7 +8,7 @@ import { kindOf } from "./disk/DiskEvent.ts"
 import { chooseMoments, type Moment } from "./moments.ts"
 import { record } from "./record.ts"
 import { scenarioNamed } from "./scenarios/all.ts"
-import type { Place } from "./scenarios/Scenario.ts"
+import type { Sandbox } from "./scenarios/Scenario.ts"
 import { runTask } from "./Task.ts"
 
 export interface PlayOptions {
@@ -33,8 +33,8 @@ const remove = (path: string): void => rmSync(path, { recursive: true, force: tr
 /** A seed does not repeat the timing of threads. So after an error the failed states stay, as they were before their check. */
 export const play = async (scenario: string, options: PlayOptions): Promise<Outcome> => {
   const home = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-power-")))
-  const place = { home, root: join(home, "disk"), addresses: freeAddresses(addressesOfThreeNodes) }
-  const { failures, states } = await checkStates(scenario, place, options).catch((cause: unknown) => {
+  const sandbox = { home, root: join(home, "disk"), addresses: freeAddresses(addressesOfThreeNodes) }
+  const { failures, states } = await checkStates(scenario, sandbox, options).catch((cause: unknown) => {
     throw new Error(`${cause instanceof Error ? cause.message : cause} (the files are in ${home})`, { cause })
   })
   const { mustFailWith } = scenarioNamed(scenario)
@@ -46,11 +46,11 @@ export const play = async (scenario: string, options: PlayOptions): Promise<Outc
 
 const checkStates = async (
   scenario: string,
-  place: Place,
+  sandbox: Sandbox,
   { seed, states }: PlayOptions
 ): Promise<{ readonly states: number; readonly failures: ReadonlyArray<string> }> => {
   const { ignoredSyncs, isSerial, share = 1 } = scenarioNamed(scenario)
-  const { acks, disk, events } = await record(scenario, place)
+  const { acks, disk, events } = await record(scenario, sandbox)
   const rng = new Rng(`${seed} ${scenario}`)
   const moments = chooseMoments(events, Math.ceil(states * share), rng, scenarioNamed(scenario))
   let applied = 0
@@ -60,8 +60,8 @@ const checkStates = async (
       else if (event.type !== "synced" || !ignoredSyncs?.test(event.path)) disk.apply(event)
     }
     applied = at
-    const original = join(place.home, `state-${number}`)
-    const root = isSerial ? place.root : `${place.root}-${number}`
+    const original = join(sandbox.home, `state-${number}`)
+    const root = isSerial ? sandbox.root : `${sandbox.root}-${number}`
     disk.writeState(original, loss, rng)
     cpSync(original, root, { recursive: true })
     const when = `after "${kindOf(events[at - 1]!)}", keeping names: ${loss.names}, bytes: ${loss.bytes}`
@@ -71,7 +71,7 @@ const checkStates = async (
   const atOnce = isSerial ? 1 : statesAtOnce
   for (let done = 0; done < moments.length; done += atOnce) {
     const batch = moments.slice(done, done + atOnce).map((moment, i) => build(moment, done + i))
-    const problems: ReadonlyArray<string | null> = JSON.parse(await runTask({ scenario, place, part: batch }))
+    const problems: ReadonlyArray<string | null> = JSON.parse(await runTask({ scenario, sandbox, part: batch }))
     for (const [i, { original, root, when }] of batch.entries()) {
       if (problems[i] === null) remove(original)
       else failures.push(`${problems[i]} (${original}, ${when})`)

@@ -5,7 +5,7 @@ import { createInterface } from "node:readline"
 import { Disk } from "./disk/Disk.ts"
 import { type DiskEvent, kindOf } from "./disk/DiskEvent.ts"
 import { scenarioNamed } from "./scenarios/all.ts"
-import type { Place } from "./scenarios/Scenario.ts"
+import type { Sandbox } from "./scenarios/Scenario.ts"
 import { strace, TraceReader } from "./strace.ts"
 import { type Acks, acksFileOf, runTask } from "./Task.ts"
 
@@ -23,25 +23,25 @@ const onVolume = (size: string, root: string): ReadonlyArray<string> => {
   return ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, "sh", root]
 }
 
-const runSetup = async (scenario: string, place: Place): Promise<Acks> => {
-  await runTask({ scenario, place, part: "setup" })
+const runSetup = async (scenario: string, sandbox: Sandbox): Promise<Acks> => {
+  await runTask({ scenario, sandbox, part: "setup" })
   const acks: Acks = {}
-  for (const [, name = "", number] of readFileSync(acksFileOf(place), "utf8").matchAll(/(\S+) (\d+)/g)) {
+  for (const [, name = "", number] of readFileSync(acksFileOf(sandbox), "utf8").matchAll(/(\S+) (\d+)/g)) {
     acks[name] = Math.max(acks[name] ?? 0, Number(number))
   }
   return acks
 }
 
-export const record = async (scenario: string, place: Place): Promise<Recording> => {
+export const record = async (scenario: string, sandbox: Sandbox): Promise<Recording> => {
   const { inject, reaches = /^ack/, setup, steps, volume } = scenarioNamed(scenario)
-  const { home, root } = place
+  const { home, root } = sandbox
   mkdirSync(root)
-  const acks = setup === undefined ? {} : await runSetup(scenario, place)
+  const acks = setup === undefined ? {} : await runSetup(scenario, sandbox)
   const [disk, replayed] = [new Disk(root), new Disk(root)]
   const trace = join(home, "trace")
-  const reader = new TraceReader(root, acksFileOf(place))
+  const reader = new TraceReader(root, acksFileOf(sandbox))
   for (const part of steps.keys()) {
-    await runTask({ scenario, place, part }, [
+    await runTask({ scenario, sandbox, part }, [
       ...(volume === undefined ? [] : onVolume(volume, root)),
       ...strace(trace),
       ...(inject === undefined || part > 0 ? [] : [`--inject=${inject}`])

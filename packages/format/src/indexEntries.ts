@@ -1,5 +1,5 @@
 /**
- * The index entries of rows. The place of a row in an index is the values of its fields, then its key. That is its entry, except in
+ * The index entries of rows. The sort key of a row in an index is the values of its fields, then its key. That is its entry, except in
  * a unique index, whose entries end before the key. A row has one entry for each different element if the index names an array.
  */
 import { isBytes, mapKey } from "@reefkv/wire"
@@ -34,7 +34,7 @@ interface Field extends IndexOptions {
   readonly name: string
   /** Only a path has them. */
   readonly steps: ReadonlyArray<string> | undefined
-  /** The place of an earlier field with the same name. */
+  /** The position of an earlier field with the same name. */
   readonly twinAt: number | undefined
 }
 
@@ -133,7 +133,7 @@ const tuplesOf = ({ field: name, isLiteral = false }: Omit<Index, "isUnique">, r
   let tuples: ReadonlyArray<Array<Uint8Array>> = [[]]
   let isComplete = true
   for (const field of fields) {
-    // A field that is named twice has the same element at both places.
+    // A field that is named twice has the same element at both positions.
     if (field.twinAt !== undefined) {
       for (const tuple of tuples) tuple.push(tuple[field.twinAt] ?? absent)
       continue
@@ -188,8 +188,8 @@ export const newEntriesOf = (
 export const storedEntriesOf: typeof newEntriesOf = (collection, index, row, packed) =>
   unlessUnindexable(() => newEntriesOf(collection, index, row, packed))
 
-/** The places of a stored row in the index, in ascending order. */
-export const placesOf = (
+/** The sort keys of a stored row in the index, in ascending order. */
+export const sortKeysOf = (
   collection: string,
   index: Omit<Index, "isUnique">,
   row: unknown,

@@ -6,7 +6,7 @@
  *    ("place", due, sent, number)       → Promotion   consumers must look at this message when it is due
  *    ("slot:" + group, n, 0, 0)         → Slot        one of the running jobs of a group
  *    ("dead", 0, sent, number)          → Message     a dead letter
- *    ("place", 0, sent, number)         → Place       the `due` of a message with `hasPlace`
+ *    ("place", 0, sent, number)         → Locator     the `due` of a message with `hasPlace`
  *    ("id:" + id, 0, 0, 0)              → IdClaim     the message that has an id of the program
  *    ("id:", 0, 0, 0)                   → Pause       consumers take no message while this row exists
  *    ("id:", lane, 0, 0)                              the tail of a group's lane, which each sender deletes
@@ -24,7 +24,7 @@
  *
  * Older packages share a queue with this one. They know only the first two kinds of rows, and take every row from `waiting` on for a
  * message, so all other kinds must sort before it. They move and delete messages without the other rows, and copy the fields that they
- * do not know. So a `Place`, an `IdClaim` and a `lease` are hints that a reader checks against the key of the message.
+ * do not know. So a `Locator`, an `IdClaim` and a `lease` are hints that a reader checks against the key of the message.
  */
 
 export type QueueKey = [kind: string, timeMs: number, sent: bigint, number: number]
@@ -61,6 +61,7 @@ export interface Message {
   readonly id?: string
   /** How long that id is refused after the message is done. */
   readonly keepMs?: number
+  /** The message has a `Locator`. */
   readonly hasPlace?: true
   /** Absent if it is 0. */
   readonly priority?: number
@@ -103,7 +104,8 @@ export const longRunMs = 60_000
 /** True if the message has the time of this row. Otherwise the earlier time or the lane that consumers must read again. */
 export type Promotion = true | number
 
-export interface Place {
+/** Tells the current key of a message, so that it can be found by its id. Its stored kind is "place". */
+export interface Locator {
   readonly dueMs: number
   /** A copy of the message's, for the case that an older package deletes the message. */
   readonly id?: string
@@ -131,7 +133,7 @@ export interface Schedule extends Pick<Message, "group" | "priority" | "value" |
   readonly serial: Serial
   /** No occurrence is sent while `last` waits or runs. */
   readonly overlap?: "skip"
-  /** The latest message that it has sent, which has a place. */
+  /** The latest message that it has sent, which has a locator. */
   readonly last?: Serial
   /** Unbroken runs of the values that `nextMs` has had. If the clock is set back, the occurrence before each is not sent again. */
   readonly runs?: ReadonlyArray<readonly [firstMs: number, lastMs: number]>
@@ -149,7 +151,7 @@ const schedulePrefix = "schedule:"
 export const queueKeys = {
   waiting: (dueMs: number, serial: Serial): QueueKey => ["waiting", dueMs, ...serial],
   dead: (serial: Serial): QueueKey => ["dead", 0, ...serial],
-  place: (serial: Serial): QueueKey => ["place", 0, ...serial],
+  locator: (serial: Serial): QueueKey => ["place", 0, ...serial],
   id: (id: string): QueueKey => [idPrefix + id, 0, 0n, 0],
   /**
    * The key of the empty id, which no message can have. A kind of its own would harm 0.4: its tools tell a queue from a collection by

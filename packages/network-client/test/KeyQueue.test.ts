@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import fc from "fast-check"
-import { KeyQueue, type Place } from "../src/txn/KeyQueue.ts"
+import { KeyQueue, type QueuePosition } from "../src/txn/KeyQueue.ts"
 
 const key = fc.nat(7)
 const claims = fc.oneof(
@@ -12,22 +12,22 @@ const claims = fc.oneof(
   }))
 )
 
-test("a place has its turn exactly when no earlier place has one of its keys", () => {
+test("a position has its turn exactly when no earlier position has one of its keys", () => {
   const steps = fc.array(fc.oneof(claims, claims, fc.nat()), { minLength: 30 })
   fc.assert(
     fc.property(steps, (all) => {
       const queue = new KeyQueue()
-      let open: Array<{ keys: Array<number>; place: Place; hasTurn: boolean }> = []
+      let open: Array<{ keys: Array<number>; position: QueuePosition; hasTurn: boolean }> = []
       for (const step of all) {
         if (typeof step === "number") {
           const running = open.filter(({ hasTurn }) => hasTurn)
           const ended = running[step % running.length]
-          if (ended !== undefined) queue.leave(ended.place)
+          if (ended !== undefined) queue.leave(ended.position)
           open = open.filter((one) => one !== ended)
         } else {
-          const place = queue.enter(step.claim)
-          const entered = { keys: step.keys, place, hasTurn: !place.isWaiting }
-          place.onTurn = () => Object.assign(entered, { hasTurn: true })
+          const position = queue.enter(step.claim)
+          const entered = { keys: step.keys, position, hasTurn: !position.isWaiting }
+          position.onTurn = () => Object.assign(entered, { hasTurn: true })
           open.push(entered)
         }
         const free = open.map(
@@ -39,7 +39,7 @@ test("a place has its turn exactly when no earlier place has one of its keys", (
   )
 })
 
-test("a long chain of places that have stopped waiting is skipped", () => {
+test("a long chain of positions that have stopped waiting is skipped", () => {
   const queue = new KeyQueue()
   const first = queue.enter("a")
   for (let i = 0; i < 100_000; i++) queue.leave(queue.enter("a"))

@@ -17,7 +17,7 @@ const makeLine = () => {
 test("requests with a common key follow each other, and others are sent at once", () => {
   const { request, sent, timed } = makeLine()
   const [first, second] = [request("ac"), request("bc"), request("d")]
-  expect([sent, second.place.awaitedIndex]).toEqual([["ac", "d"], 1])
+  expect([sent, second.position.awaitedIndex]).toEqual([["ac", "d"], 1])
   first.leave()
   expect([sent, timed.size]).toEqual([["ac", "d", "bc"], 0])
 })

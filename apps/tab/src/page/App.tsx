@@ -24,7 +24,7 @@ import { Console } from "./parts/Console.tsx"
 import { RunReport, RunTrace } from "./parts/RunReport.tsx"
 import { TimeBar } from "./parts/TimeBar.tsx"
 import { Stage } from "./stage/Stage.tsx"
-import { placeOf } from "./state/link.ts"
+import { linkTargetOf } from "./state/link.ts"
 import type { Player } from "./state/Player.ts"
 import { PlayerContext } from "./state/usePlayer.ts"
 import { TourCard } from "./tours/TourCard.tsx"
@@ -49,12 +49,12 @@ export const App = ({ player }: { readonly player: Player }) => {
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: the address is read once.
   useEffect(() => {
-    const place = placeOf(location.search)
-    if (place.type === "run") player.watch(place.run)
-    else if (place.type === "tour") tour.begin(place.name)
+    const linked = linkTargetOf(location.search)
+    if (linked.type === "run") player.watch(linked.run)
+    else if (linked.type === "tour") tour.begin(linked.name)
     else {
-      player.begin(place.recipe, place.atMs)
-      if (place.plays) player.play()
+      player.begin(linked.recipe, linked.atMs)
+      if (linked.plays) player.play()
     }
   }, [])
 

@@ -1,6 +1,6 @@
 /** A program that loses power, and what must hold afterwards. Its parts run in processes of their own (`program.ts`). */
 
-export interface Place {
+export interface Sandbox {
   /** The folder that loses power. */
   readonly root: string
   /** A folder that keeps everything. */
@@ -14,9 +14,9 @@ export type Ack = (name: string, number?: number) => void
 /** The highest number that was recorded under a name before the power loss, or 0. */
 export type Acked = (name: string) => number
 
-export type Step = (place: Place, ack: Ack) => Promise<unknown>
+export type Step = (sandbox: Sandbox, ack: Ack) => Promise<unknown>
 /** Rejects if the state is wrong. */
-export type Check = (place: Place, acked: Acked) => Promise<unknown>
+export type Check = (sandbox: Sandbox, acked: Acked) => Promise<unknown>
 
 export interface Scenario {
   /** It is not recorded, and all that it writes is durable. */

@@ -98,17 +98,19 @@ export const backups: Scenarios = {
   restore: {
     setup: fillSource,
     steps: [({ home, root }, ack) => restore(root, home).then(() => ack("restored"))],
-    check: (place, acked) =>
-      afterRepeating(acked("restored") ? undefined : restore(place.root, place.home), () =>
-        holds({}, hasSource)(place, acked)
+    check: (sandbox, acked) =>
+      afterRepeating(acked("restored") ? undefined : restore(sandbox.root, sandbox.home), () =>
+        holds({}, hasSource)(sandbox, acked)
       ),
     isSerial: true,
     share: 0.5
   },
   "restore-if-empty": {
-    setup: (place, ack) =>
-      fillSource(place, ack).then(() => cpSync(`${place.home}/archive`, `${place.root}/archive`, { recursive: true })),
-    steps: [(place, ack) => serve(2, archivedIn(place.root))(place, ack)],
-    check: (place, acked) => holds(archivedIn(place.root), hasSource)(place, acked)
+    setup: (sandbox, ack) =>
+      fillSource(sandbox, ack).then(() =>
+        cpSync(`${sandbox.home}/archive`, `${sandbox.root}/archive`, { recursive: true })
+      ),
+    steps: [(sandbox, ack) => serve(2, archivedIn(sandbox.root))(sandbox, ack)],
+    check: (sandbox, acked) => holds(archivedIn(sandbox.root), hasSource)(sandbox, acked)
   }
 }

@@ -3,7 +3,7 @@ import { ok } from "node:assert"
 import { awaitCondition, storeEvents, storeRegions } from "@reefkv/process/testing"
 import type { ClusterOptions, DatabaseEvent } from "reefkv"
 import { ctl } from "./ctl.ts"
-import type { Check, Place, Scenario, Scenarios, Step } from "./Scenario.ts"
+import type { Check, Sandbox, Scenario, Scenarios, Step } from "./Scenario.ts"
 import { Shop } from "./Shop.ts"
 
 interface Layout {
@@ -13,26 +13,26 @@ interface Layout {
 }
 
 const ports = ["scheduler", "store", "status"] as const
-const addressOf = ({ addresses }: Place, node: number, port: (typeof ports)[number]): string =>
+const addressOf = ({ addresses }: Sandbox, node: number, port: (typeof ports)[number]): string =>
   addresses[node * ports.length + ports.indexOf(port)]!
 
 /** A cluster would replace a damaged replica and so hide the fault. Therefore damage in a node's log is a failure too. */
 const withNodes = async (
-  place: Place,
+  sandbox: Sandbox,
   { engine, nodes, settings }: Layout,
   use: (first: Shop, last: Shop) => Promise<unknown>
 ): Promise<void> => {
-  const peers = Array.from({ length: nodes }, (_, node) => addressOf(place, node, "scheduler"))
+  const peers = Array.from({ length: nodes }, (_, node) => addressOf(sandbox, node, "scheduler"))
   let damage: string | undefined
   const onEvent = (event: DatabaseEvent): void => {
     if (event.type === "node-stopped") damage ??= event.error.message
     if (event.type === "node-log" && /damaged|corrupt/.test(event.message)) damage ??= event.message
   }
   const start = (host: string, node: number): Promise<Shop> => {
-    const portOf = (port: "store" | "status"): number => Number(addressOf(place, node, port).split(":")[1])
+    const portOf = (port: "store" | "status"): number => Number(addressOf(sandbox, node, port).split(":")[1])
     const own = { ...settings, "node.store-port": portOf("store"), "node.status-port": portOf("status") }
     const cluster = { host, peers, startTimeoutMs: 60_000, settings: own }
-    return Shop.open({ directory: `${place.root}/node${node}`, engine, cluster, onEvent, rowBytes: 2_000 })
+    return Shop.open({ directory: `${sandbox.root}/node${node}`, engine, cluster, onEvent, rowBytes: 2_000 })
   }
   const started = await Promise.allSettled(peers.map(start))
   const shops = started.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []))
@@ -50,17 +50,17 @@ const withNodes = async (
 
 const holds =
   (layout: Layout): Check =>
-  (place, acked) =>
-    withNodes(place, layout, async (shop) => {
+  (sandbox, acked) =>
+    withNodes(sandbox, layout, async (shop) => {
       await shop.verify(acked)
       await shop.order(0)
-      if (layout.nodes > 1) await ctl("--pd", addressOf(place, 0, "scheduler"), "consistency-check")
+      if (layout.nodes > 1) await ctl("--pd", addressOf(sandbox, 0, "scheduler"), "consistency-check")
     })
 
 const serve =
   (layout: Layout, rounds: number): Step =>
-  (place, ack) =>
-    withNodes(place, layout, (shop) => shop.work(ack, rounds))
+  (sandbox, ack) =>
+    withNodes(sandbox, layout, (shop) => shop.work(ack, rounds))
 
 const splits = (engine: string, nodes: number): Scenario => {
   const settings = {
@@ -69,9 +69,9 @@ const splits = (engine: string, nodes: number): Scenario => {
     "raftstore.split-check-interval": "100ms"
   }
   const layout = { engine, nodes }
-  const step: Step = (place, ack) =>
-    withNodes(place, { ...layout, settings }, async (shop) => {
-      const regions = async (): Promise<number> => (await storeRegions(addressOf(place, 0, "status"))).length
+  const step: Step = (sandbox, ack) =>
+    withNodes(sandbox, { ...layout, settings }, async (shop) => {
+      const regions = async (): Promise<number> => (await storeRegions(addressOf(sandbox, 0, "status"))).length
       const wanted = (await regions()) + 8
       while ((await regions()) < wanted) await shop.work(ack, 3, { pauseMs: 50 })
     })
@@ -88,15 +88,15 @@ const snapshot = (engine: string): Scenario => {
     "raftstore.snapshot-chunk-size": "16KiB"
   }
   const layout = { engine, nodes: 3, settings }
-  const setup: Step = (place, ack) =>
-    withNodes(place, layout, async (shop, last) => {
+  const setup: Step = (sandbox, ack) =>
+    withNodes(sandbox, layout, async (shop, last) => {
       await shop.work(ack, 5)
       await last.db.close()
       await shop.work(ack, 40, { pauseMs: 50 })
     })
-  const step: Step = (place, ack) =>
-    withNodes(place, layout, async (shop) => {
-      const status = addressOf(place, 2, "status")
+  const step: Step = (sandbox, ack) =>
+    withNodes(sandbox, layout, async (shop) => {
+      const status = addressOf(sandbox, 2, "status")
       await awaitCondition("a snapshot", async () => (await storeEvents(status, "snapshotsApplied")) || undefined)
       ack("snapshot")
       await shop.work(ack, 1)

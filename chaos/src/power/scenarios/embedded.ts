@@ -53,7 +53,7 @@ export const embedded = (engine: string): Scenarios => {
     "journal-reuse": { ...running, steps: [serve(130, small)], volume: "96m", reaches: /synced .*raft.journal1/ },
     "failed-sync": {
       ...running,
-      steps: [(place, ack) => rejects(serve(200, small)(place, ack), /EIO/), serve(3, small)],
+      steps: [(sandbox, ack) => rejects(serve(200, small)(sandbox, ack), /EIO/), serve(3, small)],
       inject: "fdatasync:error=EIO:when=20",
       reaches: /sync-failed/
     },

@@ -19,8 +19,8 @@ import type { WriterError } from "../writer/WriterError.ts"
 import { type ArchivedState, baseAt, emptyState, stateAt } from "./ArchivedState.ts"
 import { adoptRawKeys, adoptTransactionalKeys, appliedBytesMax, countOwnKeys, mayHaveCommits } from "./differences.ts"
 import type { HandoverParts } from "./HandoverParts.ts"
+import { type Position, saveHandoverRecord } from "./HandoverRecord.ts"
 import { hideOldHistory } from "./hideOldHistory.ts"
-import { type Position, savePlace } from "./Place.ts"
 
 /** A write relies for 200 ms on what its process has read of the indexes, and the last changes may have added an index. */
 const shapeLeaseMs = 250
@@ -260,6 +260,6 @@ export class Follower {
 
   private save({ last }: Timeline) {
     const { endpoint, rankAt } = this.parts
-    return savePlace(endpoint, { log: last.log, rank: rankAt(last.number), position: this.position })
+    return saveHandoverRecord(endpoint, { log: last.log, rank: rankAt(last.number), position: this.position })
   }
 }

@@ -18,9 +18,9 @@ import type { Writer } from "../writer/runWriter.ts"
 import type { Takeover } from "../writer/TenureHooks.ts"
 import type { WriterOptions } from "../writer/WriterState.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
+import { readHandoverRecord } from "./HandoverRecord.ts"
 import { hideOldHistory } from "./hideOldHistory.ts"
 import { LogEnd } from "./LogEnd.ts"
-import { readPlace } from "./Place.ts"
 import { rankOf } from "./requests.ts"
 import { type Claim, Standby } from "./Standby.ts"
 import { Tenure } from "./Tenure.ts"
@@ -226,15 +226,15 @@ export class Handover implements WritePolicy {
     const { archive, endpoint, gate } = parts
     if (this.unusable !== undefined) return this.unusable
     if (gate.barrier?.isConfirmed === false) yield* hideOldHistory(parts)
-    let place = yield* readPlace(endpoint)
-    if (this.options.wasGuest) this.rank ??= place?.rank
-    const isNew = place === undefined && (yield* isBlank(parts))
-    let wasHolder = this.isUnrelated || (!isNew && !this.hasHeld && place?.position === undefined)
+    let record = yield* readHandoverRecord(endpoint)
+    if (this.options.wasGuest) this.rank ??= record?.rank
+    const isNew = record === undefined && (yield* isBlank(parts))
+    let wasHolder = this.isUnrelated || (!isNew && !this.hasHeld && record?.position === undefined)
     for (let release: Timeline | undefined; ; wasHolder = false) {
       let claim: Claim = { timeline: undefined }
       this.claimedNumber = undefined
       if (!wasHolder) {
-        this.role = new Standby(parts, place, {
+        this.role = new Standby(parts, record, {
           hasHeld: this.hasHeld,
           wasRefused: this.refusal !== undefined,
           release
@@ -271,7 +271,7 @@ export class Handover implements WritePolicy {
       this.isUnrelated = this.isUnguarded
       this.hasHeld ||= this.isHolding
       if (this.isHolding) this.refusal = undefined
-      place = yield* readPlace(endpoint)
+      record = yield* readHandoverRecord(endpoint)
       release = problem === undefined ? tenure.timeline : undefined
       const tellLoss = (): void => {
         const message = `another database has taken over the archive ${archive.name}, so this one is a standby`
@@ -285,7 +285,7 @@ export class Handover implements WritePolicy {
         ({ reason }) => wasHolder && !this.hasHeld && reason !== "unreachable",
         () => Effect.undefined
       ))?.last
-      const isOwnLog = place === undefined ? isNew && !this.isUnrelated : last?.log === place.log
+      const isOwnLog = record === undefined ? isNew && !this.isUnrelated : last?.log === record.log
       if (!isOwnLog && last?.holder !== undefined) this.refusal = `this database accepts no writes, because ${problem}`
       this.isUnrelated = this.refusal === undefined && (last === undefined || !isOwnLog)
       if (this.isUnrelated) gate.sealedTs = undefined

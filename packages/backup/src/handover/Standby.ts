@@ -16,7 +16,7 @@ import type { WriterError } from "../writer/WriterError.ts"
 import { damagePauseMs } from "../writer/WriterState.ts"
 import { Follower, isLostObject, newestTsOf } from "./Follower.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
-import type { Place, Position } from "./Place.ts"
+import type { HandoverRecord, Position } from "./HandoverRecord.ts"
 import { hasLogObject, lowestRank, requestName, sendRequest } from "./requests.ts"
 import { awayMs, pollEveryMs, silenceMsMax } from "./timing.ts"
 
@@ -60,7 +60,7 @@ export class Standby {
   /** The database has the state of the log at this object. */
   appliedNumber: number | undefined
   private readonly parts: HandoverParts
-  private readonly place: Place | undefined
+  private readonly record: HandoverRecord | undefined
   private readonly release: Timeline | undefined
   private readonly wanted = Latch.makeUnsafe(false)
   private follower: Follower | undefined
@@ -95,12 +95,12 @@ export class Standby {
   /** `release` is the timeline with which this process has just released the archive. */
   constructor(
     parts: HandoverParts,
-    place: Place | undefined,
+    record: HandoverRecord | undefined,
     past: { readonly hasHeld: boolean; readonly wasRefused: boolean; readonly release: Timeline | undefined }
   ) {
     this.parts = parts
-    this.place = place
-    this.isDiverged = past.wasRefused && place?.restored !== undefined
+    this.record = record
+    this.isDiverged = past.wasRefused && record?.restored !== undefined
     this.hasConditions = past.hasHeld
     this.release = past.release
     this.timeline = past.release
@@ -186,7 +186,7 @@ export class Standby {
       if (
         Result.isFailure(result) &&
         this.timeline === undefined &&
-        this.place?.restored &&
+        this.record?.restored &&
         isLostObject(result.failure)
       ) {
         return { timeline: undefined }
@@ -242,7 +242,7 @@ export class Standby {
     WriterError
   > {
     const { archive, endpoint, nowMs, rankAt } = this.parts
-    const log = this.timeline?.last.log ?? this.place?.log
+    const log = this.timeline?.last.log ?? this.record?.log
     const beganMs = nowMs()
     const timeline = yield* this.poll()
     const rank = rankAt(timeline?.last.number ?? 0)
@@ -253,15 +253,15 @@ export class Standby {
       this.currentAtMs = beganMs
       return undefined
     }
-    const restored = this.place?.restored
-    if (restored && last.number < (this.place?.position?.number ?? 0) && restored.content !== contentOf(timeline)) {
+    const restored = this.record?.restored
+    if (restored && last.number < (this.record?.position?.number ?? 0) && restored.content !== contentOf(timeline)) {
       const refusal = `this database accepts no writes, because the archive ${archive.name} lacks changes that it had at the restore. Name another archive`
       return { timeline, refusal }
     }
     if (this.follower === undefined && !this.isDiverged) {
       const marks = yield* readMarks(endpoint)
       if (marks.hasClaimed(last) && last.holder?.isReleased !== true) return { timeline }
-      const position = this.place?.position ?? (yield* this.lastSent(last))
+      const position = this.record?.position ?? (yield* this.lastSent(last))
       const follower = new Follower(this.parts, position, this.release !== undefined || restored !== undefined)
       this.isDiverged = restored !== undefined && !(restored.isNewest && (yield* follower.isUnchanged(timeline)))
       if (this.isDiverged) this.demandAtMs = nowMs()

@@ -8,7 +8,7 @@ import type { Timeline } from "../log/Timeline.ts"
 import { runWriter } from "../writer/runWriter.ts"
 import type { TenureHooks } from "../writer/TenureHooks.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
-import { savePlace } from "./Place.ts"
+import { saveHandoverRecord } from "./HandoverRecord.ts"
 import { hasLogObject, readRequest, removeRequest } from "./requests.ts"
 import { awayMs, checkEveryMs, lifeSignEveryMs, pauseMsMax, pollEveryMs } from "./timing.ts"
 
@@ -166,7 +166,7 @@ export class Tenure implements TenureHooks, WritePolicy {
     const { archive, endpoint, isDurable, rankAt } = this.parts
     yield* Effect.raceFirst(this.begun.await, this.watchArchive())
     const rank = rankAt(this.last.number)
-    yield* savePlace(endpoint, { log: this.last.log, rank })
+    yield* saveHandoverRecord(endpoint, { log: this.last.log, rank })
     this.hasBegun = true
     this.onBegun()
     // The upload of each commit checks that the database holds the archive.

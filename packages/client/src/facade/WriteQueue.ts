@@ -23,7 +23,7 @@ import {
   KeyQueue,
   KvError,
   nothingWritten,
-  type Place
+  type QueuePosition
 } from "@reefkv/network-client/internal"
 import { ChurnMap } from "@reefkv/wire/internal"
 
@@ -47,7 +47,7 @@ export interface QueueClock {
 }
 
 export interface Turn {
-  readonly place?: Place | undefined
+  readonly position?: QueuePosition | undefined
   /** Call it when the transaction of the write begins, or before any wait for the program. Throws if `close` has given up. */
   begin(): void
 }
@@ -62,11 +62,11 @@ interface Group extends PromiseWithResolvers<void> {
 
 class Write implements Turn {
   isStarting = true
-  readonly place: Place
+  readonly position: QueuePosition
   private readonly queue: WriteQueue
 
-  constructor(queue: WriteQueue, place: Place) {
-    this.place = place
+  constructor(queue: WriteQueue, position: QueuePosition) {
+    this.position = position
     this.queue = queue
   }
 
@@ -214,57 +214,57 @@ export class WriteQueue {
       keys = new KeyQueue()
       this.spaces.set(space, keys)
     }
-    const place = keys.enter(claim)
-    if (!place.isWaiting) return this.start(space, place, start)
-    return this.turnOf(place, waitMsMax).then((isInTime) => this.start(space, place, isInTime ? start : timedOut))
+    const position = keys.enter(claim)
+    if (!position.isWaiting) return this.start(space, position, start)
+    return this.turnOf(position, waitMsMax).then((isInTime) => this.start(space, position, isInTime ? start : timedOut))
   }
 
   /**
    * Resolves with false if the time is over. The default timeout counts only behind a write that has stalled. Many
    * writes of one key may take longer than that together, but they must not each wait anew for a dead cluster.
    */
-  private turnOf(place: Place, waitMsMax: number | undefined): Promise<boolean> {
+  private turnOf(position: QueuePosition, waitMsMax: number | undefined): Promise<boolean> {
     const endMs = this.clock.nowMs() + this.timeoutMs
     return new Promise((resolve) => {
       if (waitMsMax === undefined) {
-        place.onTurn = ({ hasStalled }) => resolve(!hasStalled || this.clock.nowMs() < endMs)
+        position.onTurn = ({ hasStalled }) => resolve(!hasStalled || this.clock.nowMs() < endMs)
         return
       }
       const turn = new AbortController()
-      place.onTurn = () => turn.abort()
+      position.onTurn = () => turn.abort()
       void this.clock.pause(waitMsMax, turn.signal).then(() => resolve(turn.signal.aborted))
     })
   }
 
-  private start<A>(space: Space, place: Place, start: Start<A>): Promise<A> {
-    const write = new Write(this, place)
+  private start<A>(space: Space, position: QueuePosition, start: Start<A>): Promise<A> {
+    const write = new Write(this, position)
     this.starting++
     let running: Promise<A>
     try {
-      if (place.outcome === undefined) {
+      if (position.outcome === undefined) {
         this.checkNotGivenUp()
         running = this.snapshots?.then(() => start(write)) ?? start(write)
-      } else running = Promise.resolve(place.outcome() as A)
+      } else running = Promise.resolve(position.outcome() as A)
     } catch (error) {
       running = Promise.reject(error)
     }
     return running.then(
       (result) => {
         this.successes++
-        this.end(space, place, write)
+        this.end(space, position, write)
         return result
       },
       (error: unknown) => {
-        place.hasStalled = error instanceof KvError && stallReasons.includes(error.reason)
-        this.end(space, place, write)
+        position.hasStalled = error instanceof KvError && stallReasons.includes(error.reason)
+        this.end(space, position, write)
         throw error
       }
     )
   }
 
-  private end(space: Space, place: Place, write: Write): void {
+  private end(space: Space, position: QueuePosition, write: Write): void {
     const keys = this.spaces.get(space)
-    keys?.leave(place)
+    keys?.leave(position)
     if (keys?.size === 0) this.spaces.delete(space)
     this.writes--
     this.onBegun(write)

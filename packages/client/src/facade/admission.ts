@@ -27,10 +27,10 @@ const localAtOnceMax = 16
  * alive, then the objects of all later writes are allocated in the old generation, and the peak of memory doubles.
  */
 const slowStartShare = 1 / 2
-/** At the limit, the interval of the checks for free places. */
+/** At the limit, the interval of the checks for free slots. */
 const checkMs = 10
 const checksPerSecond = 1_000 / checkMs
-/** The limit doubles if the transactions of less than this share of the places have ended in a second. */
+/** The limit doubles if the transactions of less than this share of the slots have ended in a second. */
 const endedShareMin = 1 / 4
 
 /** `isLocal`: the transaction is a write of the library to an embedded store. */
@@ -89,8 +89,8 @@ export const makePaced = (timers: Timers): Paced => {
     if (checks === 0) ended = 0
     if (++checks === checksPerSecond) {
       // A slow machine ends few local writes in a second, because few of them are open. That is no stall.
-      const places = areLocal[next] === true && open < limit ? localLimit() : limit
-      if (ended < places * endedShareMin) limit *= 2
+      const slots = areLocal[next] === true && open < limit ? localLimit() : limit
+      if (ended < slots * endedShareMin) limit *= 2
       checks = 0
     }
     timers.setTimeout(() => {
@@ -108,8 +108,9 @@ export const makePaced = (timers: Timers): Paced => {
   const startSome = (): void => {
     let starts = 0
     const localMax = localLimit()
-    const hasPlace = (): boolean => open + starts < limit && (areLocal[next] !== true || localOpen + starts < localMax)
-    for (; starts < startsPerTurn && next < waiting.length && hasPlace(); starts++) {
+    const hasFreeSlot = (): boolean =>
+      open + starts < limit && (areLocal[next] !== true || localOpen + starts < localMax)
+    for (; starts < startsPerTurn && next < waiting.length && hasFreeSlot(); starts++) {
       waiting[next]?.()
       // It would keep its promise, and so the result of the transaction.
       waiting[next++] = undefined

@@ -4,7 +4,7 @@ import { type Method, services } from "@reefkv/wire"
 
 export type AnyMethod = Method<object, object>
 /** The id of a store, or undefined for PD. */
-export type Place = number | undefined
+export type ServerId = number | undefined
 export type TikvVersion = "V1" | "V1TTL" | "V2"
 
 /** The methods that a behaviour can name. */
@@ -21,7 +21,7 @@ export type ReplyOf<Name extends MethodName> = ReturnType<(typeof methods)[Name]
 
 export interface Call {
   readonly method: AnyMethod
-  readonly storeId: Place
+  readonly storeId: ServerId
   /** The metadata of this name, of a stream. */
   readonly features?: string | undefined
 }
@@ -52,7 +52,11 @@ export type OnStream<Request, Reply> = (
 ) => Requests<Request>
 
 /** With a `storeId` it is a request to the status port of that store. `next` asks the process of ReefKV. */
-export type OnHttp = (request: Request, next: () => Promise<Response>, storeId: Place) => Response | Promise<Response>
+export type OnHttp = (
+  request: Request,
+  next: () => Promise<Response>,
+  storeId: ServerId
+) => Response | Promise<Response>
 
 /** A command in BatchCommands arrives as a call of its unary method. `every` is for the methods without an entry. */
 export interface Layer<Hooks extends object = object> {
@@ -71,7 +75,7 @@ export interface Layer<Hooks extends object = object> {
 export interface Backend {
   call(request: object, call: Call): Promise<object>
   open(listener: Listener<object>, call: Call): Requests<object>
-  fetch(request: Request, storeId: Place): Promise<Response>
+  fetch(request: Request, storeId: ServerId): Promise<Response>
   /** A new timestamp. */
   timestamp(): Promise<bigint>
   /** Returns a function that cancels the timer. The time can be virtual, so behaviours use no other timers. */
@@ -85,7 +89,7 @@ export interface Tikv extends Pick<Backend, "timestamp" | "setTimer"> {
   /** Makes the test fail. Throw the result to end the call too. */
   forbid(why: string): GrpcError
   /** Asks ReefKV, past all layers. */
-  direct<Name extends MethodName>(name: Name, request: RequestOf<Name>, storeId?: Place): Promise<ReplyOf<Name>>
+  direct<Name extends MethodName>(name: Name, request: RequestOf<Name>, storeId?: ServerId): Promise<ReplyOf<Name>>
 }
 
 export type Behaviour<Hooks extends object = object> = (tikv: Tikv) => Layer<Hooks>

@@ -7,8 +7,8 @@ import {
   type Layer,
   type Listener,
   methods,
-  type Place,
   type Requests,
+  type ServerId,
   type Tikv,
   type TikvVersion
 } from "./Behaviour.ts"
@@ -27,7 +27,7 @@ export interface FrontOptions {
 export type Front = ReturnType<typeof makeFront>
 
 export const makeFront = (backend: Backend, options: FrontOptions, innermost: ReadonlyArray<Layer> = []) => {
-  const requests: Array<{ readonly name: string; readonly message: object; readonly storeId: Place }> = []
+  const requests: Array<{ readonly name: string; readonly message: object; readonly storeId: ServerId }> = []
   const forbidden = new Set<string>()
   const tikv: Tikv = {
     apiVersion: options.apiVersion ?? "V1",
@@ -116,7 +116,7 @@ export const makeFront = (backend: Backend, options: FrontOptions, innermost: Re
       }
       return { write, end: () => next.end(), cancel: () => next.cancel() }
     },
-    fetch: (request: Request, storeId: Place): Promise<Response> => {
+    fetch: (request: Request, storeId: ServerId): Promise<Response> => {
       const handlers = layers.flatMap(({ http }) => http ?? [])
       const from = async (at: number): Promise<Response> =>
         at < handlers.length ? handlers[at](request, () => from(at + 1), storeId) : backend.fetch(request, storeId)

@@ -21,7 +21,7 @@ import { WriteRounds } from "../../../network-client/src/store/WriteRounds.ts"
 import "../../../network-client/src/txn/tikv/collect.ts"
 import "../../../network-client/src/txn/tikv/ReadBarriers.ts"
 import { makeEmbeddedClient } from "../../src/embedded/index.ts"
-import type { AnyMethod, Backend, Place } from "./Behaviour.ts"
+import type { AnyMethod, Backend, ServerId } from "./Behaviour.ts"
 import { type Front, makeFront } from "./Front.ts"
 import { inProcessBackend } from "./inProcessBackend.ts"
 import { openCall } from "./openCall.ts"
@@ -30,7 +30,7 @@ import { splitting } from "./splitting.ts"
 type Channel = Pick<GrpcChannel, "unary" | "bidi">
 const kind: ServerKind = { name: "TiKV", isV1Ttl: false }
 
-const channelTo = (front: Front, storeId: Place): Channel => {
+const channelTo = (front: Front, storeId: ServerId): Channel => {
   const bidi = (method: AnyMethod, listener, options?: CallOptions) => {
     let isOpen = true
     const ended = (error: GrpcError | undefined): void => {

@@ -3,7 +3,7 @@ import http from "node:http"
 import http2 from "node:http2"
 import net from "node:net"
 import type { metapb } from "@reefkv/wire"
-import type { Layer, Place } from "./Behaviour.ts"
+import type { Layer, ServerId } from "./Behaviour.ts"
 import { type FrontOptions, makeFront } from "./Front.ts"
 import { networkBackend } from "./networkBackend.ts"
 import { serveGrpc } from "./serveGrpc.ts"
@@ -22,14 +22,14 @@ export const likeTikv = async (scheduler: string, options: FrontOptions = {}) =>
     stops.push(() => server.close())
     return (server.address() as net.AddressInfo).port
   }
-  const grpcPort = (storeId: Place): Promise<number> =>
+  const grpcPort = (storeId: ServerId): Promise<number> =>
     listen(
       http2
         .createServer({ maxSessionMemory: 1_000, settings: { initialWindowSize: 8 * 1024 * 1024 } })
         .on("session", (session) => stops.push(() => session.destroy()))
         .on("stream", (stream, headers) => serveGrpc(front, stream, headers, storeId, (at) => storeIds.get(at)))
     )
-  const httpPort = (storeId: Place): Promise<number> => {
+  const httpPort = (storeId: ServerId): Promise<number> => {
     const server = http.createServer(async (from, to) => {
       const body = Buffer.concat(await from.toArray())
       const init = { method: from.method, headers: from.headers as never, body: body.length > 0 ? body : undefined }

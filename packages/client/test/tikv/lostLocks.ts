@@ -3,7 +3,7 @@
  * Source: tikv `src/server/lock_manager/config.rs`, `pipelined` and `in_memory`; `src/storage/txn/actions/prewrite.rs`, `check_lock`.
  */
 import { kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
-import type { Behaviour, Place } from "./Behaviour.ts"
+import type { Behaviour, ServerId } from "./Behaviour.ts"
 
 /** The newest requests are kept. */
 const rememberedMax = 1_024
@@ -12,7 +12,7 @@ export const lostLocks: Behaviour<{
   /** Removes all pessimistic locks. Their regions must not have changed. The result sends their requests again, as late duplicates. */
   readonly losePessimisticLocks: () => Promise<() => Promise<void>>
 }> = (tikv) => {
-  const taken: Array<{ readonly request: kvrpcpb.PessimisticLockRequest; readonly storeId: Place }> = []
+  const taken: Array<{ readonly request: kvrpcpb.PessimisticLockRequest; readonly storeId: ServerId }> = []
   const losePessimisticLocks = async () => {
     const lost = taken.splice(0)
     for (const { request, storeId } of lost) {

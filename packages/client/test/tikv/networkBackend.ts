@@ -2,7 +2,7 @@
 import { type GrpcChannel, GrpcCode, GrpcError, makeGrpcChannel } from "@reefkv/grpc"
 import { composeTimestamp, type metapb, pdpb, tikvpb } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { type Backend, type Call, methods, type Place } from "./Behaviour.ts"
+import { type Backend, type Call, methods, type ServerId } from "./Behaviour.ts"
 import { caseOf } from "./batched.ts"
 
 /** Commands keep their order in one stream, as they would without the front. */
@@ -41,12 +41,12 @@ const batchedNames = /^(Kv(?!GC|DeleteRange)|KV|Raw(?!GetKeyTTL|CompareAndSwap|C
 
 export const networkBackend = async (scheduler: string) => {
   const scope = Scope.makeUnsafe()
-  const stores = new Map<Place, Pick<metapb.Store, "address" | "statusAddress">>()
+  const stores = new Map<ServerId, Pick<metapb.Store, "address" | "statusAddress">>()
   stores.set(undefined, { address: scheduler, statusAddress: scheduler })
   const channels = new Map<string, GrpcChannel>()
-  const lanes = new Map<Place, ReturnType<typeof batchLane>>()
+  const lanes = new Map<ServerId, ReturnType<typeof batchLane>>()
   const timers = new Set<() => void>()
-  const channelOf = (storeId: Place): GrpcChannel => {
+  const channelOf = (storeId: ServerId): GrpcChannel => {
     const address = stores.get(storeId)?.address as string
     const options = { reconnectBackoffMs: 20, reconnectBackoffMaxMs: 100 }
     if (!channels.has(address)) {

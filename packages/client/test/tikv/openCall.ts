@@ -1,11 +1,15 @@
 /** Opens a call of any kind at the front, as a stream of messages. */
 import { tikvpb } from "@reefkv/wire"
-import { type AnyMethod, type Listener, methods, type Place, type Requests } from "./Behaviour.ts"
+import { type AnyMethod, type Listener, methods, type Requests, type ServerId } from "./Behaviour.ts"
 import { batchedMethods } from "./batched.ts"
 import type { Front } from "./Front.ts"
 
 /** TiKV answers each command when it is done, in any order. Source: tikv `src/server/service/kv.rs`, `batch_commands`. */
-const openBatches = (front: Front, client: Listener<object>, storeId: Place): Requests<tikvpb.BatchCommandsRequest> => {
+const openBatches = (
+  front: Front,
+  client: Listener<object>,
+  storeId: ServerId
+): Requests<tikvpb.BatchCommandsRequest> => {
   let frame: tikvpb.BatchCommandsResponse | undefined
   let open = 0
   let isEnding = false
@@ -45,7 +49,7 @@ export const openCall = (
   front: Front,
   client: Listener<object>,
   method: AnyMethod,
-  storeId: Place,
+  storeId: ServerId,
   features?: string
 ): Requests<never> => {
   if (method === methods.BatchCommands) return openBatches(front, client, storeId)

@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { decode, encode, services } from "@reefkv/wire"
 import { probePath } from "../../../grpc/src/Keepalive.ts"
-import type { AnyMethod, Place } from "./Behaviour.ts"
+import type { AnyMethod, ServerId } from "./Behaviour.ts"
 import { knownMetadata } from "./extensions.ts"
 import type { Front } from "./Front.ts"
 import { openCall } from "./openCall.ts"
@@ -18,8 +18,8 @@ export const serveGrpc = (
   front: Front,
   stream: ServerHttp2Stream,
   headers: IncomingHttpHeaders,
-  storeId: Place,
-  storeAt: (address: string) => Place
+  storeId: ServerId,
+  storeAt: (address: string) => ServerId
 ): void => {
   const path = String(headers[":path"])
   let status: GrpcError | undefined

@@ -1,4 +1,4 @@
-/** `db.add`. Additions that wait at a counter share one place in its queue and one commit, so they succeed or fail together. */
+/** `db.add`. Additions that wait at a counter share one position in its queue and one commit, so they succeed or fail together. */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Space, Turn, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
@@ -39,7 +39,7 @@ export class Adder {
     this.writes = writes
   }
 
-  /** Each call counts as one open write: the first of a batch by its place in the queue, and the others by `track`. */
+  /** Each call counts as one open write: the first of a batch by its position in the queue, and the others by `track`. */
   async add(key: Key, amount: bigint, options: AddOptions | undefined, caller: Caller | undefined): Promise<bigint> {
     const change = checkedChange(key, amount, options)
     const [id, space] = [mapKey(change.packed), this.spaceOf(caller)]

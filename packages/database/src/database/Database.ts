@@ -245,7 +245,7 @@ export const makeDatabase = (
       const meter = startingMeter()
       if (meter === undefined) return inRowOrder(space, claim, start)
       return inRowOrder(space, claim, (turn) => {
-        const own = { place: turn.place, begin: () => turn.begin() }
+        const own = { position: turn.position, begin: () => turn.begin() }
         attachMeter(own, meter)
         return start(own)
       })

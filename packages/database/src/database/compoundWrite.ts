@@ -1,4 +1,4 @@
-/** Lets an adapter make a write of several steps that keeps its place among the single writes of a database. */
+/** Lets an adapter make a write of several steps that keeps its queue position among the single writes of a database. */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Claim } from "@reefkv/client/internal"
 

@@ -78,20 +78,20 @@ export const withLock = async <A>(
   const aborting = new AbortController()
   const onAbort = (): void => aborting.abort(signal?.reason)
   signal?.addEventListener("abort", onAbort, { once: true })
-  const place = joinLine(store, key)
+  const position = joinLine(store, key)
   try {
-    if (!place.turn.aborted) await clock.pause(waitMs, AbortSignal.any([place.turn, closing, aborting.signal]))
+    if (!position.turn.aborted) await clock.pause(waitMs, AbortSignal.any([position.turn, closing, aborting.signal]))
     closing.throwIfAborted()
     if (aborting.signal.aborted) throw cancelled(name, aborting.signal)
     // A call whose time is over tries once too, but not while a function of this database has the lock: its lease may have ended only
     // because it has blocked the process, and it would run beside this one.
-    if (place.isHeldHere()) throw notInTime(name, waitMs)
+    if (position.isHeldHere()) throw notInTime(name, waitMs)
     const wait = { waitMs, giveUpMs, signal: signal && aborting.signal }
     const { endMs, token } = await acquire(store, key, name, ttlMs, wait, lifetime)
-    place.hold()
+    position.hold()
     const done = new AbortController()
     const lost = new AbortController()
-    lost.signal.addEventListener("abort", place.leave)
+    lost.signal.addEventListener("abort", position.leave)
     const renewing = renew(store, clock, key, token, ttlMs, endMs, done.signal, lost)
     lost.signal.addEventListener("abort", () => aborting.abort(lost.signal.reason))
     abortWith(closing, aborting, AbortSignal.any([done.signal, closing]))
@@ -108,7 +108,7 @@ export const withLock = async <A>(
     }
   } finally {
     signal?.removeEventListener("abort", onAbort)
-    place.leave()
+    position.leave()
   }
 }
 

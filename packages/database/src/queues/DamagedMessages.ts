@@ -97,14 +97,14 @@ export class DamagedMessages {
       if (bytes === undefined || isMessage(bytes)) return undefined
       const table = makeTable(transactionAccess(host.shapes, txn, false), messages)
       const rows = new QueueRows({ in: () => table, timestamp: () => txn.timestamp() }, messages)
-      const place = await rows.places.get(...queueKeys.place(serialOf(key)))
+      const locator = await rows.locators.get(...queueKeys.locator(serialOf(key)))
       const letter: Message = {
         value: new Uint8Array(bytes.subarray(0, messageLimits.bytesMax)),
         attempts: 1,
         error: errorText(error),
         isDamaged: true,
         hasPlace: true,
-        ...(place?.id !== undefined && { id: place.id })
+        ...(locator?.id !== undefined && { id: locator.id })
       }
       txn.delete(storedKey)
       await rows.putDead([key, letter], await leadOf(host.store))

@@ -10,9 +10,9 @@ import {
   encodeExactly,
   encodeValue,
   join,
+  type Locator,
   longestLeaseKey,
   type Message,
-  type Place,
   type Promotion,
   packKey,
   type QueueKey,
@@ -48,7 +48,7 @@ const slotsMax = 1_024
 
 export interface FirstRead {
   readonly found: ReadonlyArray<Found | undefined>
-  /** The keys of new messages that have a place. */
+  /** The keys of new messages that have a locator. */
   readonly sent: ReadonlyArray<QueueKey>
 }
 
@@ -89,13 +89,13 @@ export class DueRows {
   }
 
   /**
-   * Reads keys, and the places from a timestamp on. With ReefKV's stores that is one request, which also takes the timestamp.
+   * Reads keys, and the locators from a timestamp on. With ReefKV's stores that is one request, which also takes the timestamp.
    * It stores `leaseMs` if that is the longest lease of the queue.
    */
   async first(keys: ReadonlyArray<QueueKey>, since: bigint | undefined, leaseMs: number): Promise<FirstRead> {
     const leaseKeys = leaseMs > longestLeaseMs() ? [longestLeaseKey(this.messages.name)] : []
     const storedKeys = [...keys.map((key) => this.storedKey(key)), ...leaseKeys]
-    const [from, to] = [queueKeys.place([since ?? (await this.txn.timestamp()), 0]), promotionAt(1)]
+    const [from, to] = [queueKeys.locator([since ?? (await this.txn.timestamp()), 0]), promotionAt(1)]
     const page = { range: { start: this.storedKey(from), end: this.storedKey(to) }, limit: sentMax, reverse: false }
     const [values, sent] = await this.read(async (view) => {
       const [direct, lookup] = [directOf(view), { keys: storedKeys, page }]
@@ -104,8 +104,8 @@ export class DueRows {
       return Promise.all([
         all?.values.length === storedKeys.length ? all.values : valuesOf(view, storedKeys),
         all !== undefined && all.rest === undefined
-          ? all.entries.map(([key, bytes]) => keyInPlace(this.keyOf(key), bytes))
-          : this.scan(from, to, sentMax, keyInPlace)
+          ? all.entries.map(([key, bytes]) => keyInLocator(this.keyOf(key), bytes))
+          : this.scan(from, to, sentMax, keyInLocator)
       ])
     })
     for (const key of leaseKeys) if (leaseMs > longestLeaseMs(values.at(-1))) this.txn.put(key, encodeValue(leaseMs))
@@ -157,8 +157,8 @@ export class DueRows {
 
 const valueIn = (bytes: Uint8Array): unknown => decodeValue(decodeRow(bytes).encoded)
 
-const keyInPlace = (key: QueueKey, bytes: Uint8Array): QueueKey =>
-  queueKeys.waiting((valueIn(bytes) as Place).dueMs, serialOf(key))
+const keyInLocator = (key: QueueKey, bytes: Uint8Array): QueueKey =>
+  queueKeys.waiting((valueIn(bytes) as Locator).dueMs, serialOf(key))
 
 const allFoundIn = (keys: ReadonlyArray<QueueKey>, values: ReadonlyArray<Uint8Array | undefined>) =>
   keys.map((key, i) => values[i] && foundIn(key, values[i]))

@@ -2,7 +2,7 @@
  * The rows of one queue in one transaction. It keeps the rows that lead from an id to a message in step with the message.
  *
  * A message that is sent for now and done at its first attempt has no such rows: its generated id tells its first key. Every other
- * message gets a `Place` when it is written.
+ * message gets a `Locator` when it is written.
  */
 import {
   attemptsOf,
@@ -11,12 +11,12 @@ import {
   hasLane,
   type IdClaim,
   isInLane,
+  type Locator,
   laneOf,
   later,
   type Message,
   messageId,
   msOf,
-  type Place,
   type Promotion,
   type QueueKey,
   queueKeys,
@@ -73,7 +73,7 @@ export const slotOf = ([key, { group, id, lease }]: Stored): Array<[QueueKey, Sl
 }
 
 /** A message with a priority or a group as it is stored. A lease that has ended moves into the lane too, so that its taker learns of it. */
-const placed = ([key, message]: Stored, nowMs: number): Stored => {
+const routed = ([key, message]: Stored, nowMs: number): Stored => {
   const [, dueMs, sent] = key
   const rest: Message = { ...without(message, "dueMs", "lease"), hasPlace: true }
   const lease = message.lease?.endMs === dueMs ? message.lease : undefined
@@ -101,7 +101,7 @@ const inGroups = (all: ReadonlyArray<Stored>): Array<QueueKey> =>
 
 export class QueueRows {
   readonly messages: Rows<Message>
-  readonly places: Rows<Place>
+  readonly locators: Rows<Locator>
   readonly claims: Rows<IdClaim>
   readonly schedules: Rows<Schedule>
   /** The rows of the kinds "timer" and "kept". */
@@ -121,7 +121,7 @@ export class QueueRows {
     this.messages = tx.in(messages)
     // All are one table. The first part of a key decides the type of its value, which the type of a table cannot say.
     const table: unknown = this.messages
-    this.places = table as Rows<Place>
+    this.locators = table as Rows<Locator>
     this.claims = table as Rows<IdClaim>
     this.schedules = table as Rows<Schedule>
     this.names = table as Rows<string>
@@ -138,7 +138,7 @@ export class QueueRows {
   }
 
   /**
-   * Writes waiting messages, and the places of those with `hasPlace`. Their earlier keys must be deleted, and `unlink` called. A message
+   * Writes waiting messages, and the locators of those with `hasPlace`. Their earlier keys must be deleted, and `unlink` called. A message
    * with a priority or a group goes into its lane if it is due. Otherwise it gets a promotion, and the slot that its lease names.
    */
   async put(given: ReadonlyArray<Stored>): Promise<void> {
@@ -147,9 +147,9 @@ export class QueueRows {
       const timestamp = await this.timestamp()
       const nowMs = msOf(timestamp)
       const isLate = (one: Stored): boolean => hasLane(one[1]) && one[0][1] <= nowMs && joinsLate(one)
-      const place = (one: Stored): Stored => (hasLane(one[1]) ? placed(one, nowMs) : one)
-      const late = (await this.renumber(given.filter(isLate))).map(place)
-      all = [...given.filter((one) => !isLate(one)).map(place), ...late]
+      const route = (one: Stored): Stored => (hasLane(one[1]) ? routed(one, nowMs) : one)
+      const late = (await this.renumber(given.filter(isLate))).map(route)
+      all = [...given.filter((one) => !isLate(one)).map(route), ...late]
       const inLanes = all.filter(([key]) => isInLane(key))
       const ahead = inLanes.filter(([key]) => key[2] !== timestamp || this.onRewind !== undefined)
       await this.groups.writeTails(inGroups([...late, ...inLanes.filter(([key]) => key[2] === timestamp)]))
@@ -157,14 +157,14 @@ export class QueueRows {
       for (const [key] of ahead) await this.rewind(key)
       await this.link(all.filter(isLinked))
     }
-    const places = all
+    const locators = all
       .filter(([, { hasPlace }]) => hasPlace)
-      .map(([key, { id }]): [QueueKey, Place] => [
-        queueKeys.place(serialOf(key)),
+      .map(([key, { id }]): [QueueKey, Locator] => [
+        queueKeys.locator(serialOf(key)),
         { dueMs: key[1], ...(id === undefined ? {} : { id }) }
       ])
     if (all.length > 0) await this.messages.putMany(all)
-    if (places.length > 0) await this.places.putMany(places)
+    if (locators.length > 0) await this.locators.putMany(locators)
   }
 
   /** Tells the consumers to read from a key that they may have passed. */
@@ -189,7 +189,7 @@ export class QueueRows {
       if (row && schedule?.last) await this.schedules.put(row, { ...schedule, last: follow(schedule.last) })
       moved.push([queueKeys.waiting(msOf(serial[0]), serial), { ...without(message, "isPostponed"), id }])
     }
-    await this.places.deleteMany(all.map(([key]) => queueKeys.place(serialOf(key))))
+    await this.locators.deleteMany(all.map(([key]) => queueKeys.locator(serialOf(key))))
     await this.claims.putMany([...claims].map(([id, claim]) => [queueKeys.id(id), claim]))
     return moved
   }
@@ -235,7 +235,7 @@ export class QueueRows {
     if (found !== undefined && holderOf(found) === holderOf(slot)) await this.slots.delete(...key)
   }
 
-  /** Writes a new message with its place and its id, which must not be in use. `earlier`: see `passOn`. */
+  /** Writes a new message with its locator and its id, which must not be in use. `earlier`: see `passOn`. */
   async add(key: QueueKey, message: Message, earlier: ReadonlyArray<Serial> = []): Promise<void> {
     const { id, keepMs } = message
     if (id !== undefined) {
@@ -292,7 +292,7 @@ export class QueueRows {
     if (letter === undefined) return undefined
     await this.messages.delete(...key)
     if (letter.id !== undefined) await this.deadIds.delete(...queueKeys.deadId(letter.id, serial))
-    // An older package leaves the place and the id of a dead letter behind.
+    // An older package leaves the locator and the id of a dead letter behind.
     await this.forget([[key, letter]], "dropped")
     return letter
   }
@@ -300,7 +300,7 @@ export class QueueRows {
   /** Deletes the other rows of messages that were deleted. An id with `keepId` stays for its time if the message is done. */
   async forget(all: ReadonlyArray<Stored>, end: "done" | "dropped"): Promise<void> {
     await this.unlink(all)
-    const deleted = all.filter(([, { hasPlace }]) => hasPlace).map(([key]) => queueKeys.place(serialOf(key)))
+    const deleted = all.filter(([, { hasPlace }]) => hasPlace).map(([key]) => queueKeys.locator(serialOf(key)))
     const named = all.flatMap(([key, { id }]) => (id === undefined ? [] : [{ id, serial: serialOf(key) }]))
     const claims = named.length === 0 ? [] : await this.claims.getMany(named.map(({ id }) => queueKeys.id(id)))
     for (const [i, { id, serial }] of named.entries()) {
@@ -319,14 +319,14 @@ export class QueueRows {
     if (deleted.length > 0) await this.messages.deleteMany(deleted)
   }
 
-  /** Finds a message that is not dead by its place, or else under the key with which it was sent. */
+  /** Finds a message that is not dead by its locator, or else under the key with which it was sent. */
   async find(serial: Serial): Promise<Stored | undefined> {
-    const place = await this.places.get(...queueKeys.place(serial))
-    const key = queueKeys.waiting(place?.dueMs ?? msOf(serial[0]), serial)
+    const locator = await this.locators.get(...queueKeys.locator(serial))
+    const key = queueKeys.waiting(locator?.dueMs ?? msOf(serial[0]), serial)
     const message = await this.messages.get(...key)
     if (message !== undefined) return [key, message]
-    // A place without its message means that an older package has taken it.
-    return place && this.search(serial, { fromMs: place.dueMs, toMs: (await this.nowMs()) + movedMsMax })
+    // A locator without its message means that an older package has taken it.
+    return locator && this.search(serial, { fromMs: locator.dueMs, toMs: (await this.nowMs()) + movedMsMax })
   }
 
   /** Reads the messages that are due in a range of time, until it finds this one. */
@@ -360,19 +360,19 @@ export class QueueRows {
     return (await this.find(serial)) !== undefined || !(await this.forgetLost(serial, id))
   }
 
-  /** Deletes the place and the id of a message that an older package has ended. Returns false while `keepId` still needs them. */
+  /** Deletes the locator and the id of a message that an older package has ended. Returns false while `keepId` still needs them. */
   async forgetLost(serial: Serial, id: string | undefined): Promise<boolean> {
     const claim = id === undefined ? undefined : await this.claims.get(...queueKeys.id(id))
     if (id !== undefined && claim !== undefined && isSame(claim.serial, serial)) {
-      const place = await this.places.get(...queueKeys.place(serial))
+      const locator = await this.locators.get(...queueKeys.locator(serial))
       const isDead = (await this.messages.get(...queueKeys.dead(serial))) !== undefined
       // It is unknown when the message was done, so the id is kept from the time when it was due.
-      const dueMs = place && Math.max(place.dueMs, msOf(serial[0]))
+      const dueMs = locator && Math.max(locator.dueMs, msOf(serial[0]))
       const isKept = dueMs !== undefined && claim.keepMs !== undefined && (await this.nowMs()) < dueMs + claim.keepMs
       if (isKept && !isDead) return false
       await this.claims.delete(...queueKeys.id(id))
     }
-    await this.places.delete(...queueKeys.place(serial))
+    await this.locators.delete(...queueKeys.locator(serial))
     return true
   }
 }

@@ -82,7 +82,7 @@ export interface Batch extends Leased {
   /** The time until another message is due. */
   readonly nextMs: number
   readonly isPaused: boolean
-  /** The consumer has places left, because groups are at their limit. */
+  /** The consumer has capacity left, because groups are at their limit. */
   readonly isBlocked?: boolean
   /** The version of a message that was left to a newer program. */
   readonly newerVersion: number | undefined

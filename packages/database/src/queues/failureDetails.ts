@@ -19,7 +19,7 @@ const visitedMax = 1_000
 const fieldsMax = 20
 const fieldDepthMax = 3
 const fieldLengthMax = 200
-/** What a message needs to be resent and taken: its place and its lease. */
+/** What a message needs to be resent and taken: its locator and its lease. */
 const reservedBytes = 1_024
 
 /** The errors of HTTP clients hold the request with its credentials, and a dead letter is shown to every operator. */

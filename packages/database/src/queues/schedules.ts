@@ -192,7 +192,7 @@ export const sendDue = async (
   let { last } = schedule
   for (const atMs of await withoutOverlap(rows, schedule, unsent)) {
     last = [sent, nextNumber()]
-    // Each has a place, because a later `repeat` can turn `overlap` on while it runs.
+    // Each has a locator, because a later `repeat` can turn `overlap` on while it runs.
     await rows.add(queueKeys.waiting(nowMs, last), { ...message, occurrence: { name, atMs } })
   }
   const [firstMs = nextMs, secondMs = nextMs] = due

@@ -77,10 +77,10 @@ export interface SenderHost {
   readonly processed: ReadonlySet<string>
 }
 
-/** Older packages count from 0. So an id tells whether its sender would have stored the place of a delayed message. */
+/** Older packages count from 0. So an id tells whether its sender would have stored the locator of a delayed message. */
 export const firstNumber = 1_000_000_000
 
-/** How many keys `cancel` reads at once to find a message that has moved without a place. */
+/** How many keys `cancel` reads at once to find a message that has moved without a locator. */
 const keysAtOnce = 4_096
 
 export const makeWriter = <Input, Output>(
@@ -158,14 +158,14 @@ export const findById = async (rows: QueueRows, id: string): Promise<Array<Store
 }
 
 /**
- * A first lease has no place, because that would cost each message two more writes. Nor has what an older package has delayed or moved.
+ * A first lease has no locator, because that would cost each message two more writes. Nor has what an older package has delayed or moved.
  * So a message that is not under its first key is searched, by keys alone.
  */
 const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | undefined> => {
   const found = await rows.find(serial)
   if (found !== undefined || (await rows.messages.get(...queueKeys.dead(serial))) !== undefined) return found
   const isOfOlderSender = serial[1] < firstNumber
-  // Beyond the longest wait for a retry, a message without a place can only be running.
+  // Beyond the longest wait for a retry, a message without a locator can only be running.
   const lastMs = isOfOlderSender ? Number.POSITIVE_INFINITY : (await rows.nowMs()) + retryMsMax + 1
   let from: QueueKey | undefined = queueKeys.waiting(msOf(serial[0]), serial)
   while (from !== undefined) {

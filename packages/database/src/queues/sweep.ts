@@ -23,14 +23,14 @@ type From = QueueKey | [kind: string]
 
 interface Swept {
   readonly count: number
-  /** The first place of the next page. */
+  /** The first locator of the next page. */
   readonly next: QueueKey | undefined
 }
 
 /** Runs until the signal. Any number of processes may run it for one queue. */
 export const sweep = async (host: ConsumerHost, messages: Messages, signal: AbortSignal): Promise<void> => {
   const step = <A>(body: (rows: QueueRows) => Promise<A>) => host.transaction((tx) => body(new QueueRows(tx, messages)))
-  let places: From = ["place"]
+  let locators: From = ["place"]
   let slots: From = [slotsStart]
   let groups = groupsStart
   for (;;) {
@@ -46,11 +46,11 @@ export const sweep = async (host: ConsumerHost, messages: Messages, signal: Abor
       await followDates(host, messages, "due", signal)
       const firstSlot: From = slots
       slots = await step<From>((rows) => deleteEndedSlots(rows, firstSlot, host.processed))
-      // Most places belong to a message, so the next page is read only at the next interval, unless this one had some to delete.
+      // Most locators belong to a message, so the next page is read only at the next interval, unless this one had some to delete.
       for (let goesOn = true; goesOn && !signal.aborted; ) {
-        const from: From = places
-        const swept: Swept = await step<Swept>((rows) => deleteLostPlaces(rows, from))
-        places = swept.next ?? ["place"]
+        const from: From = locators
+        const swept: Swept = await step<Swept>((rows) => deleteLostLocators(rows, from))
+        locators = swept.next ?? ["place"]
         goesOn = swept.count > 0 && swept.next !== undefined
       }
     } catch (error) {
@@ -92,10 +92,10 @@ const deleteUnusedGroupRows = async ({ groups, messages }: QueueRows, from: Queu
   return found[pageRows]?.[0] ?? groupsStart
 }
 
-/** Deletes the places and ids of messages that a consumer of an older package has ended. */
-const deleteLostPlaces = async (rows: QueueRows, from: From): Promise<Swept> => {
+/** Deletes the locators and ids of messages that a consumer of an older package has ended. */
+const deleteLostLocators = async (rows: QueueRows, from: From): Promise<Swept> => {
   const nowMs = await rows.nowMs()
-  const found = await rows.places.list({ from, to: ["place", 1], limit: pageRows + 1 }).toArray()
+  const found = await rows.locators.list({ from, to: ["place", 1], limit: pageRows + 1 }).toArray()
   const next = found[pageRows]?.[0]
   const lost = new Map<string, (typeof found)[number]>()
   for (const row of found.slice(0, pageRows)) {

@@ -68,9 +68,9 @@ export const paired = (value: unknown, row: Base, marksOf: Marks = unknownsIn): 
     { keysOf: (one) => [printOf(one, element)], proves: true }
   ]
 
-  const pair = (given: unknown, outline: Outline, atPlace: Base, isCertain: boolean): Pair => {
+  const pair = (given: unknown, outline: Outline, atPath: Base, isCertain: boolean): Pair => {
     const carried = carriedBy(given, outline)
-    const base = carried ?? (isCertain ? undefined : movedHere(given, atPlace)) ?? atPlace
+    const base = carried ?? (isCertain ? undefined : movedHere(given, atPath)) ?? atPath
     const isSame = isCertain || carried !== undefined
     const [children, before] = [childrenOf(outline, given), childrenOf(base.outline, base.stored)]
     const byKey = new Map(before.map((child) => [child[0], child]))
@@ -82,7 +82,7 @@ export const paired = (value: unknown, row: Base, marksOf: Marks = unknownsIn): 
       if (inner === undefined) continue
       // A position in a tuple is like the name of a field.
       const isElement = matches !== undefined && i >= tupleLength
-      const [storedKey, stored, storedOutline = inner] = byKey.get(isElement ? matches[i]?.place : key) ?? []
+      const [storedKey, stored, storedOutline = inner] = byKey.get(isElement ? matches[i]?.index : key) ?? []
       const own = { source: base.source, stored, outline: storedOutline }
       const isCertain = isElement ? matches[i]?.isCertain === true : isSameAt({ given, outline, isSame }, key, own)
       parts.set(key, { ...pair(part, inner, own, isCertain), storedKey })

@@ -72,8 +72,8 @@ export function* droppedFields({ given, reads, result, source, stored }: Write):
   }
 
   const dropped: Array<DroppedField> = []
-  for (const [place, { fields, objects }] of expected.places) {
-    const found = written.places.get(place)
+  for (const [pathId, { fields, objects }] of expected.summaries) {
+    const found = written.summaries.get(pathId)
     for (const [name, all] of fields) {
       const sightings = all.filter(({ isRemoved }) => !isRemoved)
       const results = found?.fields.get(name) ?? []
@@ -130,15 +130,15 @@ interface Sighting {
   readonly carrier: Base | undefined
 }
 
-/** All elements of an array are one place, because a schema may sort them. */
-interface Place {
+/** All elements of an array count as one path, because a schema may sort them. */
+interface PathSummary {
   objects: number
   readonly fields: Map<string, Array<Sighting>>
 }
 
-/** The unknown fields of a value and of the stored value that it replaces, by their places. */
+/** The unknown fields of a value and of the stored value that it replaces, by their paths. */
 class Survey {
-  readonly places = new Map<string, Place>()
+  readonly summaries = new Map<string, PathSummary>()
   /** The stored objects that have an `id`, by that id. */
   private readonly byId = new Map<string, Array<readonly [Fields, ReadonlyArray<ObjectOption>]>>()
 
@@ -183,18 +183,18 @@ class Survey {
   private visitObject(
     outline: Outline,
     value: Fields,
-    atPlace: unknown,
+    atPath: unknown,
     path: Array<string>,
     carrier: Base | undefined
   ) {
     const variants = variantsOf(outline, value)
-    const isOtherVariant = isFields(atPlace) && !variantsOf(outline, atPlace).some((one) => variants.includes(one))
-    const isReplaced = isFields(atPlace) && (path.length === 0 || !(isOtherVariant || haveOtherIds(value, atPlace)))
-    const stored = isReplaced ? atPlace : (this.movedHere(value, variants) ?? {})
+    const isOtherVariant = isFields(atPath) && !variantsOf(outline, atPath).some((one) => variants.includes(one))
+    const isReplaced = isFields(atPath) && (path.length === 0 || !(isOtherVariant || haveOtherIds(value, atPath)))
+    const stored = isReplaced ? atPath : (this.movedHere(value, variants) ?? {})
     const id = JSON.stringify(path)
-    const place: Place = this.places.get(id) ?? { objects: 0, fields: new Map() }
-    this.places.set(id, place)
-    place.objects += 1
+    const summary: PathSummary = this.summaries.get(id) ?? { objects: 0, fields: new Map() }
+    this.summaries.set(id, summary)
+    summary.objects += 1
     for (const [name, , inner] of childrenOf(outline, { ...stored, ...value })) {
       const [givenPart, storedPart] = [partAt(value, name), partAt(stored, name)]
       if (inner !== undefined) {
@@ -204,9 +204,9 @@ class Survey {
       }
       const wasThere = Object.hasOwn(value, String(name)) || partAt(baseOf(value)?.stored, name) !== undefined
       const isRemoved = givenPart === undefined && wasThere
-      const sightings = place.fields.get(String(name)) ?? []
+      const sightings = summary.fields.get(String(name)) ?? []
       sightings.push({ carrier, givenPart, isOtherVariant, isRemoved, name: String(name), path, storedPart })
-      place.fields.set(String(name), sightings)
+      summary.fields.set(String(name), sightings)
     }
   }
 }
@@ -239,6 +239,6 @@ const replacedElements = (outline: Outline, value: unknown, stored: unknown): Ar
   ])
   return [
     ...given.slice(0, tupleLength).map((_, i) => earlier[i]),
-    ...matches.map((match) => match && theirs[match.place])
+    ...matches.map((match) => match && theirs[match.index])
   ]
 }

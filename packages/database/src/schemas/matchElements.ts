@@ -3,7 +3,7 @@
 import { hasParts, leavesNotIn, leavesOf, nameOfLeaf, partAt, printOf } from "./leaves.ts"
 
 export interface Match {
-  readonly place: number
+  readonly index: number
   /** Only a certain match passes on fields that the element lacks, because a wrong one could give one user the rights of another. */
   readonly isCertain: boolean
 }
@@ -36,13 +36,13 @@ export const matchElements = (
   const matches = Array.from(given, (): Match | undefined => undefined)
   for (const { keysOf, proves } of clues) {
     if (free.size === 0 || !matches.includes(undefined)) break
-    const holders = new Map<unknown, { readonly places: Array<number>; isCertain: boolean }>()
-    for (const place of [...free].reverse()) {
-      for (const key of keysOf(earlier[place])) {
-        const found = holders.get(key) ?? { places: [], isCertain: proves }
-        const [other] = found.places
-        if (other !== undefined) found.isCertain &&= printOf(earlier[other]) === printOf(earlier[place])
-        found.places.push(place)
+    const holders = new Map<unknown, { readonly indexes: Array<number>; isCertain: boolean }>()
+    for (const index of [...free].reverse()) {
+      for (const key of keysOf(earlier[index])) {
+        const found = holders.get(key) ?? { indexes: [], isCertain: proves }
+        const [other] = found.indexes
+        if (other !== undefined) found.isCertain &&= printOf(earlier[other]) === printOf(earlier[index])
+        found.indexes.push(index)
         holders.set(key, found)
       }
     }
@@ -50,12 +50,12 @@ export const matchElements = (
       (matches[i] === undefined ? keysOf(one) : []).flatMap((key) => holders.get(key) ?? []).map((by) => ({ i, ...by }))
     )
     // The rarest key says the most.
-    for (const { i, isCertain, places } of shared.sort((a, b) => a.places.length - b.places.length)) {
-      places.length = places.findLastIndex((place) => free.has(place)) + 1
-      const place = places.at(-1)
-      if (place === undefined || matches[i] !== undefined || haveOtherIds(given[i], earlier[place])) continue
-      matches[i] = { place, isCertain }
-      free.delete(place)
+    for (const { i, isCertain, indexes } of shared.sort((a, b) => a.indexes.length - b.indexes.length)) {
+      indexes.length = indexes.findLastIndex((index) => free.has(index)) + 1
+      const index = indexes.at(-1)
+      if (index === undefined || matches[i] !== undefined || haveOtherIds(given[i], earlier[index])) continue
+      matches[i] = { index, isCertain }
+      free.delete(index)
     }
   }
   return matches

@@ -74,7 +74,7 @@ const withChanges = (stored: unknown, base: unknown, next: unknown, path: Path, 
   if (Array.isArray(stored) && Array.isArray(base) && Array.isArray(next) && stored.length === base.length) {
     return matchElements(next, base, [byContent, byId, byLeaves]).map((match, i) => {
       if (match === undefined) return next[i]
-      const merged = withChanges(stored[match.place], base[match.place], next[i], [...path, i], doubts)
+      const merged = withChanges(stored[match.index], base[match.index], next[i], [...path, i], doubts)
       // A default that a read has added is no loss.
       if (!match.isCertain && !isEqual(withAbsent(copyOf(merged), next[i]), next[i])) doubts.push([...path, i])
       return match.isCertain ? merged : next[i]

@@ -115,7 +115,7 @@ const splitElements = (pair: Pair, given: Container, parts: Parts, how: Splittin
     if (!how.isMade) return withElements(output, outputs.map(restored))
     const elements = matchOutputs(outputs, inputs).map((match, i) => {
       if (match?.isCertain !== true) throw inDoubt([...path, i], mixedUp, how.details)
-      return restored(outputs[i], match.place)
+      return restored(outputs[i], match.index)
     })
     return withElements(output, elements)
   }

@@ -18,7 +18,7 @@ import { asSerial, fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMes
 import { packedIn } from "./storedRow.ts"
 
 const schedulesMax = 200
-/** A message whose place is not stored is searched among this many, from the first that is due. */
+/** A message whose locator is not stored is searched among this many, from the first that is due. */
 const searchedMax = 100_000
 
 const keyIn = (queue: string, key: ReadonlyArray<KeyPart>): Uint8Array => join(rowsOf(queue), packKey(key))
@@ -190,7 +190,7 @@ export const messageAt = Effect.fnUntraced(function* (
   const serials = [position && serialIn(queue, position), ...(yield* serialsOf(reads, queue, id))]
   const distinct = new Map(serials.flatMap((serial) => (serial === undefined ? [] : [[generatedId(serial), serial]])))
   for (const serial of distinct.values()) {
-    const { dueMs } = fieldsIn(yield* valueAt(reads, keyIn(queue, queueKeys.place(serial))))
+    const { dueMs } = fieldsIn(yield* valueAt(reads, keyIn(queue, queueKeys.locator(serial))))
     const message =
       (yield* at(keyIn(queue, queueKeys.dead(serial)))) ??
       (yield* at(typeof dueMs === "number" ? keyIn(queue, queueKeys.waiting(dueMs, serial)) : undefined)) ??

@@ -4,7 +4,7 @@ import { compareBytes } from "@reefkv/wire"
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
 import { foldCase } from "../foldCase.ts"
-import { placesOf } from "../indexEntries.ts"
+import { sortKeysOf } from "../indexEntries.ts"
 import { hasElements, optionsOfIndex, stepsOf, Unindexable, valuesAt } from "../indexPaths.ts"
 import { packKey, problemOf } from "../key.ts"
 import { allCounters, indexOf, join, type Range } from "../layout.ts"
@@ -98,8 +98,8 @@ const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: 
   // An index on an array has an entry for each element. As for programs, the row is at the lowest of them that the search covers.
   const isRepeated = ({ position, storedKey, value }: StoredRow): boolean =>
     fields.some(hasElements) &&
-    placesOf(name, { field: index.name }, value, storedKey.subarray(space.head.length)).some(
-      (place) => compareBytes(place, position) < 0 && ranges.some((range) => isIn(range, place))
+    sortKeysOf(name, { field: index.name }, value, storedKey.subarray(space.head.length)).some(
+      (sortKey) => compareBytes(sortKey, position) < 0 && ranges.some((range) => isIn(range, sortKey))
     )
   return scanRanges(reads, ranges, options).pipe(
     Stream.mapEffect(

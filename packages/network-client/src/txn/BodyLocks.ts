@@ -63,7 +63,7 @@ export class BodyLocks {
       this.first = first
       const turn = Effect.callback<void>((resume) => first.inTurn(open.deadlineMs, () => resume(Effect.yieldNow)))
       return Effect.ensuring(
-        first.place.isWaiting ? Effect.andThen(turn, asked) : asked,
+        first.position.isWaiting ? Effect.andThen(turn, asked) : asked,
         Effect.sync(() => first.leave())
       )
     })

@@ -1,7 +1,7 @@
 /**
  * Gives work on the same key its turn in the order of arrival. Work on different keys does not wait.
  *
- * A place takes all its keys in one step, and waits only for earlier places, so places cannot deadlock. Each place
+ * A queue position takes all its keys in one step, and waits only for earlier positions, so positions cannot deadlock. Each position
  * belongs to an open call, and the callers bound the number of those. WriteQueue.ts of @reefkv/client lists all queues.
  */
 import { mapKey } from "@reefkv/wire"
@@ -11,23 +11,23 @@ import { endId } from "./RangeSet.ts"
 
 /**
  * One key, a function that lists several, or a range. A string is compared with the `mapKey` of bytes. A range with
- * `holdsNoKeys` waits for the earlier places, but no later place waits for it.
+ * `holdsNoKeys` waits for the earlier positions, but no later position waits for it.
  */
 export type Claim = Uint8Array | string | (() => Iterable<Uint8Array>) | (Range & { readonly holdsNoKeys?: boolean })
 
-export class Place {
+export class QueuePosition {
   readonly claim: Claim
-  /** Set it if `isWaiting`. It gets the place that has left last of those before this one. */
-  onTurn: ((previous: Place) => void) | undefined
-  /** For the owners of the following places: the work of this one has failed because a store did not answer. */
+  /** Set it if `isWaiting`. It gets the position that has left last of those before this one. */
+  onTurn: ((previous: QueuePosition) => void) | undefined
+  /** For the owners of the following positions: the work of this one has failed because a store did not answer. */
   hasStalled = false
-  /** Set if the owner of an earlier place has done the work of this one. It returns the result, or a promise of it. */
+  /** Set if the owner of an earlier position has done the work of this one. It returns the result, or a promise of it. */
   outcome: (() => unknown) | undefined
-  /** The number of earlier places that this one waits for. */
+  /** The number of earlier positions that this one waits for. */
   ahead = 0
-  /** The position in the claim of the first key at which this place had to wait. */
+  /** The index in the claim of the first key at which this position had to wait. */
   awaitedIndex: number | undefined
-  followers: Array<Place> | undefined
+  followers: Array<QueuePosition> | undefined
   ids: ReadonlyArray<string> | undefined
   hasLeft = false
 
@@ -39,11 +39,15 @@ export class Place {
     return this.ahead > 0
   }
 
-  /** The places that follow this one with no other between them, as long as `byClaim` has work for them that `fits`. */
-  nextInLine<Work>(byClaim: WeakMap<object, Work>, fits: (work: Work) => boolean, max: number): Array<[Place, Work]> {
-    const line: Array<[Place, Work]> = []
-    for (let { followers } = this as Place; followers?.length === 1 && line.length < max; ) {
-      const next = followers[0] as Place
+  /** The positions that follow this one with no other between them, as long as `byClaim` has work for them that `fits`. */
+  nextInLine<Work>(
+    byClaim: WeakMap<object, Work>,
+    fits: (work: Work) => boolean,
+    max: number
+  ): Array<[QueuePosition, Work]> {
+    const line: Array<[QueuePosition, Work]> = []
+    for (let { followers } = this as QueuePosition; followers?.length === 1 && line.length < max; ) {
+      const next = followers[0] as QueuePosition
       const work = typeof next.claim === "string" ? undefined : byClaim.get(next.claim)
       if (work === undefined || next.ahead > 1 || !fits(work)) break
       line.push([next, work])
@@ -55,35 +59,35 @@ export class Place {
 
 export class KeyQueue {
   size = 0
-  /** The keys of a place are listed only when a second one arrives. So a large write that runs alone pays nothing. */
-  private alone: Place | undefined
-  private readonly lastOfKey = new ChurnMap<string, Place>()
-  private ranges: Map<Place, { readonly start: string; readonly end: string }> | undefined
-  /** The places whose followers are being notified. A long chain would overflow the stack in a recursion. */
-  private leaving: Array<Place> | undefined
+  /** The keys of a position are listed only when a second one arrives. So a large write that runs alone pays nothing. */
+  private alone: QueuePosition | undefined
+  private readonly lastOfKey = new ChurnMap<string, QueuePosition>()
+  private ranges: Map<QueuePosition, { readonly start: string; readonly end: string }> | undefined
+  /** The positions whose followers are being notified. A long chain would overflow the stack in a recursion. */
+  private leaving: Array<QueuePosition> | undefined
 
-  enter(claim: Claim): Place {
-    const place = new Place(claim)
+  enter(claim: Claim): QueuePosition {
+    const position = new QueuePosition(claim)
     if (this.size++ === 0) {
-      this.alone = place
-      return place
+      this.alone = position
+      return position
     }
     if (this.alone !== undefined) this.register(this.alone)
     this.alone = undefined
-    this.register(place)
-    return place
+    this.register(position)
+    return position
   }
 
-  /** Ends the turn. If the place is still waiting, it gets no turn, and its followers wait for the places before it. */
-  leave(place: Place): void {
-    if (place.hasLeft) return
-    place.hasLeft = true
-    if (place.isWaiting) return
+  /** Ends the turn. If the position is still waiting, it gets no turn, and its followers wait for the positions before it. */
+  leave(position: QueuePosition): void {
+    if (position.hasLeft) return
+    position.hasLeft = true
+    if (position.isWaiting) return
     if (this.leaving !== undefined) {
-      this.leaving.push(place)
+      this.leaving.push(position)
       return
     }
-    const leaving = [place]
+    const leaving = [position]
     this.leaving = leaving
     try {
       for (const one of leaving) this.remove(one, leaving)
@@ -92,68 +96,69 @@ export class KeyQueue {
     }
   }
 
-  private remove(place: Place, leaving: Array<Place>): void {
+  private remove(position: QueuePosition, leaving: Array<QueuePosition>): void {
     this.size--
-    if (this.alone === place) {
+    if (this.alone === position) {
       this.alone = undefined
       return
     }
-    const { followers, ids } = place
-    if (ids === undefined) this.ranges?.delete(place)
-    else for (const id of ids) if (this.lastOfKey.get(id) === place) this.lastOfKey.delete(id)
+    const { followers, ids } = position
+    if (ids === undefined) this.ranges?.delete(position)
+    else for (const id of ids) if (this.lastOfKey.get(id) === position) this.lastOfKey.delete(id)
     if (followers === undefined) return
-    place.followers = undefined
+    position.followers = undefined
     for (const follower of followers) {
       if (--follower.ahead > 0) continue
       if (follower.hasLeft) leaving.push(follower)
-      else follower.onTurn?.(place)
+      else follower.onTurn?.(position)
     }
   }
 
-  private register(place: Place): void {
-    const { claim } = place
-    if (typeof claim === "string") this.registerKeys(place, [claim])
-    else if (typeof claim === "function") this.registerKeys(place, Array.from(claim(), idOf))
-    else if ("start" in claim) this.registerRange(place, mapKey(claim.start), endId(claim), claim.holdsNoKeys !== true)
-    else this.registerKeys(place, [mapKey(claim)])
+  private register(position: QueuePosition): void {
+    const { claim } = position
+    if (typeof claim === "string") this.registerKeys(position, [claim])
+    else if (typeof claim === "function") this.registerKeys(position, Array.from(claim(), idOf))
+    else if ("start" in claim)
+      this.registerRange(position, mapKey(claim.start), endId(claim), claim.holdsNoKeys !== true)
+    else this.registerKeys(position, [mapKey(claim)])
   }
 
-  private registerKeys(place: Place, ids: ReadonlyArray<string>): void {
-    place.ids = ids
+  private registerKeys(position: QueuePosition, ids: ReadonlyArray<string>): void {
+    position.ids = ids
     for (const id of ids) {
-      follow(place, this.lastOfKey.get(id))
-      if (place.isWaiting) place.awaitedIndex ??= ids.indexOf(id)
-      this.lastOfKey.set(id, place)
+      follow(position, this.lastOfKey.get(id))
+      if (position.isWaiting) position.awaitedIndex ??= ids.indexOf(id)
+      this.lastOfKey.set(id, position)
     }
     if (this.ranges === undefined) return
     for (const [other, { end, start }] of this.ranges) {
-      if (ids.some((id) => start <= id && id < end)) follow(place, other)
+      if (ids.some((id) => start <= id && id < end)) follow(position, other)
     }
   }
 
-  /** The range replaces the keys and ranges inside it, because what waits for this place waits for those too. */
-  private registerRange(place: Place, start: string, end: string, holdsKeys: boolean): void {
+  /** The range replaces the keys and ranges inside it, because what waits for this position waits for those too. */
+  private registerRange(position: QueuePosition, start: string, end: string, holdsKeys: boolean): void {
     for (const id of this.lastOfKey.keys()) {
       if (id < start || id >= end) continue
-      follow(place, this.lastOfKey.get(id))
+      follow(position, this.lastOfKey.get(id))
       if (holdsKeys) this.lastOfKey.delete(id)
     }
     this.ranges ??= new Map()
     for (const [other, range] of this.ranges) {
       if (range.end <= start || end <= range.start) continue
-      follow(place, other)
+      follow(position, other)
       if (holdsKeys && start <= range.start && range.end <= end) this.ranges.delete(other)
     }
-    if (holdsKeys) this.ranges.set(place, { start, end })
+    if (holdsKeys) this.ranges.set(position, { start, end })
   }
 }
 
 const idOf = (key: Uint8Array): string => mapKey(key)
 
-const follow = (place: Place, earlier: Place | undefined): void => {
-  if (earlier === undefined || earlier === place) return
+const follow = (position: QueuePosition, earlier: QueuePosition | undefined): void => {
+  if (earlier === undefined || earlier === position) return
   earlier.followers ??= []
-  if (earlier.followers.at(-1) === place) return
-  earlier.followers.push(place)
-  place.ahead++
+  if (earlier.followers.at(-1) === position) return
+  earlier.followers.push(position)
+  position.ahead++
 }

@@ -5,7 +5,7 @@
  *    ▲                 └─▶ its wait has ended ─▶ pass: remove the locks if their transaction has ended or expired ──┐
  *    └──────────────────────────────────────────────────────────────────────────────────────────────────────────────┘
  *
- * The store serves the oldest start timestamp first, so a request that is sent again has its old place.
+ * The store serves the oldest start timestamp first, so a request that is sent again has its old queue position.
  */
 import type { kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -1,5 +1,5 @@
 /** A request waits in a KeyQueue of its client for earlier requests with the same keys, but not until its deadline. */
-import type { Claim, KeyQueue, Place } from "./KeyQueue.ts"
+import type { Claim, KeyQueue, QueuePosition } from "./KeyQueue.ts"
 import type { RunningBody } from "./RunningBodies.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
@@ -7,7 +7,7 @@ import type { TxnParts } from "./TxnParts.ts"
 const ownRequestMs = 2_000
 
 export class QueueWait implements RunningBody {
-  readonly place: Place
+  readonly position: QueuePosition
   dueMs = 0
   private readonly parts: TxnParts
   private readonly queue: KeyQueue
@@ -16,22 +16,22 @@ export class QueueWait implements RunningBody {
   constructor(parts: TxnParts, queue: KeyQueue, claim: Claim) {
     this.parts = parts
     this.queue = queue
-    this.place = queue.enter(claim)
+    this.position = queue.enter(claim)
   }
 
   /** Calls `send` once, at the latest in `leave`. */
   inTurn(deadlineMs: number, send: () => void): void {
-    if (!this.place.isWaiting || this.place.hasLeft) return void send()
+    if (!this.position.isWaiting || this.position.hasLeft) return void send()
     this.dueMs = deadlineMs - Math.min(ownRequestMs, (deadlineMs - this.parts.routing.runner.nowMs()) / 2)
     this.send = send
     // V8 puts a function literal that is assigned to a property into the old generation, where it would keep the request alive.
-    this.place.onTurn = this.onDue.bind(this)
+    this.position.onTurn = this.onDue.bind(this)
     this.parts.bodies.add(this)
   }
 
   /** Call it when the request has ended, or must not wait any longer. */
   leave(): void {
-    this.queue.leave(this.place)
+    this.queue.leave(this.position)
     this.onDue()
   }
   abandon(): void {

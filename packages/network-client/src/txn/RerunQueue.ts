@@ -8,13 +8,13 @@ import { mapKey } from "@reefkv/wire"
 import { ChurnMap } from "@reefkv/wire/internal"
 import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
-import { KeyQueue, type Place } from "./KeyQueue.ts"
+import { KeyQueue, type QueuePosition } from "./KeyQueue.ts"
 
 /** A conflict names the newest writer of its key, so only the last commits matter. */
 const ownCommitsMax = 64
 
 interface Claimed {
-  places: number
+  positions: number
   /** Another client writes the key too, as the last turn has found. */
   isShared: boolean
   /** On a hot row each call gets it once, and a new error with its stack would be a large part of the call's cost. */
@@ -27,24 +27,24 @@ export class RerunQueue {
   private readonly own = new BigUint64Array(ownCommitsMax)
   private commits = 0
 
-  /** Call `leave` once for each place. */
-  enter(keys: ReadonlyArray<Uint8Array>): Place {
+  /** Call `leave` once for each position. */
+  enter(keys: ReadonlyArray<Uint8Array>): QueuePosition {
     for (const key of keys) {
       const id = mapKey(key)
       const claimed = this.claimed.get(id)
-      if (claimed === undefined) this.claimed.set(id, { places: 1, isShared: false })
-      else claimed.places++
+      if (claimed === undefined) this.claimed.set(id, { positions: 1, isShared: false })
+      else claimed.positions++
     }
     return this.queue.enter(() => keys)
   }
 
-  leave(place: Place, keys: ReadonlyArray<Uint8Array>): void {
+  leave(position: QueuePosition, keys: ReadonlyArray<Uint8Array>): void {
     for (const key of keys) {
       const id = mapKey(key)
       const claimed = this.claimed.get(id)
-      if (claimed !== undefined && --claimed.places === 0) this.claimed.delete(id)
+      if (claimed !== undefined && --claimed.positions === 0) this.claimed.delete(id)
     }
-    this.queue.leave(place)
+    this.queue.leave(position)
   }
 
   /** One of the keys, if a rerun has its turn there or waits for it. */
@@ -63,7 +63,7 @@ export class RerunQueue {
   isShared(key: Uint8Array): boolean {
     return this.claimed.get(mapKey(key))?.isShared === true
   }
-  /** It is forgotten when the last place of the key has left. */
+  /** It is forgotten when the last position of the key has left. */
   setShared(key: Uint8Array, isShared: boolean): void {
     const claimed = this.claimed.get(mapKey(key))
     if (claimed !== undefined) claimed.isShared = isShared

@@ -86,7 +86,7 @@ export class Reruns {
       if (!this.hasTurnAt(keys.all)) this.end()
       const turn = this.turn ?? new Turn(parts, this.clearLocks, call, keys)
       this.turn = turn
-      yield* turn.awaitPlace()
+      yield* turn.awaitPosition()
       if (runner.nowMs() >= call.time.deadlineMs) return yield* givenUp()
       const turnMs = Math.max(turnMsMin, 2 * this.longestRunMs)
       const isLast = call.contention.attempts + 1 >= call.attemptsMax

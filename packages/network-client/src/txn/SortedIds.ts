@@ -20,7 +20,7 @@ export class SortedIds {
       this.chunks.push([id])
       return
     }
-    const at = placeOf(chunk, id)
+    const at = insertionPointOf(chunk, id)
     if (chunk[at] !== id) chunk.splice(at, 0, id)
     if (chunk.length > chunkMax) this.chunks.splice(index + 1, 0, chunk.splice(chunkMax / 2))
   }
@@ -28,7 +28,7 @@ export class SortedIds {
   delete(id: string): void {
     const index = this.chunkOf(id)
     const chunk = this.chunks[index] ?? []
-    const at = placeOf(chunk, id)
+    const at = insertionPointOf(chunk, id)
     if (chunk[at] !== id) return
     chunk.splice(at, 1)
     if (chunk.length === 0) this.chunks.splice(index, 1)
@@ -48,8 +48,8 @@ export class SortedIds {
     const step = reverse ? -1 : 1
     for (let index = first; index >= 0 && index < this.chunks.length; index += step) {
       const chunk = this.chunks[index] as Array<string>
-      const place = index === first ? placeOf(chunk, bound) : reverse ? chunk.length : 0
-      for (let at = reverse ? place - 1 : place; at >= 0 && at < chunk.length; at += step) {
+      const point = index === first ? insertionPointOf(chunk, bound) : reverse ? chunk.length : 0
+      for (let at = reverse ? point - 1 : point; at >= 0 && at < chunk.length; at += step) {
         const id = chunk[at] as string
         if (id < start || id >= end || found.length >= limit) return found
         if (isWanted === undefined || isWanted(id)) found.push(id)
@@ -66,5 +66,5 @@ export class SortedIds {
 }
 
 /** The position of the first id that is not less than this one. */
-const placeOf = (sorted: ReadonlyArray<string>, id: string): number =>
+const insertionPointOf = (sorted: ReadonlyArray<string>, id: string): number =>
   firstNotBelow(sorted.length, (at) => (sorted[at] as string) < id)

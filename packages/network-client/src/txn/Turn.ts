@@ -4,7 +4,7 @@
  *   waits in this client (RerunQueue.ts) ─▶ locks the keys, if other clients write them ─▶ the function runs ─▶ commit ─▶ released
  *                                                                                              └─▶ it takes too long ─▶ released
  *
- * A rerun with locks has two timestamps. `lockTs` names the transaction in the stores, and is its place in their queues. Its
+ * A rerun with locks has two timestamps. `lockTs` names the transaction in the stores, and is its position in their queues. Its
  * snapshot gets a later one, after the locks. The locks only keep other writers away: the commit does not rely on them without
  * proof (`guardsOf`), so a turn can be released or lost at any moment.
  */
@@ -15,7 +15,7 @@ import type { KeyItem } from "../contract/keys.ts"
 import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { type Held, type Holder, holdEveryMs } from "./Holds.ts"
-import type { Place } from "./KeyQueue.ts"
+import type { QueuePosition } from "./KeyQueue.ts"
 import { LockWait } from "./LockWait.ts"
 import { type BatchedTurn, lockInBatches } from "./lockInBatches.ts"
 import { lockTtlMs, lockTtlMsMax } from "./lockLife.ts"
@@ -50,7 +50,7 @@ export class Turn implements Holder, RunningBody {
   private readonly parts: TxnParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
-  private place: Place | undefined
+  private position: QueuePosition | undefined
   private locks: TurnLocks | undefined
   private onWaitEnded: (() => void) | undefined
   private isReleased = false
@@ -63,8 +63,8 @@ export class Turn implements Holder, RunningBody {
     this.clearLocks = clearLocks
     this.call = call
     this.keys = keys
-    // The outer function may hold a lock for which the earlier places wait.
-    this.place = call.nesting.isInner ? undefined : parts.reruns.enter(keys.all)
+    // The outer function may hold a lock for which the earlier positions wait.
+    this.position = call.nesting.isInner ? undefined : parts.reruns.enter(keys.all)
   }
 
   /** Undefined if the turn has not asked a store for a lock. */
@@ -91,10 +91,10 @@ export class Turn implements Holder, RunningBody {
   }
 
   /** Waits for the earlier reruns of this client. The deadline, the call's signal and a close end the wait and release the turn. */
-  awaitPlace(): Effect.Effect<void> {
-    const { place } = this
+  awaitPosition(): Effect.Effect<void> {
+    const { position } = this
     const { signal, time } = this.call
-    if (place?.isWaiting !== true || signal?.aborted === true) return Effect.void
+    if (position?.isWaiting !== true || signal?.aborted === true) return Effect.void
     return Effect.callback((resume) => {
       const giveUp = (): void => this.release()
       const end = (): void => {
@@ -105,7 +105,7 @@ export class Turn implements Holder, RunningBody {
         resume(Effect.yieldNow)
       }
       this.onWaitEnded = end
-      place.onTurn = end
+      position.onTurn = end
       signal?.addEventListener("abort", giveUp)
       this.limitTo(time.deadlineMs)
     })
@@ -252,19 +252,19 @@ export class Turn implements Holder, RunningBody {
     this.parts.holds.delete(this)
     this.parts.bodies.delete(this)
     this.locks?.release()
-    this.leavePlace()
+    this.leavePosition()
     this.onWaitEnded?.()
   }
 
   private stepAside(): void {
     if (this.keys.repeated.length > 0 && this.locks?.held.size !== 0) this.givenUp = "all"
     this.locks?.unlock()
-    this.leavePlace()
+    this.leavePosition()
   }
 
-  private leavePlace(): void {
-    const { place } = this
-    this.place = undefined
-    if (place !== undefined) this.parts.reruns.leave(place, this.keys.all)
+  private leavePosition(): void {
+    const { position } = this
+    this.position = undefined
+    if (position !== undefined) this.parts.reruns.leave(position, this.keys.all)
   }
 }

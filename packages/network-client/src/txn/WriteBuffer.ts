@@ -46,8 +46,8 @@ const mayHaveKey = (byId: ReadonlyMap<string, unknown>, range: Range): boolean =
   return false
 }
 
-type Places = ReadonlyMap<string, number>
-const placesOf = (ids: Iterable<string>): Places => new Map(Array.from(ids, (id, place) => [id, place]))
+type IndexById = ReadonlyMap<string, number>
+const indexById = (ids: Iterable<string>): IndexById => new Map(Array.from(ids, (id, index) => [id, index]))
 
 export class WriteBuffer {
   private readonly items = new Map<string, BufferedMutation>()
@@ -66,8 +66,8 @@ export class WriteBuffer {
   /** Counts the changes. */
   private version = 0
   private history: BufferHistory | undefined
-  /** The place of each id in `items` and in `locked`, from the first call of `had` until the next change. */
-  private places: { readonly written: Places; readonly locked: Places } | undefined
+  /** The index of each id in `items` and in `locked`, from the first call of `had` until the next change. */
+  private indexes: { readonly written: IndexById; readonly locked: IndexById } | undefined
   /** The result of `mutations`, until the next change. */
   private ordered: ReadonlyArray<Mutation> | undefined
   private readonly codec: KeyCodec | undefined
@@ -120,8 +120,8 @@ export class WriteBuffer {
   /** True if the key was written or locked when the mark was taken. A map keeps its keys in the order of their arrival. */
   had(id: string, { locked, written }: BufferMark): boolean {
     if (locked === 0 && written === 0) return false
-    this.places ??= { written: placesOf(this.items.keys()), locked: placesOf(this.locked.keys()) }
-    return (this.places.written.get(id) ?? written) < written || (this.places.locked.get(id) ?? locked) < locked
+    this.indexes ??= { written: indexById(this.items.keys()), locked: indexById(this.locked.keys()) }
+    return (this.indexes.written.get(id) ?? written) < written || (this.indexes.locked.get(id) ?? locked) < locked
   }
 
   /** What the transaction knows about the key without a read of the snapshot. */
@@ -255,7 +255,7 @@ export class WriteBuffer {
   private onChange(id: string): void {
     this.version++
     this.ordered = undefined
-    this.places = undefined
+    this.indexes = undefined
     if (this.present === undefined) return
     if (this.known(id)?.value === undefined) this.present.delete(id)
     else this.present.add(id)

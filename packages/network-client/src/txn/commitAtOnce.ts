@@ -130,7 +130,7 @@ export const commitAtOnce = (
     return
   }
   const wait = new QueueWait(open.parts, commits, () => mutations.map(({ key }) => key))
-  const { awaitedIndex } = wait.place
+  const { awaitedIndex } = wait.position
   wait.inTurn(open.deadlineMs, () => {
     const leave = (begun: Begun | undefined): void => {
       wait.leave()

@@ -4,7 +4,7 @@ import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
 import { terminalLine } from "@reefkv/wire"
 import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 
-type Place = Parameters<typeof findBackupProblem>[1]
+type DatabaseKind = Parameters<typeof findBackupProblem>[1]
 
 /** While a backup stands still, its event is repeated at this interval. */
 const repeatMs = 600_000
@@ -13,8 +13,8 @@ const calmMs = 60_000
 /** A new cause is reported at once, but at most this many causes are reported within one of these intervals. */
 const causesMax = 4
 
-export const statusOf = (report: BackupReport, place: Place): BackupStatus => {
-  const found = findBackupProblem(report, place)
+export const statusOf = (report: BackupReport, databaseKind: DatabaseKind): BackupStatus => {
+  const found = findBackupProblem(report, databaseKind)
   return {
     to: report.to,
     state: report.state,

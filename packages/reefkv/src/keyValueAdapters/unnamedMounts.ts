@@ -8,7 +8,7 @@ import { embeddedOf } from "@reefkv/database/internal"
 import { collection, type Database, unchecked } from "@reefkv/database/internal/api"
 
 /** Where a driver has its items. */
-export interface Place {
+export interface MountTarget {
   readonly database?: Database | undefined
   readonly directory?: string | undefined
   readonly cluster?: string | undefined
@@ -16,8 +16,8 @@ export interface Place {
 
 /** On the global object, because a bundler can give each mount its own copy of this module. */
 const key = Symbol.for("reefkv/unstorage/1")
-const mounts = (): Set<WeakRef<Place>> => {
-  const holder: typeof globalThis & { [key]?: Set<WeakRef<Place>> } = globalThis
+const mounts = (): Set<WeakRef<MountTarget>> => {
+  const holder: typeof globalThis & { [key]?: Set<WeakRef<MountTarget>> } = globalThis
   holder[key] ??= new Set()
   return holder[key]
 }
@@ -32,7 +32,7 @@ const identityOf = (directory: string): string | undefined => {
   }
 }
 
-const isSame = (a: Place, b: Place): boolean => {
+const isSame = (a: MountTarget, b: MountTarget): boolean => {
   if (a.database !== undefined && a.database === b.database) return true
   if (a.cluster !== undefined) return a.cluster === b.cluster
   if (a.directory === undefined || b.directory === undefined) return false
@@ -48,26 +48,26 @@ export const mountAdvice =
   'Give each one the option collection: different names keep them apart, the same name shares them. The items that are stored have the name "unstorage"'
 
 export class UnnamedMount {
-  private readonly place: Place
-  private readonly reference: WeakRef<Place>
+  private readonly target: MountTarget
+  private readonly reference: WeakRef<MountTarget>
   private hasWritten = false
   private hadNeighbour = false
 
-  constructor({ cluster, database, directory: given }: Place) {
+  constructor({ cluster, database, directory: given }: MountTarget) {
     const directory = database === undefined ? given : embeddedOf.get(database.raw)?.directory
-    this.place = { cluster, database, directory: directory && resolve(directory) }
-    this.reference = new WeakRef(this.place)
+    this.target = { cluster, database, directory: directory && resolve(directory) }
+    this.reference = new WeakRef(this.target)
     mounts().add(this.reference)
   }
 
   /** Mounts are made before a program serves, so only the first write looks for others. */
   async onWrite(db: Database): Promise<void> {
     if (this.hasWritten) return
-    if (this.place.directory !== undefined && this.hasNeighbour() && (await db.in(marks).get(mark)) === undefined) {
+    if (this.target.directory !== undefined && this.hasNeighbour() && (await db.in(marks).get(mark)) === undefined) {
       await db.in(marks).put([mark], true)
       if (!this.hasWritten)
         process.emitWarning(
-          `reefkv: several unstorage drivers have the same items in ${this.place.directory}. ${mountAdvice}`
+          `reefkv: several unstorage drivers have the same items in ${this.target.directory}. ${mountAdvice}`
         )
     }
     this.hasWritten = true
@@ -77,7 +77,7 @@ export class UnnamedMount {
   async isShared(db: Database): Promise<boolean> {
     if (this.hasNeighbour()) return true
     // The program has unmounted the others itself.
-    if (this.hadNeighbour || this.place.directory === undefined) return false
+    if (this.hadNeighbour || this.target.directory === undefined) return false
     return (await db.in(marks).get(mark)) !== undefined
   }
 
@@ -89,7 +89,7 @@ export class UnnamedMount {
     for (const reference of mounts()) {
       const other = reference.deref()
       if (other === undefined) mounts().delete(reference)
-      else if (other !== this.place && isSame(this.place, other)) {
+      else if (other !== this.target && isSame(this.target, other)) {
         this.hadNeighbour = true
         return true
       }

@@ -3,8 +3,8 @@ import type { LocalProcess } from "@reefkv/client/internal"
 import type { Database } from "@reefkv/database/internal/api"
 import type { CommonOptions } from "./CommonOptions.ts"
 
-/** `place` tells databases apart. It is undefined if the call names no directory or address. */
-export type SimulatedOpen = (call: string, place: string | undefined, options: CommonOptions) => Database
+/** `location` tells databases apart. It is undefined if the call names no directory or address. */
+export type SimulatedOpen = (call: string, location: string | undefined, options: CommonOptions) => Database
 
 /** Only simulated processes have an entry. */
 export const simulatedOpenOf = new WeakMap<LocalProcess, SimulatedOpen>()

@@ -10,12 +10,12 @@ import { Driver } from "./Driver.ts"
 import { Incarnation } from "./Incarnation.ts"
 import { narrated } from "./narrated.ts"
 
-/** The place that the simulated cluster of each run stands for. */
-const placeOf = new WeakMap<Driver, string>()
+/** The location that the simulated cluster of each run stands for. */
+const locationOf = new WeakMap<Driver, string>()
 
-export const openSimulated = (call: string, place: string | undefined, options: CommonOptions): Database => {
+export const openSimulated = (call: string, location: string | undefined, options: CommonOptions): Database => {
   const { name, surroundings } = caller()
-  if (place === undefined) {
+  if (location === undefined) {
     const problem =
       `${name} has called ${call}. Without a directory or an address, that database would belong to one process and get no ` +
       "faults. Give it any name, or pass the db of the process to your code"
@@ -23,12 +23,12 @@ export const openSimulated = (call: string, place: string | undefined, options: 
   }
   const handle = handleOf((incarnation) => {
     const { driver } = incarnation.surroundings
-    const first = placeOf.get(driver) ?? place
-    if (first !== place) {
-      const problem = `${incarnation.name} uses the databases ${first} and ${place}, but a simulation has only one`
+    const first = locationOf.get(driver) ?? location
+    if (first !== location) {
+      const problem = `${incarnation.name} uses the databases ${first} and ${location}, but a simulation has only one`
       throw driver.fail("not-simulated", problem)
     }
-    placeOf.set(driver, place)
+    locationOf.set(driver, location)
     return narrated(incarnation, incarnation.connectAgain(options))
   })
   surroundings.globals.onHandle(handle)

@@ -12,7 +12,7 @@ import type { Incarnation, OpenBody, OpenCall } from "./Incarnation.ts"
 type Method = (...args: ReadonlyArray<unknown>) => unknown
 
 /** The object whose methods are called. */
-interface Place {
+interface Receiver {
   readonly incarnation: Incarnation
   /** What the story writes before the name of a method, such as `seats.` or `seats.list({ limit: 3 }).`. */
   readonly prefix: string
@@ -30,29 +30,30 @@ const writes =
 export const narrated = (incarnation: Incarnation, db: Database): Database =>
   wrap(db, { incarnation, prefix: "db.", site: "db.", isInTransaction: false })
 
-const wrap = <A extends object>(object: A, place: Place): A =>
+const wrap = <A extends object>(object: A, receiver: Receiver): A =>
   new Proxy(object, {
     get: (target, name) => {
       const value: unknown = Reflect.get(target, name)
-      if (name === "raw" && isObject(value)) return wrap(value, { ...place, prefix: "db.raw.", site: "db.raw." })
+      if (name === "raw" && isObject(value)) return wrap(value, { ...receiver, prefix: "db.raw.", site: "db.raw." })
       if (!isMethod(value) || name in Object.prototype) return value
       const method: Method = (...args) => Reflect.apply(value, target, args)
-      if (name === Symbol.asyncIterator) return () => iterate(method() as AsyncIterator<unknown>, place)
-      return typeof name === "symbol" ? method : (...args: Array<unknown>) => call(place, name, method, args)
+      if (name === Symbol.asyncIterator) return () => iterate(method() as AsyncIterator<unknown>, receiver)
+      return typeof name === "symbol" ? method : (...args: Array<unknown>) => call(receiver, name, method, args)
     }
   })
 
-const call = (place: Place, name: string, method: Method, args: ReadonlyArray<unknown>): unknown => {
-  const { incarnation, isInTransaction } = place
+const call = (receiver: Receiver, name: string, method: Method, args: ReadonlyArray<unknown>): unknown => {
+  const { incarnation, isInTransaction } = receiver
   checkCaller(incarnation)
-  if (name === "in") return access(place, method(...args) as object, args[0] as { name: string; messages?: Messages })
-  if (name === "consume") return consume(place, method, args)
+  if (name === "in")
+    return access(receiver, method(...args) as object, args[0] as { name: string; messages?: Messages })
+  if (name === "consume") return consume(receiver, method, args)
   const id = name === "send" ? (args[1] as { id?: unknown } | null | undefined)?.id : undefined
-  if (typeof id === "string" && place.messages !== undefined)
-    incarnation.surroundings.moments.onSend(incarnation, place.messages.name, id)
+  if (typeof id === "string" && receiver.messages !== undefined)
+    incarnation.surroundings.moments.onSend(incarnation, receiver.messages.name, id)
   const open: OpenCall = {
-    site: `${place.site}${name}`,
-    text: `${place.prefix}${name}(${describeArguments(args)})`,
+    site: `${receiver.site}${name}`,
+    text: `${receiver.prefix}${name}(${describeArguments(args)})`,
     commits: !isInTransaction && writes.test(name),
     isInTransaction,
     body: undefined
@@ -62,7 +63,7 @@ const call = (place: Place, name: string, method: Method, args: ReadonlyArray<un
   incarnation.wantsConflict ||= runsAgain && incarnation.surroundings.moments.drawsConflict(incarnation, open.site)
   let result: unknown
   try {
-    result = method(...withBodies(place, name, open, args))
+    result = method(...withBodies(receiver, name, open, args))
   } catch (error) {
     incarnation.tell(`${open.text} throws ${errorName(error)}`, `${open.site} throws`)
     throw error
@@ -75,7 +76,7 @@ const call = (place: Place, name: string, method: Method, args: ReadonlyArray<un
     return settled(incarnation, open, result, outcome)
   }
   if (isObject(result) && (name === "snapshot" || Symbol.asyncIterator in result)) {
-    return wrap(result, { ...place, prefix: `${open.text}.`, site: `${open.site}.` })
+    return wrap(result, { ...receiver, prefix: `${open.text}.`, site: `${open.site}.` })
   }
   // The writes of `raw.transaction` return nothing.
   if (writes.test(name)) incarnation.tell(open.text, open.site)
@@ -83,9 +84,13 @@ const call = (place: Place, name: string, method: Method, args: ReadonlyArray<un
 }
 
 /** The story writes `db.in(seats)` as `seats`, and `tx.in(seats)` as `tx.seats`. */
-const access = (place: Place, table: object, { messages, name }: { name: string; messages?: Messages }): object => {
-  const prefix = `${place.prefix === "db." ? "" : place.prefix}${name}.`
-  return wrap(table, { ...place, prefix, site: `${place.site}${name}.`, messages })
+const access = (
+  receiver: Receiver,
+  table: object,
+  { messages, name }: { name: string; messages?: Messages }
+): object => {
+  const prefix = `${receiver.prefix === "db." ? "" : receiver.prefix}${name}.`
+  return wrap(table, { ...receiver, prefix, site: `${receiver.site}${name}.`, messages })
 }
 
 /** Returns a new promise, so that the runtime notices if the application does not handle its rejection. */
@@ -111,8 +116,8 @@ const settled = <A>(incarnation: Incarnation, open: OpenCall, result: Promise<A>
   )
 }
 
-const iterate = (iterator: AsyncIterator<unknown>, place: Place): AsyncIterableIterator<unknown> => {
-  const { incarnation, prefix, site } = place
+const iterate = (iterator: AsyncIterator<unknown>, receiver: Receiver): AsyncIterableIterator<unknown> => {
+  const { incarnation, prefix, site } = receiver
   const wrapped: AsyncIterableIterator<unknown> = {
     next: () => {
       checkCaller(incarnation)
@@ -128,8 +133,8 @@ const iterate = (iterator: AsyncIterator<unknown>, place: Place): AsyncIterableI
 }
 
 /** The arguments of a call, with wrappers around the function of a transaction, an update or a lock. */
-const withBodies = (place: Place, name: string, open: OpenCall, args: ReadonlyArray<unknown>) => {
-  const { incarnation } = place
+const withBodies = (receiver: Receiver, name: string, open: OpenCall, args: ReadonlyArray<unknown>) => {
+  const { incarnation } = receiver
   const [first, second, last] = args
   if (name === "transaction" && isMethod(first)) {
     let runs = 0
@@ -190,8 +195,8 @@ const runBody = async (incarnation: Incarnation, open: OpenCall, body: OpenBody,
   }
 }
 
-const consume = (place: Place, method: Method, [handle, given]: ReadonlyArray<unknown>): Consumer => {
-  const { incarnation, messages, prefix, site } = place
+const consume = (receiver: Receiver, method: Method, [handle, given]: ReadonlyArray<unknown>): Consumer => {
+  const { incarnation, messages, prefix, site } = receiver
   const options = given as { lease?: Duration; signal?: AbortSignal; timeout?: Duration } | undefined
   const queue = messages?.name ?? ""
   const handleJob = async (job: Job<unknown>): Promise<void> => {

@@ -39,11 +39,11 @@ const openStore = async () => {
 }
 
 testTable("across a split", async () => {
-  const place = await openStore()
-  return { ...place, beforeCase: place.merge, beforeCommit: place.split }
+  const deployment = await openStore()
+  return { ...deployment, beforeCase: deployment.merge, beforeCommit: deployment.split }
 })
 
 testTable("across a merge", async () => {
-  const place = await openStore()
-  return { ...place, beforeCase: place.split, beforeCommit: place.merge }
+  const deployment = await openStore()
+  return { ...deployment, beforeCase: deployment.split, beforeCommit: deployment.merge }
 })

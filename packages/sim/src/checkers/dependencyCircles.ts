@@ -1,8 +1,8 @@
 /**
  * Finds circles of dependencies between transactions that contradict an isolation level.
  *
- * Serializability allows no circle, so each transaction is one place of a graph. Snapshot isolation allows a circle that has two
- * `rw` in a row. There each transaction is two places: reached by `rw`, or in another way. From the first place no `rw` continues.
+ * Serializability allows no circle, so each transaction is one vertex of a graph. Snapshot isolation allows a circle that has two
+ * `rw` in a row. There each transaction is two vertices: reached by `rw`, or in another way. From the first vertex no `rw` continues.
  * In both cases, every closed path in the graph is a forbidden circle.
  */
 import type { Isolation } from "@reefkv/client"
@@ -16,8 +16,8 @@ export interface Dependency<Txn> {
   readonly why: string
 }
 
-interface Place<Txn> {
-  readonly next: Array<{ readonly to: Place<Txn>; readonly by: Dependency<Txn> }>
+interface Vertex<Txn> {
+  readonly next: Array<{ readonly to: Vertex<Txn>; readonly by: Dependency<Txn> }>
   /** Number of paths that arrive here. */
   arriving: number
 }
@@ -28,26 +28,26 @@ export const shortestCircle = <Txn>(
   isolation: Isolation
 ): ReadonlyArray<Dependency<Txn>> | undefined => {
   let shortest: ReadonlyArray<Dependency<Txn>> | undefined
-  for (const place of placesOnCircles(placesOf(dependencies, isolation))) {
-    const path = pathBackTo(place, shortest?.length ?? Number.POSITIVE_INFINITY)
+  for (const vertex of verticesOnCircles(verticesOf(dependencies, isolation))) {
+    const path = pathBackTo(vertex, shortest?.length ?? Number.POSITIVE_INFINITY)
     if (path !== undefined) shortest = path
   }
   return shortest && joined(shortest)
 }
 
-const placesOf = <Txn>(
+const verticesOf = <Txn>(
   dependencies: ReadonlyArray<Dependency<Txn>>,
   isolation: Isolation
-): ReadonlyArray<Place<Txn>> => {
-  const places = new Map<Txn, { readonly byRead: Place<Txn>; readonly otherwise: Place<Txn> }>()
+): ReadonlyArray<Vertex<Txn>> => {
+  const vertices = new Map<Txn, { readonly byRead: Vertex<Txn>; readonly otherwise: Vertex<Txn> }>()
   const of = (txn: Txn) => {
-    const known = places.get(txn)
+    const known = vertices.get(txn)
     if (known !== undefined) return known
     const made = { byRead: { next: [], arriving: 0 }, otherwise: { next: [], arriving: 0 } }
-    places.set(txn, made)
+    vertices.set(txn, made)
     return made
   }
-  const connect = (from: Place<Txn>, to: Place<Txn>, by: Dependency<Txn>): void => {
+  const connect = (from: Vertex<Txn>, to: Vertex<Txn>, by: Dependency<Txn>): void => {
     from.next.push({ to, by })
     to.arriving++
   }
@@ -61,21 +61,21 @@ const placesOf = <Txn>(
       connect(from.byRead, to.otherwise, by)
     }
   }
-  return [...places.values()].flatMap(({ byRead, otherwise }) => [byRead, otherwise])
+  return [...vertices.values()].flatMap(({ byRead, otherwise }) => [byRead, otherwise])
 }
 
-/** Without the places that no circle can reach. Source: Kahn's topological sorting. */
-const placesOnCircles = <Txn>(places: ReadonlyArray<Place<Txn>>): ReadonlyArray<Place<Txn>> => {
-  const free = places.filter(({ arriving }) => arriving === 0)
-  for (let place = free.pop(); place !== undefined; place = free.pop()) {
-    for (const { to } of place.next) if (--to.arriving === 0) free.push(to)
+/** Without the vertices that no circle can reach. Source: Kahn's topological sorting. */
+const verticesOnCircles = <Txn>(vertices: ReadonlyArray<Vertex<Txn>>): ReadonlyArray<Vertex<Txn>> => {
+  const free = vertices.filter(({ arriving }) => arriving === 0)
+  for (let vertex = free.pop(); vertex !== undefined; vertex = free.pop()) {
+    for (const { to } of vertex.next) if (--to.arriving === 0) free.push(to)
   }
-  return places.filter(({ arriving }) => arriving > 0)
+  return vertices.filter(({ arriving }) => arriving > 0)
 }
 
 /** Breadth first. Undefined if there is no path shorter than `max`. */
-const pathBackTo = <Txn>(start: Place<Txn>, max: number): ReadonlyArray<Dependency<Txn>> | undefined => {
-  const reached = new Map<Place<Txn>, { readonly from: Place<Txn>; readonly by: Dependency<Txn> }>()
+const pathBackTo = <Txn>(start: Vertex<Txn>, max: number): ReadonlyArray<Dependency<Txn>> | undefined => {
+  const reached = new Map<Vertex<Txn>, { readonly from: Vertex<Txn>; readonly by: Dependency<Txn> }>()
   let edge = [start]
   for (let length = 1; length < max && edge.length > 0; length++) {
     const further: typeof edge = []

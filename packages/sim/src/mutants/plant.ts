@@ -5,7 +5,7 @@ import { plugin } from "bun"
 import { sourceOf } from "./declarations.ts"
 import type { Mutant } from "./Mutant.ts"
 import { mutants } from "./mutants.ts"
-import { placeOf } from "./places.ts"
+import { editOf } from "./sourceEdits.ts"
 
 type Planted = Omit<Mutant, "what" | "workload"> & Partial<Mutant>
 
@@ -14,7 +14,7 @@ export const changedBy = ({ name, also = [], ...patch }: Planted): ReadonlyMap<s
   const changed = new Map<string, string>()
   try {
     // From the end of a file to its start, so that the remaining positions stay valid.
-    for (const { file, start, end, to } of [patch, ...also].map(placeOf).sort((a, b) => b.start - a.start)) {
+    for (const { file, start, end, to } of [patch, ...also].map(editOf).sort((a, b) => b.start - a.start)) {
       const source = changed.get(file) ?? sourceOf(file)
       changed.set(file, source.slice(0, start) + to + source.slice(end))
     }

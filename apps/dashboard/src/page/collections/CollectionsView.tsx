@@ -6,11 +6,11 @@ import { api } from "../state/api.ts"
 import { useHash } from "../state/route.ts"
 import { MessageView } from "./MessageView.tsx"
 import { Pending } from "./parts.tsx"
-import { listLink, type Place, placeOf } from "./place.ts"
 import { QueueView } from "./QueueView.tsx"
 import { QueueChanges } from "./queueChanges.tsx"
 import { Rows } from "./Rows.tsx"
 import { RowView } from "./RowView.tsx"
+import { type CollectionsRoute, listLink, routeOf } from "./route.ts"
 import { RefreshContext, useAnswer } from "./useAnswer.ts"
 
 const Size = ({ collection: { hasMore, queue, rows } }: { readonly collection: CollectionRow }) => {
@@ -45,7 +45,7 @@ const Group = (props: {
     </section>
   )
 
-const Open = ({ collection, noun, query }: Place & { readonly collection: CollectionRow }) => {
+const Open = ({ collection, noun, query }: CollectionsRoute & { readonly collection: CollectionRow }) => {
   const { name, queue } = collection
   if (noun === "row") return <RowView collection={collection} query={query} />
   if (noun === "message") return <MessageView name={name} query={query} />
@@ -55,14 +55,14 @@ const Open = ({ collection, noun, query }: Place & { readonly collection: Collec
 
 const Browser = ({ onRefresh }: { readonly onRefresh: () => void }) => {
   const hash = useHash()
-  const place = placeOf(hash)
+  const route = routeOf(hash)
   const answer = useAnswer(api.collections)
   // biome-ignore lint/correctness/useExhaustiveDependencies: a link at the end of a long page leads to the top of the next
   useEffect(() => void scrollTo(0, 0), [hash])
   const all = answer.value ?? []
   const collections = all.filter(({ queue }) => queue === undefined)
   const queues = all.filter(({ queue }) => queue !== undefined)
-  const open = place.name === undefined ? (collections[0] ?? queues[0]) : all.find(({ name }) => name === place.name)
+  const open = route.name === undefined ? (collections[0] ?? queues[0]) : all.find(({ name }) => name === route.name)
   return (
     <div className="collections">
       <div className="names">
@@ -75,9 +75,9 @@ const Browser = ({ onRefresh }: { readonly onRefresh: () => void }) => {
         </button>
         <Pending {...answer} />
         {open !== undefined ? (
-          <Open key={open.name} collection={open} {...place} />
-        ) : place.name !== undefined ? (
-          answer.value && <Pending error={`there is no collection or queue ${JSON.stringify(place.name)}`} />
+          <Open key={open.name} collection={open} {...route} />
+        ) : route.name !== undefined ? (
+          answer.value && <Pending error={`there is no collection or queue ${JSON.stringify(route.name)}`} />
         ) : (
           answer.value && (
             <p className="empty">There are no collections yet. A collection appears with its first row.</p>

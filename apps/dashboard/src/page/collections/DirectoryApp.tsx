@@ -1,11 +1,11 @@
 import { useHash } from "../state/route.ts"
 import { CollectionsView } from "./CollectionsView.tsx"
-import { placeOf } from "./place.ts"
 import { QueueSummary } from "./QueueSummary.tsx"
+import { routeOf } from "./route.ts"
 
 /** The page for an embedded database, which has no cluster to show. */
 export const DirectoryApp = () => {
-  const isFirstPage = placeOf(useHash()).name === undefined
+  const isFirstPage = routeOf(useHash()).name === undefined
   return (
     <>
       <header>

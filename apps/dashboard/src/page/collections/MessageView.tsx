@@ -3,8 +3,8 @@ import type { MessageDetail } from "@reefkv/server/internal/dashboard"
 import { api } from "../state/api.ts"
 import { messageStates } from "./messageStates.ts"
 import { Pending, Time, Value, versionText } from "./parts.tsx"
-import { listLink, queryWith } from "./place.ts"
 import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
+import { listLink, queryWith } from "./route.ts"
 import { useAnswer } from "./useAnswer.ts"
 
 const Remedies = ({ letter: { id, position }, queue }: { readonly letter: MessageDetail; readonly queue: string }) => (

@@ -3,8 +3,8 @@ import type { QueueFailures } from "@reefkv/server/internal/dashboard"
 import { age, sentence } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { countText } from "./parts.tsx"
-import { messageLink } from "./place.ts"
 import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
+import { messageLink } from "./route.ts"
 
 /** Fewer retries are ordinary, unless they fail repeatedly. `ctl status` has the same rule. */
 const manyRetries = 5

@@ -5,8 +5,8 @@ import { counted } from "../parts/format.ts"
 import { api } from "../state/api.ts"
 import { type Loaded, usePolled } from "../state/useLive.ts"
 import { countText, waitText } from "./parts.tsx"
-import { listLink } from "./place.ts"
 import { hasFailures, retriesText } from "./QueueFailures.tsx"
+import { listLink } from "./route.ts"
 import { useAnswer } from "./useAnswer.ts"
 
 const intervalMs = 10_000

@@ -7,9 +7,9 @@ import { api } from "../state/api.ts"
 import { open } from "../state/route.ts"
 import { messageStates } from "./messageStates.ts"
 import { countText, Pages, Pending, Time, waitText } from "./parts.tsx"
-import { listLink, messageLink, queryWith } from "./place.ts"
 import { HeldGroups, Retries } from "./QueueFailures.tsx"
 import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
+import { listLink, messageLink, queryWith } from "./route.ts"
 import { useAnswer } from "./useAnswer.ts"
 
 const Messages = (props: {

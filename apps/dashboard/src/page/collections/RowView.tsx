@@ -2,7 +2,7 @@
 import { bytes } from "../parts/format.ts"
 import { api } from "../state/api.ts"
 import { type CollectionProps, Pending, Time, Value, versionText } from "./parts.tsx"
-import { listLink, queryWith } from "./place.ts"
+import { listLink, queryWith } from "./route.ts"
 import { useAnswer } from "./useAnswer.ts"
 
 export const RowView = ({ collection, query }: CollectionProps) => {

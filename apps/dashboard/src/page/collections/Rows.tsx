@@ -4,7 +4,7 @@ import { counted } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
 import { type CollectionProps, Pages, Pending, Time } from "./parts.tsx"
-import { listLink, queryWith, rowLink } from "./place.ts"
+import { listLink, queryWith, rowLink } from "./route.ts"
 import { SearchForm } from "./SearchForm.tsx"
 import { useAnswer } from "./useAnswer.ts"
 

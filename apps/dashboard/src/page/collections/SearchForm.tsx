@@ -3,7 +3,7 @@ import type { IndexRow } from "@reefkv/server/internal/dashboard"
 import { type SubmitEvent, useState } from "react"
 import { open } from "../state/route.ts"
 import type { CollectionProps } from "./parts.tsx"
-import { listLink } from "./place.ts"
+import { listLink } from "./route.ts"
 
 interface Fields {
   /** The place of the index in the list; -1 stands for the key. */

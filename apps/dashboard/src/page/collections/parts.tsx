@@ -3,7 +3,7 @@
 import type { CollectionRow } from "@reefkv/server/dashboard"
 import type { Count, FullValue, PageLinks, QueueProgress } from "@reefkv/server/internal/dashboard"
 import { age, sentence, whole } from "../parts/format.ts"
-import { listLink } from "./place.ts"
+import { listLink } from "./route.ts"
 import type { Answer } from "./useAnswer.ts"
 
 export interface CollectionProps {

@@ -6,7 +6,7 @@ import { counted } from "../parts/format.ts"
 import { Note } from "../parts/Note.tsx"
 import { api, messageOf } from "../state/api.ts"
 import { open } from "../state/route.ts"
-import { listLink } from "./place.ts"
+import { listLink } from "./route.ts"
 
 const wordingOf = (change: QueueChange): Wording => {
   const { queue } = change

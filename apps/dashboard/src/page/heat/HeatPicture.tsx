@@ -4,15 +4,15 @@ import { type KeyboardEvent, type PointerEvent, useEffect, useRef, useState } fr
 import type { Span } from "../map/layout.ts"
 import { readPalette } from "../map/palette.ts"
 import { onKey } from "../parts/onKey.ts"
-import { AXIS, type HeatPlace, marginOf, paintHeat } from "./paintHeat.ts"
+import { AXIS, type HeatCell, marginOf, paintHeat } from "./paintHeat.ts"
 
 const within = (value: number, end: number): number => Math.min(end - 1, Math.max(0, value))
 
 export const HeatPicture = (props: {
   readonly heat: Heat | undefined
   readonly span: Span
-  readonly at: HeatPlace | undefined
-  readonly onAt: (at: HeatPlace | undefined) => void
+  readonly at: HeatCell | undefined
+  readonly onAt: (at: HeatCell | undefined) => void
   readonly onOpen: () => void
   readonly onZoom: (factor: number) => void
 }) => {
@@ -38,7 +38,7 @@ export const HeatPicture = (props: {
     if (heat !== undefined) paintHeat(canvas.current!, readPalette(canvas.current!), heat, span, at)
   }, [heat, span, at, redraw])
 
-  const place = (event: PointerEvent): HeatPlace | undefined => {
+  const cellAt = (event: PointerEvent): HeatCell | undefined => {
     const box = canvas.current!.getBoundingClientRect()
     const left = marginOf(box.width)
     const column = Math.floor(((event.clientX - box.left - left) / (box.width - left)) * columns)
@@ -73,7 +73,7 @@ export const HeatPicture = (props: {
     >
       <canvas
         ref={canvas}
-        onPointerMove={(event) => onAt(place(event))}
+        onPointerMove={(event) => onAt(cellAt(event))}
         onPointerLeave={() => onAt(undefined)}
         onClick={onOpen}
       />

@@ -11,14 +11,14 @@ import { endName, startName } from "../state/keyText.ts"
 import { open, regionLink } from "../state/route.ts"
 import { useCluster, usePolled } from "../state/useLive.ts"
 import { HeatPicture } from "./HeatPicture.tsx"
-import type { HeatPlace } from "./paintHeat.ts"
+import type { HeatCell } from "./paintHeat.ts"
 
 const POLL_MS = 10_000
 const ROWS_IN_VIEW_MIN = 4
 const ranges = { m5: "5 min", m15: "15 min", m60: "1 hour" } as const
 const sides = { writes: "writes", reads: "reads" } as const
 
-const describe = (heat: Heat, { column, row }: HeatPlace): string =>
+const describe = (heat: Heat, { column, row }: HeatCell): string =>
   `${clock(heat.times[column]!)}: ${rate(heat.values[column]?.[row] ?? 0)} from ${startName(heat.bounds[row]!)} to ${endName(heat.bounds[row + 1]!)}`
 
 export const TrafficView = () => {
@@ -26,7 +26,7 @@ export const TrafficView = () => {
   const [of, setOf] = useState<keyof typeof sides>("writes")
   const [range, setRange] = useState<keyof typeof ranges>("m60")
   const [span, setSpan] = useState<Span>(whole)
-  const [at, setAt] = useState<HeatPlace>()
+  const [at, setAt] = useState<HeatCell>()
   const { value: heat, error } = usePolled(`${of} ${range}`, () => api.heat(of, Number(range.slice(1))), POLL_MS)
   const rows = Math.max(1, (heat?.bounds.length ?? 0) - 1)
   const known =

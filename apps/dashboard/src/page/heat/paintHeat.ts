@@ -12,7 +12,7 @@ const TIME_EVERY = 120
 const MINUTE_MS = 60_000
 const SCALE = { width: 96, height: 8 }
 
-export interface HeatPlace {
+export interface HeatCell {
   readonly column: number
   readonly row: number
 }
@@ -59,7 +59,7 @@ export const paintHeat = (
   palette: Palette,
   heat: Heat,
   span: Span,
-  at: HeatPlace | undefined
+  at: HeatCell | undefined
 ): void => {
   const { clientWidth: width, clientHeight: height } = canvas
   const ratio = devicePixelRatio

@@ -1,10 +1,10 @@
 /** Draws the messages between hosts as they pass: a shape for each kind, so that colour says nothing alone. */
 import type { Flight, FlightKind } from "../../world/protocol.ts"
-import type { Place } from "./places.ts"
+import type { Point } from "./points.ts"
 
 interface Flying {
-  readonly from: Place
-  readonly to: Place
+  readonly from: Point
+  readonly to: Point
   readonly kind: FlightKind
   readonly isLost: boolean
   readonly startMs: number
@@ -23,7 +23,7 @@ type Colours = Readonly<Record<FlightKind, string>>
 
 export class Flights {
   private flying: Array<Flying> = []
-  private places: ReadonlyMap<string, Place> = new Map()
+  private points: ReadonlyMap<string, Point> = new Map()
   private colours: Colours | undefined
   private frame = 0
   private readonly canvas: HTMLCanvasElement
@@ -32,8 +32,8 @@ export class Flights {
     this.canvas = canvas
   }
 
-  setPlaces(places: ReadonlyMap<string, Place>): void {
-    this.places = places
+  setPoints(points: ReadonlyMap<string, Point>): void {
+    this.points = points
   }
   readonly recolour = (): void => {
     this.colours = undefined
@@ -42,8 +42,8 @@ export class Flights {
   readonly add = (flights: ReadonlyArray<Flight>): void => {
     const nowMs = performance.now()
     for (const { from, isLost, kind, to } of flights) {
-      const start = this.places.get(from)
-      const end = this.places.get(to)
+      const start = this.points.get(from)
+      const end = this.points.get(to)
       if (start === undefined || end === undefined || this.flying.length >= flyingMax) continue
       this.flying.push({ from: start, to: end, kind, isLost, startMs: nowMs + Math.random() * spreadMs })
     }

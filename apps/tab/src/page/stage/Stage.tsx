@@ -5,7 +5,7 @@ import { emptyStage } from "../state/History.ts"
 import { usePlayer, useShown } from "../state/usePlayer.ts"
 import { Flights } from "./Flights.ts"
 import { Links } from "./Links.tsx"
-import { placesOf } from "./places.ts"
+import { pointsOf } from "./points.ts"
 import { Shapes } from "./Shapes.tsx"
 import { StoreNode } from "./StoreNode.tsx"
 
@@ -67,7 +67,7 @@ export const Stage = ({ isGuided }: { readonly isGuided: boolean }) => {
   const [chosenId, setChosenId] = useState(0)
   const stores = stage.stores.filter(({ id, phase }) => phase !== "absent" && id !== 0)
   const names = stores.map(({ name }) => name).join(" ")
-  const places = useMemo(() => placesOf(names === "" ? [] : names.split(" ")), [names])
+  const points = useMemo(() => pointsOf(names === "" ? [] : names.split(" ")), [names])
   const chosen = stores.find(({ id }) => id === chosenId)
 
   useLayoutEffect(() => {
@@ -83,12 +83,12 @@ export const Stage = ({ isGuided }: { readonly isGuided: boolean }) => {
       painter.close()
     }
   }, [player])
-  useEffect(() => flights.current?.setPlaces(places), [places])
+  useEffect(() => flights.current?.setPoints(points), [points])
 
   return (
     <section className="stage" aria-label="Stores and the network">
       <div className="network">
-        <Links stores={stores} places={places} />
+        <Links stores={stores} points={points} />
         <canvas ref={canvas} />
         <Shapes />
         {run === undefined && (
@@ -102,7 +102,7 @@ export const Stage = ({ isGuided }: { readonly isGuided: boolean }) => {
           <StoreNode
             key={store.name}
             store={store}
-            place={places.get(store.name)!}
+            point={points.get(store.name)!}
             isChosen={store.id === chosenId}
             onChoose={() => setChosenId(store.id === chosenId ? 0 : store.id)}
             onCut={(isCut) => player.do(`${isCut ? "cut" : "join"} ${store.id}`)}

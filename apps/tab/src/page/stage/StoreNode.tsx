@@ -2,9 +2,9 @@
 import { colourClass, useCluster } from "@reefkv/app-dashboard/page"
 import { type PointerEvent, useRef, useState } from "react"
 import type { StageStore } from "../../world/protocol.ts"
-import type { Place } from "./places.ts"
+import type { Point } from "./points.ts"
 
-/** A drag that ends this far from the store's place cuts it off. */
+/** A drag that ends this far from the store's position cuts it off. */
 const awayPx = 56
 const dragPx = 6
 
@@ -24,12 +24,12 @@ export const stateOf = (store: StageStore): string => {
 
 export const StoreNode = (props: {
   readonly store: StageStore
-  readonly place: Place
+  readonly point: Point
   readonly isChosen: boolean
   readonly onChoose: () => void
   readonly onCut: (isCut: boolean) => void
 }) => {
-  const { isChosen, onChoose, onCut, place, store } = props
+  const { isChosen, onChoose, onCut, point, store } = props
   const { stores } = useCluster()
   const from = useRef<{ readonly x: number; readonly y: number } | undefined>(undefined)
   const [moved, setMoved] = useState({ x: 0, y: 0 })
@@ -57,7 +57,7 @@ export const StoreNode = (props: {
     <button
       type="button"
       className={classes.filter((name) => name !== "").join(" ")}
-      style={{ left: `${place.x * 100}%`, top: `${place.y * 100}%`, translate: `${moved.x}px ${moved.y}px` }}
+      style={{ left: `${point.x * 100}%`, top: `${point.y * 100}%`, translate: `${moved.x}px ${moved.y}px` }}
       aria-pressed={isChosen}
       onPointerDown={(event) => {
         event.currentTarget.setPointerCapture(event.pointerId)

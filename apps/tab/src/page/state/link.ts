@@ -7,7 +7,7 @@
  */
 import type { Deed, Recipe, RunName } from "../../world/protocol.ts"
 
-export type Place =
+export type LinkTarget =
   | { readonly type: "cluster"; readonly recipe: Recipe; readonly atMs: number; readonly plays: boolean }
   | { readonly type: "run"; readonly run: RunName }
   | { readonly type: "tour"; readonly name: string }
@@ -29,7 +29,7 @@ const deedsOf = (text: string): ReadonlyArray<Deed> =>
     return atMs === undefined || command === undefined ? [] : [{ atMs: Number(atMs), command }]
   })
 
-export const placeOf = (search: string): Place => {
+export const linkTargetOf = (search: string): LinkTarget => {
   const params = new URLSearchParams(search)
   const seed = wholeOf(params.get("seed"), 1)
   const run = params.get("run")

@@ -54,7 +54,7 @@ export const copyRows = async (to: Destination, table: unknown, options: Options
   const { definition } = to
   const source = checkedSource(definition, table, options)
   const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
-  // The view of a transaction waits for the earlier calls, so it must be requested before this call takes its place.
+  // The view of a transaction waits for the earlier calls, so it must be requested before this call takes its queue position.
   const viewing = source.access.view?.()
   let count = 0
   const copy = async (write: Write): Promise<number> => {

@@ -1,5 +1,5 @@
 /**
- * A cursor is a mark, and then a place in base64url: a key, or the values of an index and a key. The mark is a checksum of the place
+ * A cursor is a mark, and then a sort key in base64url: a key, or the values of an index and a key. The mark is a checksum of the sort key
  * and of the list's scope. It finds mistakes, and is no signature.
  *
  * The cursors of release 0.4 have no mark. The bits of the mark are written as `.` and `~`, which a base64 decoder skips and a URL
@@ -16,17 +16,17 @@ export interface Scope {
 }
 
 const markBits = 24
-/** A place has at most the bytes of an entry and of a key, and base64 makes four characters of three bytes. */
+/** A sort key has at most the bytes of an entry and of a key, and base64 makes four characters of three bytes. */
 const cursorLengthMax = markBits + 3 * keyBytesMax
 
 /** FNV-1a. The first bit is the direction itself. */
-const markOf = ({ kind, reverse, starts }: Scope, place: Uint8Array): string => {
+const markOf = ({ kind, reverse, starts }: Scope, sortKey: Uint8Array): string => {
   let hash = 0x811c9dc5
   const add = (number: number): void => {
     hash = Math.imul(hash ^ number, 0x01000193)
   }
   add(kind.charCodeAt(0))
-  for (const bytes of [...starts, place]) {
+  for (const bytes of [...starts, sortKey]) {
     add(bytes.length)
     for (const byte of bytes) add(byte)
   }
@@ -36,24 +36,24 @@ const markOf = ({ kind, reverse, starts }: Scope, place: Uint8Array): string => 
   return mark
 }
 
-const textOf = (place: Uint8Array): string => Buffer.from(place).toString("base64url")
+const textOf = (sortKey: Uint8Array): string => Buffer.from(sortKey).toString("base64url")
 
-export const cursorOf = (scope: Scope, place: Uint8Array): string => markOf(scope, place) + textOf(place)
+export const cursorOf = (scope: Scope, sortKey: Uint8Array): string => markOf(scope, sortKey) + textOf(sortKey)
 
-/** Undefined if the list starts at its first row. `fits` checks the parts of the place, and its prefix. */
-export const placeOfCursor = (
+/** Undefined if the list starts at its first row. `fits` checks the parts of the sort key, and its prefix. */
+export const sortKeyOfCursor = (
   collection: string,
   scope: Scope,
   cursor: unknown,
-  fits: (place: Uint8Array) => boolean
+  fits: (sortKey: Uint8Array) => boolean
 ): Uint8Array | undefined => {
   if (cursor === undefined || cursor === null || cursor === "") return undefined
   if (typeof cursor !== "string") {
     throw errorIn(collection, `the cursor must be a string that an earlier list returned, got ${typeof cursor}`)
   }
   if (cursor.length <= cursorLengthMax) {
-    const place = Buffer.from(/^[.~]/.test(cursor) ? cursor.slice(markBits) : cursor, "base64url")
-    if ((cursor === cursorOf(scope, place) || cursor === textOf(place)) && fits(place)) return place
+    const sortKey = Buffer.from(/^[.~]/.test(cursor) ? cursor.slice(markBits) : cursor, "base64url")
+    if ((cursor === cursorOf(scope, sortKey) || cursor === textOf(sortKey)) && fits(sortKey)) return sortKey
   }
   throw errorIn(
     collection,

@@ -16,7 +16,7 @@ import { CollectionError, errorIn, tooLong } from "../../common/errors.ts"
 import { partsOf } from "../../common/storedKey.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import { within } from "./cursors.ts"
-import { isIn } from "./LowestPlaces.ts"
+import { isIn } from "./LowestSortKeys.ts"
 
 type Key = ReadonlyArray<KeyPart>
 type Definition = Pick<Collection<Key, never, unknown, string>, "keyTypes" | "name">

@@ -4,9 +4,9 @@ import type { Range, Row } from "@reefkv/format"
 import type { Scope } from "../keys/cursors.ts"
 import type { Search } from "./Search.ts"
 
-/** `key` is the stored one. `place` is what a cursor holds, if that is not the row's own key. */
-export type Keyed = readonly [key: Uint8Array, row?: Row | undefined, place?: Uint8Array]
-export type Listed = readonly [key: Uint8Array, row: Row, place?: Uint8Array]
+/** `key` is the stored one. `sortKey` is what a cursor holds, if that is not the row's own key. */
+export type Keyed = readonly [key: Uint8Array, row?: Row | undefined, sortKey?: Uint8Array]
+export type Listed = readonly [key: Uint8Array, row: Row, sortKey?: Uint8Array]
 
 export type Pages<Item> = AsyncIterable<ReadonlyArray<Item>>
 
@@ -25,7 +25,7 @@ export interface Finder {
 export interface Query {
   /** A cursor is valid for the queries with the same scope; see cursors.ts. */
   readonly scope: Scope
-  /** The place of the cursor. */
+  /** The sort key of the cursor. */
   readonly after: Uint8Array | undefined
   /** The stored keys of all rows that the query can find are in this range. */
   readonly rowRange: Range

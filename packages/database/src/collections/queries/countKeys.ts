@@ -27,7 +27,7 @@ import { isOutsideRights } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { type DirectReader, directOf, smallReadMax, storable, valuesOf } from "../../common/storedEntries.ts"
 import { Turns } from "../../common/Turns.ts"
-import { isIn } from "../keys/LowestPlaces.ts"
+import { isIn } from "../keys/LowestSortKeys.ts"
 import type { ShapeReader } from "../shapes/shapes.ts"
 
 /** How a count tells a live query what its result depends on, beyond the keys that it has read. */

@@ -1,6 +1,6 @@
-/** The query of `byAny`. The entries of one value are in the order of the keys, so it merges them. Its places are the rows' keys. */
+/** The query of `byAny`. The entries of one value are in the order of the keys, so it merges them. Its sort keys are the rows' keys. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { indexOf, join, placesOf, plainNameOf, restOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
+import { indexOf, join, plainNameOf, restOf, rowsOf, sortKeysOf, tuplesWith } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { errorIn } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
@@ -11,8 +11,8 @@ import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields } from "../definitions/indexEntries.ts"
 import type { Scope } from "../keys/cursors.ts"
-import { placeOfCursor, rangeAfter } from "../keys/cursors.ts"
-import { isIn } from "../keys/LowestPlaces.ts"
+import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestSortKeys.ts"
 import { checkIterable, isKeyOf } from "../keys/rowKeys.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
@@ -65,7 +65,7 @@ export const queryByAny = (
   const rowRange = tuplesWith(rows)
   return {
     scope,
-    after: placeOfCursor(collection, scope, cursor, (packed) => isKeyOf(definition, packed)),
+    after: sortKeyOfCursor(collection, scope, cursor, (packed) => isKeyOf(definition, packed)),
     rowRange,
     searches,
     open: async (view, after) => {
@@ -73,8 +73,8 @@ export const queryByAny = (
       const has = async ([key, row]: Listed): Promise<boolean> => {
         const packed = key.subarray(rows.length)
         const value = await valueToStore(definition, row, key)
-        return placesOf(collection, { field: whole.name, isLiteral }, value, packed).some((place) =>
-          wanted.has(mapKey(place.subarray(0, -packed.length)))
+        return sortKeysOf(collection, { field: whole.name, isLiteral }, value, packed).some((sortKey) =>
+          wanted.has(mapKey(sortKey.subarray(0, -packed.length)))
         )
       }
       const gaps = index && (await gapRowsFor(shapes, view, searches, index))
@@ -151,7 +151,7 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
     return new MergedEntries(reads, limit, reverse)
   }
 
-  // An index on paths can have entries without a row; see LowestPlaces.ts.
+  // An index on paths can have entries without a row; see LowestSortKeys.ts.
   const isExact = !hasPaths && gaps.size === 0
   const entries = { collection, range: tuplesWith(indexOf(collection, index.field)), index, reverse }
   const keys: Finder["keys"] = async (limit) => {

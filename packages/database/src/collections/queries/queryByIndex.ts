@@ -1,19 +1,19 @@
 /** The query of `by` and `listBy`. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { indexOf, join, placesOf, type Range, rowsOf, tupleLength, tuplesWith } from "@reefkv/format/internal"
+import { indexOf, join, type Range, rowsOf, sortKeysOf, tupleLength, tuplesWith } from "@reefkv/format/internal"
 import { partOfBytes } from "@reefkv/wire"
 import { firstEntries } from "../../common/storedEntries.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import type { Scope } from "../keys/cursors.ts"
-import { placeOfCursor, rangeAfter } from "../keys/cursors.ts"
-import { isIn } from "../keys/LowestPlaces.ts"
+import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestSortKeys.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import { countKeys, type KeysToCount } from "./countKeys.ts"
 import type { Finder, Keyed, Query } from "./Query.ts"
 import type { Search } from "./Search.ts"
 import { noGaps } from "./searchGaps.ts"
-import { hasPlace, hitsOf, type Plan, planOf, searchIndex } from "./searchIndex.ts"
+import { coversSortKey, hitsOf, type Plan, planOf, searchIndex } from "./searchIndex.ts"
 import { aliveKeys, skipKeys } from "./storedKeys.ts"
 
 export const queryByIndex = (shapes: Shapes, whole: Search, cursor: unknown): Query => {
@@ -21,11 +21,11 @@ export const queryByIndex = (shapes: Shapes, whole: Search, cursor: unknown): Qu
   const { keyTypes, name: collection } = definition
   const head = () => indexOf(collection, name)
   const scope: Scope = { kind: "index", starts: [prefixed.start], reverse }
-  const fits = (place: Uint8Array) =>
-    tupleLength(place) === fieldsOf(name).length + keyTypes.length && isIn(prefixed, join(head(), place))
+  const fits = (sortKey: Uint8Array) =>
+    tupleLength(sortKey) === fieldsOf(name).length + keyTypes.length && isIn(prefixed, join(head(), sortKey))
   return {
     scope,
-    after: placeOfCursor(collection, scope, cursor, fits),
+    after: sortKeyOfCursor(collection, scope, cursor, fits),
     searches: [whole],
     rowRange: tuplesWith(rowsOf(collection)),
     open: (view, after) => {
@@ -54,10 +54,10 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
   const rows = rowsOf(collection)
   /** Uses the entries alone if each of them stands for one row. */
   const byEntries = async <A>(limit: number, use: (keys: KeysToCount) => Promise<A>): Promise<A | undefined> => {
-    // An index on paths can have several entries for a row, and entries without a row; see LowestPlaces.ts.
+    // An index on paths can have several entries for a row, and entries without a row; see LowestSortKeys.ts.
     if (ready?.gaps !== noGaps || hasPaths) return undefined
     const { index } = ready
-    // A cursor is a place, and the entries of a unique index are not.
+    // A cursor is a sort key, and the entries of a unique index are not.
     if (index.isUnique && hasCursor) return undefined
     for (const hole of search.holes) if ((await firstEntries(view, hole, 1, false)).length > 0) return undefined
     // The check can throw at once, so it starts first. Otherwise nothing would handle a rejection of the read.
@@ -70,10 +70,10 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
     rows: (limit) => searchIndex(shapes, view, asked, limit, plan),
     keys: (limit) =>
       byEntries(limit, (keys) => {
-        const placeStart = indexOf(collection, search.name).length
+        const sortKeyStart = indexOf(collection, search.name).length
         return aliveKeys(view, keys, (entries) =>
           hitsOf(search, entries, keys.index?.isUnique === true).map(
-            ({ packed, place }): Keyed => [join(rows, packed), undefined, partOfBytes(place, placeStart)]
+            ({ packed, sortKey }): Keyed => [join(rows, packed), undefined, partOfBytes(sortKey, sortKeyStart)]
           )
         )
       }),
@@ -84,9 +84,9 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
     },
     has: async ([key, row]) => {
       const value = await valueToStore(definition, row, key)
-      const places = placesOf(collection, { field: asked.name, isLiteral }, value, key.subarray(rows.length))
-      const lowest = places.find((place) => isIn(asked.all, place))
-      return lowest !== undefined && hasPlace(asked, lowest)
+      const sortKeys = sortKeysOf(collection, { field: asked.name, isLiteral }, value, key.subarray(rows.length))
+      const lowest = sortKeys.find((sortKey) => isIn(asked.all, sortKey))
+      return lowest !== undefined && coversSortKey(asked, lowest)
     }
   }
 }

@@ -5,8 +5,8 @@ import { scanRows } from "../../common/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Scope } from "../keys/cursors.ts"
-import { placeOfCursor, rangeAfter } from "../keys/cursors.ts"
-import { isIn } from "../keys/LowestPlaces.ts"
+import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestSortKeys.ts"
 import { isKeyOf, type KeyBounds, prefixRangeOf, rangeOf } from "../keys/rowKeys.ts"
 import { countKeys } from "./countKeys.ts"
 import type { Finder, Keyed, Query } from "./Query.ts"
@@ -36,7 +36,7 @@ export const queryByKeys = (
   })
   return {
     scope,
-    after: placeOfCursor(collection, scope, cursor, fits),
+    after: sortKeyOfCursor(collection, scope, cursor, fits),
     rowRange: all,
     searches: [],
     open: (view, after) => finderOf(view, after === undefined ? all : rangeAfter(all, join(rows, after), reverse))

@@ -16,7 +16,7 @@ import { PageSize } from "../../common/PageSize.ts"
 import { rowIn } from "../../common/storedRows.ts"
 import { orElse } from "../../schemas/compare.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
-import { LowestPlaces, type Placed } from "../keys/LowestPlaces.ts"
+import { LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { valuesFrom } from "../shapes/indexDefaults.ts"
 import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
@@ -29,14 +29,14 @@ const pageRowsMax = 128
 
 export class Gaps {
   private readonly rows: ReadonlyMap<string, Uint8Array>
-  private readonly hits: Array<Placed>
+  private readonly hits: Array<SortedHit>
   private readonly reverse: boolean
-  private readonly order: (a: Placed, b: Placed) => number
+  private readonly order: (a: SortedHit, b: SortedHit) => number
 
-  constructor(rows: ReadonlyMap<string, Uint8Array>, hits: Array<Placed>, reverse: boolean) {
+  constructor(rows: ReadonlyMap<string, Uint8Array>, hits: Array<SortedHit>, reverse: boolean) {
     this.rows = rows
     this.reverse = reverse
-    this.order = (a, b) => (reverse ? -1 : 1) * Buffer.compare(a.place, b.place)
+    this.order = (a, b) => (reverse ? -1 : 1) * Buffer.compare(a.sortKey, b.sortKey)
     this.hits = hits.sort(this.order)
   }
 
@@ -45,12 +45,12 @@ export class Gaps {
     return this.rows.size === 0 ? this : new Gaps(this.rows, [...this.hits], this.reverse)
   }
 
-  has({ packed }: Placed): boolean {
+  has({ packed }: SortedHit): boolean {
     return this.rows.size > 0 && this.rows.has(mapKey(packed))
   }
 
-  /** The next page of the index, with each listed row at the place of its value as it is read. */
-  merged(page: ReadonlyArray<Placed>, isLast: boolean): ReadonlyArray<Placed> {
+  /** The next page of the index, with each listed row at the sort key of its value as it is read. */
+  merged(page: ReadonlyArray<SortedHit>, isLast: boolean): ReadonlyArray<SortedHit> {
     if (this.rows.size === 0) return page
     const end = isLast ? undefined : page.at(-1)
     const count = this.hits.findLastIndex((hit) => end === undefined || this.order(hit, end) <= 0) + 1
@@ -110,10 +110,10 @@ export const gapsFor = async (
   const listed = await gapRowsFor(shapes, reader, [search], index)
   if (listed === undefined) return undefined
   if (listed.size === 0) return noGaps
-  const lowest = new LowestPlaces(collection, { field: name, isLiteral }, search.all)
+  const lowest = new LowestSortKeys(collection, { field: name, isLiteral }, search.all)
   const [rows, head, storedHead] = [rowsOf(collection), indexOf(collection, name), indexOf(collection, index.field)]
   const size = new PageSize(pageRowsMax)
-  const hits: Array<Placed> = []
+  const hits: Array<SortedHit> = []
   for (const left = [...listed.values()]; left.length > 0; ) {
     const keys = left.splice(0, size.rows).map((packed) => join(rows, packed))
     const values = await reader.getMany(keys)
@@ -121,8 +121,8 @@ export const gapsFor = async (
     for (const [i, key] of keys.entries()) {
       const packed = key.subarray(rows.length)
       const row = await rowIn(key, values[i], reader)
-      const place = row && lowest.of(await valueToStore(definition, row, key), packed)
-      if (place !== undefined) hits.push({ packed, place: join(storedHead, place.subarray(head.length)) })
+      const sortKey = row && lowest.of(await valueToStore(definition, row, key), packed)
+      if (sortKey !== undefined) hits.push({ packed, sortKey: join(storedHead, sortKey.subarray(head.length)) })
     }
   }
   return new Gaps(listed, hits, reverse)

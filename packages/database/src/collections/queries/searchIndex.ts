@@ -1,6 +1,6 @@
 /**
- * Finds rows by an index. The place of a row in an index is the values of its fields, then its key. That is its entry, except in a
- * unique index, whose entries end before the key. Ranges and cursors are made of places.
+ * Finds rows by an index. The sort key of a row in an index is the values of its fields, then its key. That is its entry, except in a
+ * unique index, whose entries end before the key. Ranges and cursors are made of sort keys.
  */
 
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
@@ -27,7 +27,7 @@ import { directOf, firstEntries, storable, valuesOf } from "../../common/storedE
 import { hasExpired, scanRows } from "../../common/storedRows.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
-import { isIn, LowestPlaces, type Placed } from "../keys/LowestPlaces.ts"
+import { isIn, LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import type { AnyCollection, ReadyIndex, Shapes } from "../shapes/shapes.ts"
 import type { Listed } from "./Query.ts"
@@ -43,7 +43,7 @@ const sortedMax = 8_192
 const pageSizes = new WeakMap<AnyCollection, PageSize>()
 
 /** `entry` is where the next page begins. */
-type Hit = Placed & { readonly entry: Uint8Array }
+type Hit = SortedHit & { readonly entry: Uint8Array }
 
 /**
  * Whether the fields of the index are names of properties although they look like paths. A program that knew no paths has stored such
@@ -73,8 +73,8 @@ export const inIndex = (search: Search, name: string): Search => {
   }
 }
 
-export const hasPlace = ({ holes, range }: Search, place: Uint8Array): boolean =>
-  isIn(range, place) && !holes.some((hole) => isIn(hole, place))
+export const coversSortKey = ({ holes, range }: Search, sortKey: Uint8Array): boolean =>
+  isIn(range, sortKey) && !holes.some((hole) => isIn(hole, sortKey))
 
 /** How a search finds its rows. Without `ready` it reads them all. */
 export interface Plan {
@@ -121,9 +121,9 @@ const rowKeysIn = (page: PairPage, rowPrefix: Uint8Array): Array<Uint8Array> => 
   return keys
 }
 
-/** The place of a row in an index that is not unique, as a cursor holds it. */
-const placeIn = (page: PairPage, i: number, placeStart: number): Uint8Array =>
-  viewOf(page.bytes, page.keyStart(i) + placeStart, page.keyEnd(i))
+/** The sort key of a row in an index that is not unique, as a cursor holds it. */
+const sortKeyIn = (page: PairPage, i: number, sortKeyStart: number): Uint8Array =>
+  viewOf(page.bytes, page.keyStart(i) + sortKeyStart, page.keyEnd(i))
 
 interface FirstPage {
   readonly found: ReadonlyArray<Listed>
@@ -146,7 +146,7 @@ const firstPage = async (
   if (index?.field !== name || index.defaults.length + holes.length + pathsOfIndex(name).length > 0) return undefined
   const isPoint = index.isUnique && isOneValue
   if (all.start.length >= keyBytesMax || (isPoint && range !== all)) return undefined
-  const { placeStart, rowPrefix } = index
+  const { sortKeyStart, rowPrefix } = index
   const size = pageSizeOf(definition)
   const keys = isPoint ? [all.start, index.shapeKey] : [index.shapeKey]
   const page = isPoint ? undefined : { range: storable(range), limit: Math.min(wanted, size.rowsOfFirstPage), reverse }
@@ -172,12 +172,16 @@ const firstPage = async (
   onRowsRead(reader, rowKeys.length)
   const found: Array<Listed> = []
   for (let i = 0; i < rowKeys.length; i++) {
-    const place = hits?.[i]?.place
+    const sortKey = hits?.[i]?.sortKey
     const bytes = stored[i]
-    if (bytes === undefined || (place !== undefined && !isPoint && !isIn(range, place))) continue
+    if (bytes === undefined || (sortKey !== undefined && !isPoint && !isIn(range, sortKey))) continue
     const row = decodeRow(bytes)
     if (Number.isFinite(row.expiresMs) && (await hasExpired(rowKeys[i]!, row, reader))) continue
-    found.push([rowKeys[i]!, row, place ? partOfBytes(place, placeStart) : placeIn(answer.page, i, placeStart)])
+    found.push([
+      rowKeys[i]!,
+      row,
+      sortKey ? partOfBytes(sortKey, sortKeyStart) : sortKeyIn(answer.page, i, sortKeyStart)
+    ])
   }
   return {
     found,
@@ -211,8 +215,8 @@ export const searchIndex = async function* (
   const { hasPaths, isLiteral, ready, search } = plan ?? first?.plan ?? (await planOf(shapes, reader, asked))
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
-  const placeStart = indexOf(definition.name, name).length
-  const lowest = new LowestPlaces(definition.name, { field: name, isLiteral }, search.all)
+  const sortKeyStart = indexOf(definition.name, name).length
+  const lowest = new LowestSortKeys(definition.name, { field: name, isLiteral }, search.all)
   // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
   const mayRepeat = ready !== undefined && hasPaths
   const atOnce = pageSizeOf(definition)
@@ -230,10 +234,10 @@ export const searchIndex = async function* (
     // The read can throw at once, and a rejection of the check must still be handled.
     const reading = checking ? Promise.all([(async () => read())(), checking]).then(([hits]) => hits) : read()
     const page = reading instanceof Promise ? await reading : reading
-    const placed = gaps?.merged(page, page.length < size) ?? page
-    // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
-    const left = placed.filter(({ place }) => hasPlace(search, place))
-    skipped += placed.length - left.length
+    const sorted = gaps?.merged(page, page.length < size) ?? page
+    // The entry of a unique index is before its sort key, so a reverse search meets the row of its cursor again.
+    const left = sorted.filter(({ sortKey }) => coversSortKey(search, sortKey))
+    skipped += sorted.length - left.length
     while (left.length > 0) {
       const next = left.splice(0, atOnce.rows)
       const hits = mayRepeat ? next.filter((hit) => !lowest.isKnownElsewhere(hit)) : next
@@ -251,7 +255,7 @@ export const searchIndex = async function* (
         onRowsRead(reader, 1)
         const isAlive = row !== undefined && !(Number.isFinite(row.expiresMs) && (await hasExpired(key, row, reader)))
         if (!isAlive || (mayRepeat && !ready.gaps.has(hit) && !lowest.isLowest(hit, row))) skipped += 1
-        else if (found.push([key, row, partOfBytes(hit.place, placeStart)]) === wanted) break
+        else if (found.push([key, row, partOfBytes(hit.sortKey, sortKeyStart)]) === wanted) break
       }
       wanted -= found.length
       yield found
@@ -278,7 +282,7 @@ export const hitsInIndex = (
     const entry = all.start
     if (!isIn(range, entry)) return []
     return andThen(valuesOf(reader, [entry]), ([packed]) =>
-      packed ? [{ entry, place: join(entry, packed), packed }] : []
+      packed ? [{ entry, sortKey: join(entry, packed), packed }] : []
     )
   }
   return andThen(firstEntries(reader, range, limit, reverse), (entries) => hitsOf(search, entries, isUnique))
@@ -296,7 +300,7 @@ export const hitsOf = (
   for (let i = 0; i < entries.length; i++) {
     const { 0: entry, 1: packed } = entries[i]!
     const lacksKey = isUnique && (!mayHaveKey || tupleLength(entry.subarray(start)) === length)
-    hits.push({ entry, place: lacksKey ? slabJoin(entry, packed) : entry, packed })
+    hits.push({ entry, sortKey: lacksKey ? slabJoin(entry, packed) : entry, packed })
   }
   return hits
 }
@@ -306,12 +310,12 @@ const hitsInRows = async (
   reader: KvSnapshot,
   search: Search,
   limit: number,
-  lowest: LowestPlaces
+  lowest: LowestSortKeys
 ): Promise<ReadonlyArray<Hit>> => {
   const { definition, range, reverse } = search
   const rows = rowsOf(definition.name)
   const first = (hits: Array<Hit>) =>
-    hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.place, b.place)).slice(0, limit)
+    hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.sortKey, b.sortKey)).slice(0, limit)
   let hits: Array<Hit> = []
   for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
     for (const [key, row] of page) {
@@ -319,7 +323,7 @@ const hitsInRows = async (
       const value = await valueToStore(definition, row, key)
       const entry = lowest.of(value, packed)
       if (entry === undefined || !isIn(range, entry)) continue
-      if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)
+      if (hits.push({ entry, sortKey: entry, packed }) >= 2 * limit) hits = first(hits)
     }
   }
   return first(hits)

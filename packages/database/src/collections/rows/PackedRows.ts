@@ -5,7 +5,7 @@
 
 /** Blocks double up to this size, so a call with few rows allocates little. A longer row has a block of its own. */
 const blockBytesMax = 256 * 1024
-/** The numbers of each row in `places`: its block, the start of its key, the start of its value, and its end. */
+/** The numbers of each row in `offsets`: its block, the start of its key, the start of its value, and its end. */
 const fields = 4
 
 /** What checkDropped.ts compares a row with. A row without unknown parts has no origin. */
@@ -34,14 +34,14 @@ export class PackedRows {
   /** By the index of the row. */
   readonly withBases = new Map<number, PackedRow["withBase"]>()
   readonly origins = new Map<number, Origin>()
-  private readonly places: Uint32Array
+  private readonly offsets: Uint32Array
   private readonly blocks: Array<Uint8Array> = []
   /** The used bytes of the last block. */
   private used = 0
 
   constructor(length: number) {
     this.length = length
-    this.places = new Uint32Array(fields * length)
+    this.offsets = new Uint32Array(fields * length)
   }
 
   static from(rows: ReadonlyArray<PackedRow>): PackedRows {
@@ -57,28 +57,28 @@ export class PackedRows {
   set(index: number, packed: Uint8Array, encoded?: Uint8Array): void {
     const valueBytes = encoded?.length ?? 0
     const block = this.blockFor(packed.length + valueBytes)
-    const { places, used } = this
+    const { offsets, used } = this
     const at = fields * index
     block.set(packed, used)
     if (encoded !== undefined) block.set(encoded, used + packed.length)
     this.used += packed.length + valueBytes
-    places[at] = this.blocks.length - 1
-    places[at + 1] = used
-    places[at + 2] = used + packed.length
-    places[at + 3] = this.used
+    offsets[at] = this.blocks.length - 1
+    offsets[at + 1] = used
+    offsets[at + 2] = used + packed.length
+    offsets[at + 3] = this.used
     this.keyBytes += packed.length
     this.valueBytes += valueBytes
   }
 
   /** Returns views of the rows from `start` to before `end`. */
   slice(start = 0, end = this.length): Array<PackedRow> {
-    const { blocks, places } = this
+    const { blocks, offsets } = this
     const rows: Array<PackedRow> = []
     for (let at = fields * start; at < fields * Math.min(end, this.length); at += fields) {
-      const block = blocks[places[at] as number] as Uint8Array
+      const block = blocks[offsets[at] as number] as Uint8Array
       rows.push({
-        packed: block.subarray(places[at + 1], places[at + 2]),
-        encoded: block.subarray(places[at + 2], places[at + 3]),
+        packed: block.subarray(offsets[at + 1], offsets[at + 2]),
+        encoded: block.subarray(offsets[at + 2], offsets[at + 3]),
         withBase: this.withBases.get(at / fields),
         origin: this.origins.get(at / fields)
       })
@@ -87,9 +87,9 @@ export class PackedRows {
   }
 
   *keys(): Iterable<Uint8Array> {
-    const { blocks, places } = this
-    for (let at = 0; at < places.length; at += fields) {
-      yield (blocks[places[at] as number] as Uint8Array).subarray(places[at + 1], places[at + 2])
+    const { blocks, offsets } = this
+    for (let at = 0; at < offsets.length; at += fields) {
+      yield (blocks[offsets[at] as number] as Uint8Array).subarray(offsets[at + 1], offsets[at + 2])
     }
   }
 

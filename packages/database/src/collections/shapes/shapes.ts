@@ -79,7 +79,7 @@ export interface ReadyIndex extends Index {
   readonly shapeKey: Uint8Array
   /** What the keys of the rows begin with, and the length of what the entries begin with. */
   readonly rowPrefix: Uint8Array
-  readonly placeStart: number
+  readonly sortKeyStart: number
   /** The fields whose gaps a search must read too. */
   readonly defaults: ReadonlyArray<{
     readonly own: FieldDefault
@@ -235,7 +235,7 @@ export class Shapes {
       defaults,
       shapeKey: shapeKey(definition.name),
       rowPrefix: rowsOf(definition.name),
-      placeStart: indexOf(definition.name, name).length,
+      sortKeyStart: indexOf(definition.name, name).length,
       shapeBytes
     }
     this.lastReady.set(definition, (this.lastReady.get(definition) ?? new Map<string, ReadyIndex>()).set(field, index))

@@ -1,9 +1,15 @@
 /**
  * The option `groupCommit`. The update that has its turn, the leader, also runs the updates that wait directly behind it. These
- * followers keep their places in the queue. So if the leader fails and has written nothing, each goes on with its own time limit.
+ * followers keep their positions in the queue. So if the leader fails and has written nothing, each goes on with its own time limit.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { isInsideTransaction, type Place, type Start, type Turn, type WriteQueue } from "@reefkv/client/internal"
+import {
+  isInsideTransaction,
+  type QueuePosition,
+  type Start,
+  type Turn,
+  type WriteQueue
+} from "@reefkv/client/internal"
 import { mapKey } from "@reefkv/wire"
 import { KvError } from "../../common/errors.ts"
 import type { RowStore } from "../rows/writeRow.ts"
@@ -30,23 +36,23 @@ export const withGroupCommit = <A>(
   const inContext = process.getBuiltinModule("node:async_hooks").AsyncLocalStorage.snapshot()
   updates.set(packed, { definition, body: (...given) => inContext(body, ...given) })
   return async (turn) => {
-    const outcomes = new Map<Place, () => unknown>()
+    const outcomes = new Map<QueuePosition, () => unknown>()
     const lead: Body<A> = async (txn, shape) => {
       outcomes.clear()
       // They are chosen before the first read, so that the snapshot is not older than any of the calls.
-      const followers = turn.place?.nextInLine(updates, (one) => one.definition === definition, followersMax) ?? []
+      const followers = turn.position?.nextInLine(updates, (one) => one.definition === definition, followersMax) ?? []
       const result = await inContext(body, txn, shape)
       if (followers.length === 0) return result
       const [ended, endMs] = [new AbortController(), writes.clock.nowMs() + followersMsMax]
       const timeout = writes.clock.pause(followersMsMax, ended.signal)
-      for (const [place, follower] of followers) {
+      for (const [position, follower] of followers) {
         const { apply, store } = staged(txn)
         const [settled] = (await Promise.race([Promise.allSettled([follower.body(txn, shape, store)]), timeout])) ?? []
         if (settled === undefined) break
         if (settled.status === "fulfilled") {
-          outcomes.set(place, () => settled.value)
+          outcomes.set(position, () => settled.value)
           apply()
-        } else outcomes.set(place, () => Promise.reject(explainIndexError(settled.reason, definition)))
+        } else outcomes.set(position, () => Promise.reject(explainIndexError(settled.reason, definition)))
         if (writes.clock.nowMs() >= endMs) break
       }
       ended.abort()
@@ -55,13 +61,14 @@ export const withGroupCommit = <A>(
     }
     try {
       const result = await transact(turn, lead)
-      for (const [place, outcome] of outcomes) place.outcome = outcome
+      for (const [position, outcome] of outcomes) position.outcome = outcome
       return result
     } catch (error) {
       const reason = error instanceof KvError && outcomes.size > 0 ? error.reason : undefined
       // The value of a follower may have exceeded a limit.
       if (reason === "refused" || reason === "invalid-argument") return transact(turn, body)
-      if (reason === "undetermined") for (const place of outcomes.keys()) place.outcome = () => Promise.reject(error)
+      if (reason === "undetermined")
+        for (const position of outcomes.keys()) position.outcome = () => Promise.reject(error)
       throw error
     }
   }

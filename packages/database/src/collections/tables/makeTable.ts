@@ -117,7 +117,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     if (definition.groupCommit !== true || access.writes === undefined) return write(packed, body)
     return access.inOrder(collection, packed, withGroupCommit(access.writes, definition, packed, body, begin))
   }
-  /** A write takes its place at the call, although an asynchronous schema is still checking its values. */
+  /** A write takes its queue position at the call, although an asynchronous schema is still checking its values. */
   const writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
     checking.catch(reportedInTurn)
     return access.inOrder(collection, claim, (turn) => {

@@ -79,7 +79,7 @@ const createWithKey = (creation: Creation, value: unknown, generated?: string): 
   return writer.writeChecked(claimBeforeCheck(definition, value), checking.then(bodyOf))
 }
 
-/** A write takes its place at the call, when an asynchronous schema has not given the key yet. */
+/** A write takes its queue position at the call, when an asynchronous schema has not given the key yet. */
 const claimBeforeCheck = (definition: AnyCollection, value: unknown): Claim => {
   const key = hasTransforms(definition.schema) ? undefined : keyInInput(definition, value)
   return key === undefined ? allKeys : packKey(key)

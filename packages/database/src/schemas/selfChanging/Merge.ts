@@ -29,7 +29,7 @@ interface Rules {
   readonly isRenewed: (output: unknown) => boolean
 }
 
-interface Place extends Pick<Evidence, "again" | "second" | "shifted"> {
+interface MergeNode extends Pick<Evidence, "again" | "second" | "shifted"> {
   readonly path: Path
   /** Undefined for a field that is no input of the schema. */
   readonly pair: Pair | undefined
@@ -41,7 +41,7 @@ interface Place extends Pick<Evidence, "again" | "second" | "shifted"> {
 }
 
 /** An object that a function has got, with its merged value and the names of the fields that have kept parts. */
-export type Mixed = Place & { readonly pair: Pair; readonly merged: unknown; readonly names: ReadonlySet<unknown> }
+export type Mixed = MergeNode & { readonly pair: Pair; readonly merged: unknown; readonly names: ReadonlySet<unknown> }
 
 /** Whether the value has each field that its schema declares, so that no input can be lost. */
 const isComplete = ({ given, outline, parts }: Pair): boolean =>
@@ -81,20 +81,20 @@ export class Merge {
     for (const [key, part] of childrenOf(anything, stored)) if (hasParts(part)) this.noteAgain(part, partAt(parts, key))
   }
 
-  private merge(place: Place): unknown {
-    const { given, output, pair, path, stored } = place
+  private merge(node: MergeNode): unknown {
+    const { given, output, pair, path, stored } = node
     if (this.rules.fresh.includes(path[0]) || isEqual(output, given) || this.rules.isRenewed(output)) return output
     // The output is that of a sample.
     if (pair !== undefined && isForeign(pair.outline, given) && !isMade(pair.outline)) return output
-    const merged = pair && this.parts({ ...place, around: this.around(place, pair) }, pair)
+    const merged = pair && this.parts({ ...node, around: this.around(node, pair) }, pair)
     if (merged !== undefined) return merged
     const isUnchanged = isEqual(given, stored)
-    const isLeftOut = given === undefined && this.evidence !== undefined && place.around !== "nothing"
+    const isLeftOut = given === undefined && this.evidence !== undefined && node.around !== "nothing"
     if (!isUnchanged && !isLeftOut) return output
     // With another type, the stored part is from before a change of the schema.
-    if (typeof output !== typeof stored || this.follows(place)) {
-      const isShifted = place.shifted !== undefined && !isEqual(output, place.shifted)
-      if (isShifted && isEqual(output, place.second) && !isEqual(output, stored)) this.unclear ??= path
+    if (typeof output !== typeof stored || this.follows(node)) {
+      const isShifted = node.shifted !== undefined && !isEqual(output, node.shifted)
+      if (isShifted && isEqual(output, node.second) && !isEqual(output, stored)) this.unclear ??= path
       return output
     }
     if (isUnchanged) this.kept.push(path)
@@ -102,7 +102,7 @@ export class Merge {
   }
 
   /** Whether a part that the program has left alone is computed from one that it has changed. */
-  private follows({ again, around, given, output, pair, path, second, shifted, stored }: Place): boolean {
+  private follows({ again, around, given, output, pair, path, second, shifted, stored }: MergeNode): boolean {
     if (this.evidence === undefined || around === "nothing") return false
     if (isEqual(again, stored) || isEqual(output, stored)) return true
     if (around === "unchanged") return false
@@ -124,7 +124,7 @@ export class Merge {
     return pair === undefined || given === undefined || (again !== undefined && !isEqual(output, again))
   }
 
-  private around({ around, given, output, path, second, stored }: Place, pair: Pair): Place["around"] {
+  private around({ around, given, output, path, second, stored }: MergeNode, pair: Pair): MergeNode["around"] {
     const { fresh, isOpaque } = this.rules
     if (around === "consumed" || (around === "nothing" && !isOpaque && !isMade(pair.outline))) return around
     if (isEqual(given, stored) && (path.length > 0 || fresh.length === 0))
@@ -146,22 +146,22 @@ export class Merge {
   }
 
   /** Undefined if the parts of the output do not correspond to those of the input. */
-  private parts(place: Place, pair: Pair): unknown {
-    const { given, output, stored } = place
+  private parts(node: MergeNode, pair: Pair): unknown {
+    const { given, output, stored } = node
     const hasKeys = (isFields(given) && isFields(output)) || (given instanceof Map && output instanceof Map)
-    if (!hasKeys) return isContainer(given) && isContainer(output) ? this.elements(place, pair) : undefined
+    if (!hasKeys) return isContainer(given) && isContainer(output) ? this.elements(node, pair) : undefined
     const entries = new Map(childrenOf(anything, output).map(([key, part]) => [key, part]))
     if (isEqual(given, stored) && [...pair.parts.keys()].some((key) => !entries.has(key))) return undefined
     const start = this.kept.length
-    for (const key of entries.keys()) entries.set(key, this.part(place, key, key))
+    for (const key of entries.keys()) entries.set(key, this.part(node, key, key))
     const merged = output instanceof Map ? entries : Object.fromEntries(entries)
-    const names = new Set(this.kept.slice(start).map((path) => path[place.path.length]))
-    if (isMade(pair.outline)) this.mixed.push({ ...place, pair, merged, names })
+    const names = new Set(this.kept.slice(start).map((path) => path[node.path.length]))
+    if (isMade(pair.outline)) this.mixed.push({ ...node, pair, merged, names })
     return merged
   }
 
-  private elements(place: Place, pair: Pair): unknown {
-    const { again, around, given, output, path, second, shifted, stored } = place
+  private elements(node: MergeNode, pair: Pair): unknown {
+    const { again, around, given, output, path, second, shifted, stored } = node
     const [inputs, outputs] = [partsOf(given), partsOf(output)]
     const isRenewed = [...objectsIn(output)].some((one) => partsOf(one).some(this.rules.isRenewed))
     if (!isContainer(output) || (around === "unchanged" && !isRenewed)) return undefined
@@ -169,10 +169,10 @@ export class Merge {
     if (inputs.length === outputs.length || matches?.every((match) => match?.isCertain) === true) {
       // Other values can give another order.
       const others = { again: partsOf(again), second: partsOf(second), shifted: isMade(pair.outline) ? [] : shifted }
-      const lists = { ...place, ...others, output: outputs }
+      const lists = { ...node, ...others, output: outputs }
       const elements = outputs.map((_, i) => {
         const { unclear } = this
-        const merged = this.part(lists, i, matches?.[i]?.place ?? i)
+        const merged = this.part(lists, i, matches?.[i]?.index ?? i)
         // The schema may have moved an element that cannot be recognised, so its output must not count as new input.
         if (this.unclear !== unclear && matches?.[i]?.isCertain === false) this.kept.push(path)
         return merged
@@ -187,7 +187,7 @@ export class Merge {
     return output
   }
 
-  private part(parent: Place, key: unknown, givenKey: unknown): unknown {
+  private part(parent: MergeNode, key: unknown, givenKey: unknown): unknown {
     const pair = parent.pair?.parts.get(givenKey)
     const stored = pair === undefined ? partAt(parent.stored, key) : pair.base.stored
     return this.merge({

@@ -6,7 +6,7 @@
  *    #collections/emails?state=dead
  */
 
-export interface Place {
+export interface CollectionsRoute {
   /** A collection or a queue. Undefined if the address names none. */
   readonly name: string | undefined
   /** `row` or `message`. Empty for a list. */
@@ -23,7 +23,7 @@ const decoded = (text: string): string => {
   }
 }
 
-export const placeOf = (hash: string): Place => {
+export const routeOf = (hash: string): CollectionsRoute => {
   const [path = "", ...query] = hash.split("?")
   const [, name, noun = ""] = path.split("/")
   return { name: name ? decoded(name) : undefined, noun, query: new URLSearchParams(query.join("?")) }

@@ -3,7 +3,7 @@ import { allDeclarations, type Declaration, declarationsNamed, sourceOf } from "
 import type { Patch } from "./Mutant.ts"
 
 /** A part of a file, and its replacement. */
-export interface Place {
+export interface SourceEdit {
   /** Under `packages/`. */
   readonly file: string
   readonly start: number
@@ -12,15 +12,15 @@ export interface Place {
 }
 
 /** Throws unless the text occurs exactly once in the declaration. The error names other declarations that contain it. */
-export const placeOf = ({ in: name, from, to = "" }: Patch): Place => {
+export const editOf = ({ in: name, from, to = "" }: Patch): SourceEdit => {
   const declarations = declarationsNamed(name)
-  const places = declarations.flatMap((declaration) => occurrences(from, declaration))
-  if (places[0] !== undefined && places.length === 1) return { ...places[0], to }
+  const edits = declarations.flatMap((declaration) => occurrences(from, declaration))
+  if (edits[0] !== undefined && edits.length === 1) return { ...edits[0], to }
   const problem =
     declarations.length === 0
       ? `no top-level function, const or class member is named ${name}`
-      : `its text occurs ${places.length} times instead of once in ${declarations.map(describe).join(", ")}`
-  throw new Error(`${problem}${places.length === 0 ? `; ${whereElse(from)}` : ""}\n  text: ${from}`)
+      : `its text occurs ${edits.length} times instead of once in ${declarations.map(describe).join(", ")}`
+  throw new Error(`${problem}${edits.length === 0 ? `; ${whereElse(from)}` : ""}\n  text: ${from}`)
 }
 
 const whereElse = (text: string): string => {
@@ -30,7 +30,7 @@ const whereElse = (text: string): string => {
 
 const describe = ({ name, file }: Declaration): string => `${name} (${file})`
 
-const occurrences = (text: string, { file, start, end }: Declaration): ReadonlyArray<Omit<Place, "to">> =>
+const occurrences = (text: string, { file, start, end }: Declaration): ReadonlyArray<Omit<SourceEdit, "to">> =>
   [...sourceOf(file).slice(start, end).matchAll(looseMatch(text))].map((match) => ({
     file,
     start: start + match.index,

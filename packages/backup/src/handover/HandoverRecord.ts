@@ -3,7 +3,7 @@ import { Effect, Option, Schema } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { decodeRestored } from "../writer/takeover.ts"
 
-const placeName = "log/handover"
+const recordName = "log/handover"
 
 const Position = Schema.Struct({
   /** The database has the archive's state at this timestamp. */
@@ -15,7 +15,7 @@ const Position = Schema.Struct({
 })
 export type Position = typeof Position.Type
 
-const Place = Schema.fromJsonString(
+const HandoverRecord = Schema.fromJsonString(
   Schema.Struct({
     log: Schema.String,
     rank: Schema.optionalKey(Schema.String),
@@ -23,28 +23,28 @@ const Place = Schema.fromJsonString(
     position: Schema.optionalKey(Position)
   })
 )
-export type Place = typeof Place.Type & {
+export type HandoverRecord = typeof HandoverRecord.Type & {
   /** Set after a user's restore, until the database has followed or continued the log. */
   readonly restored?: { readonly content: string; readonly isNewest: boolean }
 }
 
-export const savePlace = ({ records }: BackupEndpoint, place: Place) =>
-  records.set(placeName, Schema.encodeSync(Place)(place))
+export const saveHandoverRecord = ({ records }: BackupEndpoint, record: HandoverRecord) =>
+  records.set(recordName, Schema.encodeSync(HandoverRecord)(record))
 
-/** The first place of a restored database comes from the mark of its restore. */
-export const readPlace = Effect.fnUntraced(function* ({ records }: BackupEndpoint) {
+/** The first record of a restored database comes from the mark of its restore. */
+export const readHandoverRecord = Effect.fnUntraced(function* ({ records }: BackupEndpoint) {
   const all = yield* records.list("log/")
-  const saved = Schema.decodeUnknownOption(Place)(all.find(({ name }) => name === placeName)?.text)
-  const restored = all.flatMap(({ name, text }): ReadonlyArray<Place> => {
+  const saved = Schema.decodeUnknownOption(HandoverRecord)(all.find(({ name }) => name === recordName)?.text)
+  const restored = all.flatMap(({ name, text }): ReadonlyArray<HandoverRecord> => {
     const [, log = "", kind] = name.split("/")
     const mark = kind === "restored" ? decodeRestored(text) : undefined
     if (mark?.number === undefined) return []
     const { content, endTs, hasNewest, number, target } = mark
-    const place = { log, position: { ts: target, number, cleanTs: endTs } }
-    if (mark.isAutomatic) return [place]
+    const record = { log, position: { ts: target, number, cleanTs: endTs } }
+    if (mark.isAutomatic) return [record]
     // A copy that has written to an archive of its own is the holder of that one.
     if (all.some(({ name }) => name.includes("/run/") && !name.startsWith(`log/${log}/`))) return []
-    return [{ ...place, restored: { content, isNewest: hasNewest || content === "" } }]
+    return [{ ...record, restored: { content, isNewest: hasNewest || content === "" } }]
   })
   return Option.getOrUndefined(saved) ?? restored[0]
 })
