@@ -139,7 +139,7 @@ export interface Schedule extends Pick<Message, "group" | "priority" | "value" |
   readonly runs?: ReadonlyArray<readonly [firstMs: number, lastMs: number]>
 }
 
-/** A date for which a message waits, and the lead of the database when the program gave it. */
+/** A date for which a message waits, and the clock offset of the database when the program gave it. */
 export interface GivenDate {
   readonly atMs: number
   readonly leadMs: number

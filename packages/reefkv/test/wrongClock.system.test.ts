@@ -1,4 +1,4 @@
-/** The lead of a database reaches its guests, the clients of a cluster, the tools, and a copy that is restored. */
+/** The clock offset of a database reaches its guests, the clients of a cluster, the tools, and a copy that is restored. */
 import { expect, spyOn, test } from "bun:test"
 import { connectEndpoint } from "@reefkv/backup/internal"
 import { freeAddresses } from "@reefkv/process/testing"

@@ -50,7 +50,7 @@ test.each([year, 2 * hour, -startMs])(
   }
 )
 
-test("a date stays right when the lead shrinks, and a delay keeps its length", async () => {
+test("a date stays right when the clock offset shrinks, and a delay keeps its length", async () => {
   await using world = await start()
   const { clock, db, trueMs } = world
   const ran = {}

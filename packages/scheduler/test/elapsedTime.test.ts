@@ -286,7 +286,7 @@ describe("the time of a store", () => {
     }
   )
 
-  test("embedded: the lead of an older release's timestamps shortens no raw TTL, also after a restart", () =>
+  test("embedded: the clock offset of an older release's timestamps shortens no raw TTL, also after a restart", () =>
     run(
       Effect.gen(function* () {
         const host = yield* machine

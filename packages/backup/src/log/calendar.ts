@@ -2,21 +2,21 @@
  * Converts between the database's time and dates. The log records *spans* of the database's time, in which a writer saw the clock
  * run evenly. Between two spans the clock was set, or no writer ran. After a clock that was a year ahead for a moment:
  *
- *   time   ├── lead 0 ──┤ · · · a year · · · ├ lead 0 ┤├── lead 1 year ──▶
+ *   time   ├─ offset 0 ─┤ · · · a year · · · ├offset 0┤├── offset 1 year ──▶
  *   date   May 1     May 9                   next May   May 9
  */
 import { physicalMsOf } from "@reefkv/wire"
 import type { Span } from "./LogObject.ts"
 
-/** Two readings of one lead can differ by this. */
+/** Two readings of one clock offset can differ by this. */
 const noiseMs = 100
 /** A round of the writer can differ from its measured length by this without a step, because a timestamp takes time to arrive. */
 const delayMsMax = 2_000
-/** Every object of the log has all spans. So only the longest breaks between spans of one lead are kept. */
+/** Every object of the log has all spans. So only the longest breaks between spans of one clock offset are kept. */
 const breaksMax = 8
 const spansMax = 64
 
-export const isSameLead = (aMs: number, bMs: number): boolean => Math.abs(aMs - bMs) <= noiseMs
+export const isSameOffset = (aMs: number, bMs: number): boolean => Math.abs(aMs - bMs) <= noiseMs
 
 /**
  * Adds a reading of the time. `measuredMs` have passed since the reading before, or 0 if that is not known. A step can have
@@ -29,7 +29,7 @@ export const withReading = (
   const last = spans.at(-1)
   if (last === undefined) return [{ fromMs: nowMs, untilMs: nowMs, leadMs }]
   const untilMs = Math.min(nowMs, last.untilMs + measuredMs)
-  if (isSameLead(last.leadMs, leadMs) && nowMs - untilMs <= delayMsMax)
+  if (isSameOffset(last.leadMs, leadMs) && nowMs - untilMs <= delayMsMax)
     return spans.with(-1, { ...last, untilMs: nowMs })
   return bounded([...spans.with(-1, { ...last, untilMs }), { fromMs: nowMs - measuredMs, untilMs: nowMs, leadMs }])
 }
@@ -37,7 +37,7 @@ export const withReading = (
 const bounded = (spans: ReadonlyArray<Span>): ReadonlyArray<Span> => {
   const breaks = spans.flatMap((span, index) => {
     const next = spans[index + 1]
-    if (next === undefined || !isSameLead(span.leadMs, next.leadMs)) return []
+    if (next === undefined || !isSameOffset(span.leadMs, next.leadMs)) return []
     return { index, ms: next.fromMs - span.untilMs, joined: { ...next, fromMs: span.fromMs } }
   })
   if (breaks.length <= breaksMax) return spans.slice(-spansMax)
@@ -62,16 +62,16 @@ interface Recorded {
 export const isForgotten = ({ spans = [] }: Recorded, ms: number): boolean =>
   spans.length >= spansMax && spans.every(({ fromMs }) => ms < fromMs)
 
-const leadAt = ({ spans = [] }: Recorded, ms: number): number => {
+const clockOffsetAt = ({ spans = [] }: Recorded, ms: number): number => {
   const [first] = spans
-  // An earlier release has recorded no lead. A time after the first recorded date must have had one.
+  // An earlier release has recorded no clock offset. A time after the first recorded date must have had one.
   if (first === undefined || ms < first.fromMs - first.leadMs) return 0
   return (spans.find(({ untilMs }) => ms < untilMs) ?? spans.at(-1) ?? first).leadMs
 }
 
 /** What the clock showed at a timestamp, in Unix milliseconds. */
 export const dateOf = (head: Recorded, timestamp: bigint): number =>
-  physicalMsOf(timestamp) - leadAt(head, physicalMsOf(timestamp))
+  physicalMsOf(timestamp) - clockOffsetAt(head, physicalMsOf(timestamp))
 
 /** Unix milliseconds. Both ends can be restored. */
 export interface Interval {
@@ -83,17 +83,17 @@ export interface Interval {
 export const datesOf = (head: Recorded, { from, until }: Interval): ReadonlyArray<Interval> => {
   const { spans = [] } = head
   const dates: Array<Interval> = []
-  let fromDate = from - leadAt(head, from)
+  let fromDate = from - clockOffsetAt(head, from)
   for (const [index, { leadMs, untilMs }] of spans.entries()) {
     const next = spans[index + 1]
-    if (next === undefined || untilMs <= from || untilMs > until || isSameLead(leadMs, next.leadMs)) continue
+    if (next === undefined || untilMs <= from || untilMs > until || isSameOffset(leadMs, next.leadMs)) continue
     const nextDate = Math.min(until, Math.max(untilMs, next.fromMs)) - next.leadMs
     // A clock that was behind has not shown the dates up to its correction.
     if (nextDate >= untilMs - leadMs && dates.length === 0) continue
     dates.push({ from: fromDate, until: untilMs - leadMs })
     fromDate = nextDate
   }
-  return [...dates, { from: fromDate, until: until - leadAt(head, until) }]
+  return [...dates, { from: fromDate, until: until - clockOffsetAt(head, until) }]
 }
 
 /** The times of the database that a date can mean, in ascending order. There is at least one. */

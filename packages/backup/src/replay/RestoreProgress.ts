@@ -6,7 +6,7 @@ export interface RestoreProgress {
    * - `wait`: another process is restoring the same directory, or the S3 server does not answer.
    * - `check-base`, `check-log`: the objects are read and their checksums compared.
    * - `base`: the keys of the base are written.
-   * - `log`: the changes after the base are applied.
+   * - `log`: the changes after the base backup are applied.
    */
   readonly step: "wait" | "check-base" | "check-log" | "base" | "log"
   /** `done / total` is the finished share of the step. */

@@ -17,7 +17,7 @@ import { type Archive, createOrRecognize } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Stream } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import { isSameLead, spansSince, withReading } from "../log/calendar.ts"
+import { isSameOffset, spansSince, withReading } from "../log/calendar.ts"
 import { holdsDurably } from "../log/Holder.ts"
 import {
   type BaseEntry,
@@ -112,15 +112,15 @@ export class LogAppender implements Timeline {
   }
 
   /** The clock was set since the last object. A restore needs to know that, also if no data has changed. */
-  get hasNewLead(): boolean {
-    return !isSameLead(this.spans.at(-1)?.leadMs ?? 0, this.last.spans?.at(-1)?.leadMs ?? 0)
+  get hasNewClockOffset(): boolean {
+    return !isSameOffset(this.spans.at(-1)?.leadMs ?? 0, this.last.spans?.at(-1)?.leadMs ?? 0)
   }
 
   /** Returns a new timestamp, and notes its date and the running time for the next object. */
   readonly readTime = Effect.fnUntraced({ self: this }, function* () {
     const { endpoint, state } = this.parts
-    const { leadMs: lead = Effect.succeed(0), timestamp } = endpoint.data
-    const [ts, leadMs] = yield* state.retrying("log", Effect.zip(timestamp, lead), isFinal)
+    const { leadMs: clockOffset = Effect.succeed(0), timestamp } = endpoint.data
+    const [ts, leadMs] = yield* state.retrying("log", Effect.zip(timestamp, clockOffset), isFinal)
     state.onTimestamp(ts)
     const atMs = Math.floor(state.monotonicMs())
     const measuredMs = atMs - (this.readAtMs ?? atMs)

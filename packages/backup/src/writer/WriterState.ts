@@ -85,7 +85,7 @@ export class WriterState {
   onTimestamp(ts: bigint): void {
     const stepMs = physicalMsOf(ts) - this.nowMs()
     this.offsetMs += stepMs
-    // Neither a lead of the database nor a step of its time is a lag.
+    // Neither a clock offset of the database nor a step of its time is a lag.
     this.startedMs += stepMs
     if (this.behindSinceMs !== undefined) this.behindSinceMs += stepMs
   }

@@ -87,7 +87,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     if (
       changes.length > 0 ||
       catalog !== undefined ||
-      log.hasNewLead ||
+      log.hasNewClockOffset ||
       isObjectDue() ||
       (due.length > 0 && hasWrittenSinceFlush)
     ) {

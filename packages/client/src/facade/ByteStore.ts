@@ -54,7 +54,7 @@ export interface KvSnapshot {
   /** The timestamp of the data, for `snapshot({ timestamp })` of this or another client. */
   timestamp(): Promise<bigint>
   /**
-   * How many milliseconds the database's time is ahead of its system clock, which has then been set back. Ask after
+   * The clock offset: how many milliseconds the database's time is ahead of a system clock that was set back. Ask after
    * `timestamp`. Only the result of `snapshot` has it.
    */
   leadMs?(): Promise<number>

@@ -46,7 +46,7 @@ const pagesOf = async function* (
   const prefix = rowsOf(name)
   for (let range: Range | undefined = tuplesWith(prefix); range !== undefined; ) {
     const { rest, rows } = await readPage(snapshot, range, size)
-    const leadMs = (await snapshot.leadMs?.()) ?? 0
+    const clockOffsetMs = (await snapshot.leadMs?.()) ?? 0
     const page: Array<ExportedRow> = []
     for (const [stored, row] of rows) {
       if (await hasExpired(stored, row, snapshot)) continue
@@ -60,7 +60,7 @@ const pagesOf = async function* (
           key,
           value,
           digests: definition?.onWrite === undefined ? digests : withRowDigest(digests, key, value),
-          expiresMs: row.expiresMs - leadMs,
+          expiresMs: row.expiresMs - clockOffsetMs,
           version: definition?.migrations.length ?? row.version
         })
       } catch (error) {

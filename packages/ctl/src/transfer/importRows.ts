@@ -5,10 +5,10 @@ import { CollectionError, type Database, KvError } from "@reefkv/database/intern
 import {
   type AnyCollection,
   checkFit,
+  clockOffsetOf,
   demandsOf,
   fieldOf,
   isComplete,
-  leadOf,
   reportingDropped,
   Shapes
 } from "@reefkv/database/internal/rows"
@@ -57,7 +57,7 @@ export const importRows = async (
       shape !== undefined && definition !== undefined && !isComplete(shape, await demandsOf(definition))
     await new Import(db, definition, writer, new SerialIds(store, name, definition), options, lacksIndexes).run(
       entries,
-      await leadOf(store)
+      await clockOffsetOf(store)
     )
   } finally {
     await db.close()
@@ -94,12 +94,12 @@ class Import {
     this.lacksIndexes = lacksIndexes
   }
 
-  /** The file has dates, which `leadMs` turns into the database's time. */
-  async run(entries: AsyncIterable<Entry>, leadMs: number): Promise<void> {
+  /** The file has dates, which `clockOffsetMs` turns into the database's time. */
+  async run(entries: AsyncIterable<Entry>, clockOffsetMs: number): Promise<void> {
     let isFirst = true
     try {
       for await (const entry of entries) {
-        if (entry.line >= this.options.fromLine) await this.add(entry, leadMs)
+        if (entry.line >= this.options.fromLine) await this.add(entry, clockOffsetMs)
         else if (isFirst) this.noteSkipped(entry)
         isFirst = false
       }
@@ -126,11 +126,11 @@ class Import {
     }
   }
 
-  private async add({ chars, line, read }: Entry, leadMs: number): Promise<void> {
+  private async add({ chars, line, read }: Entry, clockOffsetMs: number): Promise<void> {
     let row: FileRow
     try {
       row = read()
-      if (leadMs !== 0) row = { ...row, expiresMs: row.expiresMs + leadMs }
+      if (clockOffsetMs !== 0) row = { ...row, expiresMs: row.expiresMs + clockOffsetMs }
       this.noteSource(row)
     } catch (error) {
       return this.stopAt(line, error)

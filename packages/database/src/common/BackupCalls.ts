@@ -36,7 +36,7 @@ export interface BackupProgress {
   /**
    * - `check-base`, `check-log`: the checksums of the backup's files, or of its log, are compared.
    * - `base`: the keys are copied.
-   * - `log`: the changes after the base are applied. Only a continuous backup has a log.
+   * - `log`: the changes after the base backup are applied. Only a continuous backup has a log.
    * - `wait`: another process is restoring the same directory, or the S3 server does not answer.
    */
   readonly step: "check-base" | "check-log" | "base" | "log" | "wait"

@@ -84,7 +84,7 @@ export type DatabaseEvent =
   | { readonly type: "backup-stalled"; readonly message: string; readonly status: BackupStatus }
   /** The continuous backup sends each change: for the first time since `open`, or again after `backup-stalled`. */
   | { readonly type: "backup-current"; readonly status: BackupStatus }
-  /** The continuous backup of an embedded database has written a base, which is a copy of all data. */
+  /** The continuous backup of an embedded database has written a base backup, which is a copy of all data. */
   | { readonly type: "backup-base"; readonly message: string }
   /** The archive of an embedded database cannot restore some times, or unsent writes were set aside. The message says why. */
   | { readonly type: "backup-gap"; readonly message: string }

@@ -19,8 +19,8 @@ import {
 } from "@reefkv/format/internal"
 import { makeTable } from "../collections/tables/makeTable.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
-import { leadOf } from "../common/leadOf.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { errorText } from "./failureDetails.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
@@ -107,7 +107,7 @@ export class DamagedMessages {
         ...(locator?.id !== undefined && { id: locator.id })
       }
       txn.delete(storedKey)
-      await rows.putDead([key, letter], await leadOf(host.store))
+      await rows.putDead([key, letter], await clockOffsetOf(host.store))
       return messageId(key, letter)
     })
     if (id === undefined) return false

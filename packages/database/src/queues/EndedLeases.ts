@@ -1,5 +1,5 @@
 /**
- * Brings the messages of a dead process back to the front of a backlog. The key of such a message has the end of its lease, so it is
+ * Brings the messages of a dead process back to the start of a backlog. The key of such a message has the end of its lease, so it is
  * behind all messages that were due before. A message with a lane has a promotion for this. For the others that would cost each job two
  * more writes, so a consumer in a backlog reads the keys of the due messages once instead.
  */

@@ -6,7 +6,7 @@
  * - A message that is put further ahead, such as a retry, sets the lane's *front*. Consumers read from there until the lane is empty.
  * - A delayed message can commit after its time, when consumers have passed its promotion. So the lane has a row with its first
  *   *delayed* message. When that is due, `Promoter` reads the promotions from there.
- * - With `keepOrder`, a message that waits for its next attempt is in the group's *hold*, and consumers take no other.
+ * - With `keepOrder`, a message that waits for its next attempt is in a *group hold*, and consumers take no other of its group.
  *
  * A take writes neither the tail nor the delayed row, because senders write them. With `groupOrder: "none"`, senders do not either.
  */

@@ -1,11 +1,20 @@
 /**
- * What one consumer knows of its queue: which lanes have messages, and where each begins. A scan from there passes no tombstones of
- * finished jobs. The messages without a priority and a group count as one more lane.
+ * What one consumer knows of its queue: which lanes have messages, and where each begins. A scan from there passes no deletion markers
+ * of finished jobs. The messages without a priority and a group count as one more lane.
  *
  * A row has the time at which its transaction began, so it can commit behind a head. In a lane, the watch tells of every such commit.
  * The rows that are sorted by time are not watched in a backlog. For them there is the *look-back*: when the clock passes a multiple
  * of 2^k ms, the last 2^(k+1) ms are read again. So a row is late by less than twice the time of its transaction, and is read again
- * once for each k. All this decides only how soon a message is found. The order of a group rests on `GroupRows`.
+ * once for each k. For example, with a sender S and a consumer C:
+ *
+ *    1,000 ms   S begins a transaction and sends message m, whose key gets the time 1,000.
+ *    1,024 ms   C passes a multiple of 1,024 and reads the last 2,048 ms again. It cannot see m, which is not committed.
+ *    1,300 ms   S commits. C has taken newer messages meanwhile, so m is behind its head.
+ *    1,344 ms   C passes a multiple of 64 and reads again from 1,216, which does not reach m.
+ *    1,408 ms   C passes a multiple of 128 and reads again from 1,152, which does not reach m either.
+ *    1,536 ms   C passes a multiple of 512 and reads again from 512. It finds m, 236 ms after a transaction of 300 ms.
+ *
+ * The look-back decides only how soon a message is found. The order of a group depends on `GroupRows`.
  */
 import { firstLaneAt, laneOf, laneStep, lanesEnd, priorityStep, type QueueKey } from "@reefkv/format/internal"
 import { PageSize } from "../common/PageSize.ts"
@@ -17,7 +26,7 @@ const plainStart = keyAt(lanesEnd)
 
 /** Every take reads the plain lane so far back, so that a message with a usual commit is not overtaken by its sender's next one. */
 export const recentMs = 64
-/** The look-back of this period covers `fullScanMs`. It also ends what rests on other consumers, because they may be dead. */
+/** The look-back of this period covers `fullScanMs`. It also resets skipped and blocked lanes, in case a consumer has died. */
 const longPeriodMs = 4_096
 /** The look-back of this period reads the whole queue, for what older packages have moved. */
 const fullScanMs = 65_536

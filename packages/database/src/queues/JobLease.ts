@@ -20,8 +20,8 @@ import {
   serialOf
 } from "@reefkv/format/internal"
 import type { Clock } from "../common/Clock.ts"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { errorIn, type KvError } from "../common/errors.ts"
-import { leadOf } from "../common/leadOf.ts"
 import { hasTimeLeft, Renewals } from "../common/Renewals.ts"
 import { makeSequence } from "../common/sequence.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
@@ -164,7 +164,7 @@ export class JobLease {
       const own = await this.findOwn(rows)
       if (own === undefined) throw errorIn(messages.name, "the job no longer has its message", "conflict")
       const nowMs = await rows.nowMs()
-      const date = atMs === undefined ? undefined : { atMs, leadMs: await leadOf(this.holder.store) }
+      const date = atMs === undefined ? undefined : { atMs, leadMs: await clockOffsetOf(this.holder.store) }
       // A message that is due would go into its lane, under another key.
       const key = queueKeys.waiting(Math.max(nowMs + 1, nowMs + delayMs, timeOfDate(date)), this.serial)
       const rest = without(this.taken.message, "isSuspect", "lease")
@@ -229,7 +229,7 @@ export class JobLease {
   /** Makes the message a dead letter. Returns false if another consumer has taken it. */
   kill(message: Message): Promise<boolean> {
     return this.move(async (rows) =>
-      rows.putDead([this.key, { ...withoutSlot(message), hasPlace: true }], await leadOf(this.holder.store))
+      rows.putDead([this.key, { ...withoutSlot(message), hasPlace: true }], await clockOffsetOf(this.holder.store))
     )
   }
 

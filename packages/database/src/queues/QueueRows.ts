@@ -276,11 +276,11 @@ export class QueueRows {
   }
 
   /** Writes a dead letter, and frees its id. Its earlier key must be deleted. */
-  async putDead([key, message]: Stored, leadMs: number): Promise<void> {
+  async putDead([key, message]: Stored, clockOffsetMs: number): Promise<void> {
     const serial = serialOf(key)
     const letter = without(message, "hasPlace", "interrupted", "isSuspect", "lease")
     await this.forget([[key, message]], "dropped")
-    const failedMs = (await this.nowMs()) - leadMs
+    const failedMs = (await this.nowMs()) - clockOffsetMs
     await this.messages.put(queueKeys.dead(serial), { ...letter, attempts: attemptsOf(message), failedMs })
     if (message.id !== undefined) await this.deadIds.put(queueKeys.deadId(message.id, serial), true)
   }

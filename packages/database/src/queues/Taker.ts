@@ -24,9 +24,9 @@ import type { Shapes } from "../collections/shapes/shapes.ts"
 import { makeTable } from "../collections/tables/makeTable.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { lookAgainMs } from "../common/changes.ts"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { errorIn } from "../common/errors.ts"
 import type { DatabaseEvent } from "../common/events.ts"
-import { leadOf } from "../common/leadOf.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { DueRows, type Found } from "./DueRows.ts"
 import { type Chosen, Dequeue } from "./dequeue.ts"
@@ -273,7 +273,7 @@ export class Taker {
   ): Promise<Array<number>> {
     const used = new Set<number>()
     for (const [number, slot] of await due.slots(group)) {
-      // A lease can commit after its end. Then its message has yet to return to the front of the group.
+      // A lease can commit after its end. Then its message has yet to return to the start of the group.
       const isLate = slot.endMs <= nowMs && (await rows.promotions.get(...queueKeys.promote(slot.endMs, slot.serial)))
       if (isLate) afterCommit.push(() => this.heads.add(keyAt(slot.endMs)))
       if (slot.endMs > nowMs || isLate || this.options.processed.has(holderOf(slot))) used.add(number)
@@ -297,7 +297,7 @@ export class Taker {
         events.push({ type: "job-failed", ...failure })
         if (after.attempts >= attemptsMax) {
           events.push({ type: "job-dead", ...failure })
-          await rows.putDead([key, after], await leadOf(this.options.store))
+          await rows.putDead([key, after], await clockOffsetOf(this.options.store))
           continue
         }
       }

@@ -14,8 +14,8 @@ import {
   stateOf
 } from "@reefkv/format/internal"
 import { GroupSearch, queueKeyIn } from "@reefkv/format/internal/browse"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { errorIn } from "../common/errors.ts"
-import { leadOf } from "../common/leadOf.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { afterPart } from "../common/rowsChanged.ts"
 import { after } from "./deadLetters.ts"
@@ -116,7 +116,7 @@ async function* list<Input, Output>(
 ): AsyncGenerator<QueuedMessage<Output>> {
   const snapshot = host.snapshot()
   const nowMs = msOf(await snapshot.timestamp())
-  const leadMs = await leadOf(host.store)
+  const clockOffsetMs = await clockOffsetOf(host.store)
   for await (const [key, message] of snapshot.in(queue.messages).list(rangeOf(state, nowMs))) {
     if (stateOf(key, message, nowMs) !== state) continue
     const { error, group, priority = 0 } = message
@@ -128,8 +128,8 @@ async function* list<Input, Output>(
       ...(group !== undefined && { group }),
       attempts: attemptsOf(message),
       ...(error !== undefined && { error }),
-      dueAt: new Date(dueMsOf(key, message) - leadMs),
-      ...(lease !== undefined && { startedAt: new Date(msOf(lease.taken) - leadMs) }),
+      dueAt: new Date(dueMsOf(key, message) - clockOffsetMs),
+      ...(lease !== undefined && { startedAt: new Date(msOf(lease.taken) - clockOffsetMs) }),
       ...(lease?.process !== undefined && { process: lease.process })
     }
   }
@@ -154,7 +154,7 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
   const { store, write } = host
   const { limit = Number.POSITIVE_INFINITY, sentBefore, state } = options
   const began = await write((tx) => tx.timestamp())
-  const beforeMs = Number(sentBefore ?? Number.POSITIVE_INFINITY) + (await leadOf(store))
+  const beforeMs = Number(sentBefore ?? Number.POSITIVE_INFINITY) + (await clockOffsetOf(store))
   const states = state ? [state] : group === undefined ? ["waiting"] : ["waiting", "delayed"]
   const isMeant = (key: QueueKey, found: MessageState): boolean =>
     key[2] <= began && msOf(key[2]) < beforeMs && states.includes(found)

@@ -1,12 +1,12 @@
 /**
- * Messages that wait for a date. Their keys have the database's time, which is the date plus the lead. The lead shrinks if a clock
- * that was behind is corrected, if a stop is longer than the lead, and in a restore. Such a message would then be late, so it has
- * a row with its date, by which consumers move it. A database without a lead writes no such rows.
+ * Messages that wait for a date. Their keys have the database's time, which is the date plus the clock offset. The offset shrinks if a
+ * clock that was behind is corrected, if a stop is longer than the offset, and in a restore. Such a message would then be late, so it
+ * has a row with its date, by which consumers move it. A database without a clock offset writes no such rows.
  */
 
 import { type GivenDate, isTaken, msOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
-import { leadOf } from "../common/leadOf.ts"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
@@ -20,19 +20,23 @@ export interface Due {
   readonly atMs: number | undefined
 }
 
-/** A lead that has grown changes nothing, because deadlines keep their remaining time when the clock is set back. */
-export const timeOfDate = (date: GivenDate | undefined, leadMs = Number.POSITIVE_INFINITY): number =>
-  date === undefined ? 0 : date.atMs + Math.min(date.leadMs, leadMs)
+/** A clock offset that has grown changes nothing, because deadlines keep their remaining time when the clock is set back. */
+export const timeOfDate = (date: GivenDate | undefined, clockOffsetMs = Number.POSITIVE_INFINITY): number =>
+  date === undefined ? 0 : date.atMs + Math.min(date.leadMs, clockOffsetMs)
 
 /** Call it for a message that was written under `key`. */
 export const noteDate = async (rows: QueueRows, key: QueueKey, date: GivenDate): Promise<void> => {
   if (date.leadMs > 0) await rows.dates.put(queueKeys.givenDate(key[1], serialOf(key)), date)
 }
 
-const follow = async (rows: QueueRows, [own, date]: readonly [QueueKey, GivenDate], leadMs: number): Promise<void> => {
+const follow = async (
+  rows: QueueRows,
+  [own, date]: readonly [QueueKey, GivenDate],
+  clockOffsetMs: number
+): Promise<void> => {
   const nowMs = await rows.nowMs()
   const before = queueKeys.waiting(own[1], serialOf(own))
-  const after = queueKeys.waiting(Math.max(nowMs + 1, timeOfDate(date, leadMs)), serialOf(own))
+  const after = queueKeys.waiting(Math.max(nowMs + 1, timeOfDate(date, clockOffsetMs)), serialOf(own))
   if (after[1] === before[1]) return
   await rows.dates.delete(...own)
   const message = before[1] > nowMs ? await rows.messages.get(...before) : undefined
@@ -64,14 +68,14 @@ export const followDates = async (
       .toArray()
     if (page.length === 0) return
     from = page[pageRows]?.[0]
-    const leadMs = await leadOf(host.store)
+    const clockOffsetMs = await clockOffsetOf(host.store)
     const outdated = page
       .slice(0, pageRows)
-      .filter(([[, dueMs], date]) => dueMs <= nowMs || dueMs !== timeOfDate(date, leadMs))
+      .filter(([[, dueMs], date]) => dueMs <= nowMs || dueMs !== timeOfDate(date, clockOffsetMs))
     if (outdated.length === 0) continue
     await host.transaction(async (tx) => {
       const rows = new QueueRows(tx, messages)
-      for (const row of outdated) await follow(rows, row, leadMs)
+      for (const row of outdated) await follow(rows, row, clockOffsetMs)
     })
   }
 }

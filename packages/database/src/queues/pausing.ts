@@ -12,7 +12,7 @@ import {
 } from "@reefkv/format/internal"
 import { findFailures } from "@reefkv/format/internal/browse"
 import type { Table, TableReader } from "../collections/contract/Table.ts"
-import { leadOf } from "../common/leadOf.ts"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { countMessages, oldestDueMs, type QueueCounts } from "./counts.ts"
 import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"
@@ -133,7 +133,7 @@ const failuresAt = async (
   const nowMs = msOf(timestamp)
   const found = await readPlan(store.snapshot({ timestamp }), findFailures(name, nowMs, { readsWaiting: waiting > 0 }))
   const { heldGroups, retryError } = found
-  const dateMs = nowMs - (heldGroups === undefined ? 0 : await leadOf(store))
+  const dateMs = nowMs - (heldGroups === undefined ? 0 : await clockOffsetOf(store))
   const counted = ["retrying", "retriesDue", "heldGroupCount"] as const
   const lowerBounds = counted.filter((field) => found[field]?.isPartial)
   return {

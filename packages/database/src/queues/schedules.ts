@@ -7,8 +7,8 @@
 import { checkOptions } from "@reefkv/client/internal"
 import { allSchedules, queueKeys, type Schedule, type Serial, scheduleNameOf, shown } from "@reefkv/format/internal"
 import { terminalLine } from "@reefkv/wire"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { errorIn } from "../common/errors.ts"
-import { leadOf } from "../common/leadOf.ts"
 import { isEqual } from "../schemas/compare.ts"
 import type { DroppedField } from "../schemas/droppedFields.ts"
 import { dueOccurrences, isSetBack, type NextAfter, parseCron } from "./cron.ts"
@@ -116,7 +116,7 @@ export const makeSchedules = <Input, Output>(
         const isSameTime = before?.cron === cron && before.timeZone === timeZone
         // What is due by the old expression is not lost.
         if (!isSameTime) before = await sendDue(host, queue.name, rows, name)
-        const dateMs = (await rows.nowMs()) - (await leadOf(host.store))
+        const dateMs = (await rows.nowMs()) - (await clockOffsetOf(host.store))
         const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(dateMs)
         const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
         const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
@@ -169,9 +169,9 @@ export const sendDue = async (
 ): Promise<Schedule | undefined> => {
   const schedule = await rows.schedules.get(...queueKeys.schedule(name))
   const nowMs = await rows.nowMs()
-  const leadMs = await leadOf(store)
-  if (schedule === undefined || (leadMs === 0 && schedule.nextMs > nowMs)) return schedule
-  const dateMs = nowMs - leadMs
+  const clockOffsetMs = await clockOffsetOf(store)
+  if (schedule === undefined || (clockOffsetMs === 0 && schedule.nextMs > nowMs)) return schedule
+  const dateMs = nowMs - clockOffsetMs
   const nextAfter = await parseCron(whereOf(queue, name), schedule)
   const { runs = [] } = schedule
   if (isSetBack(nextAfter, schedule.nextMs, dateMs)) {

@@ -16,9 +16,9 @@ import {
 } from "@reefkv/format/internal"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { sendAfterCommit } from "../collections/writes/droppedFieldEvents.ts"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
-import { leadOf } from "../common/leadOf.ts"
 import type { DroppedField } from "../schemas/droppedFields.ts"
 import { freshIn } from "../schemas/rewritten.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
@@ -101,7 +101,7 @@ export const makeWriter = <Input, Output>(
       write(async (tx) => {
         const serial: Serial = [await tx.timestamp(), number]
         const sentMs = msOf(serial[0])
-        const date = atMs === undefined ? undefined : { atMs, leadMs: await leadOf(store) }
+        const date = atMs === undefined ? undefined : { atMs, leadMs: await clockOffsetOf(store) }
         // Consumers do not look far into the past.
         const key = queueKeys.waiting(Math.max(sentMs + delayMs, timeOfDate(date)), serial)
         if (id === undefined && key[1] === sentMs && !hasLane(message)) {

@@ -81,7 +81,7 @@ const deleteEndedSlots = async (rows: QueueRows, from: From, held: ReadonlySet<s
   return found[pageRows]?.[0] ?? [slotsStart]
 }
 
-/** Deletes a page of the fronts and holds whose messages are gone. Returns the key from which to go on. */
+/** Deletes a page of the fronts and group holds whose messages are gone. Returns the key from which to go on. */
 const deleteUnusedGroupRows = async ({ groups, messages }: QueueRows, from: QueueKey): Promise<QueueKey> => {
   const found = await groups.table.list({ from, to: queueKeys.tail(lanesEnd), limit: pageRows + 1 }).toArray()
   for (const [row, keys] of found.slice(0, pageRows)) {

@@ -4,7 +4,7 @@ import { msOf, type QueueKey } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Alarm } from "../common/Alarm.ts"
 import { deferredMs } from "../common/Background.ts"
-import { leadOf } from "../common/leadOf.ts"
+import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { followDates } from "./givenDates.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
@@ -40,7 +40,7 @@ export const sendOccurrences = async (
   /** A scan passes the remains of deleted timers, so it begins at the very first one only at intervals. */
   let fromMs = 0
   /** The lead to which all dates of the queue were last adjusted. */
-  let followedLeadMs: number | undefined
+  let followedOffsetMs: number | undefined
 
   const send = (name: string): Promise<boolean> =>
     host
@@ -77,13 +77,13 @@ export const sendOccurrences = async (
     const table = snapshot.in(names)
     const timestamp = await snapshot.timestamp()
     const startMs = clock.nowMs()
-    const leadMs = await leadOf(host.store)
-    const nowMs = msOf(timestamp) - leadMs
-    const isNewLead = leadMs !== followedLeadMs
+    const clockOffsetMs = await clockOffsetOf(host.store)
+    const nowMs = msOf(timestamp) - clockOffsetMs
+    const isNewOffset = clockOffsetMs !== followedOffsetMs
     // After a step back of the clock, any schedule can be too far ahead.
-    const untilMs = isNewLead && leadMs > 0 ? Number.POSITIVE_INFINITY : nowMs
+    const untilMs = isNewOffset && clockOffsetMs > 0 ? Number.POSITIVE_INFINITY : nowMs
     let hasFailed = false
-    const looksAtAll = isNewLead || nowMs - lookedAtAllMs > overlapMs
+    const looksAtAll = isNewOffset || nowMs - lookedAtAllMs > overlapMs
     let from: [string, number] | QueueKey = ["timer", looksAtAll ? 0 : fromMs]
     let firstFailedMs = nowMs
     let next: QueueKey | undefined
@@ -106,10 +106,10 @@ export const sendOccurrences = async (
     } while (next !== undefined && next[1] <= untilMs && !signal.aborted)
     fromMs = firstFailedMs - overlapMs
     if (looksAtAll) lookedAtAllMs = nowMs
-    if (isNewLead && !host.background.isDeferred()) {
+    if (isNewOffset && !host.background.isDeferred()) {
       await followDates(host, messages, "all", signal)
       if (hasFailed) return lookAgainMs
-      followedLeadMs = leadMs
+      followedOffsetMs = clockOffsetMs
     }
     // The snapshot does not have the new times of those schedules.
     if (hasSent) return 0

@@ -13,7 +13,16 @@ import { GroupSearch } from "./GroupSearch.ts"
 import { findFailures } from "./queueFailures.ts"
 import { progressOf } from "./queueStatus.ts"
 import { runPlan } from "./ReadPlan.ts"
-import { firstKeyIn, isIn, isPositionIn, leadOf, type Paging, type Reads, scanRanges, valueAt } from "./ranges.ts"
+import {
+  clockOffsetOf,
+  firstKeyIn,
+  isIn,
+  isPositionIn,
+  type Paging,
+  type Reads,
+  scanRanges,
+  valueAt
+} from "./ranges.ts"
 import { asSerial, fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
 import { packedIn } from "./storedRow.ts"
 
@@ -84,8 +93,8 @@ export const messagesIn = (
         return yield* invalidArgument(`the page does not begin at a message of ${queue}`)
       }
       const entries = scanRanges(reads, [rangeOfState(queue, state, nowMs)], paging)
-      const leadMs = yield* leadOf(reads)
-      return Stream.map(entries, ([key, bytes]) => storedMessage(queue, key, bytes, nowMs, leadMs))
+      const clockOffsetMs = yield* clockOffsetOf(reads)
+      return Stream.map(entries, ([key, bytes]) => storedMessage(queue, key, bytes, nowMs, clockOffsetMs))
     })
   )
 
@@ -95,7 +104,7 @@ export const backlogOf = Effect.fnUntraced(function* (reads: Reads, queue: strin
   const count = yield* state === "waiting"
     ? Stream.runCount(reads.scan({ ...rangeOfState(queue, state, nowMs), keysOnly: true }))
     : Stream.runCount(Stream.filter(messagesIn(reads, queue, state), (message) => message.state === state))
-  return { queue, state, count, sentBeforeMs: nowMs + 1 - (yield* leadOf(reads)) }
+  return { queue, state, count, sentBeforeMs: nowMs + 1 - (yield* clockOffsetOf(reads)) }
 })
 
 /** What a purge of a group would delete now: its waiting and delayed messages, or only those in `state`. The count is exact. */
@@ -112,7 +121,7 @@ export const backlogOfGroup = Effect.fnUntraced(function* (
     const page = yield* runPlan(reads, search.nextPage(nowMs))
     count += page.filter((message) => (state ? message.state === state : message.state !== "running")).length
   }
-  return { queue, group, ...(state && { state }), count, sentBeforeMs: nowMs + 1 - (yield* leadOf(reads)) }
+  return { queue, group, ...(state && { state }), count, sentBeforeMs: nowMs + 1 - (yield* clockOffsetOf(reads)) }
 })
 
 /** Reads all dead letters, because an older package stores no row that leads from an id to its letter. */
@@ -182,7 +191,7 @@ export const messageAt = Effect.fnUntraced(function* (
   const at = Effect.fnUntraced(function* (key: Uint8Array | undefined) {
     if (key === undefined || !ranges.some((range) => isIn(range, key))) return undefined
     const bytes = yield* valueAt(reads, key)
-    const message = bytes && storedMessage(queue, key, bytes, nowMs, yield* leadOf(reads))
+    const message = bytes && storedMessage(queue, key, bytes, nowMs, yield* clockOffsetOf(reads))
     return message?.id === id ? message : undefined
   })
   const unmoved = yield* at(position ?? packedIn(rowsOf(queue), id))

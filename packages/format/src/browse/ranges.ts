@@ -16,8 +16,8 @@ export interface Reads {
   ) => Stream.Stream<readonly [key: Uint8Array, value: Uint8Array], KvError>
 }
 
-/** Tools show dates, which are the database's time minus this lead. */
-export const leadOf = ({ leadMs = Effect.succeed(0), timestamp }: Reads): Effect.Effect<number, KvError> =>
+/** Tools show dates, which are the database's time minus this clock offset. */
+export const clockOffsetOf = ({ leadMs = Effect.succeed(0), timestamp }: Reads): Effect.Effect<number, KvError> =>
   Effect.andThen(timestamp, leadMs)
 
 export interface Paging {

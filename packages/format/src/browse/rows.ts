@@ -13,7 +13,7 @@ import { msOf } from "../timestamps.ts"
 import { collectionNamed, indexNamed, type StoredIndex } from "./collections.ts"
 import { withExpiries } from "./counterExpiries.ts"
 import { parsePart } from "./forPeople.ts"
-import { isIn, isPositionIn, leadOf, type Paging, type Reads, rangesOf, scanRanges, valueAt } from "./ranges.ts"
+import { clockOffsetOf, isIn, isPositionIn, type Paging, type Reads, rangesOf, scanRanges, valueAt } from "./ranges.ts"
 import { sourceLine } from "./sourceText.ts"
 import { packedIn, type RowSpace, type StoredRow, storedRow } from "./storedRow.ts"
 import { meaningsOf, typedKey, typedValue } from "./typedInput.ts"
@@ -127,10 +127,10 @@ export const scanRows = (reads: Reads, name: string, options: RowsOptions = {}):
 /** The same without those that have expired, and with `expiresMs` as a date. */
 export const rowsIn = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
   Stream.unwrap(
-    Effect.zipWith(reads.timestamp, leadOf(reads), (now, leadMs) =>
+    Effect.zipWith(reads.timestamp, clockOffsetOf(reads), (now, clockOffsetMs) =>
       scanRows(reads, name, options).pipe(
         Stream.filter(({ expiresMs }) => expiresMs > msOf(now)),
-        Stream.map((row) => ({ ...row, expiresMs: row.expiresMs - leadMs }))
+        Stream.map((row) => ({ ...row, expiresMs: row.expiresMs - clockOffsetMs }))
       )
     )
   )
@@ -201,5 +201,5 @@ export const rowAt = Effect.fnUntraced(function* (
   const [row] = isCounters(collection) ? yield* withExpiries(reads, stored) : stored
   if (row === undefined || row.expiresMs <= msOf(yield* reads.timestamp)) return undefined
   const searches = row.isDamaged ? [] : collection.indexes.flatMap((index) => searchesFor(row.value, index))
-  return { ...row, expiresMs: row.expiresMs - (yield* leadOf(reads)), searches }
+  return { ...row, expiresMs: row.expiresMs - (yield* clockOffsetOf(reads)), searches }
 })

@@ -70,11 +70,11 @@ export const asSerial = (value: unknown): Serial | undefined => {
 }
 
 /** The process and the start that a stored lease or slot names. */
-export const startIn = (lease: unknown, leadMs = 0): Pick<StoredMessage, "process" | "startedMs"> => {
+export const startIn = (lease: unknown, clockOffsetMs = 0): Pick<StoredMessage, "process" | "startedMs"> => {
   const { process, taken }: Record<string, unknown> = Object(lease)
   return {
     process: typeof process === "string" ? process : undefined,
-    startedMs: typeof taken === "bigint" ? msOf(taken) - leadMs : Number.NaN
+    startedMs: typeof taken === "bigint" ? msOf(taken) - clockOffsetMs : Number.NaN
   }
 }
 
@@ -110,7 +110,7 @@ export const storedMessage = (
   position: Uint8Array,
   bytes: Uint8Array,
   nowMs: number,
-  leadMs = 0
+  clockOffsetMs = 0
 ): StoredMessage => {
   const key = queueKeyIn(queue, position)
   const decoded = key && messageIn(bytes)
@@ -126,15 +126,15 @@ export const storedMessage = (
     error,
     isPostponed: message.isPostponed === true,
     ...failureIn(message),
-    ...startIn(isLeased ? message.lease : undefined, leadMs),
+    ...startIn(isLeased ? message.lease : undefined, clockOffsetMs),
     value,
     version,
     isDamaged: decoded === undefined
   }
   if (key !== undefined) {
     const state = stateOf(key, message, nowMs)
-    const dueMs = state === "dead" ? Number.NaN : dueMsOf(key, message) - leadMs
-    return { ...common, id: messageId(key, message), state, sentMs: msOf(key[2]) - leadMs, dueMs }
+    const dueMs = state === "dead" ? Number.NaN : dueMsOf(key, message) - clockOffsetMs
+    return { ...common, id: messageId(key, message), state, sentMs: msOf(key[2]) - clockOffsetMs, dueMs }
   }
   const isBefore = (...parts: ReadonlyArray<string | number>) =>
     compareBytes(position, join(rowsOf(queue), packKey(parts))) < 0

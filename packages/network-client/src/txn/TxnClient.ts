@@ -29,7 +29,7 @@ import type {
 export interface Snapshot {
   readonly timestamp: Effect.Effect<bigint, KvError>
   /**
-   * How many milliseconds the database's time is ahead of its system clock, which has then been set back. Ask after
+   * The clock offset: how many milliseconds the database's time is ahead of a system clock that was set back. Ask after
    * `timestamp`. Only the result of `snapshot` has it.
    */
   readonly leadMs?: Effect.Effect<number, KvError>

@@ -57,11 +57,11 @@ const rowsPage = Effect.fnUntraced(function* (
   request: RowsRequest
 ): Effect.fn.Return<RowsPage, KvError> {
   const nowMs = msOf(yield* reads.timestamp)
-  const leadMs = yield* reads.leadMs ?? Effect.succeed(0)
+  const clockOffsetMs = yield* reads.leadMs ?? Effect.succeed(0)
   const page = yield* readPage(
     request,
     (paging) => scanRows(reads, request.collection, { ...request, ...paging }),
-    (row) => (row.expiresMs > nowMs ? tableRow({ ...row, expiresMs: row.expiresMs - leadMs }) : undefined)
+    (row) => (row.expiresMs > nowMs ? tableRow({ ...row, expiresMs: row.expiresMs - clockOffsetMs }) : undefined)
   )
   const names = [...new Set(page.shown.flatMap(({ cells }) => [...cells.keys()]))]
   const isWide = names.length > columnsMax

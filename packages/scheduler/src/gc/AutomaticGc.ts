@@ -1,5 +1,5 @@
 /**
- * Moves the cluster's safe point by itself, at the reports of the stores (docs/decisions/0031-collection.md). It does not if
+ * Moves the cluster's safe point by itself, at the reports of the stores (docs/decisions/0031-garbage-collection.md). It does not if
  *
  * - a program has moved the safe point, or a TiDB runs: that program stays in charge until the operator sets the life time again;
  * - the cluster is from an earlier release, and its operator has not set the life time;

@@ -27,7 +27,7 @@ export class Steps {
 
   /**
    * Returns the part of a step that is elapsed time. `aheadMs`: how far the time was ahead of the clock before the step. The step
-   * closes that lead first. Otherwise a clock that is set back and then corrected would shorten every TTL.
+   * closes that clock offset first. Otherwise a clock that is set back and then corrected would shorten every TTL.
    */
   elapsedOf(stepMs: number, aheadMs: number): number {
     const knownMs = this.knownOf(stepMs)

@@ -94,7 +94,7 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   const schedulerMs = () => origin + monotonicMsOf(clock)
   const isClockRight = () => Math.abs(wallMs() - schedulerMs()) < notableGapMs
   /** The most that the scheduler's time was ahead of this machine's clock while the store followed it. */
-  let followedLeadMs = 0
+  let followedOffsetMs = 0
   const time = new SteadyClock({
     clock,
     referenceMs: schedulerMs,
@@ -111,11 +111,11 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
     if (answer._tag === "None") return
     origin = physicalMsOf(answer.value) - monotonicMsOf(clock)
     time.read()
-    const leadMs = schedulerMs() - wallMs()
+    const clockOffsetMs = schedulerMs() - wallMs()
     // If this clock has made the scheduler's step too, their machines were paused. It may be as wrong as it was before.
-    const hasSteppedToo = time.aheadMs < 0 && leadMs < followedLeadMs + notableGapMs
+    const hasSteppedToo = time.aheadMs < 0 && clockOffsetMs < followedOffsetMs + notableGapMs
     if (isClockRight() || hasSteppedToo) time.aheadMs = 0
-    else if (time.aheadMs === 0) followedLeadMs = Math.max(followedLeadMs, leadMs)
+    else if (time.aheadMs === 0) followedOffsetMs = Math.max(followedOffsetMs, clockOffsetMs)
     answeredAtMs = monotonicMsOf(clock)
   })
   const save = (sync: boolean) =>

@@ -3,15 +3,15 @@
  * clock jumps and restarts. TTLs, delays and leases are differences of timestamps, so `physical` advances by elapsed time.
  *
  * - Clock set: `physical` is the time of a SteadyClock. It follows a step forward (Steps.ts), and runs on after a step back.
- *   It then keeps its *lead* over the wall clock, and a date is `physical` minus that lead.
- * - Drift: the small steps that correct it leave the lead alone, or they would add up. After one back, the time stands still.
+ *   It then stays ahead of the wall clock by the *clock offset*, and a date is `physical` minus that offset.
+ * - Drift: the small steps that correct it leave the offset alone, or they would add up. After one back, the time stands still.
  * - Restart: a timestamp is allocated only if it is below a limit on disk, and after a restart new ones start at this limit.
  *   `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the limit;
  *   starting there at once would shorten every TTL by the rest of the window.
  * - The window below the limit grows with the age of the process. So one that crashes again and again waits little.
  * - When half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the disk.
  * - Idle store: background work that needs no present time uses `nextSaved`, which stays below the limit and so writes nothing.
- * - Restore: `raise` moves the time ahead in one step. That adds to the lead.
+ * - Restore: `raise` moves the time ahead in one step. That adds to the clock offset.
  * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
  */
 import { physicalMsOf } from "@reefkv/wire"
@@ -62,9 +62,9 @@ export interface Tso {
   settledMs(): number
   /** The physical part of a timestamp that is allocated now. */
   physicalMs(): number
-  /** The lead: how far the time is ahead of the wall clock. It changes only in steps. */
+  /** The clock offset: how far the time is ahead of the wall clock. It changes only in steps. */
   aheadMs(): number
-  /** The lead if it has grown within `settleMs`, and otherwise 0. An old lead is no problem. */
+  /** The clock offset if it has grown within `settleMs`, and otherwise 0. An old clock offset is no problem. */
   newAheadMs(): number
   /** Waits until the time has reached the limit of the last run. */
   readonly ready: Effect.Effect<void>
@@ -133,11 +133,11 @@ export const makeTso = Effect.fnUntraced(function* (
 
   const isGapUnsaved = (): boolean => Math.abs(time.aheadMs - savedAheadMs) > unsavedGapMsMax
 
-  const hasLeadGrown = (): boolean => aheadMs() - warnedAheadMs >= notableGapMs
+  const hasOffsetGrown = (): boolean => aheadMs() - warnedAheadMs >= notableGapMs
 
   const warnOfGap = Effect.suspend(() => {
     warnedAheadMs = Math.min(warnedAheadMs, aheadMs())
-    if (!hasLeadGrown()) return Effect.void
+    if (!hasOffsetGrown()) return Effect.void
     warnedAheadMs = aheadMs()
     warnedAtMs = monotonicMsOf(clock)
     return warn(`the store's time is ${gapText(warnedAheadMs)} the clock. ${gapAdvice}`)
@@ -243,7 +243,7 @@ export const makeTso = Effect.fnUntraced(function* (
     settledMs: () => nowMs() - Math.ceil(steps.unsettledMs()),
     physicalMs: () => Math.max(physical, nowMs()),
     aheadMs,
-    newAheadMs: () => (hasLeadGrown() || monotonicMsOf(clock) - warnedAtMs < settleMs ? aheadMs() : 0),
+    newAheadMs: () => (hasOffsetGrown() || monotonicMsOf(clock) - warnedAtMs < settleMs ? aheadMs() : 0),
     ready,
     saveEarly,
     checkClock: Effect.suspend(() => {

@@ -2,9 +2,9 @@
  * The time at which a scheduler goes on after a restart. Only the wall clock can say how long it was stopped. While the time is
  * ahead of that clock, a stop looks like a correction of the clock, and a correction must not count:
  *
- * - If the clock has reached the time, the lead is gone.
- * - A lead within the skipped time comes from a clock that was ahead, or from a restore. The stop counts.
- * - A greater lead means that the clock has lost measured time, as after a boot in 1970. Only a quick restart counts, because a TTL
+ * - If the clock has reached the time, the offset is gone.
+ * - A clock offset within the skipped time comes from a clock that was ahead, or from a restore. The stop counts.
+ * - A greater offset means that the clock has lost measured time, as after a boot in 1970. Only a quick restart counts, because a TTL
  *   that ends late loses no data.
  */
 import type { Persisted } from "../records/persist.ts"

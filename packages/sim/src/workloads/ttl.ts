@@ -85,7 +85,7 @@ export const ttl: Workload = {
       () => (clients.some(({ busy }) => busy) ? "one waits" : undefined),
       lastAnswersMaxMs
     )
-    // A scheduler that runs may be ahead of its clock, and a jump would close that lead first.
+    // A scheduler that runs may be ahead of its clock, and a jump would close that clock offset first.
     for (const one of cluster.scheduler.processes) one.kill(false)
     for (const { host } of [...cluster.stores, ...cluster.scheduler.processes]) {
       host.slewWall(0)

@@ -90,11 +90,11 @@ export class LoadBatch {
   async write(): Promise<void> {
     const { onProgress, signal } = this.settings
     // A check of several rows does not tell which one is bad. Halving finds it.
-    let suspects = Number.POSITIVE_INFINITY
+    let candidateRows = Number.POSITIVE_INFINITY
     while (this.rows.length > 0) {
       await nextTurn()
       signal?.throwIfAborted()
-      const rows = this.rows.slice(0, Math.min(this.fittingRows, suspects))
+      const rows = this.rows.slice(0, Math.min(this.fittingRows, candidateRows))
       try {
         const claim = () => rows.map(({ packed }) => packed)
         this.fittingRows = this.rowsFitting(rows.length, await this.writer.write(claim, this.writing(rows)))
@@ -102,7 +102,7 @@ export class LoadBatch {
         if (error instanceof Overfull) this.fittingRows = error.rows
         else if (!isOfRow(error)) throw error
         else if (rows.length === 1) throw error instanceof BadRow ? error : new BadRow(error)
-        else suspects = Math.ceil(rows.length / 2)
+        else candidateRows = Math.ceil(rows.length / 2)
         continue
       }
       this.rows = this.rows.slice(rows.length)

@@ -71,7 +71,7 @@ const storiesOf = (...errors: Array<number>) =>
   )
 const runs = { seed: 59, numRuns: 100 }
 
-test("property: after any steps and restarts the time rises, dates are the clock's, and a step counts only beyond the lead", () =>
+test("property: after any steps and restarts the time rises, dates are the clock's, and a step counts only beyond the clock offset", () =>
   fc.assert(
     fc.asyncProperty(storiesOf(-epochMs, -year, -hour, 5_000, hour, year), async (story) => {
       const machine = await new Machine().start()
@@ -128,7 +128,7 @@ test.each(Object.keys(waysAhead))(
   }
 )
 
-test("a lead is reported once, and is a problem only while it is new", async () => {
+test("a clock offset is reported once, and is a problem only while it is new", async () => {
   const machine = await new Machine().start()
   await machine.pass("run", 1_000, -hour)
   expect(machine.tso.newAheadMs()).toBe(hour)
@@ -138,24 +138,30 @@ test("a lead is reported once, and is a problem only while it is new", async () 
   expect(machine.warnings).toEqual([expect.stringContaining("60 min ahead of the clock")])
 })
 
-test.each([0, hour])("the small steps that correct a drift leave a lead of %d ms as it is", async (leadMs) => {
-  const machine = await new Machine().start()
-  await machine.pass("run", 1_000, -leadMs)
-  for (const stepMs of [-200, 200]) {
-    for (let hours = 0; hours < 500; hours++) await machine.pass("run", hour, machine.wrongMs + stepMs)
-    expect(machine.tso.aheadMs()).toBe(leadMs)
+test.each([0, hour])(
+  "the small steps that correct a drift leave a clock offset of %d ms as it is",
+  async (clockOffsetMs) => {
+    const machine = await new Machine().start()
+    await machine.pass("run", 1_000, -clockOffsetMs)
+    for (const stepMs of [-200, 200]) {
+      for (let hours = 0; hours < 500; hours++) await machine.pass("run", hour, machine.wrongMs + stepMs)
+      expect(machine.tso.aheadMs()).toBe(clockOffsetMs)
+    }
   }
-})
+)
 
-test.each([0, hour])("leaders whose clocks differ a little leave a lead of %d ms as it is", async (leadMs) => {
-  const machine = await new Machine().start()
-  await machine.pass("run", 1_000, -leadMs)
-  for (let changes = 1; changes < 100; changes++) {
-    await machine.pass("run", 5_000)
-    await machine.pass("close", 20, -leadMs - (changes % 2) * 240)
+test.each([0, hour])(
+  "leaders whose clocks differ a little leave a clock offset of %d ms as it is",
+  async (clockOffsetMs) => {
+    const machine = await new Machine().start()
+    await machine.pass("run", 1_000, -clockOffsetMs)
+    for (let changes = 1; changes < 100; changes++) {
+      await machine.pass("run", 5_000)
+      await machine.pass("close", 20, -clockOffsetMs - (changes % 2) * 240)
+    }
+    expect(machine.tso.aheadMs()).toBe(clockOffsetMs)
   }
-  expect(machine.tso.aheadMs()).toBe(leadMs)
-})
+)
 
 test.each(["run", "close"] as const)("small steps back stop the time for under two seconds: %s", async (how) => {
   const machine = await new Machine().start()

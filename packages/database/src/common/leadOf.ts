@@ -1,8 +1,0 @@
-import type { ByteStore } from "@reefkv/client/facade"
-
-/**
- * The database's time never goes back, so it is ahead of a clock that was set back. A date is that time minus this lead. Take a
- * timestamp first, because a cluster tells its lead with its timestamps.
- */
-export const leadOf = async (store: Pick<ByteStore, "snapshot">): Promise<number> =>
-  (await store.snapshot().leadMs?.()) ?? 0
