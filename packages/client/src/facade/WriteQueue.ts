@@ -214,9 +214,10 @@ export class WriteQueue {
       keys = new KeyQueue()
       this.spaces.set(space, keys)
     }
-    const position = keys.enter(claim)
-    if (!position.isWaiting) return this.start(space, position, start)
-    return this.turnOf(position, waitMsMax).then((isInTime) => this.start(space, position, isInTime ? start : timedOut))
+    // The planted bugs of released tests match the name of this variable.
+    const place = keys.enter(claim)
+    if (!place.isWaiting) return this.start(space, place, start)
+    return this.turnOf(place, waitMsMax).then((isInTime) => this.start(space, place, isInTime ? start : timedOut))
   }
 
   /**

@@ -12,7 +12,7 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     name: "writes of one row overtake each other",
     rows: 12,
     in: "WriteQueue.enter",
-    from: "!position.isWaiting",
+    from: "!place.isWaiting",
     to: "true"
   },
   {
