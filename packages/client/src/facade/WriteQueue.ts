@@ -14,7 +14,7 @@
  * 5. A small commit waits for this client's earlier commits of its keys (QueueWait.ts). From a wait in the store, the answers would
  *    arrive one by one, and later requests would share no messages. At a lock it waits or gives way (prewriteConflicts.ts).
  * 6. After a conflict (Reruns.ts) it waits for this client's earlier reruns (RerunQueue.ts), locks the keys if other clients write
- *    them (Turn.ts), and runs the function again. Steps 2, 4, 5 and 6 each use a KeyQueue. Only 1 and 2 decide the order of writes.
+ *    them (RerunLock.ts), and runs the function again. Steps 2, 4, 5 and 6 each use a KeyQueue. Only 1 and 2 decide the order of writes.
  */
 import {
   type Claim,

@@ -2,7 +2,7 @@
  * Runs transactions: the body (runBody.ts), then the commit, and both again after a conflict.
  *
  *   body ─▶ commit ─▶ done
- *    ▲  └─────┴─▶ conflict ─▶ remove the locks, wait for a turn at the key (Reruns.ts) ───┐
+ *    ▲  └─────┴─▶ conflict ─▶ remove the locks, wait for the rerun lock (Reruns.ts) ──────┐
  *    └────────────────────────────────────────────────────────────────────────────────────┘
  */
 import { makeAllKeyspacesCodec, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
@@ -109,7 +109,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     let reruns: Reruns | undefined
     const all = Effect.gen(function* () {
       for (;;) {
-        const open = known?.open ?? new OpenTransaction(parts, clearLocks, call, reruns?.turn)
+        const open = known?.open ?? new OpenTransaction(parts, clearLocks, call, reruns?.rerunLock)
         const exit = known?.exit ?? (yield* Effect.exit(restore(runBody(open))))
         open.end()
         if (open.abandoned !== undefined) return yield* open.abandoned
@@ -129,7 +129,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           }
           conflict = yield* known === undefined ? end(open) : commit(open, known.begun)
           if (conflict === undefined) {
-            open.turn?.onCommitted(open.writes)
+            open.rerunLock?.onCommitted(open.writes)
             nesting.onCommitted(open.writes)
             return exit.value
           }

@@ -9,7 +9,7 @@ export class Contention {
   key: Uint8Array | undefined
   /** The time of the waits, and of the attempts that were lost. */
   waitedMs = 0
-  /** Names the limit that keeps the call from getting a turn at all its keys. */
+  /** Names the limit that keeps the call from getting a rerun lock on all its keys. */
   advice: string | undefined
 
   onWaited(key: Uint8Array, ms: number): void {

@@ -128,7 +128,7 @@ export class LockWait {
     const { contention, nesting, time } = this.call
     const { codec, runner } = this.parts.routing
     const key = codec.decodeKey(stored)
-    nesting.endTurnsAt(key)
+    nesting.releaseRerunLocksAt(key)
     const mistake = nesting.checkWait(key, lockVersion, time.startMs, runner.nowMs())
     if (mistake !== undefined) return Effect.fail(mistake)
     const stayed = (): KvError => {

@@ -34,8 +34,8 @@ export interface Run {
   readonly startTs: bigint | undefined
   /** The timestamp in its locks. */
   readonly lockTs: bigint | undefined
-  /** See Turn.ts. */
-  readonly turn: { hasLockAt(key: Uint8Array): boolean; release(): void } | undefined
+  /** See RerunLock.ts. */
+  readonly rerunLock: { hasLockAt(key: Uint8Array): boolean; release(): void } | undefined
   /** The function has started a transaction. */
   hasInner: boolean
   /** What inner transactions have committed since `startTs`, by `mapKey`. */
@@ -60,10 +60,10 @@ export class Nesting {
     return this.outer?.isOpen === true
   }
 
-  /** This transaction needs the key. An outer function may be waiting for it, so that one must not keep its turn there. */
-  endTurnsAt(key: Uint8Array): void {
+  /** This transaction needs the key. An outer function may be waiting for it, so that one must not keep its rerun lock on it. */
+  releaseRerunLocksAt(key: Uint8Array): void {
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {
-      if (run.isOpen && run.turn?.hasLockAt(key) === true) run.turn.release()
+      if (run.isOpen && run.rerunLock?.hasLockAt(key) === true) run.rerunLock.release()
     }
   }
 

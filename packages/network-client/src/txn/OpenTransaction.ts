@@ -5,7 +5,7 @@
  *     └── the time is over, an abort, or a close ──▶ abandoned: the locks are removed, and the call fails at once
  *
  * The body can lock keys (BodyLocks.ts). While it holds locks, the transaction sends heartbeats to their primary key, so that they
- * do not expire. A rerun can also have the locks of its turn, which Turn.ts keeps.
+ * do not expire. A rerun can also have the store locks of its rerun lock, which RerunLock.ts keeps.
  */
 import { mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
@@ -24,10 +24,10 @@ import type { Nesting, Run } from "./Nesting.ts"
 import { ReadSet } from "./ReadSet.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
 import { RecordedReads } from "./RecordedReads.ts"
+import type { RerunLock } from "./RerunLock.ts"
 import type { RunningBody } from "./RunningBodies.ts"
 import { type ReadOptions, SnapshotReads } from "./SnapshotReads.ts"
 import type { TimeLimit } from "./TimeLimit.ts"
-import type { Turn } from "./Turn.ts"
 import type { CommitLimit, Snapshot, Transaction } from "./TxnClient.ts"
 import { conflictAt, hasEnded, mustRead, type TxnParts } from "./TxnParts.ts"
 import { type BufferView, WriteBuffer } from "./WriteBuffer.ts"
@@ -80,14 +80,14 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   commitLimits: ReadonlyArray<CommitLimit> = []
   /** Set when the transaction cannot commit any more because of another one. It has to start again. */
   conflict: KvError | undefined
-  /** After a conflict in a range: the start of the scan. Its readers take turns, whichever key each of them has met. */
+  /** After a conflict in a range: the start of the scan. Its readers run one at a time, whichever key each of them has met. */
   contended: Uint8Array | undefined
   /** After a conflict: the start timestamp of the other transaction, if a store has named it. */
   winnerTs: bigint | undefined
   /** How long the body has run, from its end on. */
   runMs = 0
   readonly call: Call
-  readonly turn: Turn | undefined
+  readonly rerunLock: RerunLock | undefined
   readonly isolation: Isolation
   /** The reads of a serializable transaction, from the first one on. */
   recorded: RecordedReads | undefined
@@ -109,12 +109,12 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   private lastRead: Uint8Array = someKey
   private heartBeats: Fiber.Fiber<void> | undefined
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, turn?: Turn) {
+  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, rerunLock?: RerunLock) {
     const { isolation, nesting, signal, time } = call
     this.begunMs = call.contention.attempts++ === 0 ? time.startMs : parts.routing.runner.nowMs()
     this.writes = new WriteBuffer(parts.routing.codec)
     this.call = call
-    this.turn = turn
+    this.rerunLock = rerunLock
     this.givenSignal = signal
     this.isolation = isolation
     this.parts = parts
@@ -134,19 +134,22 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   get startTs(): bigint | undefined {
     return this.start.known
   }
-  /** The timestamp that names the transaction in the stores. It is that of the snapshot, unless the turn has locked keys before. */
+  /**
+   * The timestamp that names the transaction in the stores. It is that of the snapshot, unless the rerun has locked
+   * keys before it started.
+   */
   get lockTs(): bigint | undefined {
-    return this.turn?.lockTs ?? this.start.known
+    return this.rerunLock?.lockTs ?? this.start.known
   }
   get hasTwoTimestamps(): boolean {
-    return this.turn?.lockTs !== undefined
+    return this.rerunLock?.lockTs !== undefined
   }
   /** The time since `lockTs`. */
   get ageMs(): number {
     return this.parts.routing.runner.nowMs() - this.lockTsMs
   }
   get lockTsMs(): number {
-    return this.turn?.lockTs === undefined ? this.start.knownSinceMs : this.turn.lockTsMs
+    return this.rerunLock?.lockTs === undefined ? this.start.knownSinceMs : this.rerunLock.lockTsMs
   }
 
   held(nowMs: number): Held | undefined {
@@ -345,7 +348,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   /** Later calls fail. */
   end(): void {
     if (this.isOpen) this.runMs = this.parts.routing.runner.nowMs() - this.begunMs
-    this.turn?.keep()
+    this.rerunLock?.keep()
     this.bodyLocks?.stopWaiting()
     this.isOpen = false
     this.parts.holds.delete(this)
@@ -427,7 +430,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   writing(snapshotTs: bigint, primary: Uint8Array): Writing {
     const forUpdateTs = this.bodyLocks?.forUpdateTs ?? 0n
     return {
-      startTs: this.turn?.lockTs ?? snapshotTs,
+      startTs: this.rerunLock?.lockTs ?? snapshotTs,
       primary: this.bodyLocks?.primary ?? primary,
       // The store counts from the start of the transaction.
       lockTtlMs: Math.ceil(this.ageMs) + this.lockTtlMs,
@@ -448,7 +451,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   }
   /** Other writers may be waiting for this transaction. */
   get blocksOthers(): boolean {
-    return this.holdsLocks || this.turn?.isHeld === true
+    return this.holdsLocks || this.rerunLock?.isHeld === true
   }
   /** Nothing was read, so the transaction began with its commit. */
   get isUnstarted(): boolean {

@@ -1,5 +1,5 @@
 /**
- * The transactions of one client that wait for their turn to run again (Turn.ts), by the keys at which they have lost.
+ * The transactions of one client that wait for a rerun lock (RerunLock.ts), by the keys at which they have lost.
  *
  * This queue comes before the store's. It costs no request, so it is enough while all writers of a key are in this client. With
  * other writers, it lets only one transaction of this client wait in the store.
@@ -15,7 +15,7 @@ const ownCommitsMax = 64
 
 interface Claimed {
   positions: number
-  /** Another client writes the key too, as the last turn has found. */
+  /** Another client writes the key too, as the previous rerun has found. */
   isShared: boolean
   /** On a hot row each call gets it once, and a new error with its stack would be a large part of the call's cost. */
   conflict?: KvError
@@ -47,7 +47,7 @@ export class RerunQueue {
     this.queue.leave(position)
   }
 
-  /** One of the keys, if a rerun has its turn there or waits for it. */
+  /** One of the keys, if a rerun holds or awaits a rerun lock on it. */
   claimedOf(items: ReadonlyArray<KeyItem>): Uint8Array | undefined {
     return this.queue.size === 0 ? undefined : items.find(({ key }) => this.claimed.get(mapKey(key)) !== undefined)?.key
   }

@@ -1,6 +1,6 @@
 /**
- * What one call of `transaction` does between a conflict and its next attempt: it gets a turn at the keys where it has lost. If that
- * is not enough, the turn also covers all keys that the function writes on each run.
+ * What one call of `transaction` does between a conflict and its next attempt: it acquires a rerun lock on the keys where it has
+ * lost. If that is not enough, the rerun lock also covers all keys that the function writes on each run.
  */
 import { compareBytes, mapKey } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
@@ -10,24 +10,24 @@ import { Backoff } from "../time/backoff.ts"
 import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
+import { type RerunKeys, RerunLock, smallRerunKeysMax } from "./RerunLock.ts"
 import { timeForWrites } from "./TimeLimit.ts"
-import { smallTurnKeysMax, Turn, type TurnKeys } from "./Turn.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 /** Each lock at a lost key costs a request. Beyond this number, the oldest losses are forgotten. */
-export const lostKeysMax = smallTurnKeysMax
-/** If the runs have more keys in common, the turn covers only the lost keys. Other writers would wait too long for so many locks. */
+export const lostKeysMax = smallRerunKeysMax
+/** If the runs have more keys in common, the rerun lock covers only the lost keys. Other writers would wait too long for so many locks. */
 export const repeatedKeysMax = 65_536
 /**
- * A function keeps its turn for twice the time of its longest run, and at least for this long. It may be waiting for a write that is
- * behind it, and the client cannot tell that from slow work.
+ * A function holds its rerun lock for twice the time of its longest run, and at least for this long. It may be waiting for a write
+ * that is behind it, and the client cannot tell that from slow work.
  */
-export const turnMsMin = 200
-/** Each lock that the last run has left would refuse a batch of a large turn. The turn waits this long for their removal. */
+export const holdMsMin = 200
+/** Each lock that the last run has left would refuse a batch of a large rerun lock. The rerun waits this long for their removal. */
 const rollbackWaitMsMax = 1_000
 
 export class Reruns {
-  turn: Turn | undefined
+  rerunLock: RerunLock | undefined
   private readonly parts: TxnParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
@@ -36,7 +36,7 @@ export class Reruns {
   private readonly backoff = new Backoff()
   /** What the last run has written, by `mapKey`. */
   private written: ReadonlyArray<string> | undefined
-  /** See `TurnKeys`. */
+  /** See `RerunKeys`. */
   private repeated: ReadonlyArray<Uint8Array> = []
   private needsLocks = false
   private longestRunMs = 0
@@ -50,18 +50,18 @@ export class Reruns {
   /** Call it for each attempt that has a conflict. */
   onLost(open: OpenTransaction, { key }: KvError): void {
     const { contended, runMs, winnerTs } = open
-    const { call, parts, turn } = this
+    const { call, parts, rerunLock } = this
     this.longestRunMs = Math.max(this.longestRunMs, runMs)
     if (key === undefined) return
-    call.nesting.endTurnsAt(key)
+    call.nesting.releaseRerunLocksAt(key)
     call.contention.key = key
     this.countWait()
     this.rememberRepeated(open, key)
-    // No lock keeps new keys out of a range. Its readers take turns at its start, whichever key each of them has met.
+    // No lock keeps new keys out of a range. Its readers queue at its start key, whichever key each of them has met.
     this.remember(contended ?? key)
-    if (contended !== undefined && turn !== undefined) this.remember(key, `range ${mapKey(contended)}`)
+    if (contended !== undefined && rerunLock !== undefined) this.remember(key, `range ${mapKey(contended)}`)
     const isOtherClient = winnerTs !== undefined && !parts.reruns.isOwn(winnerTs)
-    this.needsLocks ||= isOtherClient || turn !== undefined || call.nesting.isInner || this.repeated.length > 0
+    this.needsLocks ||= isOtherClient || rerunLock !== undefined || call.nesting.isInner || this.repeated.length > 0
   }
 
   /** Waits until the function can run again. Fails with `conflict` if the time is over before. */
@@ -73,49 +73,49 @@ export class Reruns {
         this.countWait()
         return call.contention.named(conflict)
       }
-      const isHelpless = conflict.keyHex === undefined || this.turn?.lockTs !== undefined
-      const keys = this.turnKeys()
-      if (isHelpless || open.hasInner || !this.hasTurnAt(keys.all)) this.end()
-      // A turn has not prevented this conflict, so it may not prevent the next one.
+      const isHelpless = conflict.keyHex === undefined || this.rerunLock?.lockTs !== undefined
+      const keys = this.rerunKeys()
+      if (isHelpless || open.hasInner || !this.holdsExactly(keys.all)) this.end()
+      // A rerun lock has not prevented this conflict, so it may not prevent the next one.
       // The pause also lets an inner transaction that the function has not awaited receive its answer.
       if (isHelpless || open.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
       const repeated = call.nesting.checkRerun(open)
       if (repeated !== undefined) return yield* repeated
       if (keys.all.length === 0) return
-      if (keys.all.length > smallTurnKeysMax) yield* this.prepareLargeTurn(open, keys)
-      if (!this.hasTurnAt(keys.all)) this.end()
-      const turn = this.turn ?? new Turn(parts, this.clearLocks, call, keys)
-      this.turn = turn
-      yield* turn.awaitPosition()
+      if (keys.all.length > smallRerunKeysMax) yield* this.prepareLargeLock(open, keys)
+      if (!this.holdsExactly(keys.all)) this.end()
+      const rerunLock = this.rerunLock ?? new RerunLock(parts, this.clearLocks, call, keys)
+      this.rerunLock = rerunLock
+      yield* rerunLock.awaitPosition()
       if (runner.nowMs() >= call.time.deadlineMs) return yield* givenUp()
-      const turnMs = Math.max(turnMsMin, 2 * this.longestRunMs)
+      const holdMs = Math.max(holdMsMin, 2 * this.longestRunMs)
       const isLast = call.contention.attempts + 1 >= call.attemptsMax
-      if (turn.isHeld && (this.needsLocks || isLast || keys.all.some((key) => parts.reruns.isShared(key)))) {
+      if (rerunLock.isHeld && (this.needsLocks || isLast || keys.all.some((key) => parts.reruns.isShared(key)))) {
         this.countWait()
-        yield* parts.until(call.time.deadlineMs, turn.lock(turnMs), () => Effect.fail(givenUp()))
+        yield* parts.until(call.time.deadlineMs, rerunLock.lock(holdMs), () => Effect.fail(givenUp()))
       }
       this.countWait()
-      // A turn that ends too early wastes all its locks, so one with many keys gets more time.
-      turn.limitTo(runner.nowMs() + turnMs + timeForWrites(keys.repeated.length, 0))
+      // A rerun lock that is released too early wastes all its store locks, so one with many keys gets more time.
+      rerunLock.limitTo(runner.nowMs() + holdMs + timeForWrites(keys.repeated.length, 0))
     })
   }
 
   end(): void {
-    this.turn?.release()
-    this.turn = undefined
+    this.rerunLock?.release()
+    this.rerunLock = undefined
   }
 
-  /** A rerun that has lost to another client adds the locks to its turn, instead of queueing again. */
-  private hasTurnAt(keys: ReadonlyArray<Uint8Array>): boolean {
-    const { turn } = this
-    if (turn?.isHeld !== true || turn.keys.all.length !== keys.length) return false
-    return turn.keys.all.every((key, i) => compareBytes(key, keys[i] as Uint8Array) === 0)
+  /** A rerun that has lost to another client adds store locks to its rerun lock, instead of queueing again. */
+  private holdsExactly(keys: ReadonlyArray<Uint8Array>): boolean {
+    const { rerunLock } = this
+    if (rerunLock?.isHeld !== true || rerunLock.keys.all.length !== keys.length) return false
+    return rerunLock.keys.all.every((key, i) => compareBytes(key, keys[i] as Uint8Array) === 0)
   }
 
   /**
-   * A conflict names only one key. If that differs from run to run, a turn at it is of no use: the transaction writes many busy keys,
+   * A conflict names only one key. If that differs from run to run, locking it is of no use: the transaction writes many busy keys,
    * or the index entries of a hot row. The next run can lose at any of its keys, also at one that no other writer has changed so
-   * far. So the turn gets all keys that the last two runs have both written.
+   * far. So the rerun lock covers all keys that the last two runs have both written.
    */
   private rememberRepeated({ conflict, writes }: OpenTransaction, lostKey: Uint8Array): void {
     const { attemptsMax, contention } = this.call
@@ -133,12 +133,12 @@ export class Reruns {
     // A key of a mutation is a view, which would keep the values of the lost run in memory.
     this.repeated = isTooMany ? [] : again.map(({ key }) => own(key))
     contention.advice = isTooMany
-      ? `Each run writes the same ${again.length} keys, but a transaction can wait in turn for at most ${repeatedKeysMax}. Split it into smaller transactions`
+      ? `Each run writes the same ${again.length} keys, but a transaction can wait in rerunLock for at most ${repeatedKeysMax}. Split it into smaller transactions`
       : undefined
   }
 
   /** Extends a default timeout by the time for the lost runs and the locks, and waits until the locks of the last run are removed. */
-  private prepareLargeTurn({ lockTs }: OpenTransaction, keys: TurnKeys): Effect.Effect<unknown> {
+  private prepareLargeLock({ lockTs }: OpenTransaction, keys: RerunKeys): Effect.Effect<unknown> {
     const { call, parts } = this
     call.time.allowFor(3 * (this.written?.length ?? 0) + keys.all.length, 0)
     const rollback = lockTs === undefined ? undefined : parts.finishing.get(lockTs)
@@ -155,7 +155,7 @@ export class Reruns {
     if (oldest !== undefined && this.lost.size > lostKeysMax) this.lost.delete(oldest)
   }
 
-  private turnKeys(): TurnKeys {
+  private rerunKeys(): RerunKeys {
     const { repeated } = this
     const lost = sortedSet([...this.lost.values()])
     return { lost, repeated, all: repeated.length === 0 ? lost : sortedSet([...repeated, ...lost]) }

@@ -220,7 +220,7 @@ export interface Prewriting extends Writing {
   /** With `checksReads`: the store can check these, and commit in one phase. */
   readonly onlyRead?: OnlyRead | undefined
   /**
-   * For a rerun with locks (Turn.ts): the keys, by `mapKey`, that have had no write since its snapshot as long as their lock has this
+   * For a rerun with locks (RerunLock.ts): the keys, by `mapKey`, that have had no write since its snapshot as long as their lock has this
    * `forUpdateTs`. 0n: any lock of the transaction proves it.
    */
   readonly guards: Map<string, bigint> | undefined

@@ -76,7 +76,7 @@ export const makePrewriting = (
     isSmall: isSmall(mutations),
     allowsAsyncCommit: isReefKv(open.parts.routing),
     checksReads: false,
-    guards: open.turn?.guardsOf(mutations, open.writes),
+    guards: open.rerunLock?.guardsOf(mutations, open.writes),
     lockedAt: open.lockedAt,
     hasLostAnswer: false
   }

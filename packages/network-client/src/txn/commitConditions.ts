@@ -34,7 +34,7 @@ export const renewedLimit = Effect.fnUntraced(function* (
   return least
 })
 
-/** The end of a rerun's turn can remove a lock of its body. TiKV keeps such locks in memory, and loses them with a leader. */
+/** Releasing a rerun lock can remove a lock that the body has taken. TiKV keeps such locks in memory, and loses them with a leader. */
 export const mayLoseLocks = (open: OpenTransaction): boolean => open.hasTwoTimestamps || !isReefKv(open.parts.routing)
 
 /**

@@ -1,11 +1,11 @@
 /**
- * Locks the keys of a large turn (Turn.ts) in key order, with as few requests as other writers allow.
+ * Locks the keys of a large rerun lock (RerunLock.ts) in key order, with as few requests as other writers allow.
  *
  * A store locks all keys of a request or none, and refuses the request if one key is locked or was just written. Only a request for a
  * single key can keep a place in the store's queue and accept a newer version. So there are three kinds of steps:
  *
  *   batch    the next keys of one region. It does not wait. If it is refused, the key that the store names counts as busy.
- *   busy     one busy key. This is the only step that waits without a bound, and the turn then holds no later key of this list.
+ *   busy     one busy key. This is the only step that waits without a bound, and the rerun then holds no later key of this list.
  *   burst    where batches keep being refused, one request for each of the next keys, all at once and with a short wait. If one of
  *            them is refused, the keys after it are released again.
  *
@@ -17,15 +17,15 @@ import type { KvError } from "../contract/KvError.ts"
 import { BYTES_MAX } from "../routing/runBatch.ts"
 import { isExpired } from "./clearLocks.ts"
 import type { LockWait } from "./LockWait.ts"
-import type { TurnLocks } from "./TurnLocks.ts"
+import type { RerunStoreLocks } from "./RerunStoreLocks.ts"
 
 const batchKeysMax = 512
 const burstKeysMax = 256
 /** A burst follows this many refusals, unless `burstKeysMax` keys were locked meanwhile. */
 const refusalsMax = 8
 
-export interface BatchedTurn {
-  readonly locks: TurnLocks
+export interface BatchedLocking {
+  readonly locks: RerunStoreLocks
   readonly wait: LockWait
   readonly timestamp: Effect.Effect<bigint, KvError>
   decodeKey(stored: Uint8Array): Uint8Array
@@ -36,16 +36,16 @@ export interface BatchedTurn {
 
 /** `keys` are in key order. `alone` are those that are known to be busy, or that the client may have no right to lock. */
 export const lockInBatches = Effect.fnUntraced(function* (
-  turn: BatchedTurn,
+  locking: BatchedLocking,
   keys: ReadonlyArray<Uint8Array>,
   alone: ReadonlyArray<Uint8Array>
 ): Effect.fn.Return<void, KvError> {
-  const { locks, wait } = turn
+  const { locks, wait } = locking
   const busy = new Set(alone.map((key) => mapKey(key)))
   let [next, countedFrom, refusals] = [0, 0, 0]
-  while (next < keys.length && !turn.isStopped()) {
+  while (next < keys.length && !locking.isStopped()) {
     // Every version after this timestamp refuses a batch, so each step takes a new one.
-    const forUpdateTs = yield* turn.timestamp
+    const forUpdateTs = yield* locking.timestamp
     if (next - countedFrom >= burstKeysMax) [countedFrom, refusals] = [next, 0]
     if (refusals >= refusalsMax) {
       const burst = keys.slice(next, next + burstKeysMax)
@@ -65,7 +65,7 @@ export const lockInBatches = Effect.fnUntraced(function* (
     }
     const batch = batchFrom(keys, next, busy)
     if (batch.length === 0) {
-      yield* turn.lockKey(keys[next++] as Uint8Array, forUpdateTs)
+      yield* locking.lockKey(keys[next++] as Uint8Array, forUpdateTs)
       continue
     }
     const { count, error } = yield* locks.askForBatch(batch, forUpdateTs)
@@ -73,7 +73,7 @@ export const lockInBatches = Effect.fnUntraced(function* (
     // After an error of another kind the rerun goes on without these locks, and its commit reports the cause.
     if (stored === undefined) next += count
     else if (!(yield* removeIfExpired(wait, error?.locked, forUpdateTs))) {
-      busy.add(mapKey(turn.decodeKey(stored)))
+      busy.add(mapKey(locking.decodeKey(stored)))
       refusals++
     }
   }

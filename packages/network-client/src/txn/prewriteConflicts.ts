@@ -1,4 +1,7 @@
-/** What a prewrite does about another transaction: it waits, gives way and runs again in a turn (Turn.ts), or locks more keys. */
+/**
+ * What a prewrite does about another transaction: it waits, gives way and runs again with a rerun lock (RerunLock.ts),
+ * or locks more keys.
+ */
 import { equalBytes, kvrpcpb, mapKey, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
@@ -12,15 +15,18 @@ import { existsAlready } from "./TxnParts.ts"
 
 /** Checking more keys costs more than the overtaking of a rerun, which then takes a lock. */
 const checkedKeysMax = 256
-/** A turn waits this long for the prewrite of a newer transaction. That one has usually met the turn, and is being rolled back. */
-const turnPatienceMs = 100
+/**
+ * A rerun waits this long for the prewrite of a newer transaction. That one has usually met the rerun's locks, and is
+ * being rolled back.
+ */
+const rerunPatienceMs = 100
 /** A conflict would end the call of a last attempt. So that one waits this long for a pessimistic lock, even in a deadlock. */
 const lastPatienceMs = 400
 
 /** A key at which the commit would overtake a rerun of this client. */
 export const keyOfRerun = (open: OpenTransaction, mutations: ReadonlyArray<Mutation>): Uint8Array | undefined => {
   const key = mutations.length > checkedKeysMax ? undefined : open.parts.reruns.claimedOf(mutations)
-  if (key === undefined || open.turn !== undefined || open.holdsLocks) return undefined
+  if (key === undefined || open.rerunLock !== undefined || open.holdsLocks) return undefined
   return isLastAttempt(open.call) || open.call.nesting.isInner ? undefined : key
 }
 
@@ -44,7 +50,7 @@ export const mustGiveWay = (
 ): boolean => {
   const isNewer = lock.lockVersion > txn.startTs
   if (lock.lockType !== kvrpcpb.Op.PessimisticLock) {
-    return isNewer && (txn.guards === undefined || pausedMs >= turnPatienceMs)
+    return isNewer && (txn.guards === undefined || pausedMs >= rerunPatienceMs)
   }
   if (isNewer) return true
   if (isLastAttempt(open.call)) return blocksOthers && isConfirmed && pausedMs >= lastPatienceMs
@@ -59,11 +65,12 @@ export interface RefusedPrewrite {
 }
 
 /**
- * A rerun with locks has its snapshot after its start timestamp (Turn.ts), but a prewrite compares keys without a lock to the start
- * timestamp. So it reports a conflict for a version that the snapshot has, such as an index entry that the turn before has written.
+ * A rerun with locks has its snapshot after its start timestamp (RerunLock.ts), but a prewrite compares keys without a lock to the
+ * start timestamp. So it reports a conflict for a version that the snapshot has, such as an index entry that the previous rerun has
+ * written.
  *
  * The rerun then locks those keys at the timestamp of its snapshot, which makes the store compare them to that, and sends the
- * prewrite again. It does the same for a rollback record, which a transaction leaves when it gives way to this turn.
+ * prewrite again. It does the same for a rollback record, which a transaction leaves when it gives way to this rerun.
  * Returns the errors that remain.
  */
 export const lockLate = Effect.fnUntraced(function* (
@@ -71,11 +78,12 @@ export const lockLate = Effect.fnUntraced(function* (
   txn: Prewriting,
   { errors, mutations }: RefusedPrewrite
 ): Effect.fn.Return<ReadonlyArray<kvrpcpb.KeyError>, KvError> {
-  const { parts, startTs: snapshotTs, turn, writes } = open
+  const { parts, startTs: snapshotTs, rerunLock, writes } = open
   const { codec } = parts.routing
   const { guards } = txn
   const conflict = errors[0]?.conflict
-  if (conflict === undefined || guards === undefined || turn === undefined || snapshotTs === undefined) return errors
+  if (conflict === undefined || guards === undefined || rerunLock === undefined || snapshotTs === undefined)
+    return errors
   const key = codec.decodeKey(conflict.key)
   const isInSnapshot = conflict.conflictCommitTs <= snapshotTs
   const isRollback = conflict.conflictCommitTs === conflict.conflictTs
@@ -90,7 +98,7 @@ export const lockLate = Effect.fnUntraced(function* (
     return []
   }
   const unguarded = mutations.filter((one) => !guards.has(mapKey(one.key)) && !writes.isLocked(one.key))
-  turn.adopt(unguarded, snapshotTs)
+  rerunLock.adopt(unguarded, snapshotTs)
   // `mustGiveWay` decides whether a commit waits for a lock.
   const locking = {
     ...txn,

@@ -14,12 +14,12 @@ import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
 import { inRaft } from "./inRaft.ts"
 import { inRepair } from "./inRepair.ts"
+import { inRerunLocks } from "./inRerunLocks.ts"
 import { inRows } from "./inRows.ts"
 import { inSerializable } from "./inSerializable.ts"
 import { inServices } from "./inServices.ts"
 import { inStores } from "./inStores.ts"
 import { inTransactions } from "./inTransactions.ts"
-import { inTurns } from "./inTurns.ts"
 import { inWatches } from "./inWatches.ts"
 import type { Mutant } from "./Mutant.ts"
 
@@ -36,7 +36,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inDual,
   inTransactions,
   inSerializable,
-  inTurns,
+  inRerunLocks,
   inCollection,
   inBlocks,
   inWatches,

@@ -55,11 +55,11 @@ import { churn } from "./transactions/churn.ts"
 import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
 import { hotRows } from "./transactions/hotRows.ts"
-import { largeTurns } from "./transactions/largeTurns.ts"
+import { largeRerunLocks } from "./transactions/largeRerunLocks.ts"
 import { transactions } from "./transactions/locks.ts"
 import { lostAnswers } from "./transactions/lostAnswers.ts"
 import { rangeDeletions } from "./transactions/rangeDeletions.ts"
-import { turns } from "./transactions/turns.ts"
+import { rerunLocks } from "./transactions/rerunLocks.ts"
 import { waitingReaders } from "./transactions/waitingReaders.ts"
 
 const files = [
@@ -113,8 +113,8 @@ const files = [
   rangeDeletions,
   waitingReaders,
   hotRows,
-  turns,
-  largeTurns
+  rerunLocks,
+  largeRerunLocks
 ]
 /** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
 const weakFiles = [lateHeartbeats, idsAndEpochs, proposals, removedPeers, transfers, quorums, crashes]

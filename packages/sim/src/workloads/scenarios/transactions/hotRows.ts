@@ -1,4 +1,4 @@
-/** Callers in several processes write one row as fast as they can. `Progress` checks that all of them get their turn. */
+/** Callers in several processes write one row as fast as they can. `Progress` checks that all of them get to commit. */
 import type { TransactionOptions } from "@reefkv/client"
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import { Effect, Result } from "effect"
@@ -72,13 +72,13 @@ export const hotRows: Scenarios = {
     callers: 1,
     body: update
   }),
-  "txn/hot-row-of-one-process": hotRow("callers of one process take turns without locks", {
+  "txn/hot-row-of-one-process": hotRow("callers of one process commit one after another without locks", {
     processes: 1,
     callers: 8,
     body: update,
     lockRequestsMax: 0.05
   }),
-  "txn/hot-row-with-an-index": hotRow("each turn deletes the index entry that the turn before has written", {
+  "txn/hot-row-with-an-index": hotRow("each rerun deletes the index entry that the previous one has written", {
     processes: 4,
     callers: 3,
     body: (txn) =>
@@ -87,26 +87,29 @@ export const hotRows: Scenarios = {
         txn.put(`x${before + 1}`, "entry")
       })
   }),
-  "txn/hot-row-serializable": hotRow("serializable transactions that also read another key take turns", {
+  "txn/hot-row-serializable": hotRow("serializable transactions that also read another key commit one after another", {
     processes: 4,
     callers: 3,
     options: { isolation: "serializable" },
     body: (txn) => Effect.andThen(txn.get("z"), update(txn))
   }),
-  "txn/two-hot-rows": hotRow("callers that update two rows in opposite orders take turns", {
+  "txn/two-hot-rows": hotRow("callers that update two rows in opposite orders commit one after another", {
     processes: 4,
     callers: 6,
     body: (txn, call) => Effect.forEach(call % 2 === 0 ? ["a", "z"] : ["z", "a"], (key) => increment(txn, key))
   }),
-  "txn/hot-row-and-counter": hotRow("callers that lock a counter before or after their update take turns", {
-    processes: 4,
-    callers: 6,
-    body: (txn, call) => {
-      const add = Effect.map(txn.getForUpdate("n"), (value) => txn.put("n", String(numberOf(value) + 1)))
-      return call % 3 === 0 ? Effect.andThen(add, update(txn)) : Effect.andThen(update(txn), add)
+  "txn/hot-row-and-counter": hotRow(
+    "callers that lock a counter before or after their update commit one after another",
+    {
+      processes: 4,
+      callers: 6,
+      body: (txn, call) => {
+        const add = Effect.map(txn.getForUpdate("n"), (value) => txn.put("n", String(numberOf(value) + 1)))
+        return call % 3 === 0 ? Effect.andThen(add, update(txn)) : Effect.andThen(update(txn), add)
+      }
     }
-  }),
-  "txn/hot-counter": hotRow("callers that lock a counter and insert a row take turns", {
+  ),
+  "txn/hot-counter": hotRow("callers that lock a counter and insert a row commit one after another", {
     processes: 4,
     callers: 12,
     body: (txn, call) =>

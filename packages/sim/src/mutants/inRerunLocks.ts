@@ -1,11 +1,11 @@
-/** Bugs in the turns of reruns and in the queues for locks. */
+/** Bugs in rerun locks and in the queues for locks. */
 import type { MutantsByName } from "./Mutant.ts"
 
-export const inTurns: MutantsByName = {
+export const inRerunLocks: MutantsByName = {
   "rerun-without-locks": {
     what: "a rerun does not lock the key at which it has lost, so other processes overtake it",
     workload: "scenario/txn/hot-row",
-    in: "Turn.lock",
+    in: "RerunLock.lock",
     from: "if (!this.isStopped) yield* this.lockKey(locks, key, forUpdateTs)",
     to: "void key"
   },
@@ -17,21 +17,21 @@ export const inTurns: MutantsByName = {
     to: "true"
   },
   "large-turn-not-restarted": {
-    what: "a large turn runs without the locks that it has released during a wait",
+    what: "a rerun with many keys runs without the locks that it has released during a wait",
     workload: "scenario/txn/large-turn-behind-slow-holders",
-    in: "Turn.stepAside",
+    in: "RerunLock.stepAside",
     from: 'this.givenUp = "all"',
     to: 'this.givenUp = "none"'
   },
   "large-turn-restarted-by-each-deadlock": {
-    what: "a large turn releases all its locks for each function that it is in a deadlock with",
+    what: "a rerun with many keys releases all its locks for each function that it is in a deadlock with",
     workload: "scenario/txn/large-turn-and-descending-locks",
-    in: "Turn.endDeadlock",
+    in: "RerunLock.endDeadlock",
     from: "awaited === undefined ||",
     to: "true ||"
   },
   "rerun-overtaken-in-its-process": {
-    what: "a first attempt commits although a rerun of its client has the turn",
+    what: "a first attempt commits although a rerun of its client holds the rerun lock",
     workload: "scenario/txn/hot-row-of-one-process",
     in: "keyOfRerun",
     from: "key === undefined ||",
@@ -54,7 +54,7 @@ export const inTurns: MutantsByName = {
   "turn-lock-taken-again-unseen": {
     what: "a rerun relies on a lock that was lost, and that a late request has taken again",
     workload: "scenario/txn/turn-lost-and-locked-again",
-    in: "Turn.guardsOf",
+    in: "RerunLock.guardsOf",
     from: "guards.set(mapKey(key), lock.forUpdateTs)",
     to: "guards.set(mapKey(key), 0n)"
   },
@@ -72,9 +72,9 @@ export const inTurns: MutantsByName = {
     to: "false"
   },
   "turn-without-end": {
-    what: "a rerun keeps its turn while its function waits for a write behind it",
+    what: "a rerun keeps its rerun lock while its function waits for a write behind it",
     workload: "scenario/txn/rerun-waits-for-a-write",
-    in: "Turn.onDue",
+    in: "RerunLock.onDue",
     from: "this.release()",
     to: "this.keep()"
   }

@@ -1,12 +1,12 @@
 /**
- * The turn of one rerun at the keys where earlier attempts have lost, or at all keys that they have in common (decision 43):
+ * A rerun lock covers the keys at which earlier attempts had conflicts, or all keys that they have in common (decision 43):
  *
  *   waits in this client (RerunQueue.ts) ─▶ locks the keys, if other clients write them ─▶ the function runs ─▶ commit ─▶ released
  *                                                                                              └─▶ it takes too long ─▶ released
  *
  * A rerun with locks has two timestamps. `lockTs` names the transaction in the stores, and is its position in their queues. Its
  * snapshot gets a later one, after the locks. The locks only keep other writers away: the commit does not rely on them without
- * proof (`guardsOf`), so a turn can be released or lost at any moment.
+ * proof (`guardsOf`), so a rerun lock can be released or lost at any moment.
  */
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -17,48 +17,48 @@ import type { ClearLocks } from "./clearLocks.ts"
 import { type Held, type Holder, holdEveryMs } from "./Holds.ts"
 import type { QueuePosition } from "./KeyQueue.ts"
 import { LockWait } from "./LockWait.ts"
-import { type BatchedTurn, lockInBatches } from "./lockInBatches.ts"
+import { type BatchedLocking, lockInBatches } from "./lockInBatches.ts"
 import { lockTtlMs, lockTtlMsMax } from "./lockLife.ts"
 import type { Mutation } from "./Mutation.ts"
+import { RerunStoreLocks } from "./RerunStoreLocks.ts"
 import type { RunningBody } from "./RunningBodies.ts"
-import { TurnLocks } from "./TurnLocks.ts"
 import type { TxnParts } from "./TxnParts.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
-/** A turn with more keys is large: it locks them in batches. */
-export const smallTurnKeysMax = 16
-/** If one transaction holds a key for this long, its function may be waiting for a write that is behind this turn. */
+/** A rerun lock with more keys is large: it takes its store locks in batches. */
+export const smallRerunKeysMax = 16
+/** If one transaction holds a key for this long, its function may be waiting for a write that is queued behind this rerun. */
 const stalledMsMin = 1_000
 /**
- * All writers of a hot row wait for the turn of a killed client until its locks expire. A turn that expires too early costs only another
- * run, so its locks live shorter than others: this long, plus the time that the function may keep the turn.
+ * All writers of a hot row wait for the store locks of a killed client until they expire. A rerun lock that expires too early costs only
+ * another run, so its locks live shorter than others: this long, plus the time that the function may hold it.
  */
 const spareMs = 700
 
 /** Each list is in key order. */
-export interface TurnKeys {
-  /** Where the last runs have lost. There are at most `smallTurnKeysMax`. */
+export interface RerunKeys {
+  /** Where the last runs have lost. There are at most `smallRerunKeysMax`. */
   readonly lost: ReadonlyArray<Uint8Array>
-  /** What the last two runs have both written. It is empty while a turn at the lost keys may be enough. */
+  /** What the last two runs have both written. It is empty while a lock on the lost keys may be enough. */
   readonly repeated: ReadonlyArray<Uint8Array>
   readonly all: ReadonlyArray<Uint8Array>
 }
 
-export class Turn implements Holder, RunningBody {
-  readonly keys: TurnKeys
+export class RerunLock implements Holder, RunningBody {
+  readonly keys: RerunKeys
   dueMs = Number.POSITIVE_INFINITY
   private readonly parts: TxnParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
   private position: QueuePosition | undefined
-  private locks: TurnLocks | undefined
+  private locks: RerunStoreLocks | undefined
   private onWaitEnded: (() => void) | undefined
   private isReleased = false
   private stalledMs = stalledMsMin
-  /** Which of its locks a turn with repeated keys has released for other transactions, and must take again. */
+  /** Which of its locks a rerun with repeated keys has released for other transactions, and must take again. */
   private givenUp: "none" | "some" | "all" = "none"
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, keys: TurnKeys) {
+  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, keys: RerunKeys) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.call = call
@@ -67,7 +67,7 @@ export class Turn implements Holder, RunningBody {
     this.position = call.nesting.isInner ? undefined : parts.reruns.enter(keys.all)
   }
 
-  /** Undefined if the turn has not asked a store for a lock. */
+  /** Undefined if the rerun has not asked a store for a lock. */
   get lockTs(): bigint | undefined {
     return this.locks?.lockTs
   }
@@ -78,7 +78,7 @@ export class Turn implements Holder, RunningBody {
     return !this.isReleased
   }
   get isLarge(): boolean {
-    return this.keys.all.length > smallTurnKeysMax
+    return this.keys.all.length > smallRerunKeysMax
   }
   hasLockAt(key: Uint8Array): boolean {
     return this.locks?.held.has(mapKey(key)) === true
@@ -90,7 +90,7 @@ export class Turn implements Holder, RunningBody {
     return ts === undefined || key === undefined || nowMs - this.lockTsMs < holdEveryMs / 2 ? undefined : { ts, key }
   }
 
-  /** Waits for the earlier reruns of this client. The deadline, the call's signal and a close end the wait and release the turn. */
+  /** Waits for the earlier reruns of this client. The deadline, the call's signal and a close end the wait and release the rerun lock. */
   awaitPosition(): Effect.Effect<void> {
     const { position } = this
     const { signal, time } = this.call
@@ -101,7 +101,7 @@ export class Turn implements Holder, RunningBody {
         this.onWaitEnded = undefined
         this.parts.bodies.delete(this)
         signal?.removeEventListener("abort", giveUp)
-        // The transaction that has ended its turn continues first.
+        // The transaction that has released its rerun lock continues first.
         resume(Effect.yieldNow)
       }
       this.onWaitEnded = end
@@ -111,16 +111,16 @@ export class Turn implements Holder, RunningBody {
     })
   }
 
-  /** All turns lock their keys in the same order, so they do not deadlock with each other. */
-  lock(turnMs: number): Effect.Effect<void, KvError> {
+  /** All reruns lock their keys in the same order, so they do not deadlock with each other. */
+  lock(holdMs: number): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { call, isLarge, keys, parts } = this
       const timestamp = Effect.suspend(() => parts.timestamp(call.time.deadlineMs))
-      // The function of a large turn can keep the event loop, and so the heartbeats, waiting for a whole run.
+      // The function of a rerun with many keys can keep the event loop, and so the heartbeats, waiting for a whole run.
       const ttlMs = isLarge
-        ? Math.min(lockTtlMsMax, Math.max(lockTtlMs, turnMs))
-        : Math.min(lockTtlMs, spareMs + turnMs)
-      const locks = new TurnLocks(parts, call, yield* timestamp, Math.ceil(ttlMs))
+        ? Math.min(lockTtlMsMax, Math.max(lockTtlMs, holdMs))
+        : Math.min(lockTtlMs, spareMs + holdMs)
+      const locks = new RerunStoreLocks(parts, call, yield* timestamp, Math.ceil(ttlMs))
       this.locks = locks
       if (this.isHeld) parts.holds.add(this)
       else locks.release()
@@ -134,9 +134,9 @@ export class Turn implements Holder, RunningBody {
         else for (const key of missing) if (!this.isStopped) yield* this.lockKey(locks, key, forUpdateTs)
         if (this.givenUp === "none") return
         if (this.givenUp === "all") {
-          // The key that the turn has waited for comes after those that it needs next.
+          // The key that the rerun has waited for comes after those that it needs next.
           locks.unlock()
-          // Otherwise a series of slow holders would send the turn back to its first key forever.
+          // Otherwise a series of slow holders would send the rerun back to its first key forever.
           this.stalledMs *= 2
         }
         this.givenUp = "none"
@@ -150,11 +150,11 @@ export class Turn implements Holder, RunningBody {
 
   /** Undefined if the locks cannot share a primary key. */
   private forBatches(
-    locks: TurnLocks,
-    timestamp: BatchedTurn["timestamp"]
-  ): Effect.Effect<BatchedTurn | undefined, KvError> {
+    locks: RerunStoreLocks,
+    timestamp: BatchedLocking["timestamp"]
+  ): Effect.Effect<BatchedLocking | undefined, KvError> {
     const wait = new LockWait(this.parts, this.clearLocks, this.call)
-    const batched: BatchedTurn = {
+    const batched: BatchedLocking = {
       locks,
       wait,
       timestamp,
@@ -165,7 +165,7 @@ export class Turn implements Holder, RunningBody {
     return Effect.map(locks.sharePrimary(wait, this.keys.repeated), (isShared) => (isShared ? batched : undefined))
   }
 
-  private lockKey(locks: TurnLocks, key: Uint8Array, firstTs: bigint): Effect.Effect<void, KvError> {
+  private lockKey(locks: RerunStoreLocks, key: Uint8Array, firstTs: bigint): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { call, parts } = this
       const wait = new LockWait(parts, this.clearLocks, call)
@@ -175,7 +175,7 @@ export class Turn implements Holder, RunningBody {
         const error = yield* locks.ask(wait, key, forUpdateTs, locks.held.size === 0)
         if (error === undefined) return
         if (error.conflict !== undefined) forUpdateTs = yield* parts.timestamp(call.time.deadlineMs)
-        // Locks that the turn has just released can still be part of a deadlock.
+        // Locks that the rerun has just released can still be part of a deadlock.
         else if (error.deadlock !== undefined && (locks.held.size > 0 || this.givenUp !== "none"))
           this.endDeadlock(locks, error.deadlock)
         // The rerun goes on without this lock. For example, the client may only read the key.
@@ -191,10 +191,10 @@ export class Turn implements Holder, RunningBody {
   }
 
   /**
-   * Functions lock keys in any order. If a turn with many keys began again for each of them, it might never get all its keys. So it
+   * Functions lock keys in any order. If a rerun with many keys began again for each of them, it might never get all its keys. So it
    * gives a newer transaction only the key that is awaited, and takes that key again after its others.
    */
-  private endDeadlock(locks: TurnLocks, { lockTs: holderTs, waitChain }: kvrpcpb.Deadlock): void {
+  private endDeadlock(locks: RerunStoreLocks, { lockTs: holderTs, waitChain }: kvrpcpb.Deadlock): void {
     const awaited = waitChain.find(({ key, waitForTxn }) => waitForTxn === locks.lockTs && key.length > 0)
     if (awaited === undefined || holderTs < locks.lockTs || this.keys.repeated.length === 0) {
       this.stepAside()
@@ -204,7 +204,7 @@ export class Turn implements Holder, RunningBody {
     if (this.givenUp === "none") this.givenUp = "some"
   }
 
-  /** Releases the turn at that time, unless `keep` comes first. */
+  /** Releases the rerun lock at that time, unless `keep` comes first. */
   limitTo(dueMs: number): void {
     if (this.isReleased) return
     this.dueMs = dueMs
@@ -227,14 +227,14 @@ export class Turn implements Holder, RunningBody {
     const guards = new Map<string, bigint>()
     for (const { key, op } of mutations) {
       const lock = locks.held.get(mapKey(key))
-      // The function's own lock has replaced that of the turn. And a store does not check the insert of a locked key.
+      // The function's own lock has replaced the store lock of the rerun. And a store does not check the insert of a locked key.
       if (lock === undefined || writes.isLocked(key) || (op === "insert" && lock.exists)) continue
       guards.set(mapKey(key), lock.forUpdateTs)
     }
     return guards
   }
 
-  /** The commit is about to lock these keys. They are released with the turn. */
+  /** The commit is about to lock these keys. They are released with the rerun lock. */
   adopt(items: ReadonlyArray<KeyItem>, forUpdateTs: bigint): void {
     for (const { key } of items) this.locks?.held.set(mapKey(key), { key, forUpdateTs, exists: true })
   }

@@ -8,7 +8,7 @@ import { increment, numberOf, Transacting } from "./transacting.ts"
 
 type Body = (txn: Transaction) => Effect.Effect<unknown, KvError>
 
-/** The first run, a turn in the client, a turn with locks at the lost keys, and a turn at all keys. */
+/** The first run, then reruns with a lock in the client, with store locks on the lost keys, and with locks on all keys. */
 const runsMax = 4
 
 /** Half of the keys are in each of two regions. */
@@ -89,7 +89,7 @@ class BusyKeys {
 const lockAndAdd = (txn: Transaction, key: string) =>
   Effect.map(txn.getForUpdate(key), (value) => txn.put(key, String(numberOf(value) + 1)))
 
-export const largeTurns: Scenarios = {
+export const largeRerunLocks: Scenarios = {
   "txn/many-busy-keys": {
     what: "a transaction that writes hundreds of busy keys locks them in batches, and small writers wait for one run",
     options: { network: { duplication: 0 } },
@@ -133,7 +133,7 @@ export const largeTurns: Scenarios = {
     }
   },
   "txn/large-turn-and-descending-locks": {
-    what: "a large turn gets its keys although functions keep locking two of them in descending order",
+    what: "a rerun with many keys gets its keys although functions keep locking two of them in descending order",
     plot: (s) => {
       const busy = new BusyKeys(s, 40)
       const [low, high] = [busy.keys[3] as string, busy.keys[30] as string]
@@ -145,7 +145,7 @@ export const largeTurns: Scenarios = {
     }
   },
   "txn/large-turn-behind-slow-holders": {
-    what: "a large turn that has released its keys during a long wait takes them again before its function runs",
+    what: "a rerun with many keys that has released its keys during a long wait takes them again before its function runs",
     plot: (s) => {
       const busy = new BusyKeys(s, 40)
       const [slow, last] = [busy.t.process(), busy.keys.at(-1) as string]
@@ -170,7 +170,7 @@ export const largeTurns: Scenarios = {
         runs = run
         return Effect.sleep(250)
       })
-      s.until("the third run has its turn", () => runs === 3)
+      s.until("the third run holds its lock", () => runs === 3)
       process.kill()
       const killedMs = s.world.nowMs
       busy.beginLarge(busy.t.process())()

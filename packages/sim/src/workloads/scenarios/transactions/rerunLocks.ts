@@ -1,4 +1,4 @@
-/** The turn of a rerun: what it guarantees, and that it does no harm when it is lost, or when its function waits for others. */
+/** The rerun lock: what it guarantees, and that it does no harm when it is lost, or when its function waits for others. */
 import type { TransactionOptions } from "@reefkv/client"
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import { Effect, Result } from "effect"
@@ -89,7 +89,7 @@ const besideQuickWriter = (what: string, slow: Body, options?: TransactionOption
   }
 })
 
-export const turns: Scenarios = {
+export const rerunLocks: Scenarios = {
   "txn/slow-writer-of-a-hot-row": besideQuickWriter(
     "a slow transaction commits beside quick ones, which leave rollback records on its index entries",
     (txn) => indexed(txn, Effect.sleep(300))
@@ -134,7 +134,7 @@ export const turns: Scenarios = {
     }
   },
   "txn/rerun-inserts-the-key-of-its-turn": {
-    what: "a rerun's insert fails at an existing key that its turn has locked",
+    what: "a rerun's insert fails at an existing key that its rerun lock covers",
     plot: (s) => {
       const t = new Transacting(s)
       const begun = beginRerun(s, t, t.process(), (txn) => Effect.sync(() => txn.insert("k", "mine")))
@@ -143,7 +143,7 @@ export const turns: Scenarios = {
     }
   },
   "txn/rerun-loses-at-another-key": {
-    what: "a rerun has a conflict at a key outside its turn that was written after its snapshot",
+    what: "a rerun has a conflict at a key outside its rerun lock that was written after its snapshot",
     plot: (s) => {
       const t = new Transacting(s)
       let [hasRead, isWritten] = [false, false]
@@ -194,7 +194,7 @@ export const turns: Scenarios = {
     }
   },
   "txn/holder-of-a-turn-dies": {
-    what: "the turn of a killed process blocks others for about a second",
+    what: "the rerun lock of a killed process blocks others for about a second",
     plot: (s) => {
       const t = new Transacting(s)
       const process = t.process()
@@ -204,7 +204,7 @@ export const turns: Scenarios = {
         return false
       })
       beginRerun(s, t, process, () => forever)
-      s.until("the rerun has its turn", () => isRunning)
+      s.until("the rerun holds its lock", () => isRunning)
       process.kill()
       const killedMs = s.world.nowMs
       t.do("a write", (client) => client.transaction((txn) => increment(txn, "k")))
@@ -213,7 +213,7 @@ export const turns: Scenarios = {
     }
   },
   "txn/rerun-waits-for-a-write": {
-    what: "a rerun whose function waits for a write of its key by another process gives up its turn",
+    what: "a rerun whose function waits for a write of its key by another process gives up its rerun lock",
     plot: (s) => {
       const t = new Transacting(s)
       let [isRunning, isWritten] = [false, false]
@@ -222,7 +222,7 @@ export const turns: Scenarios = {
         return isWritten
       })
       const begun = beginRerun(s, t, t.process(), (txn) => Effect.andThen(increment(txn, "k"), waiting))
-      s.until("the rerun has its turn", () => isRunning)
+      s.until("the rerun holds its lock", () => isRunning)
       const sinceMs = s.world.nowMs
       t.do("the awaited write", (client) => client.transaction((txn) => increment(txn, "k")))
       s.assert(s.world.nowMs - sinceMs < 1_000, "the write has waited for the function")
@@ -232,7 +232,7 @@ export const turns: Scenarios = {
     }
   },
   "txn/rerun-starts-a-write": {
-    what: "a transaction that the function of a rerun has started does not wait for the end of its turn",
+    what: "a transaction that the function of a rerun has started does not wait for the release of its rerun lock",
     plot: (s) => {
       const t = new Transacting(s)
       const process = t.process()

@@ -1,9 +1,10 @@
 /**
- * The pessimistic locks of one turn (Turn.ts): the requests that take them, their heartbeats, and their removal.
+ * The pessimistic locks that one rerun lock holds in the stores (RerunLock.ts): the requests that take them, their heartbeats, and
+ * their removal.
  *
- * In a small turn each lock is its own primary key, and gets its own heartbeats. The locks of a large turn share one primary key. It
- * is a key that no transaction writes. The function or the prewrite would give any other key a new primary key, and other clients
- * would then remove the remaining locks of the turn as leftovers.
+ * In a small rerun lock, each store lock is its own primary key, and gets its own heartbeats. The store locks of a large one share one
+ * primary key. It is a key that no transaction writes. The function or the prewrite would give any other key a new primary key, and
+ * other clients would then remove the remaining locks of the rerun as leftovers.
  */
 import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, type Fiber } from "effect"
@@ -20,18 +21,18 @@ const waitMsMax = 200
 /** Each lock stores its primary key, and that must not exceed the limit of a key. */
 const primaryPrefixBytesMax = 256
 
-export interface TurnLock extends KeyItem {
+export interface RerunStoreLock extends KeyItem {
   /** As in the store's lock. A lock that was lost and taken again after another write has a higher one. */
   readonly forUpdateTs: bigint
   readonly exists: boolean
   readonly isOwnPrimary?: boolean
 }
 
-export class TurnLocks {
+export class RerunStoreLocks {
   readonly lockTs: bigint
   readonly lockTsMs: number
   /** By `mapKey`. The shared primary key is not among them, because no other transaction waits for it. */
-  readonly held = new Map<string, TurnLock>()
+  readonly held = new Map<string, RerunStoreLock>()
   private readonly parts: TxnParts
   private readonly call: Call
   private readonly ttlMs: number
