@@ -97,7 +97,7 @@ class RocksdbEngineState {
   private readonly flusher: Flusher
   private readonly reclaimer: Reclaimer
   /** Held by a step of the reclaimer, and by the close. */
-  private readonly turn = Semaphore.makeUnsafe(1)
+  private readonly mutex = Semaphore.makeUnsafe(1)
   /** The latest state of RocksDB, without our memtables. */
   private state: State
   /** The number of the last batch that RocksDB has. */
@@ -209,7 +209,7 @@ class RocksdbEngineState {
   }
 
   private alone<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.uninterruptible(this.turn.withPermits(1)(Effect.suspend(work)))
+    return Effect.uninterruptible(this.mutex.withPermits(1)(Effect.suspend(work)))
   }
 
   private closedRefusal(): EngineError | undefined {

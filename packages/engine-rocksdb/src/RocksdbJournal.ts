@@ -104,7 +104,7 @@ export class RocksdbJournal {
   private durable = 0
   private isTrimming = false
   private isClosed = false
-  private readonly turn = Semaphore.makeUnsafe(1)
+  private readonly mutex = Semaphore.makeUnsafe(1)
 
   constructor(options: RocksdbJournalOptions) {
     const { files, lastBatch, storeId } = options.recovered
@@ -165,7 +165,7 @@ export class RocksdbJournal {
   }
 
   /** Flushes RocksDB, and empties the file that it no longer needs. */
-  readonly trim: Effect.Effect<void, EngineError> = this.turn.withPermit(
+  readonly trim: Effect.Effect<void, EngineError> = this.mutex.withPermit(
     Effect.suspend(() => {
       const { firstBatch, isOdd, lastBatch } = this.current
       if (this.previous === undefined && lastBatch >= firstBatch) {

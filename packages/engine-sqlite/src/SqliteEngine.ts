@@ -98,7 +98,7 @@ class SqliteEngineState {
   private readonly reclaimer: DataReclaimer
   private readonly rebuild: Rebuild
   /** Held by a step of the reclaimer or of a check, and by the close. */
-  private readonly turn = Semaphore.makeUnsafe(1)
+  private readonly mutex = Semaphore.makeUnsafe(1)
   /** Why the file cannot be written any more. */
   private fileFailure: EngineError | undefined
   /** Copies that are requested. They get no journal, so the file must have whole memtables meanwhile. */
@@ -273,7 +273,7 @@ class SqliteEngineState {
   }
 
   private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
-    return this.inTurn(() => {
+    return this.exclusively(() => {
       if (this.closed || !this.file.opened.db.open) return Effect.fail(closedError("engine", this.path))
       // The path does not lead to this engine's rows. The store reports that by `lostFile`.
       if (this.file.isLost()) return Effect.succeed({ next: undefined, found: [] })
@@ -314,7 +314,7 @@ class SqliteEngineState {
         this.survivesDamage = survives
       },
       lostFile: () => (this.file.isLost() ? this.path : undefined),
-      reclaim: this.inTurn(() =>
+      reclaim: this.exclusively(() =>
         this.closed ? Effect.succeed("idle") : Effect.andThen(this.mark.start, () => this.reclaim())
       ),
       syncFailure: () => this.journal.failed ?? (isSyncFailure(this.fileFailure?.cause) ? this.fileFailure : undefined),
@@ -332,8 +332,8 @@ class SqliteEngineState {
     if (this.closed) throw closedError("engine", this.path)
   }
 
-  private inTurn<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.uninterruptible(this.turn.withPermits(1)(Effect.suspend(work)))
+  private exclusively<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.uninterruptible(this.mutex.withPermits(1)(Effect.suspend(work)))
   }
 
   private write(batch: WriteBatch, sync: boolean): Effect.Effect<void, EngineError> {
@@ -405,7 +405,7 @@ class SqliteEngineState {
     if (refusal !== undefined) return Effect.fail(refusal)
     return this.rebuild.isDue
       ? Effect.andThen(
-          this.inTurn(() => this.finishRebuild()),
+          this.exclusively(() => this.finishRebuild()),
           () => this.flush()
         )
       : this.memtables.flush()
@@ -464,7 +464,7 @@ class SqliteEngineState {
     const refusal = this.writeRefusal()
     this.closed = true
     this.memtables.close()
-    return this.inTurn(() =>
+    return this.exclusively(() =>
       Effect.gen({ self: this }, function* () {
         this.rebuild.stop()
         this.file.worker.startNoThread()

@@ -27,7 +27,7 @@ test("a position has its turn exactly when no earlier position has one of its ke
         } else {
           const position = queue.enter(step.claim)
           const entered = { keys: step.keys, position, hasTurn: !position.isWaiting }
-          position.onTurn = () => Object.assign(entered, { hasTurn: true })
+          position.onReady = () => Object.assign(entered, { hasTurn: true })
           open.push(entered)
         }
         const free = open.map(

@@ -8,7 +8,7 @@ const makeLine = () => {
   const parts = { bodies: timed, routing: { runner: { nowMs: () => 0 } } }
   const request = (keys: string, deadlineMs = 15_000) => {
     const wait = new QueueWait(parts, queue, () => [...keys].map((key) => new TextEncoder().encode(key)))
-    wait.inTurn(deadlineMs, () => sent.push(keys))
+    wait.whenReady(deadlineMs, () => sent.push(keys))
     return wait
   }
   return { queue, request, sent, timed }

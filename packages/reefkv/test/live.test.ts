@@ -5,7 +5,7 @@ import fc from "fast-check"
 import { readsMax } from "../../database/src/live/Dependencies.ts"
 import { recentChangesMax } from "../../database/src/live/Feed.ts"
 import { RangeIndex } from "../../database/src/live/RangeIndex.ts"
-import { turnMs, turnsMax, waitMsMax } from "../../database/src/live/Runs.ts"
+import { slotHoldMs, slotsMax, waitMsMax } from "../../database/src/live/Runs.ts"
 import { collection, type Database, type DatabaseSnapshot, KvError, open, queue, unchecked } from "../src/index.ts"
 import { advanceClock } from "../src/testing.ts"
 import { notOnTikv } from "./tikv/target.ts"
@@ -345,11 +345,11 @@ describe("on virtual time", () => {
     })
 
     test("runs take turns, and those that hang neither stop the others nor wait for ever", async () => {
-      const hanging = Array.from({ length: turnsMax }, () => follow(() => new Promise(() => {})))
+      const hanging = Array.from({ length: slotsMax }, () => follow(() => new Promise(() => {})))
       const last = follow(() => "done")
       await settle()
       expect(last.runs).toBe(0)
-      await settle(turnMs)
+      await settle(slotHoldMs)
       expect(last.results).toEqual(["done"])
       await settle(waitMsMax)
       expect(hanging[0].error.message).toBe("live: the query has waited 60 s for something other than its reads")

@@ -27,7 +27,7 @@ export const inSmallParts = (items: ReadonlyArray<Item>): ReadonlyArray<Readonly
 
 /** Concurrent callers share runs of `check`. Each gets the success of a run that began after its call. */
 export const sharedCheck = <E>(check: Effect.Effect<unknown, E>): Effect.Effect<void, E> => {
-  const turn = Semaphore.makeUnsafe(1)
+  const mutex = Semaphore.makeUnsafe(1)
   let begun = 0
   let passed = 0
   const runAfter = Effect.fnUntraced(function* (before: number) {
@@ -36,5 +36,5 @@ export const sharedCheck = <E>(check: Effect.Effect<unknown, E>): Effect.Effect<
     yield* check
     passed = own
   })
-  return Effect.suspend(() => turn.withPermit(runAfter(begun)))
+  return Effect.suspend(() => mutex.withPermit(runAfter(begun)))
 }

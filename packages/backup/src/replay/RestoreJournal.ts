@@ -156,11 +156,11 @@ export const openJournal = Effect.fnUntraced(function* (
   const remove = found.journal?.follows && !first.follows ? [followsName] : []
   yield* update({ put: [fence, recordOf(first), ...follows], remove, onlyIf: { name: fenceName, text: found.fence } })
   let current = first
-  const turn = Semaphore.makeUnsafe(1)
+  const mutex = Semaphore.makeUnsafe(1)
   return {
     current: () => current,
     change: (changed) =>
-      turn.withPermit(
+      mutex.withPermit(
         Effect.suspend(() => {
           current = changed(current)
           return update({ put: [recordOf(current)] })

@@ -56,13 +56,13 @@ export const openJournalFile = Effect.fnUntraced(function* (
     return open(path, constants.O_WRONLY | constants.O_APPEND | constants.O_NOFOLLOW)
   })
   const file = yield* Effect.acquireRelease(withAdvice(opening), (opened) => Effect.promise(() => opened.close()))
-  // Writes take turns, because only one of two concurrent syncs would report a failure.
-  const turn = Semaphore.makeUnsafe(1)
+  // Writes run one at a time, because only one of two concurrent syncs would report a failure.
+  const mutex = Semaphore.makeUnsafe(1)
   const writeLine = (line: string) =>
     onFile(path, async () => {
       await file.appendFile(`${line}\n`)
       await promisify(syncDataLater)(file.fd)
-    }).pipe(Effect.uninterruptible, (write) => turn.withPermit(write))
+    }).pipe(Effect.uninterruptible, (write) => mutex.withPermit(write))
   // The last line of an earlier start may have been cut.
   yield* withAdvice(writeLine(done === undefined ? JSON.stringify(plan) : ""))
   return {

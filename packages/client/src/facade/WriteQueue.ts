@@ -46,12 +46,12 @@ export interface QueueClock {
   pause(ms: number, signal: AbortSignal): Promise<void>
 }
 
-export interface Turn {
+export interface WritePermit {
   readonly position?: QueuePosition | undefined
   /** Call it when the transaction of the write begins, or before any wait for the program. Throws if `close` has given up. */
   begin(): void
 }
-export type Start<A> = (turn: Turn) => Promise<A>
+export type Start<A> = (permit: WritePermit) => Promise<A>
 
 /** Keys of different spaces are unrelated. A string is the name of a collection. */
 export type Space = string | symbol
@@ -60,7 +60,7 @@ interface Group extends PromiseWithResolvers<void> {
   calls: number
 }
 
-class Write implements Turn {
+class Write implements WritePermit {
   isStarting = true
   readonly position: QueuePosition
   private readonly queue: WriteQueue
@@ -107,14 +107,14 @@ export class WriteQueue {
     const refusal = this.refusal()
     if (refusal !== undefined) return Promise.reject(refusal)
     this.writes++
-    // A burst of rows must not delay other kinds of writes, which begin as soon as they have their turn.
+    // A burst of rows must not delay other kinds of writes, which begin as soon as no earlier write blocks them.
     const isInBurst = typeof space === "string" && (this.groups.length > 0 || this.starting >= startingMax)
     if (!isInBurst) return this.enter(space, claim, start, waitMsMax)
     // A bound function is smaller than a closure with its variables.
     return this.join().then((this.enter<A>).bind(this, space, claim, start, waitMsMax))
   }
 
-  /** Runs a call that needs no turn, but for which `close` waits. */
+  /** Runs a call that does not enter the queue, but for which `close` waits. */
   track<A>(kind: "transactions" | "writes", call: () => Promise<A>): Promise<A> {
     const refusal = this.refusal()
     if (refusal !== undefined) return Promise.reject(refusal)
@@ -217,23 +217,25 @@ export class WriteQueue {
     // The planted bugs of released tests match the name of this variable.
     const place = keys.enter(claim)
     if (!place.isWaiting) return this.start(space, place, start)
-    return this.turnOf(place, waitMsMax).then((isInTime) => this.start(space, place, isInTime ? start : timedOut))
+    return this.waitUntilReady(place, waitMsMax).then((isInTime) =>
+      this.start(space, place, isInTime ? start : timedOut)
+    )
   }
 
   /**
    * Resolves with false if the time is over. The default timeout counts only behind a write that has stalled. Many
    * writes of one key may take longer than that together, but they must not each wait anew for a dead cluster.
    */
-  private turnOf(position: QueuePosition, waitMsMax: number | undefined): Promise<boolean> {
+  private waitUntilReady(position: QueuePosition, waitMsMax: number | undefined): Promise<boolean> {
     const endMs = this.clock.nowMs() + this.timeoutMs
     return new Promise((resolve) => {
       if (waitMsMax === undefined) {
-        position.onTurn = ({ hasStalled }) => resolve(!hasStalled || this.clock.nowMs() < endMs)
+        position.onReady = ({ hasStalled }) => resolve(!hasStalled || this.clock.nowMs() < endMs)
         return
       }
-      const turn = new AbortController()
-      position.onTurn = () => turn.abort()
-      void this.clock.pause(waitMsMax, turn.signal).then(() => resolve(turn.signal.aborted))
+      const ready = new AbortController()
+      position.onReady = () => ready.abort()
+      void this.clock.pause(waitMsMax, ready.signal).then(() => resolve(ready.signal.aborted))
     })
   }
 

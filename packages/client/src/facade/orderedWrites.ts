@@ -35,8 +35,8 @@ const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites => {
     return queue.run(
       rawKeys,
       claim,
-      (turn) => {
-        turn.begin()
+      (permit) => {
+        permit.begin()
         if (options === undefined || endMs === undefined) return write(options)
         return write({ ...options, timeoutMs: Math.max(1, Math.round(endMs - queue.clock.nowMs())) })
       },

@@ -23,19 +23,20 @@ export class PageItems<Item, A> implements AsyncIterableIterator<A, undefined> {
   }
 
   next(): Promise<IteratorResult<A, undefined>> {
-    if (this.waiting !== undefined || this.at === this.page.length) return this.inTurn(() => this.nextOfPages())
+    if (this.waiting !== undefined || this.at === this.page.length)
+      return this.afterEarlierCalls(() => this.nextOfPages())
     try {
       const value = this.make(this.page[this.at++]!)
       return value instanceof Promise
-        ? this.inTurn(() => this.resultOf(() => value))
+        ? this.afterEarlierCalls(() => this.resultOf(() => value))
         : Promise.resolve({ done: false, value })
     } catch (error) {
-      return this.inTurn(() => this.resultOf(() => Promise.reject(error)))
+      return this.afterEarlierCalls(() => this.resultOf(() => Promise.reject(error)))
     }
   }
 
   return(): Promise<IteratorReturnResult<undefined>> {
-    return this.inTurn(() => this.end())
+    return this.afterEarlierCalls(() => this.end())
   }
 
   /** Without it, `yield*` would replace the error by a TypeError. */
@@ -71,7 +72,7 @@ export class PageItems<Item, A> implements AsyncIterableIterator<A, undefined> {
     return done
   }
 
-  private inTurn<B>(call: () => Promise<B>): Promise<B> {
+  private afterEarlierCalls<B>(call: () => Promise<B>): Promise<B> {
     const result: Promise<B> = (this.waiting === undefined ? call() : this.waiting.then(call, call)).finally(() => {
       if (this.waiting === result) this.waiting = undefined
     })

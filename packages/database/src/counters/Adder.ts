@@ -1,6 +1,6 @@
 /** `db.add`. Additions that wait at a counter share one position in its queue and one commit, so they succeed or fail together. */
 import type { ByteStore } from "@reefkv/client/facade"
-import type { Space, Turn, WriteQueue } from "@reefkv/client/internal"
+import type { Space, WritePermit, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { type AddOptions, checkedChange } from "./counters.ts"
@@ -53,7 +53,7 @@ export class Adder {
     })
   }
 
-  /** A caller that holds locks or a turn does not wait for the calls of others, which may be waiting for it. */
+  /** A caller that holds locks or a write permit does not wait for the calls of others, which may be waiting for it. */
   private spaceOf(caller: Caller | undefined): Space {
     if (caller?.blocksOthers !== true) return counters
     const space = this.spaces.get(caller) ?? Symbol("counters of one caller")
@@ -65,9 +65,9 @@ export class Adder {
     const { promise: before, resolve } = Promise.withResolvers<bigint>()
     const batch: Batch = { ...first, before }
     const seal = () => this.waiting.get(id) === batch && this.waiting.delete(id)
-    const write = async (turn: Turn): Promise<bigint> => {
+    const write = async (permit: WritePermit): Promise<bigint> => {
       seal()
-      turn.begin()
+      permit.begin()
       if (this.writes.snapshots !== undefined) await this.writes.snapshots
       // Only if another process writes the counter at the same time, a lock is worth its request. Then the rerun takes one.
       return this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum))

@@ -244,8 +244,8 @@ export const makeDatabase = (
       queries.checkOutside("a write of db")
       const meter = startingMeter()
       if (meter === undefined) return inRowOrder(space, claim, start)
-      return inRowOrder(space, claim, (turn) => {
-        const own = { position: turn.position, begin: () => turn.begin() }
+      return inRowOrder(space, claim, (permit) => {
+        const own = { position: permit.position, begin: () => permit.begin() }
         attachMeter(own, meter)
         return start(own)
       })
@@ -377,8 +377,8 @@ export const makeDatabase = (
   })
 
   const run: CompoundWrite<Database["transaction"]> = (collection, claim, write) =>
-    tables.inOrder(collection, claim, (turn) => {
-      turn.begin()
+    tables.inOrder(collection, claim, (permit) => {
+      permit.begin()
       // It may list the rows that it deletes outside its transactions.
       if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
       return write(applicationTransaction)

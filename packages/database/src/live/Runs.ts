@@ -9,10 +9,10 @@ import { Feeds } from "./Feeds.ts"
 import type { QueryContext } from "./QueryContext.ts"
 import { QuerySnapshot } from "./QuerySnapshot.ts"
 
-/** So many runs have a turn at the same time. The others wait, in the order of their arrival. */
-export const turnsMax = 64
-/** A run that takes longer continues without its turn, so that slow queries do not stop the others. */
-export const turnMs = 1_000
+/** The number of runs that can hold a slot at the same time. The others wait, in the order of their arrival. */
+export const slotsMax = 64
+/** A run that takes longer continues without its slot, so that slow queries do not stop the others. */
+export const slotHoldMs = 1_000
 /** A query fails if one run waits so long for something else than its reads. */
 export const waitMsMax = 60_000
 
@@ -28,7 +28,7 @@ export interface RunHost {
 export class Runs {
   readonly feeds: Feeds
   private readonly host: RunHost
-  private readonly turns = new Set<object>()
+  private readonly slots = new Set<object>()
   private readonly waiting = new Map<object, () => void>()
   private running = 0
 
@@ -50,7 +50,7 @@ export class Runs {
     let snapshot: QuerySnapshot | undefined
     this.running += 1
     try {
-      await Promise.race([stopped, this.takeTurn(ended)])
+      await Promise.race([stopped, this.acquireSlot(ended)])
       snapshot = new QuerySnapshot(store, this.feeds)
       this.limitTime(ended, snapshot).catch(stop)
       const view = await Promise.race([stopped, snapshot.begin(shapes)])
@@ -66,35 +66,35 @@ export class Runs {
       signal.removeEventListener("abort", onAbort)
       snapshot?.end()
       context.leave(ended)
-      this.endTurn(ended)
+      this.releaseSlot(ended)
       ended.abort(null)
     }
   }
 
   /** It counts pauses instead of reading the clock, because a test can move the clock by hours during a run. */
   private async limitTime(run: AbortController, snapshot: QuerySnapshot): Promise<void> {
-    for (let waitedMs = 0; waitedMs < waitMsMax; waitedMs += snapshot.openReads === 0 ? turnMs : 0) {
-      await this.host.clock.pause(turnMs, run.signal)
+    for (let waitedMs = 0; waitedMs < waitMsMax; waitedMs += snapshot.openReads === 0 ? slotHoldMs : 0) {
+      await this.host.clock.pause(slotHoldMs, run.signal)
       if (run.signal.aborted) return
-      this.endTurn(run)
+      this.releaseSlot(run)
     }
     throw errorIn("live", `the query has waited ${waitMsMax / 1_000} s for something other than its reads`)
   }
 
-  private takeTurn(run: object): Promise<void> | undefined {
-    if (this.turns.size >= turnsMax) return new Promise((resolve) => this.waiting.set(run, resolve))
-    this.turns.add(run)
+  private acquireSlot(run: object): Promise<void> | undefined {
+    if (this.slots.size >= slotsMax) return new Promise((resolve) => this.waiting.set(run, resolve))
+    this.slots.add(run)
     return undefined
   }
 
-  private endTurn(run: object): void {
+  private releaseSlot(run: object): void {
     this.waiting.delete(run)
-    if (!this.turns.delete(run)) return
+    if (!this.slots.delete(run)) return
     const [first] = this.waiting
     if (first === undefined) return
     const [next, start] = first
     this.waiting.delete(next)
-    this.turns.add(next)
+    this.slots.add(next)
     start()
   }
 }

@@ -80,7 +80,7 @@ export const withLock = async <A>(
   signal?.addEventListener("abort", onAbort, { once: true })
   const position = joinLine(store, key)
   try {
-    if (!position.turn.aborted) await clock.pause(waitMs, AbortSignal.any([position.turn, closing, aborting.signal]))
+    if (!position.ready.aborted) await clock.pause(waitMs, AbortSignal.any([position.ready, closing, aborting.signal]))
     closing.throwIfAborted()
     if (aborting.signal.aborted) throw cancelled(name, aborting.signal)
     // A call whose time is over tries once too, but not while a function of this database has the lock: its lease may have ended only
@@ -151,18 +151,18 @@ const joinLine = (store: ByteStore, key: Uint8Array) => {
   const id = Buffer.from(key).toString("latin1")
   const byLock = lines.get(store) ?? new Map<string, Line>()
   const line = byLock.get(id) ?? { calls: new Set(), holder: undefined }
-  const turn = new AbortController()
+  const call = new AbortController()
   lines.set(store, byLock.set(id, line))
-  if (line.calls.add(turn).size === 1) turn.abort()
+  if (line.calls.add(call).size === 1) call.abort()
   return {
-    turn: turn.signal,
+    ready: call.signal,
     isHeldHere: () => line.holder !== undefined,
     hold: (): void => {
-      line.holder = turn
+      line.holder = call
     },
     leave: (): void => {
-      if (!line.calls.delete(turn)) return
-      if (line.holder === turn) line.holder = undefined
+      if (!line.calls.delete(call)) return
+      if (line.holder === call) line.holder = undefined
       const [first] = line.calls
       if (first === undefined) byLock.delete(id)
       else if (line.holder === undefined) first.abort()

@@ -121,7 +121,7 @@ export class Attempt<Output> {
   /** Aborted when the handler has returned. Only a job with a slot has it. */
   private returned: AbortController | undefined
   /** Where this job runs alone. */
-  private readonly turns: Array<PoisonMessages> = []
+  private readonly enteredLines: Array<PoisonMessages> = []
   private hasCalledPostpone = false
   private isInterrupted = false
   /** Why the message no longer belongs to the function. */
@@ -150,10 +150,10 @@ export class Attempt<Output> {
     const renewing = this.lease.renewUntil(ended)
     const lines = isSuspect && (attempts > 0 || attemptsMax === 1) ? [blamed, suspects] : [suspects]
     let mayBegin = true
-    if (isSuspect) mayBegin = await this.awaitTurns(lines)
+    if (isSuspect) mayBegin = await this.enterLines(lines)
     else suspects.enter()
     if (mayBegin && !this.lease.hasTimeLeft) mayBegin = await this.isRenewed(this.lease.confirm())
-    const sharing = this.turns.length > 0 ? this.shareLater(ended) : undefined
+    const sharing = this.enteredLines.length > 0 ? this.shareLater(ended) : undefined
     if (mayBegin && !stopped.aborted) void this.call(ended)
     else this.onReturn({ type: "handed back" })
     const outcome = await this.outcome.promise
@@ -166,7 +166,7 @@ export class Attempt<Output> {
     // Neither the consumer nor its stop waits for a hung handler.
     if (keeping) background.run(() => keeping.finally(() => processed.delete(holder)))
     // Only now: until its outcome is stored, the death of the process would be blamed on a job that has run alone.
-    for (const line of this.turns) line.endAlone()
+    for (const line of this.enteredLines) line.endAlone()
     for (const line of lines) line.leave()
   }
 
@@ -189,10 +189,10 @@ export class Attempt<Output> {
   }
 
   /** Returns whether the job of a suspect may begin. */
-  private async awaitTurns(lines: ReadonlyArray<PoisonMessages>): Promise<boolean> {
+  private async enterLines(lines: ReadonlyArray<PoisonMessages>): Promise<boolean> {
     const { stopped } = this.worker
-    for (const line of lines) if (await line.enterAlone(this.patienceMs, stopped)) this.turns.push(line)
-    const company = this.turns.length === lines.length ? "alone" : "with others"
+    for (const line of lines) if (await line.enterAlone(this.patienceMs, stopped)) this.enteredLines.push(line)
+    const company = this.enteredLines.length === lines.length ? "alone" : "with others"
     return !stopped.aborted && this.isRenewed(this.lease.markRunning(company))
   }
 
@@ -200,7 +200,7 @@ export class Attempt<Output> {
     await this.worker.clock.pause(this.patienceMs, ended)
     if (ended.aborted) return
     await this.isRenewed(this.lease.markRunning("with others"))
-    for (const line of this.turns.splice(0)) line.endAlone()
+    for (const line of this.enteredLines.splice(0)) line.endAlone()
   }
 
   private isRenewed(renewal: Promise<boolean>): Promise<boolean> {

@@ -38,19 +38,19 @@ export class PoisonMessages {
   }
 
   /**
-   * Waits until no other job runs, and returns true; then `endAlone` must follow. Returns false if the signal is aborted, or if its turn
+   * Waits until no other job runs, and returns true; then `endAlone` must follow. Returns false if the signal is aborted, or if its admission
    * has not come after `patienceMs`: the line can be long, and other jobs may wait for one that is held back. A job that is alone by then
    * stays so until `endAlone`. In all cases the caller has entered, and must `leave`.
    */
   async enterAlone(patienceMs: number, signal: AbortSignal): Promise<boolean> {
-    const turn = new AbortController()
-    this.line.add(turn)
+    const admitted = new AbortController()
+    this.line.add(admitted)
     this.advance()
-    await this.clock.pause(patienceMs, AbortSignal.any([turn.signal, signal]))
-    this.line.delete(turn)
+    await this.clock.pause(patienceMs, AbortSignal.any([admitted.signal, signal]))
+    this.line.delete(admitted)
     this.enter()
     this.advance()
-    const isAlone = turn.signal.aborted
+    const isAlone = admitted.signal.aborted
     if (!isAlone && this.loneJob) await this.clock.pause(msMax, AbortSignal.any([this.loneJob.signal, signal]))
     return isAlone
   }

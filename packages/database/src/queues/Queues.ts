@@ -66,8 +66,8 @@ export class Queues {
         [id, group].flatMap((name, i) =>
           name === undefined ? [] : [Buffer.from(JSON.stringify([queue.name, i, name]))]
         )
-      return this.writes.run(messageIds, claim, (turn) => {
-        turn.begin()
+      return this.writes.run(messageIds, claim, (permit) => {
+        permit.begin()
         return call()
       })
     }

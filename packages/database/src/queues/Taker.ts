@@ -326,7 +326,7 @@ const withLostAttempt = ([key, message]: Stored, attemptsMax: number): Message =
   })
   if (lease?.endMs === key[1]) {
     if (lease.isAlone) return { ...lost(attempts + 1, interrupted), isSuspect: true, error: lostLease }
-    // A suspect without `isAlone` was still waiting for its turn.
+    // A suspect without `isAlone` was still waiting to run alone.
     if (attempts < attemptsMax) return lost(attempts, isSuspect ? interrupted : interrupted + 1)
   }
   if (!isTaken(key, message) && attempts < attemptsMax) return message

@@ -71,8 +71,8 @@ export interface ConsumerHost extends QueueHost {
   /** By the name of the queue. */
   readonly suspects: Map<string, PoisonMessages>
   /**
-   * Here the suspects of all queues take turns if they have lost an attempt, or have only one. Otherwise a healthy one would start
-   * with the poison message of another queue after each crash, until both are dead letters.
+   * Here the suspects of all queues run one at a time if they have lost an attempt, or have only one. Otherwise a healthy one would
+   * start with the poison message of another queue after each crash, until both are dead letters.
    */
   readonly blamed: PoisonMessages
   /** Aborted when the database begins to close. */

@@ -22,7 +22,7 @@ export const runAsJob = <A>(job: CallingJob, body: () => A): A => {
   return context.run(job, body)
 }
 
-/** A transaction that has waited for its turn or for a lock can go on in the context of the call that it has waited for. */
+/** A transaction that has waited in the write queue or for a lock can go on in the context of the call that it has waited for. */
 export const inCallingJob = <Tx, A>(body: (tx: Tx) => A): ((tx: Tx) => A) => {
   if (typeof body !== "function") return body
   const job = context?.getStore()

@@ -83,11 +83,11 @@ export interface Pausing {
 }
 
 /** No message or schedule has this name, so only `pause` and `resume` wait for each other. */
-const turnOfPause = ""
+const orderKeyOfPause = ""
 
 export const makePausing = ({ snapshot, store, write }: QueueHost, messages: Messages, inOrder: InOrder): Pausing => {
   const setPaused = (paused: boolean): Promise<boolean> =>
-    inOrder(turnOfPause, () =>
+    inOrder(orderKeyOfPause, () =>
       write(async (tx) => {
         // The key decides the type of a row's value, which the type of a table cannot say.
         const table: unknown = tx.in(messages)

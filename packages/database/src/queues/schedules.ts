@@ -105,7 +105,7 @@ export const makeSchedules = <Input, Output>(
     const lane = laneFields(where, options)
     const dropped: Array<DroppedField> = []
     const storing = storedValue({ shapes: host.shapes, write: host.transaction }, queue, value, dropped)
-    // The call reports the rejection when it has its turn.
+    // The call reports the rejection when the calls before it have ended.
     storing.catch(() => {})
     await inOrder(name, async () => {
       const stored = await storing

@@ -95,7 +95,7 @@ export const makeWriter = <Input, Output>(
       id === undefined ? undefined : (Reflect.get(options, sentBy) ?? callingJobSerial())
     const dropped: Array<DroppedField> = []
     const storing = storedValue({ shapes, write }, queue, value, dropped, freshIn(queue.name, options))
-    // The call reports the rejection when it has its turn.
+    // The call reports the rejection when the calls before it have ended.
     storing.catch(() => {})
     const send = (message: Message) =>
       write(async (tx) => {

@@ -144,7 +144,7 @@ export class Http2Stream implements Waiter {
     return this.isBehindSocket ? sender.sentBytes + sender.receivedBytes : this.sentBytes
   }
 
-  /** The stream waits for the connection: for its turn, or until the long replies on it have reached the client. */
+  /** The stream waits for the connection: until it is next in the round robin, or until the long replies on it have reached the client. */
   get isBehindSocket(): boolean {
     return this.sendWindow > 0 || this.sender.isCongested || this.sender.isDelivering
   }

@@ -1,5 +1,5 @@
 /**
- * Requests missing regions from the scheduler. Lookups wait in a queue. When their turn comes, each checks the cache
+ * Requests missing regions from the scheduler. Lookups wait in a queue. When a lookup leaves the queue, it checks the cache
  * again, and those that still miss are combined into one request. So no region is requested twice.
  *
  * `done` is called exactly once for each lookup, normally later. It gets the region; or undefined if the scheduler has

@@ -61,9 +61,9 @@ export class BodyLocks {
       if (item === undefined || this.first !== undefined || open.blocksOthers || open.call.nesting.isInner) return asked
       const first = new QueueWait(open.parts, open.parts.firstLocks, item.key)
       this.first = first
-      const turn = Effect.callback<void>((resume) => first.inTurn(open.deadlineMs, () => resume(Effect.yieldNow)))
+      const ready = Effect.callback<void>((resume) => first.whenReady(open.deadlineMs, () => resume(Effect.yieldNow)))
       return Effect.ensuring(
-        first.position.isWaiting ? Effect.andThen(turn, asked) : asked,
+        first.position.isWaiting ? Effect.andThen(ready, asked) : asked,
         Effect.sync(() => first.leave())
       )
     })

@@ -1,5 +1,5 @@
 /**
- * Gives work on the same key its turn in the order of arrival. Work on different keys does not wait.
+ * Runs work on the same key in the order of arrival. Work on different keys does not wait.
  *
  * A queue position takes all its keys in one step, and waits only for earlier positions, so positions cannot deadlock. Each position
  * belongs to an open call, and the callers bound the number of those. WriteQueue.ts of @reefkv/client lists all queues.
@@ -18,7 +18,7 @@ export type Claim = Uint8Array | string | (() => Iterable<Uint8Array>) | (Range 
 export class QueuePosition {
   readonly claim: Claim
   /** Set it if `isWaiting`. It gets the position that has left last of those before this one. */
-  onTurn: ((previous: QueuePosition) => void) | undefined
+  onReady: ((previous: QueuePosition) => void) | undefined
   /** For the owners of the following positions: the work of this one has failed because a store did not answer. */
   hasStalled = false
   /** Set if the owner of an earlier position has done the work of this one. It returns the result, or a promise of it. */
@@ -78,7 +78,7 @@ export class KeyQueue {
     return position
   }
 
-  /** Ends the turn. If the position is still waiting, it gets no turn, and its followers wait for the positions before it. */
+  /** Leaves the queue. If the position is still waiting, it never becomes ready, and its followers wait for the positions before it. */
   leave(position: QueuePosition): void {
     if (position.hasLeft) return
     position.hasLeft = true
@@ -110,7 +110,7 @@ export class KeyQueue {
     for (const follower of followers) {
       if (--follower.ahead > 0) continue
       if (follower.hasLeft) leaving.push(follower)
-      else follower.onTurn?.(position)
+      else follower.onReady?.(position)
     }
   }
 

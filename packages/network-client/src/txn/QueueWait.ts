@@ -20,12 +20,12 @@ export class QueueWait implements RunningBody {
   }
 
   /** Calls `send` once, at the latest in `leave`. */
-  inTurn(deadlineMs: number, send: () => void): void {
+  whenReady(deadlineMs: number, send: () => void): void {
     if (!this.position.isWaiting || this.position.hasLeft) return void send()
     this.dueMs = deadlineMs - Math.min(ownRequestMs, (deadlineMs - this.parts.routing.runner.nowMs()) / 2)
     this.send = send
     // V8 puts a function literal that is assigned to a property into the old generation, where it would keep the request alive.
-    this.position.onTurn = this.onDue.bind(this)
+    this.position.onReady = this.onDue.bind(this)
     this.parts.bodies.add(this)
   }
 

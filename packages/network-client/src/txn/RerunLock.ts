@@ -105,7 +105,7 @@ export class RerunLock implements Holder, RunningBody {
         resume(Effect.yieldNow)
       }
       this.onWaitEnded = end
-      position.onTurn = end
+      position.onReady = end
       signal?.addEventListener("abort", giveUp)
       this.limitTo(time.deadlineMs)
     })

@@ -131,7 +131,7 @@ export const commitAtOnce = (
   }
   const wait = new QueueWait(open.parts, commits, () => mutations.map(({ key }) => key))
   const { awaitedIndex } = wait.position
-  wait.inTurn(open.deadlineMs, () => {
+  wait.whenReady(open.deadlineMs, () => {
     const leave = (begun: Begun | undefined): void => {
       wait.leave()
       goOn(begun)

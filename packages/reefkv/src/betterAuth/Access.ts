@@ -34,10 +34,10 @@ export const accessToDatabase = (db: Database, models: () => Models): Access => 
 /** A method reads and then writes. Methods run one at a time, or two concurrent increments in one transaction would lose one. */
 export const accessInTransaction = (tx: DatabaseTransaction): Access => {
   let last: Promise<unknown> = Promise.resolve()
-  const inTurn = <A>(body: (tx: DatabaseTransaction) => Promise<A>): Promise<A> => {
+  const serialized = <A>(body: (tx: DatabaseTransaction) => Promise<A>): Promise<A> => {
     const result = last.then(() => body(tx)).catch(asViolation)
     last = Promise.allSettled([result])
     return result
   }
-  return { read: inTurn, write: inTurn }
+  return { read: serialized, write: serialized }
 }

@@ -83,7 +83,7 @@ export class Stalls {
   private readonly ofRegions = new Map<RegionId, Wait>()
   private readonly ofStores = new Map<string, Wait>()
   private readonly timeouts = new Map<string, Timeouts>()
-  /** The last progress of any repair. It counts for the changes that wait for their turn. */
+  /** The last progress of any repair. It counts for the changes that wait to be started. */
   private queueMovedMs: number | undefined
 
   /** The checkers' decision about a region without an operator. `refusal`: why its plan was not started. */

@@ -57,7 +57,7 @@ class History {
   consume(db: Database): Consumer {
     const handle = async ({ attempt, value }: Job<number>): Promise<void> => {
       const one = this.messages[value] ?? this.run.fail(`the queue has the message ${value}, which was never sent`)
-      // A later attempt shows that the message was taken in its turn, by a process that has died.
+      // A later attempt shows that the message was taken in the right order, by a process that has died.
       if (attempt === 1 && one.startedMs === undefined) this.checkOrder(one, value)
       one.startedMs ??= await nowOf(db)
     }

@@ -72,7 +72,7 @@ class History {
   consumeOrdered(db: Database): Consumer {
     const handle = ({ attempt, value }: Job<number>): Promise<void> => {
       const one = this.get(value)
-      // A later attempt shows that the message was taken in its turn, by a process that has died.
+      // A later attempt shows that the message was taken in the right order, by a process that has died.
       if (attempt === 1 && !one.hasStartedInOrder) {
         const ahead = this.messages.findIndex((other) => other.hasStartedInOrder && other.earlier.includes(one))
         this.run.assert(ahead < 0, `message ${ahead} has started before ${value}, which was committed earlier`)

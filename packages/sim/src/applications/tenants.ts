@@ -86,7 +86,7 @@ class Messages {
 
   onRanked({ attempt, value }: Job<number>): void {
     const one = this.begin(value)
-    // A later attempt shows that the message was taken in its turn, by a process that has died.
+    // A later attempt shows that the message was taken in the right order, by a process that has died.
     if (attempt === 1 && one.runs === 1) {
       const ahead = one.batch.find(({ priority, runs }) => runs > 0 && priority < one.priority)
       this.run.assert(ahead === undefined, `message ${ahead?.number} ran before ${value}, which has a higher priority`)

@@ -141,7 +141,7 @@ export interface WritePlan<Response> {
   readonly reply: Response
 }
 
-/** Writes that depend on what is stored, or must take their turn with such writes of the same keys. */
+/** Writes that depend on what is stored, or must be serialized with such writes of the same keys. */
 export interface AtomicPlan<Response> {
   readonly type: "atomic"
   /** In stored form: latched, and then read. Duplicates do no harm. */

@@ -88,7 +88,7 @@ export class KeyLatches {
     for (const key of waiter.keys) this.queues.set(key, [waiter])
   }
 
-  // A released waiter may release in its turn before it returns: a loop here keeps a long queue off the stack.
+  // A released waiter may release its own latches before it returns: a loop here keeps a long queue off the stack.
   private start(waiter: Waiter): void {
     this.runnable.push(waiter)
     if (this.draining) return

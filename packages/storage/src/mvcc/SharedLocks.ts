@@ -4,7 +4,7 @@
  *
  *   free ──shared lock──▶ shared ──more transactions──▶ shared ──exclusive request──▶ closed ──last one ends──▶ free
  *
- * A closed key accepts no further transactions, so that the exclusive request gets its turn. Shared locks are never on a
+ * A closed key accepts no further transactions, so that the exclusive request is not starved. Shared locks are never on a
  * transaction's primary key, hold no values, and do not stop reads.
  *
  * Bytes as in TiKV (`SharedLocks` in `components/txn_types/src/lock.rs`).

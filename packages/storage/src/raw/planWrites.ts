@@ -14,7 +14,7 @@ export const refusedWrite = (error: string): Plan<WriteResponse> => ({ type: "an
 export const writeRegionError = (regionError: errorpb.Error): WriteResponse => ({ regionError, error: "" })
 
 /**
- * `forCas`: the writes take their turn with compare-and-swaps of the same keys. Without it a put can be applied between a
+ * `forCas`: the writes are serialized with compare-and-swaps of the same keys. Without it a put can be applied between a
  * swap's read and its write, and the swap then overwrites a value that it never compared with.
  */
 export const planWrites = (writes: ReadonlyArray<EntryWrite>, forCas: boolean): Plan<WriteResponse> => {

@@ -1,6 +1,6 @@
 /**
  * Keeps the order between the write of a list and the later writes of its database. The list does not know its rows at the call, so
- * it claims none. Instead each later write, in its turn, tests its own rows, and waits only if the list has one of them.
+ * it claims none. Instead each later write, when it gets its permit, tests its own rows, and waits only if the list has one of them.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { Claim, Space, Start, WriteQueue } from "@reefkv/client/internal"
@@ -115,10 +115,10 @@ export const orderOfRows = (writes: WriteQueue) => {
   const open = new Map<Space, Set<ListWrite>>()
   const after =
     <A>(earlier: ReadonlyArray<ListWrite>, claim: RowClaim, start: Start<A>): Start<A> =>
-    async (turn) => {
-      turn.begin()
+    async (permit) => {
+      permit.begin()
       for (const list of earlier) await list.admit(claim)
-      return start(turn)
+      return start(permit)
     }
   return <A>(space: Space, claim: RowClaim, start: Start<A>): Promise<A> => {
     const earlier = open.get(space)

@@ -1,13 +1,14 @@
 /**
- * The option `groupCommit`. The update that has its turn, the leader, also runs the updates that wait directly behind it. These
- * followers keep their positions in the queue. So if the leader fails and has written nothing, each goes on with its own time limit.
+ * The option `groupCommit`. The update that holds the write permit, the leader, also runs the updates that wait directly behind it.
+ * These followers keep their positions in the queue. So if the leader fails and has written nothing, each goes on with its own time
+ * limit.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
 import {
   isInsideTransaction,
   type QueuePosition,
   type Start,
-  type Turn,
+  type WritePermit,
   type WriteQueue
 } from "@reefkv/client/internal"
 import { mapKey } from "@reefkv/wire"
@@ -29,18 +30,18 @@ export const withGroupCommit = <A>(
   definition: AnyCollection,
   packed: Uint8Array,
   body: Body<A>,
-  transact: (turn: Turn, body: Body<A>) => Promise<A>
+  transact: (permit: WritePermit, body: Body<A>) => Promise<A>
 ): Start<A> => {
   // Such a call may wait for a lock of the calling transaction, and other callers must not fail with it.
-  if (isInsideTransaction()) return (turn) => transact(turn, body)
+  if (isInsideTransaction()) return (permit) => transact(permit, body)
   const inContext = process.getBuiltinModule("node:async_hooks").AsyncLocalStorage.snapshot()
   updates.set(packed, { definition, body: (...given) => inContext(body, ...given) })
-  return async (turn) => {
+  return async (permit) => {
     const outcomes = new Map<QueuePosition, () => unknown>()
     const lead: Body<A> = async (txn, shape) => {
       outcomes.clear()
       // They are chosen before the first read, so that the snapshot is not older than any of the calls.
-      const followers = turn.position?.nextInLine(updates, (one) => one.definition === definition, followersMax) ?? []
+      const followers = permit.position?.nextInLine(updates, (one) => one.definition === definition, followersMax) ?? []
       const result = await inContext(body, txn, shape)
       if (followers.length === 0) return result
       const [ended, endMs] = [new AbortController(), writes.clock.nowMs() + followersMsMax]
@@ -60,13 +61,13 @@ export const withGroupCommit = <A>(
       return result
     }
     try {
-      const result = await transact(turn, lead)
+      const result = await transact(permit, lead)
       for (const [position, outcome] of outcomes) position.outcome = outcome
       return result
     } catch (error) {
       const reason = error instanceof KvError && outcomes.size > 0 ? error.reason : undefined
       // The value of a follower may have exceeded a limit.
-      if (reason === "refused" || reason === "invalid-argument") return transact(turn, body)
+      if (reason === "refused" || reason === "invalid-argument") return transact(permit, body)
       if (reason === "undetermined")
         for (const position of outcomes.keys()) position.outcome = () => Promise.reject(error)
       throw error

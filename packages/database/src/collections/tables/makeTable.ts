@@ -6,7 +6,7 @@ import {
   checkSurplus,
   type Space,
   type Start,
-  type Turn,
+  type WritePermit,
   type WriteQueue
 } from "@reefkv/client/internal"
 import { decodeValue, type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
@@ -90,11 +90,15 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   }
 
   // These functions and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
-  const begin = <A>(turn: Turn, body: Body<A>, preparing = access.shapes.beforeWrite(definition)): Promise<A> =>
+  const begin = <A>(
+    permit: WritePermit,
+    body: Body<A>,
+    preparing = access.shapes.beforeWrite(definition)
+  ): Promise<A> =>
     Promise.resolve(preparing).then(() =>
       access.write(
-        metered(turn, async (txn) => {
-          turn.begin()
+        metered(permit, async (txn) => {
+          permit.begin()
           const shape = await access.shapes.forWrite(definition)
           txn.limitCommit(shape.limit)
           const dropped = droppedCount(txn)
@@ -110,8 +114,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   const write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
     // The first writes share one attempt to store the shape, so they fail together if the cluster is down.
     const preparing = access.shapes.beforeWrite(definition)
-    preparing?.catch(reportedInTurn)
-    return access.inOrder(collection, claim, (turn) => begin(turn, body, preparing))
+    preparing?.catch(reportedLater)
+    return access.inOrder(collection, claim, (permit) => begin(permit, body, preparing))
   }
   const update = <A>(packed: Uint8Array, body: Body<A>): Promise<A> => {
     if (definition.groupCommit !== true || access.writes === undefined) return write(packed, body)
@@ -119,10 +123,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   }
   /** A write takes its queue position at the call, although an asynchronous schema is still checking its values. */
   const writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
-    checking.catch(reportedInTurn)
-    return access.inOrder(collection, claim, (turn) => {
-      turn.begin()
-      return checking.then((body) => begin(turn, body))
+    checking.catch(reportedLater)
+    return access.inOrder(collection, claim, (permit) => {
+      permit.begin()
+      return checking.then((body) => begin(permit, body))
     })
   }
 
@@ -192,12 +196,12 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const keys = pairs.map((pair) => packedKey(rows, definition, (pair as [Key, unknown])[0]))
     return writeChecked(() => keys, wait(encoding, pairs.length).then(puttingAll))
   }
-  const clear = async (turn: Turn, all: Range): Promise<number> => {
+  const clear = async (permit: WritePermit, all: Range): Promise<number> => {
     const size = new PageSize(clearedRowsMax)
     let count = 0
     for (let rest: Range | undefined = all; rest !== undefined; ) {
       const range: Range = rest
-      const cleared = await begin(turn, (txn, { target }) => clearPage(txn, target, range, size)).catch(
+      const cleared = await begin(permit, (txn, { target }) => clearPage(txn, target, range, size)).catch(
         (error: unknown) => {
           // In a transaction of the program, the earlier steps are not committed yet.
           throw isOwn ? afterDeletes(error, count) : error
@@ -210,7 +214,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   }
   const writer: RowWriter = { access, definition, encode, putRow, rows, update, wait, withSchema, write, writeChecked }
   const inSteps: InSteps = (claim, work) =>
-    access.inOrder(collection, claim, (turn) => work((body) => begin(turn, body)))
+    access.inOrder(collection, claim, (permit) => work((body) => begin(permit, body)))
 
   return {
     ...makeTableReader(access, definition, (...list) => writesOfList(writer, inSteps, ...list)),
@@ -277,7 +281,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       checkOptions(collection, keys, ["from", "prefix", "to"])
       checkBoundsSet(collection, "clear", keys)
       const range = rangeOf(definition, keys)
-      return access.inOrder(collection, claimOf(rows, range), (turn) => clear(turn, range))
+      return access.inOrder(collection, claimOf(rows, range), (permit) => clear(permit, range))
     },
     copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("copyFrom", 2, surplus)
@@ -290,8 +294,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   }
 }
 
-/** The write awaits the promise when it has its turn. Until then a rejection must not count as unhandled. */
-const reportedInTurn = (): void => {}
+/** The write awaits the promise when it gets its permit. Until then a rejection must not count as unhandled. */
+const reportedLater = (): void => {}
 
 const readsRows = (mode: Mode, { indexes }: Target): boolean => mode === "insert" || indexes.length > 0
 

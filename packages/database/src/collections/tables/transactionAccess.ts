@@ -15,7 +15,7 @@ export interface TransactionAccess extends WriteAccess {
   readonly intendWrite: () => void
 }
 
-const turn = { begin: () => {} }
+const permit = { begin: () => {} }
 
 export const transactionAccess = (
   shapes: Shapes,
@@ -45,6 +45,6 @@ export const transactionAccess = (
         intendWrite()
         return turns.before(1)?.then(() => change(txn)) ?? change(txn)
       }),
-    inOrder: (_space, _claim, start) => calls.run(() => start(turn))
+    inOrder: (_space, _claim, start) => calls.run(() => start(permit))
   }
 }
