@@ -1,5 +1,5 @@
 /**
- * One BatchCommands stream to a store. The commands of one turn of the event loop are one message, as client-go and the client of
+ * One BatchCommands stream to a store. The commands of one event-loop tick are one message, as client-go and the client of
  * this project send them.
  */
 import { Reader, Writer } from "@reefkv/wire"

@@ -3,7 +3,7 @@
  * request are one constant block, and response headers are not read. A full client library would use more CPU time than the
  * measured server; this one needs a few microseconds per call, the same for every server.
  *
- * All writes of one turn of the event loop are one system call. Flow control works in both directions. A call succeeds if a
+ * All writes of one event-loop tick are one system call. Flow control works in both directions. A call succeeds if a
  * message was received before the end of its stream, otherwise it fails.
  *
  * Source: RFC 9113 for frames, RFC 7541 for the literal header fields, gRPC over HTTP/2 for the five bytes before a message.

@@ -14,8 +14,8 @@ import { rangesOf, type Swept, sweep } from "./Sweeper.ts"
 import { spaceOf } from "./spaces.ts"
 import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
 
-/** Rows of one turn of the event loop: about 2 ms. A memtable with fewer is committed on the calling thread. */
-const rowsPerTurn = 512
+/** Rows of one event-loop tick: about 2 ms. A memtable with fewer is committed on the calling thread. */
+const rowsPerYield = 512
 /** A commit can meet a checkpoint that changes RocksDB's own memtables; then it is repeated, at most this often. */
 const commitsMax = 5
 
@@ -53,7 +53,7 @@ export class MemTableCommit {
   /** Undefined while RocksDB commits, and afterwards. */
   private attempt: Attempt | undefined
   private staged = 0
-  private hasTurn = false
+  private isScheduled = false
 
   constructor(options: MemTableCommitOptions) {
     this.options = options
@@ -71,10 +71,10 @@ export class MemTableCommit {
     }
     this.staged = 0
     this.commits++
-    this.advance(threaded ? rowsPerTurn : Number.POSITIVE_INFINITY)
+    this.advance(threaded ? rowsPerYield : Number.POSITIVE_INFINITY)
   }
 
-  /** Stages about `count` rows now. Later turns of the event loop do the rest. */
+  /** Stages about `count` rows now. Later event-loop ticks do the rest. */
   advance(count: number): void {
     const { attempt } = this
     if (attempt === undefined) return
@@ -89,16 +89,16 @@ export class MemTableCommit {
       this.onRefused(attempt.stage, cause)
       return
     }
-    if (tombstones === undefined) this.takeTurn()
+    if (tombstones === undefined) this.scheduleSlice()
     else this.commit(attempt.stage, tombstones)
   }
 
-  private takeTurn(): void {
-    if (this.hasTurn) return
-    this.hasTurn = true
+  private scheduleSlice(): void {
+    if (this.isScheduled) return
+    this.isScheduled = true
     setImmediate(() => {
-      this.hasTurn = false
-      this.advance(rowsPerTurn)
+      this.isScheduled = false
+      this.advance(rowsPerYield)
     })
   }
 
@@ -107,7 +107,7 @@ export class MemTableCommit {
     this.attempt = undefined
     try {
       beforeCommit()
-      if (threaded && (this.staged > rowsPerTurn || rows.stalled)) {
+      if (threaded && (this.staged > rowsPerYield || rows.stalled)) {
         stage.commitLater((cause) => (cause === undefined ? onCommitted(tombstones) : this.onRefused(stage, cause)))
         return
       }
@@ -136,9 +136,9 @@ function* fill(
   filter.clearIfStale()
   rows.setStamp(tombstones.number)
   // A sweep reads two rows for each operation.
-  const opsPerTurn = rowsPerTurn / 2
-  for (let left = sweepOps; left > 0 && rangesOf(tombstones) > 0; left -= opsPerTurn) {
-    const ops = Math.min(left, opsPerTurn)
+  const opsPerYield = rowsPerYield / 2
+  for (let left = sweepOps; left > 0 && rangesOf(tombstones) > 0; left -= opsPerYield) {
+    const ops = Math.min(left, opsPerYield)
     tombstones = sweep(rows, stage, tombstones, ops, swept)
     yield 2 * ops
   }

@@ -26,7 +26,7 @@ export interface RocksdbOptions {
   readonly slowSeekMs?: number
   /**
    * Syncs and commits wait on a thread, so that the calling thread is not blocked. False for callers on simulated time,
-   * which must have the result in the same turn. Default true.
+   * which must have the result in the same event-loop tick. Default true.
    */
   readonly syncThread?: boolean
 }

@@ -42,7 +42,7 @@ export interface SqliteOptions {
   readonly checkpointWorker?: boolean
   /**
    * Sync on a thread of the runtime's pool, so that the calling thread is not blocked. False for callers on simulated time,
-   * which must wait for the result in the same turn. Default true.
+   * which must wait for the result in the same event-loop tick. Default true.
    */
   readonly syncThread?: boolean
   /**

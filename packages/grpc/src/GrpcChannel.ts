@@ -292,7 +292,7 @@ const refusedStream = (listener: Pick<StreamListener<unknown>, "ended">): Reques
 type OpenCalls = Set<{ cancel(): void }>
 
 /**
- * Cancels a call, also one that began in the current turn. grpc-js opens the HTTP/2 stream of a call a few promises
+ * Cancels a call, also one that began in the current event-loop tick. grpc-js opens the HTTP/2 stream of a call a few promises
  * later, even if the call has been cancelled by then, and the server would keep such a stream as long as the
  * connection. The second `cancel` resets that stream; for other calls it does nothing.
  */
@@ -379,7 +379,7 @@ const deadlineOf = (options: CallOptions | undefined): grpc.CallOptions =>
 /** How grpc-js reports REFUSED_STREAM, which also ends the streams above the last id of a GOAWAY. Source: RFC 9113, 8.7. */
 const streamRefused = /^Stream refused by server$|^Write error: .*NGHTTP2_REFUSED_STREAM$/
 
-/** For one call, in the turn in which it takes its token. */
+/** For one call, in the event-loop tick in which it takes its token. */
 const errorsOf = (usesTls: boolean, token: TokenSource | undefined) => {
   const sent = token?.renewals?.() ?? 0
   return ({ code, details, metadata }: grpc.StatusObject): GrpcError => {

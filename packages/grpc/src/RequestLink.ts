@@ -1,7 +1,7 @@
 /**
  * A connection with one long stream of requests, for raft messages and snapshots between stores. It sends each request to the socket
  * before `write` returns, so the other store works on it while this one writes its log. `GrpcChannel` sends it some
- * turns later, and uses several times the CPU time.
+ * event-loop ticks later, and uses several times the CPU time.
  *
  * The caller opens the socket, with or without TLS. Use `GrpcChannel` for all other calls.
  */
@@ -46,7 +46,7 @@ export const connectTcp: Connect = (host, port) =>
         return Effect.sync(() => {
           dialer.close()
           socket?.destroy()
-          // The dialer may have connected in this turn.
+          // The dialer may have connected in this event-loop tick.
           void opened.then(() => socket?.destroy())
         })
       })

@@ -369,7 +369,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     this.halfClosed = true
     const { request } = this
     if (this.inbound !== undefined) {
-      // Wait until the end of the turn: a client that cancels a call may send a half-close just before the reset.
+      // Wait until the end of the event-loop tick: a client that cancels a call may send a half-close just before the reset.
       if (!this.paused) setImmediate(() => this.tellHalfClosed())
       return
     }

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs"
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 
-/** By local and remote port. One reading serves all connections that are checked in the same turn. */
+/** By local and remote port. One reading serves all connections that are checked in the same event-loop tick. */
 let queues: Map<string, number> | undefined
 
 /** Undefined on other systems. Connections with the same two ports are added up, which can only show more progress. */

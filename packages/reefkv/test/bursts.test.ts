@@ -1,12 +1,12 @@
 /** Work on many rows is divided into turns of the event loop, and programs see no difference. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { rowsPerTurn } from "../../database/src/common/Turns.ts"
+import { rowsPerYield } from "../../database/src/common/TimeSlices.ts"
 import { WriteBuffer } from "../../network-client/src/txn/WriteBuffer.ts"
 import { collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const items = collection("items", { key: [Number], value: unchecked<{ n: number }>() })
-const count = 2 * rowsPerTurn + 500
+const count = 2 * rowsPerYield + 500
 const rowsOf = (length: number) => Array.from({ length }, (_, n): [[number], { n: number }] => [[n], { n }])
 
 let world: VirtualStore
@@ -47,7 +47,7 @@ test("putMany writes a bounded number of rows in a turn, with the values that th
     }
   )
   expect(set.mock.calls.length).toBeGreaterThanOrEqual(count)
-  expect(most).toBeLessThanOrEqual(rowsPerTurn)
+  expect(most).toBeLessThanOrEqual(rowsPerYield)
   expect(await table.getMany(rows.map(([key]) => key))).toEqual(rowsOf(count).map(([, value]) => value))
 })
 

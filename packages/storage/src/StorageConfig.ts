@@ -19,7 +19,7 @@ export interface StorageConfig {
   readonly scanPairsMax: number
   /** Most bytes of keys and values in one reply. */
   readonly replyMaxBytes: number
-  /** Entries that a scan reads in one turn of the event loop. A longer scan continues in later turns, from a snapshot. */
+  /** Entries that a scan reads in one event-loop tick. A longer scan continues in later ticks, from a snapshot. */
   readonly scanSliceEntries: number
   /** Most long scans and checksums at the same time. More are rejected with ServerIsBusy. */
   readonly slicedReadsMax: number

@@ -1,18 +1,18 @@
 /**
- * Lets virtual time follow real time at a chosen speed, in short turns between which the worker reads its messages. A cluster that
- * needs more time than it has runs as fast as it can.
+ * Lets virtual time follow real time at a chosen speed, in short time slices between which the worker reads its messages. A
+ * cluster that needs more time than it has runs as fast as it can.
  */
 import { perform } from "./commands/index.ts"
 import { conditionOf } from "./conditionOf.ts"
 import { Lab } from "./Lab.ts"
 import type { Frame, Recipe, Until } from "./protocol.ts"
 
-/** Real time between two turns, and the most that one turn computes. */
-const turnMs = 25
+/** Real time between two slices, and the most that one slice computes. */
+const timeSliceMs = 25
 const computeMaxMs = 40
 /** A busy machine may wake the worker late. This much real time is caught up, more is lost. */
 const catchUpMaxMs = 300
-/** Virtual time between two frames at real time. At higher speeds it is longer, at lower ones there is a frame for each turn. */
+/** Virtual time between two frames at real time. At higher speeds it is longer, at lower ones there is a frame for each slice. */
 const frameMs = 50
 /** At higher speeds a frame covers as much as a person sees in this time. */
 const frameRealMs = 30
@@ -30,7 +30,7 @@ export class Pace {
   playing = false
   speed = 1
   private isReached: (() => boolean) | undefined
-  private lastTurnMs = 0
+  private lastSliceMs = 0
   private debtMs = 0
   private timer: ReturnType<typeof setTimeout> | undefined
   private readonly hooks: PaceHooks
@@ -64,7 +64,7 @@ export class Pace {
     this.isReached = until === undefined ? undefined : conditionOf(this.lab, until)
     if (!this.playing) {
       this.playing = this.lab.violation === undefined
-      this.lastTurnMs = performance.now()
+      this.lastSliceMs = performance.now()
       this.debtMs = 0
       this.next()
     }
@@ -90,16 +90,16 @@ export class Pace {
     clearTimeout(this.timer)
   }
 
-  /** Without a pause if the turn took longer than its time; messages are still read in between. */
+  /** Without a pause if the slice took longer than its time; messages are still read in between. */
   private next(): void {
-    const spentMs = performance.now() - this.lastTurnMs
-    if (this.playing) this.timer = setTimeout(() => this.turn(), Math.max(0, turnMs - spentMs))
+    const spentMs = performance.now() - this.lastSliceMs
+    if (this.playing) this.timer = setTimeout(() => this.runSlice(), Math.max(0, timeSliceMs - spentMs))
   }
 
-  private turn(): void {
+  private runSlice(): void {
     const nowMs = performance.now()
-    this.debtMs = Math.min(this.debtMs + (nowMs - this.lastTurnMs) * this.speed, catchUpMaxMs * this.speed)
-    this.lastTurnMs = nowMs
+    this.debtMs = Math.min(this.debtMs + (nowMs - this.lastSliceMs) * this.speed, catchUpMaxMs * this.speed)
+    this.lastSliceMs = nowMs
     const longestMs = Math.max(frameMs, frameRealMs * this.speed)
     const frames: Array<Frame> = []
     while (this.debtMs >= 1 && this.playing && performance.now() - nowMs < computeMaxMs) {

@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn } from "node:timers/promises"
+import { setImmediate as yieldToEventLoop } from "node:timers/promises"
 
 /** Calls that never leave the microtask queue would keep timers from running, which no server's requests do. */
-const turnMs = 5
+const timeSliceMs = 5
 
 /** Lets the callers share the indexes of `[from, to)`. Returns the sum of the results that are numbers. */
 export const callAll = async (
@@ -12,14 +12,14 @@ export const callAll = async (
 ): Promise<number> => {
   let next = from
   let sum = 0
-  let turnedMs = performance.now()
+  let yieldedMs = performance.now()
   const caller = async () => {
     while (next < to) {
       const result = await call(next++)
       if (typeof result === "number") sum += result
-      if (performance.now() - turnedMs < turnMs) continue
-      await nextTurn()
-      turnedMs = performance.now()
+      if (performance.now() - yieldedMs < timeSliceMs) continue
+      await yieldToEventLoop()
+      yieldedMs = performance.now()
     }
   }
   // After a failure the other callers must end too, or their work would count for the next row.

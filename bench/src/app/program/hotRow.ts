@@ -1,5 +1,5 @@
 /** The suite `hot-row`: four processes of twelve callers add 1 to the same row, each as often as it can. */
-import { setImmediate as nextTurn } from "node:timers/promises"
+import { setImmediate as yieldToEventLoop } from "node:timers/promises"
 import { importShop } from "../shops/importShop.ts"
 import { firstAmount, range } from "../shops/orders.ts"
 import { present, type Shop } from "../shops/Shop.ts"
@@ -19,7 +19,7 @@ interface Round {
 
 interface Tally {
   readonly succeeded: number
-  /** Those that succeeded before the round's end. A starved caller gets its turn afterwards, when the others have stopped. */
+  /** Those that succeeded before the round's end. A starved caller gets to commit afterwards, when the others have stopped. */
   readonly inTime: number
   readonly failures: ReadonlyArray<string>
   readonly longestMs: number
@@ -44,7 +44,7 @@ const restock = async (call: Shop["restock"], { product, seconds }: Round): Prom
       } catch (error) {
         tally.failures.push(reasonOf(error))
         // A call that fails at once must not hold the event loop.
-        await nextTurn()
+        await yieldToEventLoop()
       }
       tally.longestMs = Math.max(tally.longestMs, performance.now() - startMs)
     }

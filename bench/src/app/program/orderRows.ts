@@ -1,7 +1,7 @@
 /** The rows of the suites `embedded` and `server`. Each phase is a new process, so reads begin with empty caches. */
 import { readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { setImmediate as nextTurn } from "node:timers/promises"
+import { setImmediate as yieldToEventLoop } from "node:timers/promises"
 import { memoryOf } from "../../process/procfs.ts"
 import { importShop } from "../shops/importShop.ts"
 import { cityOf, customerOf, draw, idOf, numberOf, orderOf, range, smallTableRowsOf } from "../shops/orders.ts"
@@ -27,7 +27,7 @@ const reportPeak = (meter: Meter, row: RowName): void =>
 const loadInBatches = async (shop: Shop, size: number): Promise<void> => {
   for (let from = 0; from < size; from += ordersPerCommit) {
     await shop.load(range(from, Math.min(size, from + ordersPerCommit)).map((i) => [idOf(i), orderOf(i, size)]))
-    await nextTurn()
+    await yieldToEventLoop()
   }
 }
 

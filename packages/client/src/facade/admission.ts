@@ -1,8 +1,8 @@
 /**
- * Admission control: a burst of transactions, such as `Promise.all` over many rows, begins over several turns of the event loop.
+ * Admission control: a burst of transactions, such as `Promise.all` over many rows, begins over several event-loop ticks.
  * Started at once, they would all take each step together, and reach their deadline together, with nothing written.
  *
- * Turns alone do not slow a client whose cluster is the slower part, so the number of open transactions has a limit too. The limit
+ * Yielding alone does not slow a client whose cluster is the slower part, so the number of open transactions has a limit too. The limit
  * doubles after each second in which few have ended. So transactions that wait for each other all begin, and none waits long for a
  * dead cluster.
  */
@@ -12,7 +12,7 @@ import { KvError } from "@reefkv/network-client/internal"
 const waitingMax = 1_048_576
 /** Transactions begin at once while the process has fewer open ones. */
 const openMax = 256
-const startsPerTurn = 64
+const startsPerLoopTick = 64
 const firstLimit = 2_048
 /**
  * Small writes to an embedded store get only this share of the limit. They wait for no network, so more of them would
@@ -44,7 +44,7 @@ interface Timers {
 let isAhead = false
 
 /**
- * The transaction that `start` begins before it returns does not wait for its turn. Use it for work that open transactions wait for:
+ * The transaction that `start` begins before it returns does not wait for admission. Use it for work that open transactions wait for:
  * behind a burst it would begin only after all of them, and they would time out first.
  */
 export const aheadOfOthers = <A>(start: () => A): A => {
@@ -71,14 +71,14 @@ export const makePaced = (timers: Timers): Paced => {
   /** Both are counted since the last decision about the limit. */
   let checks = 0
   let ended = 0
-  let isTurnDue = false
+  let isLoopTickDue = false
   let isCheckDue = false
 
-  const startInNextTurn = (): void => {
-    if (isTurnDue) return
-    isTurnDue = true
+  const startInNextLoopTick = (): void => {
+    if (isLoopTickDue) return
+    isLoopTickDue = true
     timers.setImmediate(() => {
-      isTurnDue = false
+      isLoopTickDue = false
       startSome()
     })
   }
@@ -95,7 +95,7 @@ export const makePaced = (timers: Timers): Paced => {
     }
     timers.setTimeout(() => {
       isCheckDue = false
-      if (!isTurnDue) startSome()
+      if (!isLoopTickDue) startSome()
     }, checkMs)
   }
 
@@ -110,7 +110,7 @@ export const makePaced = (timers: Timers): Paced => {
     const localMax = localLimit()
     const hasFreeSlot = (): boolean =>
       open + starts < limit && (areLocal[next] !== true || localOpen + starts < localMax)
-    for (; starts < startsPerTurn && next < waiting.length && hasFreeSlot(); starts++) {
+    for (; starts < startsPerLoopTick && next < waiting.length && hasFreeSlot(); starts++) {
       waiting[next]?.()
       // It would keep its promise, and so the result of the transaction.
       waiting[next++] = undefined
@@ -121,8 +121,8 @@ export const makePaced = (timers: Timers): Paced => {
       next = 0
     }
     if (waiting.length === 0) return
-    if (starts < startsPerTurn) checkLater()
-    else startInNextTurn()
+    if (starts < startsPerLoopTick) checkLater()
+    else startInNextLoopTick()
   }
 
   const run = async <A>(transaction: () => Promise<A>, isLocal: boolean): Promise<A> => {
@@ -138,7 +138,7 @@ export const makePaced = (timers: Timers): Paced => {
       }
       ended++
       // The few local transactions end long before the next check.
-      if (areLocal[next] === true) startInNextTurn()
+      if (areLocal[next] === true) startInNextLoopTick()
     }
   }
 
@@ -147,7 +147,7 @@ export const makePaced = (timers: Timers): Paced => {
     if (open + waiting.length > openMax) {
       // The first of a burst would stay open until all others are queued. V8 would conclude that the objects of a
       // transaction live long, and allocate those of all later ones in the old generation.
-      startInNextTurn()
+      startInNextLoopTick()
       return
     }
     for (const start of waiting) start?.()
@@ -173,7 +173,7 @@ export const makePaced = (timers: Timers): Paced => {
     return new Promise<void>((resolve) => {
       if (waiting.push(resolve) > 1) return
       if (hasRoom) void Promise.resolve().then(startUnlessBurst)
-      else startInNextTurn()
+      else startInNextLoopTick()
     }).then(() => run(transaction, isLocal))
   }
 }

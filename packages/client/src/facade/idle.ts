@@ -40,5 +40,5 @@ export const keepProcess = (ms: number): (() => void) => {
 export const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
   localProcess.hold(Effect.runPromiseWith(localProcess.context)(effect))
 
-/** Resolves in a later turn of the event loop, also in a simulated process and while a test has faked the timers. */
-export const nextTurn = (): Promise<void> => run(Effect.yieldNow)
+/** Resolves in a later event-loop tick, also in a simulated process and while a test has faked the timers. */
+export const yieldToEventLoop = (): Promise<void> => run(Effect.yieldNow)

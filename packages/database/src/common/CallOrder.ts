@@ -6,7 +6,7 @@
  * and so do not wait for it.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import { contextSlowsPromises, nextTurn } from "@reefkv/client/internal"
+import { contextSlowsPromises, yieldToEventLoop } from "@reefkv/client/internal"
 
 interface Part {
   /** Unset when the part has ended, because a timer that it has started keeps its context. */
@@ -67,14 +67,14 @@ export class CallOrder {
 
   /**
    * Resolves when no call is open. Returns undefined if that is so already. The end of a call can make the program start
-   * another one, as in `forEach(async ...)`, so it looks again in the next turn of the event loop.
+   * another one, as in `forEach(async ...)`, so it looks again in the next event-loop tick.
    */
   settled(): Promise<void> | undefined {
     if (this.open === 0) return undefined
     return new Promise<void>((resolve) => {
       this.onSettled = resolve
     })
-      .then(nextTurn)
+      .then(yieldToEventLoop)
       .then(() => this.settled())
   }
 

@@ -1,5 +1,5 @@
 /**
- * Adds the program's lines to the stack of an error. Most errors arise in a later turn of the event loop, where the stack has only
+ * Adds the program's lines to the stack of an error. Most errors arise in a later event-loop tick, where the stack has only
  * ReefKV's functions. A runtime knows which functions await a promise, so a call that succeeds captures nothing.
  */
 import { CollectionError, KvError } from "./errors.ts"

@@ -13,7 +13,7 @@ const resolutionMs = 1_000
 
 let library: Promise<typeof import("croner")> | undefined
 
-/** `simulate` calls it before its first run, because even a repeated import can need a turn of the event loop. */
+/** `simulate` calls it before its first run, because even a repeated import can need an event-loop tick. */
 export const loadCronLibrary = () => {
   library ??= import("croner")
   return library

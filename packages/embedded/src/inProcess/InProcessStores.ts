@@ -1,6 +1,6 @@
 /**
  * Connects the client's dispatcher with the embedded store: requests are passed to the storage commands directly,
- * without a socket, a codec or a turn of the event loop.
+ * without a socket, a codec or an event-loop tick.
  */
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import type { OpenFeed, StoreCall, StoreConnection, Stores } from "@reefkv/network-client/internal"

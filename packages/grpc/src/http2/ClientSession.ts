@@ -101,7 +101,7 @@ export class ClientSession implements StreamOwner {
     if (socket.destroyed) queueMicrotask(() => this.close("the connection was closed"))
   }
 
-  /** Passes everything that was sent to the socket, without waiting for the end of the turn. */
+  /** Passes everything that was sent to the socket, without waiting for the end of the event-loop tick. */
   flush(): void {
     this.sender.flush()
   }

@@ -1,5 +1,5 @@
 /**
- * The output buffer of one connection: all frames of one turn of the event loop are sent in one write. The buffer is
+ * The output buffer of one connection: all frames of one event-loop tick are sent in one write. The buffer is
  * used again once the kernel has its bytes. Before that the socket may still read them.
  */
 import { Socket } from "node:net"
@@ -68,7 +68,7 @@ export class Output {
     return this.to - this.from
   }
 
-  /** Passes all frames to the socket; called automatically at the end of the turn. */
+  /** Passes all frames to the socket; called automatically at the end of the event-loop tick. */
   flush(): void {
     this.flushDue = false
     const { from, to } = this

@@ -103,7 +103,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
-  const turns = (yield* Scheduler.Scheduler).makeDispatcher()
+  const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const { renewToken } = options
   const { attemptMs } = connection.times
   let timestamps: { readonly leader: PdLeader; readonly stream: TimestampStream } | undefined
@@ -112,7 +112,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
   const timestampsOf = (leader: PdLeader): TimestampStream => {
     if (timestamps?.leader === leader) return timestamps.stream
     const before = timestamps
-    const defer = (task: () => void) => turns.scheduleTask(task, 0)
+    const defer = (task: () => void) => dispatcher.scheduleTask(task, 0)
     const stream = new TimestampStream(leader.channel, leader.header, fork, defer, attemptMs)
     stream.leadMs = before?.stream.leadMs ?? 0
     timestamps = { leader, stream }

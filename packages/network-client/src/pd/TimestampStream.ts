@@ -1,5 +1,5 @@
 /**
- * Timestamps from one scheduler, over one `Tso` stream. Callers of one turn of the event loop share a request, and at most one
+ * Timestamps from one scheduler, over one `Tso` stream. Callers of one event-loop tick share a request, and at most one
  * request is open: callers that come meanwhile share the next one. So the number of messages does not grow with the number of
  * callers, and callers that come together go on together: their next requests share messages too.
  *

@@ -108,7 +108,7 @@ export class Locator {
       return
     }
     this.waiting.push({ key, before, done })
-    // Wait until the end of the turn, so that all misses of one turn are combined.
+    // Wait until the end of the event-loop tick, so that all its misses are combined.
     if (this.waiting.length === 1) this.options.defer(() => this.pump())
     if (!this.isPatient && this.options.cache.canRestore) this.restoreLater()
   }

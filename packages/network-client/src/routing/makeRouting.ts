@@ -112,7 +112,7 @@ export interface Routing {
   /** Ends when `codec` is final. Commands need not wait for it, because they encode their keys when they have a region. */
   readonly formKnown: (deadlineMs: number) => Effect.Effect<void, KvError>
   readonly renewToken: TokenSource["renew"]
-  /** For the fibers of calls that return promises, so that they take their turns as all others do. */
+  /** For the fibers of calls that return promises, so that they are scheduled like all others. */
   readonly runOptions: Effect.RunOptions
   /** The statistics cover all routings over these connections. */
   readonly stats: () => ClientStats
@@ -128,8 +128,8 @@ export const makeRouting = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const scheduler = yield* Scheduler.Scheduler
-  const turns = scheduler.makeDispatcher()
-  const defer = (task: () => void): void => turns.scheduleTask(task, 0)
+  const dispatcher = scheduler.makeDispatcher()
+  const defer = (task: () => void): void => dispatcher.scheduleTask(task, 0)
   const fibers = yield* FiberSet.make<void, never>()
   const fork = yield* FiberSet.runtime(fibers)()
   const all: Array<{ readonly cache: RegionCache; readonly locator: Locator; readonly dispatcher: Dispatcher }> = []

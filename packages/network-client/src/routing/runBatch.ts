@@ -45,7 +45,7 @@ export interface Batch<Reply extends RegionReply, Item extends KeyItem> {
    */
   readonly shrink: boolean
   /**
-   * True: an embedded store gets many keys over several turns of the event loop. Only a transaction may ask for that, because
+   * True: an embedded store gets many keys over several event-loop ticks. Only a transaction may ask for that, because
    * its timestamp orders it. A raw call would be overtaken by later ones.
    */
   readonly mayPace?: boolean
@@ -88,7 +88,7 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
             return Effect.void
           }
         })
-        // An embedded store answers a read within the call, so nothing else would end the turn of the event loop.
+        // An embedded store answers a read within the call, so nothing else would end the event-loop tick.
         return isPaced ? Effect.andThen(answered, Effect.yieldNow) : answered
       },
       { concurrency, discard: true }

@@ -1,7 +1,7 @@
 /**
  * One BatchCommands stream to one store. Many requests are sent in one message, and responses are matched by id.
  *
- * A request is queued until the end of the current turn of the event loop. Then all queued requests are sent in
+ * A request is queued until the end of the current event-loop tick. Then all queued requests are sent in
  * messages of up to `batchMax`, and are in flight until their responses arrive. While the transport's buffer is full,
  * the queue waits for `writable`. When the stream ends, all queued and sent requests fail with `onLost`, and the next
  * request opens a new stream. Under load, writes may wait a moment longer (WriteRounds.ts). This is the client's hot
@@ -112,7 +112,7 @@ export class BatchLane implements Lane, RoundLane {
     if (!this.full && isGathered(ticket) && this.queuedWrites++ === 0) this.rounds.join(this)
     if (!this.flushing && !this.full) {
       this.flushing = true
-      this.defer(this.onTurnEnd)
+      this.defer(this.onLoopTickEnd)
     }
   }
 
@@ -150,7 +150,7 @@ export class BatchLane implements Lane, RoundLane {
     this.onEnded(undefined)
   }
 
-  private readonly onTurnEnd = (): void => {
+  private readonly onLoopTickEnd = (): void => {
     this.flushing = false
     if (this.queuedWrites === this.queue.length && !this.closed) this.rounds.flushWhenDue()
     else this.flush()

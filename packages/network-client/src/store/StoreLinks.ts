@@ -123,8 +123,8 @@ export class StoreLinks {
       return least
     }
     const channel = channels[0] as Channel
-    const turnEnd = Effect.callback<void>((resume) => defer(() => resume(Effect.void)))
-    const call: StoreCall = (...args) => Effect.andThen(turnEnd, grpcCall(channel)(...args))
+    const loopTickEnd = Effect.callback<void>((resume) => defer(() => resume(Effect.void)))
+    const call: StoreCall = (...args) => Effect.andThen(loopTickEnd, grpcCall(channel)(...args))
     const connection = { storeId, address, call, feed: grpcFeed(channel), lane }
     this.routes.set(storeId, { connection, lanes })
     return connection

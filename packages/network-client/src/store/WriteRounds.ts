@@ -54,7 +54,7 @@ export class WriteRounds {
     else this.flushAll()
   }
 
-  /** Writes in flight have ended. Their callers get the rest of this turn to send their next ones. */
+  /** Writes in flight have ended. Their callers get the rest of this event-loop tick to send their next ones. */
   onWritesEnded(): void {
     if (this.cancelTimer !== undefined) this.defer(this.flushWhenDue)
   }

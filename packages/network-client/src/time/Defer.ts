@@ -1,2 +1,2 @@
-/** Runs a task after the current turn of the event loop. */
+/** Runs a task after the current event-loop tick. */
 export type Defer = (task: () => void) => void

@@ -6,19 +6,19 @@ import type { Defer } from "./Defer.ts"
 
 /** Half of the time for which a server that stops still accepts bytes (`CLOSE_MS` in GrpcServer.ts). */
 const unreadMsMax = 500
-/** A program in which every turn is that long must still send its requests. */
-const extraTurnsMax = 2
+/** A program in which every event-loop tick is that long must still send its requests. */
+const extraLoopTicksMax = 2
 
-/** As `defer`, but the task waits for another turn unless the sockets were read a moment ago. */
+/** As `defer`, but the task waits for another event-loop tick unless the sockets were read a moment ago. */
 export const afterInput = (defer: Defer, nowMs: () => number): Defer => {
   let readAfterMs = Number.NEGATIVE_INFINITY
-  const run = (task: () => void, turns: number): void => {
+  const run = (task: () => void, loopTicks: number): void => {
     const atMs = nowMs()
-    if (atMs - readAfterMs < unreadMsMax || turns === extraTurnsMax) task()
+    if (atMs - readAfterMs < unreadMsMax || loopTicks === extraLoopTicksMax) task()
     else {
       defer(() => {
         readAfterMs = atMs
-        run(task, turns + 1)
+        run(task, loopTicks + 1)
       })
     }
   }

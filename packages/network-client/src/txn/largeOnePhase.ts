@@ -12,7 +12,7 @@ import { type Begun, PrewriteRound } from "./commitAtOnce.ts"
 import { renewedLimit } from "./commitConditions.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 
-/** The store works on all keys in one turn of its event loop. */
+/** The store works on all keys without yielding to its event loop. */
 export const onePhaseKeysMax = 8_192
 /** The request becomes one Raft entry, which can be three times as long, and has 8 MiB by default. */
 export const onePhaseBytesMax = 2 * 2 ** 20

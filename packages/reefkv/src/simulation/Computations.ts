@@ -8,8 +8,8 @@ import { realTimers } from "@reefkv/client/parts"
 import type { AnyFunction } from "./Patches.ts"
 import type { UnseenWork, WorkKind } from "./unseenWork.ts"
 
-/** The most turns of the event loop in one wait. For work in a thread, a turn lasts at least a millisecond. */
-const turnsMax = 60_000
+/** The most event-loop ticks in one wait. For work in a thread, a tick lasts at least a millisecond. */
+const loopTicksMax = 60_000
 
 interface Computation {
   /** Passes the result to the application. It is undefined until the work has ended. */
@@ -71,13 +71,13 @@ export class Computations {
     return this.started.length > 0 || this.running() !== undefined
   }
 
-  /** Turns the event loop until no work runs. Returns false if the work does not end. */
+  /** Runs the event loop until no work runs. Returns false if the work does not end. */
   async finish(): Promise<boolean> {
-    for (let turns = 0, kind = this.running(); kind !== undefined; kind = this.running()) {
-      if (++turns > turnsMax) return false
+    for (let loopTicks = 0, kind = this.running(); kind !== undefined; kind = this.running()) {
+      if (++loopTicks > loopTicksMax) return false
       await new Promise((resolve) =>
         this.outsideOfRun(() => {
-          if (kind === "immediate" || turns === 1) this.ownImmediate = realTimers.setImmediate(resolve)
+          if (kind === "immediate" || loopTicks === 1) this.ownImmediate = realTimers.setImmediate(resolve)
           else realTimers.setTimeout(resolve, 1)
         })
       )

@@ -3,7 +3,7 @@
  * finish after each step of such a host. All that runs until then belongs to that host.
  *
  * The driver waits with `process.nextTick`. If a microtask requests it, it runs when there are no more microtasks. The event loop
- * turns only while a step waits for a computation, so only then can code of the test runner come between.
+ * runs only while a step waits for a computation, so only then can code of the test runner come between.
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { enterProcess, type LocalProcess } from "@reefkv/client/internal"
@@ -58,7 +58,7 @@ export class Driver {
   /** It is set for the time in which the globals are replaced. */
   computations: Computations | undefined
   /** It is called when the event loop has turned within a step. */
-  afterTurns: (() => void) | undefined
+  afterLoopTicks: (() => void) | undefined
   /** The first failure. The run ends after the step in which it occurs. */
   failure: Failure | undefined
   /** When the first process began. */
@@ -66,10 +66,10 @@ export class Driver {
   private readonly deferred: Array<() => void> = []
   private readonly stepChecks: Array<(running: Running) => void> = []
   private readonly nextTick = process.nextTick
-  /** Tells the code of the run from that of the test runner, while the event loop turns. */
+  /** Tells the code of the run from that of the test runner, while the event loop runs. */
   private readonly context = new AsyncLocalStorage<true>()
   private stepping: Running | undefined
-  private isTurning = false
+  private isLoopRunning = false
   private hasNewTicks = false
   private spins = 0
 
@@ -79,7 +79,7 @@ export class Driver {
 
   /** The process whose code is running. */
   get current(): Running | undefined {
-    return this.isTurning && this.context.getStore() === undefined ? undefined : this.stepping
+    return this.isLoopRunning && this.context.getStore() === undefined ? undefined : this.stepping
   }
 
   get isInStep(): boolean {
@@ -174,10 +174,10 @@ export class Driver {
   }
 
   private async compute(running: Running, computations: Computations): Promise<void> {
-    this.isTurning = true
+    this.isLoopRunning = true
     const hasEnded = await computations.finish()
-    this.isTurning = false
-    this.afterTurns?.()
+    this.isLoopRunning = false
+    this.afterLoopTicks?.()
     if (!hasEnded || ++this.spins > spinsMax) {
       const work = "a computation, a native addon or a setImmediate that was saved before the run"
       this.fail("not-simulated", `${running.name} has started real work that does not end: ${work}`)

@@ -14,7 +14,7 @@ import type { JobOutcomes } from "./JobOutcomes.ts"
 import type { Plan } from "./Plan.ts"
 import type { ProcessGlobals } from "./ProcessGlobals.ts"
 import { RandomBytes } from "./RandomBytes.ts"
-import { Timers, turnMs } from "./Timers.ts"
+import { loopTickMs, Timers } from "./Timers.ts"
 
 /** A call of the application that has not ended. */
 export interface OpenCall {
@@ -128,7 +128,7 @@ export class Incarnation implements Running {
     this.random = driver.world.rng(`application ${host.index} ${starts}`)
     this.bytes = new RandomBytes(driver.world, `bytes ${host.index} ${starts}`)
     this.startedMs = host.monotonicMs()
-    host.onTurn = () => driver.enter(this)
+    host.beforeTask = () => driver.enter(this)
     host.start(this.clientsWith(plan.options), {
       onStarted: (clients) =>
         main(
@@ -151,7 +151,7 @@ export class Incarnation implements Running {
       },
       paced: makePaced({
         setTimeout: (task, ms) => timers.set(ms, task),
-        setImmediate: (task) => timers.set(turnMs, task)
+        setImmediate: (task) => timers.set(loopTickMs, task)
       })
     }
     simulatedOpenOf.set(this.local, surroundings.open)

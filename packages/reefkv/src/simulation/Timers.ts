@@ -15,8 +15,8 @@ export interface Timer {
   readonly isOfApplication: boolean
 }
 
-/** The time of one turn of the event loop. Without it a loop of `setImmediate` would stop the clock. */
-export const turnMs = 0.1
+/** The time of one event-loop tick. Without it a loop of `setImmediate` would stop the clock. */
+export const loopTickMs = 0.1
 
 export class Timers {
   count = 0

@@ -18,13 +18,13 @@ import { watchUnseenWork } from "./unseenWork.ts"
 
 const { Bun: bun } = globalThis as { Bun?: object }
 
-export const turnOfEventLoop = (): Promise<void> => new Promise((resolve) => realTimers.setImmediate(resolve))
+export const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => realTimers.setImmediate(resolve))
 
 /** The globals are restored however `run` ends. */
 export const withSimulatedGlobals = async (driver: Driver, run: (patches: Patches) => Promise<void>): Promise<void> => {
   const modules = await modulesToUpdate()
-  // The test runner gets its turn, and reports the rejections that are not ours.
-  await turnOfEventLoop()
+  // The test runner gets to run, and reports the rejections that are not ours.
+  await yieldToEventLoop()
   const restoreListeners = catchRejections(driver)
   const patches = new Patches(() => driver.current !== undefined)
   const running = (): Running => {
@@ -51,8 +51,8 @@ export const withSimulatedGlobals = async (driver: Driver, run: (patches: Patche
   } finally {
     Driver.active = undefined
     patches.undo()
-    // Runtimes report unhandled rejections only when the event loop turns.
-    await turnOfEventLoop()
+    // Runtimes report unhandled rejections only when the event loop runs.
+    await yieldToEventLoop()
     restoreListeners()
   }
 }

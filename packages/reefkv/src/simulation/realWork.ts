@@ -98,12 +98,12 @@ const requestKinds = /^(FSReq|GetAddrInfo|GetNameInfo)/
 
 /**
  * Node lists its pending requests, also those of a function that was saved before the run. Requests start and end outside of the
- * application only while the event loop turns, so each other new one is from the last step.
+ * application only while the event loop runs, so each other new one is from the last step.
  */
 const noticePendingRequests = (driver: Driver): void => {
   const pending = () => process.getActiveResourcesInfo().filter((kind) => requestKinds.test(kind))
   let before = pending().length
-  driver.afterTurns = () => {
+  driver.afterLoopTicks = () => {
     before = pending().length
   }
   driver.afterEachStep(({ name }) => {

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks"
 import { promisify } from "node:util"
 import { realTimers } from "@reefkv/client/parts"
 import type { Running } from "./Driver.ts"
-import { type Timer, turnMs } from "./Timers.ts"
+import { loopTickMs, type Timer } from "./Timers.ts"
 
 type Callback = (...args: Array<unknown>) => unknown
 
@@ -131,7 +131,7 @@ export const makeTimerFunctions = (running: () => Running, afterRun: (action: ()
 
   const promises = {
     setTimeout: <A>(ms?: number, value?: A, options?: WaitOptions) => wait(delayOf(ms), value, options),
-    setImmediate: <A>(value?: A, options?: WaitOptions) => wait(turnMs, value, options),
+    setImmediate: <A>(value?: A, options?: WaitOptions) => wait(loopTickMs, value, options),
     async *setInterval<A>(ms?: number, value?: A, { signal }: WaitOptions = {}) {
       if (signal?.aborted) throw abortError(signal)
       // Ticks that pass while the reader is busy are delivered at once, as in Node.
@@ -165,9 +165,12 @@ export const makeTimerFunctions = (running: () => Running, afterRun: (action: ()
       (callback: Callback, ms?: number, ...args: Array<unknown>) => start(delayOf(ms), false, callback, args),
       { [promisify.custom]: promises.setTimeout }
     ),
-    setImmediate: Object.assign((callback: Callback, ...args: Array<unknown>) => start(turnMs, false, callback, args), {
-      [promisify.custom]: promises.setImmediate
-    }),
+    setImmediate: Object.assign(
+      (callback: Callback, ...args: Array<unknown>) => start(loopTickMs, false, callback, args),
+      {
+        [promisify.custom]: promises.setImmediate
+      }
+    ),
     setInterval: (callback: Callback, ms?: number, ...args: Array<unknown>) => start(delayOf(ms), true, callback, args),
     clearTimeout: clear,
     clearInterval: clear,

@@ -5,7 +5,7 @@
 import * as asyncHooks from "node:async_hooks"
 import { createRequire } from "node:module"
 
-/** An immediate ends in the next turn of the event loop. A thread takes an unknown time. */
+/** An immediate ends in the next event-loop tick. A thread takes an unknown time. */
 export type WorkKind = "immediate" | "thread"
 
 export interface UnseenWork {

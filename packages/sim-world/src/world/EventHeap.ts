@@ -8,7 +8,7 @@ export interface EventOwner {
   /** Keeps an event or task that is due while the host is paused. */
   stall(run: () => void): void
   /** If it is set, it is called before each event and task of the host. */
-  readonly onTurn?: (() => void) | undefined
+  readonly beforeTask?: (() => void) | undefined
 }
 
 export interface WorldEvent {

@@ -44,7 +44,7 @@ export class Host {
    * Set for a host that runs `async` code. It is called before each of the host's events and tasks, so that the driver knows whose
    * promises run next.
    */
-  onTurn: (() => void) | undefined
+  beforeTask: (() => void) | undefined
   private readonly random: Rng
   private stalled: Array<() => void> = []
   private scope: Scope.Closeable | undefined
@@ -175,7 +175,7 @@ export class Host {
       this.stall(run)
       return
     }
-    this.onTurn?.()
+    this.beforeTask?.()
     run()
   }
   /** Called by the world for events and tasks that are due while the host is paused. */

@@ -180,7 +180,7 @@ export class World {
       host.stall(run)
       return
     }
-    host?.onTurn?.()
+    host?.beforeTask?.()
     run()
   }
 
@@ -203,7 +203,7 @@ export class World {
     }
     this.tasks++
     this.count()
-    host.onTurn?.()
+    host.beforeTask?.()
     task.run()
   }
 

@@ -1,7 +1,7 @@
 /**
  * Decides which conf changes an admin request may make while one store, the victim, may have corrupt data: the voters on the
- * other stores must still be a quorum afterwards. The request is checked against the scheduler's region in the turn in which
- * the scheduler plans the operator. The operator ends if another conf change changes the region first.
+ * other stores must still be a quorum afterwards. The request is checked against the scheduler's region in the event-loop
+ * tick in which the scheduler plans the operator. The operator ends if another conf change changes the region first.
  *
  * A removal can leave two voters, both on intact stores. Such a region tolerates no damage. So no other store may become the
  * victim until the region has three voters again, and no removal can be in progress.

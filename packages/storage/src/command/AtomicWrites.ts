@@ -180,7 +180,7 @@ export class AtomicWrites {
     )
   }
 
-  /** Continues in a later turn, so that a long search does not hold up other requests. */
+  /** Continues in a later event-loop tick, so that a long search does not hold up other requests. */
   private later(pauseMs: number, goOn: () => void, refuse: Refuse): void {
     const next = (exit: Exit.Exit<void>) => Effect.sync(() => (Exit.isSuccess(exit) ? goOn() : refuse(storeStopping())))
     this.parts.fork(Effect.sleep(pauseMs).pipe(Effect.onExit(next), Effect.asVoid))

@@ -201,7 +201,7 @@ export class LockWaits {
   releaseRegion(regionId: RegionId): void {
     if (this.waiting.size === 0) return
     const ofRegion = [...this.waiting].filter((one) => one.regionId === regionId)
-    // The region is being changed by the caller. The requests read it in a later turn.
+    // The region is being changed by the caller. The requests read it in a later event-loop tick.
     if (ofRegion.length > 0)
       this.fork(
         Effect.andThen(

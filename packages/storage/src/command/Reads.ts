@@ -19,7 +19,7 @@ export interface ReadsParts {
   readonly commits: CommitTimestamps
   readonly txnMemory: TxnMemory
   readonly slicedReads: SlicedReads
-  /** Entries that a walk reads at once, in the turn of its request. */
+  /** Entries that a walk reads at once, in the event-loop tick of its request. */
   readonly sliceEntries: number
 }
 
@@ -78,7 +78,7 @@ export class Reads {
     })
   }
 
-  /** Reads the first slice at once, and the rest in later turns. `request` has no keys: see below. */
+  /** Reads the first slice at once, and the rest in later event-loop ticks. `request` has no keys: see below. */
   walk<Response>(
     request: ReadRequest,
     plan: WalkPlan<Response>,

@@ -5,7 +5,7 @@
  *   read     ─▶ router allows the read ─▶ reply from the view
  *                                      └▶ a commit under way has to be seen ─▶ wait, read again (CommitTimestamps.ts)
  *   lease    ─▶ reply from the regions that can be read at once (LeaseReads.ts)
- *   walk     ─▶ router allows the read ─▶ first slice at once, the rest in later turns ─▶ reply
+ *   walk     ─▶ router allows the read ─▶ first slice at once, the rest in later event-loop ticks ─▶ reply
  *   write    ─▶ one proposal ─▶ reply when it is applied
  *   atomic   ─▶ latches ─▶ read ─▶ run ─▶ one proposal in the term of the read ─▶ release ─▶ reply
  *                                      └▶ a transaction's lock is in the way ─▶ release, wait ─▶ latches …

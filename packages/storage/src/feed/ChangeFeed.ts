@@ -495,7 +495,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
 
   // ---- sending
 
-  /** Not in the turn of the store's loop: a stream may call back. */
+  /** Not within an iteration of the store's loop: a stream may call back. */
   private flushLater(stream: FeedStream): void {
     const isPlanned = this.unsent.size > 0
     this.unsent.add(stream)

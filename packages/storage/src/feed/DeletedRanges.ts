@@ -166,7 +166,7 @@ export class DeletedRanges implements RegionObserver, WriteObserver {
   private startDating(): void {
     if (this.waiting !== undefined) return
     this.waiting = new Set()
-    // The work must not run in the turn of the store's loop.
+    // The work must not run within an iteration of the store's loop.
     this.parts.fork(Effect.andThen(Effect.yieldNow, this.date()))
   }
 

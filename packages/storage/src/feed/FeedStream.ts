@@ -81,7 +81,7 @@ export class FeedStream {
   private waitingScans: Array<() => void> = []
   private isClosed = false
 
-  /** `onEvent`: `flush` must be called in a later turn. */
+  /** `onEvent`: `flush` must be called in a later event-loop tick. */
   constructor(output: FeedOutput, onEvent: (stream: FeedStream) => void) {
     this.output = output
     this.onEvent = onEvent

@@ -1,6 +1,6 @@
 /**
- * Long reads, off the hot path: a walk that did not end in its first slice goes on in later turns of the event loop, one
- * slice a turn, over an engine snapshot, so that it sees one state of the region.
+ * Long reads, off the hot path: a walk that did not end in its first slice goes on in later event-loop ticks, one
+ * slice per tick, over an engine snapshot, so that it sees one state of the region.
  *
  * States of a walk: under way → over (finished or refused), late, failed, or interrupted when the storage closes. Each
  * end calls `done` exactly once.
@@ -9,7 +9,7 @@ import type { RouterService } from "@reefkv/core"
 import type { EngineService, ReadView } from "@reefkv/engine"
 import { type errorpb, type RegionId, regionError } from "@reefkv/wire"
 import { Cause, Effect, Exit, Scope } from "effect"
-import { BackgroundTurns } from "./BackgroundTurns.ts"
+import { BackgroundThrottle } from "./BackgroundThrottle.ts"
 import { readFailure } from "./readFailure.ts"
 import type { Walk } from "./Walk.ts"
 
@@ -33,7 +33,7 @@ export const fiberFailure = (cause: Cause.Cause<never>): errorpb.Error =>
     : regionError.otherRegionError(`internal error of the store: ${String(Cause.squash(cause))}`)
 
 export interface SlicedReadsOptions {
-  /** Entries read in one turn of the event loop. */
+  /** Entries read in one event-loop tick. */
   readonly sliceEntries: number
   /** Walks under way at once; over it ServerIsBusy. */
   readonly max: number
@@ -47,7 +47,7 @@ export class SlicedReads {
   private readonly engine: EngineService
   private readonly fork: Fork
   private readonly options: SlicedReadsOptions
-  private readonly background: BackgroundTurns
+  private readonly background: BackgroundThrottle
   private underWay = 0
 
   constructor(router: RouterService, engine: EngineService, fork: Fork, options: SlicedReadsOptions) {
@@ -55,7 +55,7 @@ export class SlicedReads {
     this.engine = engine
     this.fork = fork
     this.options = options
-    this.background = new BackgroundTurns({
+    this.background = new BackgroundThrottle({
       monotonicMs: options.monotonicMs,
       activity: () => {
         const counters = router.counters()
@@ -69,7 +69,7 @@ export class SlicedReads {
   }
 
   /**
-   * Goes on with `walk` until it is over. Must be called in the turn in which the router allowed the read: the snapshot is
+   * Goes on with `walk` until it is over. Must be called in the event-loop tick in which the router allowed the read: the snapshot is
    * taken at once, and a later one could hold writes of another leader. `done(undefined)`: look at the walk.
    */
   finish(
@@ -105,13 +105,13 @@ export class SlicedReads {
             })
       return failure !== undefined || walk.over
     }
-    const inTurns = isBackground
+    const paced = isBackground
       ? this.background.run((isBusy) => slice(isBusy ? backgroundEntries : idleEntries))
       : Effect.gen(function* () {
           do yield* Effect.yieldNow
           while (!slice(sliceEntries))
         })
-    const slices = Effect.map(inTurns, () => failure)
+    const slices = Effect.map(paced, () => failure)
     const answer = (exit: Exit.Exit<errorpb.Error | undefined>) =>
       Effect.sync(() => {
         this.underWay--
@@ -121,7 +121,7 @@ export class SlicedReads {
   }
 }
 
-/** An engine snapshot of this very turn, for a caller that is no Effect; undefined when the engine fails. */
+/** An engine snapshot of the current state, for a caller that is no Effect; undefined when the engine fails. */
 export const snapshotNow = (
   engine: EngineService
 ): { readonly view: ReadView; readonly close: Effect.Effect<void> } | undefined => {

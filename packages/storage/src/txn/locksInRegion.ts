@@ -9,7 +9,7 @@ import type { StorageConfig } from "../StorageConfig.ts"
 
 /** Locks that are handled in one proposal. Source: tikv `RESOLVE_LOCK_BATCH_SIZE`. */
 const locksAtOnce = 256
-/** Locks that are looked at in one turn. */
+/** Locks that are looked at in one event-loop tick. */
 const searchedAtOnce = 4_096
 
 export const keysLockedBy =

@@ -1,7 +1,7 @@
 /**
- * KvRead, which is ReefKV's own: keys, a range, and the rows that index entries name, in one turn of the store. What it returns is what
- * KvGet and KvScan return at the same timestamp. It never waits: it leaves out what is locked, is being committed, is too large, or
- * is not under a lease of this store, and the client reads that with the other commands.
+ * KvRead, which is ReefKV's own: keys, a range, and the rows that index entries name, in one synchronous step of the store. What it
+ * returns is what KvGet and KvScan return at the same timestamp. It never waits: it leaves out what is locked, is being committed, is
+ * too large, or is not under a lease of this store, and the client reads that with the other commands.
  *
  * The store can take the timestamp for the client. The newest state would be no substitute: a commit whose timestamp is calculated
  * can still arrive, and sort before what the client has already seen on another store.

@@ -1,6 +1,6 @@
 /**
- * The check of `PrewriteRequest.reads`, with which a serializable transaction commits in one phase. It runs in the same turn as the
- * calculation of the commit timestamp C. Another write of a key that was read is then in one of these states:
+ * The check of `PrewriteRequest.reads`, with which a serializable transaction commits in one phase. It runs in the same event-loop
+ * tick as the calculation of the commit timestamp C. Another write of a key that was read is then in one of these states:
  *
  *   applied, as a version or a lock          the check finds it in the view
  *   proposed, with a calculated timestamp    the check finds it among the commits under way

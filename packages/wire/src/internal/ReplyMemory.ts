@@ -7,7 +7,7 @@
  *   its work, waits, and starts again. A waiting request holds no memory and no snapshot, so reservations cannot deadlock.
  * - A client gets memory only while as much stays free as it then holds. So slow clients always leave room for smaller replies.
  * - One reply at a time may use the overflow, which is outside the budget. It serves replies that are too large for the budget.
- *   Waiting clients get it in turns, so smaller replies that pass a waiting one cannot starve it.
+ *   Waiting clients get it in round-robin order, so smaller replies that pass a waiting one cannot starve it.
  * - A small reply needs no reservation, unless its own client is over its share. It is counted only if it has to be queued.
  * - While memory is short, an account whose client has taken no byte for `STALLED_MS` is cut off. The requests that wait
  *   at that moment may come from the same frozen program. So they must leave twice as much free, and the newest goes first.
@@ -65,7 +65,7 @@ export interface ReplyMemoryStats {
   readonly cutOff: number
 }
 
-/** Runs a task in a later turn of the event loop. */
+/** Runs a task in a later event-loop tick. */
 export type Later = (ms: number, task: () => void) => void
 
 export class ReplyMemory {
@@ -80,15 +80,18 @@ export class ReplyMemory {
   private usedBytes = 0
   /** `builder` is set until the reply is built. After that the bytes are among the unsent ones of the account. */
   private overflow: { readonly account: ReplyAccount; builder: Reservation | undefined; bytes: number } | undefined
-  /** The clients with waiters, in the order of their turns. */
-  private readonly turns = new Set<ReplyClient>()
+  /** The clients with waiters, in round-robin order. */
+  private readonly roundRobin = new Set<ReplyClient>()
   private waiting = 0
   private arrivals = 0
   private readonly watched = new Set<ReplyAccount>()
   private cutOff = 0
   private isServeDue = false
   private isCheckDue = false
-  /** A large attempt was discarded in this turn. The next one waits a turn, so that the store runs and the garbage is freed. */
+  /**
+   * A large attempt was discarded in this event-loop tick. The next one waits for another tick, so that the store runs
+   * and the garbage is freed.
+   */
   private isResting = false
 
   constructor(limitBytes: number, later: Later) {
@@ -166,7 +169,7 @@ export class ReplyMemory {
       if (reservation !== undefined) client.reserving++
       account.waiting++
       this.waiting++
-      this.turns.add(client)
+      this.roundRobin.add(client)
       this.serveSoon()
       this.checkSoon()
     }
@@ -244,12 +247,12 @@ export class ReplyMemory {
   /** Resumes one waiter of each client. A client that has been served goes to the end of the line. */
   private serve(): void {
     this.endOverflow()
-    for (const client of [...this.turns]) {
+    for (const client of [...this.roundRobin]) {
       if (this.isResting) return
       const waiter = this.admitOne(client)
       if (waiter === undefined) continue
-      this.turns.delete(client)
-      this.turns.add(client)
+      this.roundRobin.delete(client)
+      this.roundRobin.add(client)
       this.serveSoon()
       this.end(waiter, waiter.isLate() ? "late" : "ready")
     }
@@ -286,7 +289,7 @@ export class ReplyMemory {
     const { account, reservation } = waiter
     const { client } = account
     client.waiters.delete(waiter)
-    if (client.waiters.size === 0) this.turns.delete(client)
+    if (client.waiters.size === 0) this.roundRobin.delete(client)
     if (reservation !== undefined) client.reserving--
     account.waiting--
     this.waiting--
@@ -301,7 +304,7 @@ export class ReplyMemory {
     this.isCheckDue = true
     this.later(CHECK_MS, () => {
       this.isCheckDue = false
-      for (const client of this.turns)
+      for (const client of this.roundRobin)
         for (const waiter of client.waiters) if (waiter.isLate()) this.end(waiter, "late")
       this.cutOffStalled()
       if (this.watched.size + this.waiting > 0) this.checkSoon()
@@ -334,11 +337,11 @@ export class ReplyMemory {
 
   /** A frozen program sends no new requests. Each of its connections that gets memory holds that for `STALLED_MS`. */
   private suspectWaiters(): void {
-    const newestFirst = [...this.turns].sort((a, b) => b.lastArrival - a.lastArrival)
-    this.turns.clear()
+    const newestFirst = [...this.roundRobin].sort((a, b) => b.lastArrival - a.lastArrival)
+    this.roundRobin.clear()
     for (const client of newestFirst) {
       for (const { reservation } of client.waiters) if (reservation !== undefined) reservation.isSuspect = true
-      this.turns.add(client)
+      this.roundRobin.add(client)
     }
   }
 
@@ -350,7 +353,7 @@ export class ReplyMemory {
     const overShare = new Set<ReplyClient>()
     const isOverflowStalled = this.overflow !== undefined && isStalled.has(this.overflow.account)
     let isOverflowWanted = false
-    for (const client of this.turns) {
+    for (const client of this.roundRobin) {
       for (const { account, reservation } of client.waiters) {
         if (isStalled.has(account)) continue
         if (reservation === undefined || !this.mayOverflow(reservation)) overShare.add(client)
@@ -456,7 +459,7 @@ export class ReplyAccount {
   }
 }
 
-/** The memory of one reply while it is built. Its owner calls `release`, and in the same turn `hold` for what it has to keep. */
+/** The memory of one reply while it is built. Its owner calls `release`, and in the same event-loop tick `hold` for what it has to keep. */
 export class Reservation {
   readonly account: ReplyAccount
   readonly isForwarded: boolean

@@ -89,8 +89,8 @@ export class Mailbox<Message> {
   }
 
   /**
-   * Waits until there is a message or the mailbox is closed. Only the loop may wait. It resumes in a later turn, not inside the
-   * call that woke it, so several messages that a caller adds in a row are handled in one pass.
+   * Waits until there is a message or the mailbox is closed. Only the loop may wait. It resumes in a later event-loop tick, not
+   * inside the call that woke it, so several messages that a caller adds in a row are handled in one pass.
    */
   readonly awaitMessage: Effect.Effect<void> = Effect.withFiber((fiber) => {
     this.waiter = fiber
@@ -101,7 +101,7 @@ export class Mailbox<Message> {
       resume(Effect.void)
       return
     }
-    // Resuming through the dispatcher saves a turn per pass. A loop that was resumed at once would first have to yield.
+    // Resuming through the dispatcher saves an event-loop tick per pass. A loop that was resumed at once would first have to yield.
     this.wake = () => this.waiter!.currentDispatcher.scheduleTask(() => resume(Effect.void), 0)
     return this.forgetWaiter
   })

@@ -3,8 +3,8 @@
  * before the store starts, so that requests can already be answered; `attach` adds the services.
  *
  * Only the store's loop changes it (`assertInLoop`). Other fibers add messages to the mailbox, count the bytes of writes in
- * `openWrites`, and increment `counters`, on which no decision depends, and feed `health` and `pace`. They may read published state in one synchronous turn, as
- * lease reads and the status port do.
+ * `openWrites`, and increment `counters`, on which no decision depends, and feed `health` and `pace`. They may read published state
+ * synchronously, as lease reads and the status port do.
  */
 
 import type { EngineError, EngineService, RaftLogService, TruncationMark } from "@reefkv/engine"

@@ -3,9 +3,9 @@
  * write shows how many keys a row changes, because it also deletes the entries of the row that it replaces. So a transaction
  * that grows too large is given up, and each one sets the size of the next.
  */
-import { nextTurn, onePhaseBytesMax, onePhaseKeysMax } from "@reefkv/client/internal"
+import { onePhaseBytesMax, onePhaseKeysMax, yieldToEventLoop } from "@reefkv/client/internal"
 import { CollectionError, KvError } from "../../common/errors.ts"
-import { rowsPerTurn } from "../../common/Turns.ts"
+import { rowsPerYield } from "../../common/TimeSlices.ts"
 import type { LoadOptions } from "../contract/Table.ts"
 import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
 import { writeMany } from "../rows/writeMany.ts"
@@ -13,8 +13,8 @@ import type { RowStore } from "../rows/writeRow.ts"
 import { areFinal, finalRows } from "../writes/finalRows.ts"
 import type { Body, Mode, RowWriter } from "../writes/RowWriter.ts"
 
-/** The rows of a batch can be checked in one turn of the event loop. */
-const batchRowsMax = rowsPerTurn
+/** The rows of a batch can be checked in one event-loop tick. */
+const batchRowsMax = rowsPerYield
 /** A batch ends with the row that reaches this size. */
 const batchBytesMax = onePhaseBytesMax / 2
 /** The share of the limits that a transaction aims at, so that slightly larger rows fit too. */
@@ -92,7 +92,7 @@ export class LoadBatch {
     // A check of several rows does not tell which one is bad. Halving finds it.
     let candidateRows = Number.POSITIVE_INFINITY
     while (this.rows.length > 0) {
-      await nextTurn()
+      await yieldToEventLoop()
       signal?.throwIfAborted()
       const rows = this.rows.slice(0, Math.min(this.fittingRows, candidateRows))
       try {

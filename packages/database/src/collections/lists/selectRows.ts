@@ -1,7 +1,7 @@
 /** Applies `where`, `offset` and `limit` to the rows of a query. */
 import { rowsOf, shown, unpackKey } from "@reefkv/format"
 import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
-import { Turns } from "../../common/Turns.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Finder, Keyed, Listed, Pages } from "../queries/Query.ts"
@@ -81,12 +81,12 @@ const selected = async function* <Item>(
 ): AsyncGenerator<ReadonlyArray<Item>> {
   if (limit === 0) return
   const end = offset + limit
-  const turns = new Turns()
+  const slices = new TimeSlices()
   let seen = 0
   for await (const page of pages) {
     // A row is read, decoded and handed out, which is about twice the work of other rows.
-    const turn = turns.before(2 * page.length)
-    if (turn !== undefined) await turn
+    const yielding = slices.before(2 * page.length)
+    if (yielding !== undefined) await yielding
     if (where === undefined) {
       yield seen >= offset && seen + page.length <= end ? page : page.slice(Math.max(0, offset - seen), end - seen)
       seen += page.length

@@ -26,7 +26,7 @@ import { EMPTY, equalBytes, mapKey } from "@reefkv/wire"
 import { isOutsideRights } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { type DirectReader, directOf, smallReadMax, storable, valuesOf } from "../../common/storedEntries.ts"
-import { Turns } from "../../common/Turns.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import type { ShapeReader } from "../shapes/shapes.ts"
 
@@ -155,7 +155,7 @@ class Expiries {
   ): Promise<ReadonlyArray<Uint8Array> | undefined> {
     const { live } = reader
     const due = new Map<string, Uint8Array>()
-    const turns = new Turns()
+    const slices = new TimeSlices()
     let range = dueAt(live === undefined ? nowMs : Number.MAX_VALUE)
     for (
       let left = entriesMax, size = expiriesMin;
@@ -164,7 +164,7 @@ class Expiries {
     ) {
       const entries = await visibleEntries(reader, direct, range, size)
       if (entries === undefined) return undefined
-      await turns.before(entries.length)
+      await slices.before(entries.length)
       for (const entry of entries) {
         const key = this.rowOf(entry)
         if (key === undefined) continue
@@ -205,12 +205,12 @@ const expiredAmong = async (
 ): Promise<ReadonlyArray<Uint8Array>> => {
   const keyStart = rowsOf(collection).length
   const size = new PageSize(smallReadMax)
-  const turns = new Turns()
+  const slices = new TimeSlices()
   const found: Array<Uint8Array> = []
   for (let at = 0; at < due.length; ) {
     const keys = due.slice(at, at + size.rows)
     at += keys.length
-    await turns.before(keys.length)
+    await slices.before(keys.length)
     const values = await valuesOf(reader, keys)
     size.cut(values, (bytes) => bytes?.length ?? 0)
     const expired = keys.flatMap((key, i) => {

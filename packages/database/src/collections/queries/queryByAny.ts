@@ -6,7 +6,7 @@ import { errorIn } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { smallReadMax, storable, valuesOf } from "../../common/storedEntries.ts"
 import { rowIn, scanRows } from "../../common/storedRows.ts"
-import { Turns } from "../../common/Turns.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields } from "../definitions/indexEntries.ts"
@@ -94,9 +94,9 @@ const unknown = async (): Promise<undefined> => undefined
 /** As long as the index is not ready. */
 const finderInRows = (all: () => AsyncIterable<ReadonlyArray<Listed>>, has: Finder["has"]): Finder => ({
   rows: async function* () {
-    const turns = new Turns()
+    const slices = new TimeSlices()
     for await (const page of all()) {
-      await turns.before(2 * page.length)
+      await slices.before(2 * page.length)
       const found: Array<Listed> = []
       for (const listed of page) if (await has(listed)) found.push(listed)
       yield found
@@ -168,11 +168,11 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
   const skip: Finder["skip"] = async (count) => {
     const pages = await keys(count)
     if (pages === undefined) return undefined
-    const turns = new Turns()
+    const slices = new TimeSlices()
     let skipped = 0
     let last = after
     for await (const page of pages) {
-      await turns.before(page.length)
+      await slices.before(page.length)
       const passed = page.slice(0, count - skipped)
       skipped += passed.length
       last = passed.at(-1)?.[0].subarray(rows.length) ?? last

@@ -5,7 +5,7 @@ import { decodeValue, rowKeyOf } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../../common/PageSize.ts"
 import { valuesOf } from "../../common/storedEntries.ts"
-import { Turns } from "../../common/Turns.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import { entriesOf } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
 import type { PackedRow, PackedRows } from "./PackedRows.ts"
@@ -81,13 +81,13 @@ export const writeMany = async (
     written = new Map()
   }
   allowTimeForRows(txn, target, writes)
-  // The rows were encoded in this turn.
-  const turns = new Turns(writes.length)
+  // The rows were encoded in this event-loop tick.
+  const slices = new TimeSlices(writes.length)
   const size = new PageSize(pageRowsMax)
   for (let at = 0; at < writes.length; ) {
     const page = writes.slice(at, at + size.rows)
     at += page.length
-    await turns.before(page.length * (1 + indexes.length))
+    await slices.before(page.length * (1 + indexes.length))
     const keys = page.flatMap(keysOf)
     const values = keys.length === 0 ? [] : await valuesIn(txn, keys)
     const bytesRead = values.reduce((sum, value) => sum + (value?.length ?? 0), 0)

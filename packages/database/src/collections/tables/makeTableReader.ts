@@ -1,11 +1,11 @@
 /** Reads the rows of a collection. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
+import { checkOptions, checkSurplus, yieldToEventLoop } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, msOf, rowsOf, unpackKey } from "@reefkv/format"
 import { startingMeter } from "../../common/CallMeter.ts"
 import { firstValue, valuesOf } from "../../common/storedEntries.ts"
 import { hasExpired, rowIn } from "../../common/storedRows.ts"
-import { rowsPerTurn } from "../../common/Turns.ts"
+import { rowsPerYield } from "../../common/TimeSlices.ts"
 import type { GivenBound, GivenPrefix } from "../contract/arguments.ts"
 import type { FindOptions, IndexListOptions, List, ListOptions } from "../contract/List.ts"
 import type { TableReader } from "../contract/Table.ts"
@@ -106,9 +106,9 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       return read(async (snapshot) => {
         const found = await valuesOf(snapshot, packed)
         const values: Array<O | undefined> = []
-        for (let at = 0; at < packed.length; at += rowsPerTurn) {
-          if (at > 0) await nextTurn()
-          const reading = packed.slice(at, at + rowsPerTurn).map(async (key, i) => {
+        for (let at = 0; at < packed.length; at += rowsPerYield) {
+          if (at > 0) await yieldToEventLoop()
+          const reading = packed.slice(at, at + rowsPerYield).map(async (key, i) => {
             const row = await rowIn(key, found[at + i], snapshot)
             return row && (handedOut(access, definition, row, key) as O)
           })

@@ -5,7 +5,7 @@ import { attachMeter, type CallMeter } from "../../common/CallMeter.ts"
 import { CallOrder } from "../../common/CallOrder.ts"
 import { forceCommit } from "../../common/forceCommit.ts"
 import { makeSequence } from "../../common/sequence.ts"
-import { Turns } from "../../common/Turns.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import type { WriteAccess } from "./makeTable.ts"
 
@@ -28,7 +28,7 @@ export const transactionAccess = (
   // The writes that a schema makes are outside the order of the calls. They too must not run during another write,
   // which reads the row and its index entries first.
   const alone = makeSequence()
-  const turns = new Turns()
+  const slices = new TimeSlices()
   const intendWrite = (): void => {
     if (isStandby) forceCommit(txn)
   }
@@ -43,7 +43,7 @@ export const transactionAccess = (
     write: (change) =>
       alone(() => {
         intendWrite()
-        return turns.before(1)?.then(() => change(txn)) ?? change(txn)
+        return slices.before(1)?.then(() => change(txn)) ?? change(txn)
       }),
     inOrder: (_space, _claim, start) => calls.run(() => start(permit))
   }

@@ -8,7 +8,7 @@ import { mapKey } from "@reefkv/wire"
 import { CollectionError } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { rowIn } from "../../common/storedRows.ts"
-import { Turns } from "../../common/Turns.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import { ownCopyOf } from "../../schemas/compare.ts"
 import { refusePromise } from "../../schemas/validated.ts"
 import { inWrittenForm } from "../rows/inWrittenForm.ts"
@@ -70,10 +70,10 @@ const overStored = async (
   // A call can name a key twice. Its second row then replaces the first.
   const earlier = new Map<string, Row>()
   const size = new PageSize(pageRowsMax)
-  const turns = new Turns(0)
+  const slices = new TimeSlices(0)
   while (results.length < rows.length) {
     const page = rows.slice(results.length, results.length + size.rows)
-    await turns.before(page.length)
+    await slices.before(page.length)
     const reads = page.some(({ mode = over }) => mode === "put")
     const found = reads ? await txn.getMany(page.map(({ packed }) => join(writer.rows, packed))) : []
     const sizes = page.map(({ encoded }, at) => encoded.length + (found[at]?.length ?? 0))

@@ -5,7 +5,7 @@
 import type { KvTransaction } from "@reefkv/client/facade"
 import { onePhaseKeysMax, type Presumption, presumeAbsence } from "@reefkv/client/internal"
 import { equalBytes } from "@reefkv/wire"
-import { Turns } from "../../common/Turns.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { PackedRow, PackedRows } from "../rows/PackedRows.ts"
 import { allowTimeForRows, writeMany } from "../rows/writeMany.ts"
 import type { RowStore } from "../rows/writeRow.ts"
@@ -83,12 +83,12 @@ export const insertRows = async (
   }
   allowTimeForRows(txn, target, rows)
   const store = new WithoutReads(txn, presumption)
-  // The rows were encoded in this turn.
-  const turns = new Turns(rows.length)
+  // The rows were encoded in this event-loop tick.
+  const slices = new TimeSlices(rows.length)
   try {
     for (let at = 0; at < rows.length; at += pageRows) {
       const page = rows.slice(at, at + pageRows)
-      await turns.before(page.length * (1 + target.indexes.length))
+      await slices.before(page.length * (1 + target.indexes.length))
       for (const row of page) await insertIn(store, row)
     }
   } catch (error) {

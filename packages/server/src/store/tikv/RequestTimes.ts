@@ -2,7 +2,7 @@
  * How long requests of clients take, from their arrival until their answer leaves, and why they fail.
  *
  * A look at the clock costs as much as a small read, so the clock is read once for all requests that arrive in the same
- * turn of the event loop, and once for all that are answered in it: answers leave at the end of the turn anyway.
+ * event-loop tick, and once for all that are answered in it: answers leave at its end anyway.
  */
 import { Histogram } from "@reefkv/core"
 import { everyCommand } from "@reefkv/storage"
@@ -49,10 +49,10 @@ export class RequestTimes {
   private readonly batchNames = new Set<string>()
   private readonly monotonicMs: () => number
   private readonly invalid = this.addKind("invalid")
-  /** The time of this turn, if it is known. */
-  private turnMs: number | undefined
+  /** The time of this event-loop tick, if it is known. */
+  private loopTickMs: number | undefined
   private isEndDue = false
-  /** Answered in this turn, with the times of their arrival. */
+  /** Answered in this event-loop tick, with the times of their arrival. */
   private answeredKinds: Array<RequestKind> = []
   private answeredArrivals: Array<number> = []
   /** Region errors and errors of keys, by reason. */
@@ -75,7 +75,7 @@ export class RequestTimes {
     return kind
   }
 
-  /** Each kind once, if it had requests; also those that were answered in this turn. */
+  /** Each kind once, if it had requests; also those that were answered in this event-loop tick. */
   all(): ReadonlyArray<RequestKind> {
     this.countAnswered()
     return [...new Set(this.kinds.values())].filter(({ durations }) => durations.total > 0)
@@ -95,19 +95,19 @@ export class RequestTimes {
     return this.kinds.get(name) ?? this.invalid
   }
 
-  /** The time of arrival for requests that are received in this turn. */
+  /** The time of arrival for requests that are received in this event-loop tick. */
   arrived(): number {
-    if (this.turnMs === undefined) {
-      this.turnMs = this.monotonicMs()
-      this.endTurnLater()
+    if (this.loopTickMs === undefined) {
+      this.loopTickMs = this.monotonicMs()
+      this.endLoopTickLater()
     }
-    return this.turnMs
+    return this.loopTickMs
   }
 
   answered(kind: RequestKind, arrivedMs: number, response: unknown): void {
     this.answeredKinds.push(kind)
     this.answeredArrivals.push(arrivedMs)
-    this.endTurnLater()
+    this.endLoopTickLater()
     // All responses have these fields or none of them.
     const { error, errors, regionError } = response as Failable
     if (regionError !== undefined) countIn(this.regionErrors, `err_${reasonOf(regionError)}`)
@@ -115,15 +115,15 @@ export class RequestTimes {
     if (typeof keyError === "object") countIn(this.keyErrors, reasonOf(keyError))
   }
 
-  private endTurnLater(): void {
+  private endLoopTickLater(): void {
     if (this.isEndDue) return
     this.isEndDue = true
-    setImmediate(this.endTurn)
+    setImmediate(this.endLoopTick)
   }
 
-  private readonly endTurn = (): void => {
+  private readonly endLoopTick = (): void => {
     this.isEndDue = false
-    this.turnMs = undefined
+    this.loopTickMs = undefined
     this.countAnswered()
   }
 

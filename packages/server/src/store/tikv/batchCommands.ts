@@ -1,7 +1,7 @@
 /**
  * BatchCommands: each message contains many commands; replies are matched by request id and can be sent in any order.
  * This is the fast path for clients. The commands of a message are started together, and replies that are ready in the
- * same turn of the event loop are sent in one message. No reply waits for a slower one.
+ * same event-loop tick are sent in one message. No reply waits for a slower one.
  *
  * States of a stream: open → draining (after a half-close or when the server stops; accepted commands are still
  * answered) → ended. If the client does not read its replies, or has too many commands in flight, the remaining
@@ -40,9 +40,9 @@ const feedbackIntervalMs = 1_000
 
 /**
  * When so many commands in a row were answered at once, as reads are, their replies are sent before more commands start. The client
- * works on them meanwhile, and other connections and the store's loop get a turn.
+ * works on them meanwhile, and other connections and the store's loop get to run.
  */
-const repliesPerTurn = 32
+const repliesPerLoopTick = 32
 
 /**
  * The largest message. It is above the limit of one request, because client-go joins up to 128 requests whatever their size, and
@@ -136,7 +136,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
 
   private startCommands(): void {
     const { replyBytesWaitingMax } = this.calls.parts.limits
-    const readyMax = this.ready.length + repliesPerTurn
+    const readyMax = this.ready.length + repliesPerLoopTick
     for (let head = this.backlog[0]; head !== undefined; head = this.backlog[0]) {
       const { requests, requestIds } = head.frame
       while (head.next < requests.length) {
@@ -254,7 +254,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.call.replies?.hold(bytes)
     if (this.flushDue) return
     this.flushDue = true
-    // Wait until the end of the turn, so that all replies of this turn are sent in one message. A lone one need not wait.
+    // Wait until the end of the event-loop tick, so that all its replies are sent in one message. A lone one need not wait.
     const later = this.inFlight === 1 ? queueMicrotask : setImmediate
     later(() => {
       this.flushDue = false

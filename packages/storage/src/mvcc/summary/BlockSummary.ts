@@ -119,7 +119,7 @@ export class BlockSummary implements WriteObserver {
     this.forgetWrites()
   }
 
-  /** Call it in the turn in which the scan takes its state. */
+  /** Call it in the event-loop tick in which the scan takes its state. */
   forScan(regionId: RegionId): ScanBlocks {
     const { evictions, limits, recent } = this
     const seen = recent.written.length

@@ -1,5 +1,5 @@
 /**
- * Turns for reads that can wait, such as those of a backup, on the thread that also serves clients.
+ * Throttles reads that can wait, such as those of a backup, on the thread that also serves clients.
  *
  * While clients use the store, the reads pause after each slice, so that they take at most `shareMax` of the time. Otherwise the next
  * slice follows as soon as the thread has done what else is due.
@@ -13,14 +13,14 @@ const windowMs = 100
 /** Less activity than this in a second is not slowed down by the reads. A write causes two or three. */
 const busyPerSecond = 80
 
-export interface BackgroundTurnsOptions {
+export interface BackgroundThrottleOptions {
   readonly monotonicMs: () => number
   /** A count that rises with each request of a client, and with each write of the store to its log or its engine. */
   readonly activity: () => number
 }
 
-export class BackgroundTurns {
-  private readonly options: BackgroundTurnsOptions
+export class BackgroundThrottle {
+  private readonly options: BackgroundThrottleOptions
   /** Several reads at once would take several shares. */
   private readonly reading = Semaphore.makeUnsafe(1)
   private isBusy = false
@@ -28,7 +28,7 @@ export class BackgroundTurns {
   private lookedMs: number
   private seen: number
 
-  constructor(options: BackgroundTurnsOptions) {
+  constructor(options: BackgroundThrottleOptions) {
     this.options = options
     this.lookedMs = options.monotonicMs()
     this.seen = options.activity()

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { BackgroundTurns } from "../src/region/BackgroundTurns.ts"
+import { BackgroundThrottle } from "../src/region/BackgroundThrottle.ts"
 
 const slices = 200
 const sliceMs = 1
@@ -14,13 +14,13 @@ const durationWith = (requestsPerSecond: number): Promise<number> => {
     Effect.gen(function* () {
       const clock = yield* Clock.Clock
       const nowMs = () => clock.currentTimeMillisUnsafe() + workedMs
-      const turns = new BackgroundTurns({
+      const throttle = new BackgroundThrottle({
         monotonicMs: nowMs,
         activity: () => Math.floor((nowMs() * requestsPerSecond) / 1_000)
       })
       let done = 0
       const reading = yield* Effect.forkChild(
-        turns.run(() => {
+        throttle.run(() => {
           workedMs += sliceMs
           return ++done === slices
         })
