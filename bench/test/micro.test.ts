@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { checkCheckout, obstacleOf, takeTurns } from "../src/micro/against.ts"
+import { checkCheckout, obstacleOf, runTrials } from "../src/micro/against.ts"
 import { differenceOf } from "../src/micro/difference.ts"
 import { resultOf } from "../src/micro/results.ts"
 import { sample } from "../src/micro/sample.ts"
@@ -9,8 +9,8 @@ import { seededRandom } from "../src/process/seeded.ts"
 const row = { name: "get", variant: "sqlite", items: 2, unit: "get", revision: 1, waitsForDisk: false }
 
 test("a result has tinybench's margin for the samples of all turns", () => {
-  const turn = (samplesMs: Array<number>) => ({ samplesMs, wallMs: 10, cpuMs: 4, blockedMs: 5 })
-  const result = resultOf(row, [turn([1, 2]), turn([3, 4, 5])], undefined)
+  const trial = (samplesMs: Array<number>) => ({ samplesMs, wallMs: 10, cpuMs: 4, blockedMs: 5 })
+  const result = resultOf(row, [trial([1, 2]), trial([3, 4, 5])], undefined)
   expect(result).toMatchObject({ samples: 5, calls: 5, p50Micros: 1500, cpuPercent: 40, blockedPercent: 50 })
   // Student's t for four degrees of freedom is 2.776, the standard error is √0.5, and the mean is 3.
   expect(result.marginPercent).toBeCloseTo(65.4, 0)
@@ -37,8 +37,8 @@ test.each([3, 5, 12])("noise alone marks about one row in a hundred with %d roun
 
 test("a round divides the time of this checkout by that of the other", async () => {
   const runner = (ms: number) => ({ prepare: () => {}, sample: () => ({ samplesMs: [ms] }), finish: () => {} })
-  const tally = { row, ratios: [], sides: [{ turns: [] }, { turns: [] }] }
-  await takeTurns([runner(4), runner(1)], tally, 10)
+  const tally = { row, ratios: [], sides: [{ trials: [] }, { trials: [] }] }
+  await runTrials([runner(4), runner(1)], tally, 10)
   expect(tally.ratios).toEqual([4])
 })
 

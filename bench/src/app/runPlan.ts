@@ -136,7 +136,7 @@ export const runPlan = async (plan: Plan, setup: Setup): Promise<PlanRun> => {
   const subjects = plan.systems
     .flatMap((system) => subjectsOf(system, setup))
     .map(([subject, reefkvModule]) => ({ subject, reefkvModule, rounds: [] as Array<SystemRun> }))
-  // The systems take turns, so that a change of the machine's load affects all of them.
+  // The runs of the systems are interleaved, so that a change of the machine's load affects all of them.
   for (let round = 0; round < setup.rounds; round++) {
     for (const { reefkvModule, rounds, subject } of subjects) {
       const startMs = performance.now()

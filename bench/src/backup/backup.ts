@@ -1,8 +1,8 @@
 /**
  * `bench backup`: how fast a cluster is backed up, and what its clients notice.
  *
- *   without clients, in turns: write a plain file ─▶ back up
- *   under load, in turns:      some seconds of a backup ─▶ some seconds without one
+ *   without clients, alternating: write a plain file ─▶ back up
+ *   under load, alternating:      some seconds of a backup ─▶ some seconds without one
  *
  * The backup is the command that operators run, as a process of its own. Its speed is compared with the plain file on the same disk.
  */
@@ -36,9 +36,9 @@ const megabyte = 1_000_000
 const valueBytes = 1_000
 const fillAtOnce = 200
 const fillCallers = 4
-/** Short turns, because the speed of a shared machine changes more within a minute than a backup changes it. */
-const turnSeconds = 4
-const turnsPerRound = 3
+/** Short trials, because the speed of a shared machine changes more within a minute than a backup changes it. */
+const trialSeconds = 4
+const trialsPerRound = 3
 /** The stores finish the blocks that a killed backup has asked for. */
 const settleSeconds = 3
 const warmUpSeconds = 15
@@ -105,19 +105,19 @@ const megabytesIn = (folder: string): number =>
   )
 
 /** Calls per second of clients with and without a backup, and the speed of that backup. */
-interface Turn {
+interface Trial {
   readonly during: number
   readonly without: number
   readonly megabytesPerSecond: number
 }
 
 /** `load` runs the clients for so many seconds, and returns their rate. */
-const takeTurn = async (pd: string, folder: string, load: (seconds: number) => Promise<number>): Promise<Turn> => {
+const runTrial = async (pd: string, folder: string, load: (seconds: number) => Promise<number>): Promise<Trial> => {
   const child = startBackup(pd, folder)
   while (child.exitCode === null && megabytesIn(folder) < 1) await load(1)
   const before = megabytesIn(folder)
-  const during = await load(turnSeconds)
-  const megabytesPerSecond = (megabytesIn(folder) - before) / turnSeconds
+  const during = await load(trialSeconds)
+  const megabytesPerSecond = (megabytesIn(folder) - before) / trialSeconds
   if (child.exitCode !== null) {
     throw new Error(child.exitCode === 0 ? "the backup is too short: raise --megabytes" : "the backup has failed")
   }
@@ -125,7 +125,7 @@ const takeTurn = async (pd: string, folder: string, load: (seconds: number) => P
   await child.exited
   await rm(folder, { recursive: true })
   await load(settleSeconds)
-  return { during, without: await load(turnSeconds), megabytesPerSecond }
+  return { during, without: await load(trialSeconds), megabytesPerSecond }
 }
 
 const backUp = async (pd: string, folder: string, stores: ReadonlyArray<number>): Promise<Done> => {
@@ -174,9 +174,9 @@ export const benchBackup = async (options: BackupOptions): Promise<void> => {
     }
     process.stderr.write("  measured without clients\n")
     await load(warmUpSeconds)
-    const rates: Array<Turn> = []
-    while (rates.length < turnsPerRound * options.rounds)
-      rates.push(await takeTurn(cluster.schedulerAddress, folder, load))
+    const rates: Array<Trial> = []
+    while (rates.length < trialsPerRound * options.rounds)
+      rates.push(await runTrial(cluster.schedulerAddress, folder, load))
     const of = (all: ReadonlyArray<Done>, part: keyof Done) => median(all.map((one) => one[part]))
     const speed = (all: ReadonlyArray<Done>) => of(all, "megabytesPerSecond")
     const loadedSpeed = median(rates.map(({ megabytesPerSecond }) => megabytesPerSecond))

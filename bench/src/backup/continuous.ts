@@ -1,7 +1,7 @@
 /**
  * `bench backup --only continuous`: what a continuous backup into a folder costs.
  *
- * - Two databases take turns under the same load, one with a backup and one without: embedded, and on three nodes.
+ * - Two databases run in alternating trials under the same load, one with a backup and one without: embedded, and on three nodes.
  * - The lag is computed afterwards from the archive's files, so it does not depend on what the writer reports.
  * - The embedded database then stays open and idle until the end.
  * - sizes.ts measures a backup and a restore of two sizes.
@@ -27,10 +27,10 @@ export const continuousParts = ["embedded", "nodes", "durable", "sizes", ...rest
 
 const keys = 20_000
 const valueBytes = 256
-/** A turn ends just after its third object of the log, so that it pays for nearly all of its own uploads. */
-const turnSeconds = 1.6
-const turnsPerRound = 4
-/** After the turns the load runs without a pause for the rest of this time, so that a lag can build up. */
+/** A trial ends just after its third object of the log, so that it pays for nearly all of its own uploads. */
+const trialSeconds = 1.6
+const trialsPerRound = 4
+/** After the trials the load runs without a pause for the rest of this time, so that a lag can build up. */
 const loadSecondsPerRound = 17
 const steadySecondsMin = 3
 /** Three nodes compile their code at the same time, which takes longer. */
@@ -55,16 +55,19 @@ interface Contestant {
   readonly pids: ReadonlyArray<number>
 }
 
-interface Turn {
+interface Trial {
   /** Transactions per second, and the CPU time of each. */
   readonly rate: number
   readonly micros: number
 }
 
-/** The turns must be equally long. */
-const meanOf = (turns: ReadonlyArray<Turn>): Turn => {
-  const rates = turns.reduce((sum, { rate }) => sum + rate, 0)
-  return { rate: rates / turns.length, micros: turns.reduce((sum, { micros, rate }) => sum + micros * rate, 0) / rates }
+/** The trials must be equally long. */
+const meanOf = (trials: ReadonlyArray<Trial>): Trial => {
+  const rates = trials.reduce((sum, { rate }) => sum + rate, 0)
+  return {
+    rate: rates / trials.length,
+    micros: trials.reduce((sum, { micros, rate }) => sum + micros * rate, 0) / rates
+  }
 }
 
 const untilCurrent = (db: Database) =>
@@ -82,7 +85,7 @@ const compareRates = async (
   const random = seededRandom(seedDefault)
   const valueOf = valuesOf(random, valueBytes)
   const periods: Array<Period> = []
-  const load = async ({ db, pids }: Contestant, seconds: number): Promise<Turn> => {
+  const load = async ({ db, pids }: Contestant, seconds: number): Promise<Trial> => {
     let next = Math.floor(random() * keys)
     // Neighboring callers get distant keys, and no two transactions conflict.
     const call = () => {
@@ -96,24 +99,24 @@ const compareRates = async (
   }
   await untilCurrent(backedUp.db)
   for (const contestant of [backedUp, plain]) await load(contestant, warmUpSeconds[name])
-  const turns: Array<{ readonly during: Turn; readonly without: Turn }> = []
-  for (let turn = 0; turn < turnsPerRound * rounds; turn++) {
-    turns.push({ during: await load(backedUp, turnSeconds), without: await load(plain, turnSeconds) })
+  const trials: Array<{ readonly during: Trial; readonly without: Trial }> = []
+  for (let trial = 0; trial < trialsPerRound * rounds; trial++) {
+    trials.push({ during: await load(backedUp, trialSeconds), without: await load(plain, trialSeconds) })
   }
-  const loadedSeconds = warmUpSeconds[name] + turns.length * turnSeconds
+  const loadedSeconds = warmUpSeconds[name] + trials.length * trialSeconds
   await load(backedUp, Math.max(steadySecondsMin, loadSecondsPerRound * rounds - loadedSeconds))
   await untilCurrent(backedUp.db)
   const lags = await lagsOf(archive, periods)
-  // All turns count, because a median would hide work that is done only in some of them.
-  const during = meanOf(turns.map((turn) => turn.during))
-  const without = meanOf(turns.map((turn) => turn.without))
+  // All trials count, because a median would hide work that is done only in some of them.
+  const during = meanOf(trials.map((trial) => trial.during))
+  const without = meanOf(trials.map((trial) => trial.without))
   const rows = [
     [`${name}: transactions per second without a backup`, without.rate],
     [`${name}: transactions per second with a backup`, during.rate, during.rate / without.rate, `at least ${rateGoal}`],
     [
-      `${name}: the same in the median turn`,
+      `${name}: the same in the median trial`,
       undefined,
-      median(turns.map((turn) => turn.during.rate / turn.without.rate))
+      median(trials.map((trial) => trial.during.rate / trial.without.rate))
     ],
     [`${name}: CPU time per transaction with a backup, µs`, during.micros, during.micros / without.micros],
     [`${name}: highest lag within a second, median of ${lags.length} seconds, s`, median(lags) / 1_000],
@@ -178,7 +181,7 @@ export const benchContinuous = async (options: BackupOptions, parts: ReadonlyArr
       "0"
     ])
   }
-  console.log(`\ncontinuous backup, ${options.concurrency} callers, ${turnsPerRound * options.rounds} turns`)
+  console.log(`\ncontinuous backup, ${options.concurrency} callers, ${trialsPerRound * options.rounds} trials`)
   console.log(table(["", "", "ratio", "goal"], rows))
   await writeJson(options.json, { bench: "continuous backup", environment: environment(undefined), options, rows })
 }

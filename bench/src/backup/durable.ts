@@ -8,7 +8,7 @@ import { median } from "../cluster/closedLoop.ts"
 import type { Cell } from "../report.ts"
 
 const delayMs = 20
-const turnMs = 2_000
+const trialMs = 2_000
 const idleMs = 10_000
 const manyCallers = 64
 const pairsPerRound = 40
@@ -30,7 +30,7 @@ const msOf = async (work: () => Promise<unknown>): Promise<number> => {
 
 /** Commits per second. */
 const rateOf = async (db: Database, callers: number): Promise<number> => {
-  const [firstId, endMs] = [nextId, performance.now() + turnMs]
+  const [firstId, endMs] = [nextId, performance.now() + trialMs]
   const call = async (): Promise<void> => {
     while (performance.now() < endMs) await put(db)
   }
@@ -38,14 +38,14 @@ const rateOf = async (db: Database, callers: number): Promise<number> => {
   return (1_000 * (nextId - firstId)) / ms
 }
 
-/** The medians of two measurements that take turns. */
-const inTurns = async (
-  turns: number,
+/** The medians of two measurements that are interleaved. */
+const interleaved = async (
+  trials: number,
   first: () => Promise<number>,
   second: () => Promise<number>
 ): Promise<readonly [number, number]> => {
   const pairs: Array<readonly [number, number]> = []
-  for (let turn = 0; turn < turns; turn++) pairs.push([await first(), await second()])
+  for (let trial = 0; trial < trials; trial++) pairs.push([await first(), await second()])
   return [median(pairs.map(([a]) => a)), median(pairs.map(([, b]) => b))]
 }
 
@@ -72,14 +72,14 @@ export const measureDurable = async (parent: string, rounds: number): Promise<Ar
     holder = successor
   }
 
-  const [one, many] = await inTurns(
+  const [one, many] = await interleaved(
     rounds,
     () => rateOf(holder, 1),
     () => rateOf(holder, manyCallers)
   )
   const bare = await Effect.runPromise(openArchive({ location: minio.location("bare"), s3 }, {}))
   const upload = () => Effect.runPromise(bare.create(String(nextId++), Buffer.from(value)))
-  const [uploadMs, putMs] = await inTurns(
+  const [uploadMs, putMs] = await interleaved(
     rounds * pairsPerRound,
     () => msOf(upload),
     () => msOf(() => put(holder))
@@ -93,7 +93,7 @@ export const measureDurable = async (parent: string, rounds: number): Promise<Ar
 
   const [plain, usual] = [stack.use(await open(join(parent, "no-backup"))), await start(false)]
   await Promise.all([put(plain), put(usual)])
-  const [plainRate, usualRate] = await inTurns(
+  const [plainRate, usualRate] = await interleaved(
     rounds,
     () => rateOf(plain, manyCallers),
     () => rateOf(usual, manyCallers)

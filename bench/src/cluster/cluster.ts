@@ -1,13 +1,13 @@
 /**
- * `bench cluster`: three etcd processes and three nodes with default settings on each engine, loaded in turns by one client in one
- * run. The turns alternate (A B C A B C …), so that other load on the machine affects all systems equally. Shows medians and
- * the ratio of each ReefKV cluster to etcd.
+ * `bench cluster`: three etcd processes and three nodes with default settings on each engine, loaded alternately by one client in one
+ * run. The measurements are interleaved (A B C A B C …), so that other load on the machine affects all systems equally. Shows
+ * medians and the ratio of each ReefKV cluster to etcd.
  */
 import { memoryOf } from "../process/procfs.ts"
 import { seedDefault } from "../process/seeded.ts"
 import { type Environment, environment, environmentLine, table, writeJson } from "../report.ts"
 import { etcdVersion } from "./etcd.ts"
-import { type ClusterRow, inTurns, ratioToEtcd } from "./inTurns.ts"
+import { type ClusterRow, interleaved, ratioToEtcd } from "./interleaved.ts"
 import { isBatch, Load } from "./load.ts"
 import { splitEvenly } from "./splitEvenly.ts"
 import { entrantsOf, type SystemName, systemNames, withTargets } from "./systems.ts"
@@ -96,7 +96,7 @@ const measure = async (
         name: load.target.name,
         run: (roundSeconds: number) => load.run({ operation, concurrency, batchSize, seconds: roundSeconds })
       }))
-      rows.push(...(await inTurns(contestants, { operation, concurrency, rounds, seconds })))
+      rows.push(...(await interleaved(contestants, { operation, concurrency, rounds, seconds })))
     }
   }
   return rows

@@ -4,7 +4,7 @@
  * tenth would look too fast.
  */
 import { etcdVersion } from "../cluster/etcd.ts"
-import type { ClusterRow } from "../cluster/inTurns.ts"
+import type { ClusterRow } from "../cluster/interleaved.ts"
 import { type Entrant, entrantsOf, etcdName, type SystemName, systemNames, withTargets } from "../cluster/systems.ts"
 import type { Target } from "../cluster/Target.ts"
 import { writeAll } from "../cluster/writeAll.ts"

@@ -1,6 +1,6 @@
 /** Single gets of a system that `bench fill` has filled: of a few keys, which its caches hold, and of all keys. */
 import { closedLoop } from "../cluster/closedLoop.ts"
-import { type ClusterRow, inTurns, ratioToEtcd } from "../cluster/inTurns.ts"
+import { type ClusterRow, interleaved, ratioToEtcd } from "../cluster/interleaved.ts"
 import type { Target } from "../cluster/Target.ts"
 import { keyOf, scattered, seedDefault, seededRandom } from "../process/seeded.ts"
 import { table } from "../report.ts"
@@ -40,7 +40,9 @@ export const measureReads = async (
       const run = (roundSeconds: number) =>
         closedLoop(target.pids, { callers, keysPerCall: 1, seconds: roundSeconds }, (done) => target.get(key(), done))
       if (callers === concurrencies[0]) await run(warmUpSeconds)
-      rows.push(...(await inTurns([{ name: target.name, run }], { operation, concurrency: callers, rounds, seconds })))
+      rows.push(
+        ...(await interleaved([{ name: target.name, run }], { operation, concurrency: callers, rounds, seconds }))
+      )
     }
   }
   return rows

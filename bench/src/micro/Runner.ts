@@ -7,7 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { join } from "node:path"
 import type { EngineFactory } from "@reefkv/engine"
 import type { Footprint, Micro, Suite } from "./Suite.ts"
-import { sample, settle, type Turn } from "./sample.ts"
+import { sample, settle, type Trial } from "./sample.ts"
 
 /** The file of each function that opens a suite. `--against` finds them by these names in other checkouts, so do not rename them. */
 const suiteFiles = {
@@ -48,7 +48,7 @@ export interface Runner {
   readonly open: (part: Part) => Promise<ReadonlyArray<Row>>
   /** Writes the data of a row, waits for background work, and warms the row up. */
   readonly prepare: (name: string, warmUpMs: number) => Promise<void>
-  readonly sample: (name: string, timeMs: number, samplesMin: number) => Promise<Turn>
+  readonly sample: (name: string, timeMs: number, samplesMin: number) => Promise<Trial>
   /** Fails if the row's last answer was wrong. */
   readonly finish: (name: string) => Promise<Footprint | undefined>
   /** Closes the open suite, and deletes its data. */

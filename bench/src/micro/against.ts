@@ -1,5 +1,6 @@
 /**
- * `bench micro --against CHECKOUT`. Each round starts a new process for each checkout, and the two take short turns at each row.
+ * `bench micro --against CHECKOUT`. Each round starts a new process for each checkout, and the two alternate in short trials of
+ * each row.
  *
  * The samples of one process are not independent: they share its compiled code, its heap and the layout of its files. Two processes
  * of the same code can differ for as long as they live. So a round yields only one ratio for each row, and the margin comes
@@ -11,11 +12,11 @@ import { type Difference, differenceOf } from "./difference.ts"
 import { type Part, type Row, type Runner, type RunnerOptions, titleOf } from "./Runner.ts"
 import { type MicroResult, measureRow, resultOf, samplesMin, warmUpMsOf } from "./results.ts"
 import type { Footprint } from "./Suite.ts"
-import type { Turn } from "./sample.ts"
+import type { Trial } from "./sample.ts"
 import { startRunner } from "./startRunner.ts"
 
 /** An even number, so that each checkout goes first equally often. The fewest rounds then still yield `samplesMin` samples. */
-const turnsPerRound = 2 * Math.ceil(samplesMin / 6)
+const trialsPerRound = 2 * Math.ceil(samplesMin / 6)
 
 export type Obstacle = "only in this checkout" | "only in the other checkout" | "measured differently"
 
@@ -61,7 +62,7 @@ export const obstacleOf = (own: Row | undefined, other: Row | undefined): Obstac
 }
 
 interface Side {
-  readonly turns: Array<Turn>
+  readonly trials: Array<Trial>
   footprint?: Footprint | undefined
 }
 
@@ -94,14 +95,14 @@ export const compareCheckouts = async (options: AgainstOptions): Promise<Compare
       for (const tally of ofPart()) {
         if (isComparable(tally)) {
           process.stderr.write(`  round ${round + 1}/${rounds}, ${part.position} ${titleOf(tally.row)}\n`)
-          await takeTurns(pair, tally, timeMs)
+          await runTrials(pair, tally, timeMs)
         } else if (round === 0 && tally.obstacle !== "only in the other checkout")
           tally.alone = await measureRow(pair[0], part, tally.row, timeMs)
       }
       await Promise.all(pair.map((runner) => runner.close()))
     }
   }
-  const resultAt = ({ row, sides }: Tally, side: 0 | 1) => resultOf(row, sides[side].turns, sides[side].footprint)
+  const resultAt = ({ row, sides }: Tally, side: 0 | 1) => resultOf(row, sides[side].trials, sides[side].footprint)
   return {
     results: tallies.flatMap((tally) => (isComparable(tally) ? resultAt(tally, 0) : (tally.alone ?? []))),
     otherResults: tallies.filter(isComparable).map((tally) => resultAt(tally, 1)),
@@ -120,22 +121,22 @@ const talliesOf = (part: Part, own: ReadonlyArray<Row>, other: ReadonlyArray<Row
     part,
     row,
     obstacle: obstacleOf(find(own, row), find(other, row)),
-    sides: [{ turns: [] }, { turns: [] }],
+    sides: [{ trials: [] }, { trials: [] }],
     ratios: []
   }))
 }
 
 /** One round of a row. Each checkout is measured for half of `timeMs`. */
-export const takeTurns = async (pair: Pair, { ratios, row: { name }, sides }: Tally, timeMs: number): Promise<void> => {
+export const runTrials = async (pair: Pair, { ratios, row: { name }, sides }: Tally, timeMs: number): Promise<void> => {
   await Promise.all(pair.map((runner) => runner.prepare(name, warmUpMsOf(timeMs))))
-  const turnRatios: Array<number> = []
-  for (let turn = 0; turn < turnsPerRound; turn++) {
-    for (const side of (turn + ratios.length) % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const))
-      sides[side].turns.push(await pair[side].sample(name, timeMs / 2 / turnsPerRound, 1))
-    const medianAt = (side: 0 | 1): number => median(sides[side].turns.at(-1)!.samplesMs)
-    turnRatios.push(medianAt(0) / medianAt(1))
+  const trialRatios: Array<number> = []
+  for (let trial = 0; trial < trialsPerRound; trial++) {
+    for (const side of (trial + ratios.length) % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const))
+      sides[side].trials.push(await pair[side].sample(name, timeMs / 2 / trialsPerRound, 1))
+    const medianAt = (side: 0 | 1): number => median(sides[side].trials.at(-1)!.samplesMs)
+    trialRatios.push(medianAt(0) / medianAt(1))
   }
-  ratios.push(median(turnRatios))
+  ratios.push(median(trialRatios))
   for (const side of [0, 1] as const) sides[side].footprint = await pair[side].finish(name)
 }
 

@@ -1,7 +1,7 @@
-/** Measures a row, and turns its samples into the figures of the tables and the JSON. */
+/** Measures a row, and converts its samples into the figures of the tables and the JSON. */
 import { type Part, type Row, type Runner, titleOf } from "./Runner.ts"
 import type { Footprint } from "./Suite.ts"
-import { statisticsOf, type Turn } from "./sample.ts"
+import { statisticsOf, type Trial } from "./sample.ts"
 
 /** A row runs until it has this many samples, even if its time is over. */
 export const samplesMin = 10
@@ -32,11 +32,11 @@ export interface MicroResult {
   readonly footprint: Footprint | undefined
 }
 
-export const resultOf = (row: Row, turns: ReadonlyArray<Turn>, footprint: Footprint | undefined): MicroResult => {
-  const { mean, moe, p50, p99, rme, samplesCount } = statisticsOf(turns)
+export const resultOf = (row: Row, trials: ReadonlyArray<Trial>, footprint: Footprint | undefined): MicroResult => {
+  const { mean, moe, p50, p99, rme, samplesCount } = statisticsOf(trials)
   const microsPerItem = (ms: number): number => (ms * 1000) / row.items
-  const total = (of: (turn: Turn) => number): number => turns.reduce((sum, turn) => sum + of(turn), 0)
-  const percent = (of: (turn: Turn) => number): number => (100 * total(of)) / total(({ wallMs }) => wallMs)
+  const total = (of: (trial: Trial) => number): number => trials.reduce((sum, trial) => sum + of(trial), 0)
+  const percent = (of: (trial: Trial) => number): number => (100 * total(of)) / total(({ wallMs }) => wallMs)
   return {
     name: row.name,
     variant: row.variant,
@@ -50,7 +50,7 @@ export const resultOf = (row: Row, turns: ReadonlyArray<Turn>, footprint: Footpr
     marginMicros: microsPerItem(moe),
     marginPercent: rme,
     cpuPercent: percent(({ cpuMs }) => cpuMs),
-    blockedPercent: turns[0]?.blockedMs === undefined ? undefined : percent(({ blockedMs = 0 }) => blockedMs),
+    blockedPercent: trials[0]?.blockedMs === undefined ? undefined : percent(({ blockedMs = 0 }) => blockedMs),
     waitsForDisk: row.waitsForDisk,
     footprint
   }
@@ -61,6 +61,6 @@ export const warmUpMsOf = (timeMs: number): number => timeMs / 4
 export const measureRow = async (runner: Runner, part: Part, row: Row, timeMs: number): Promise<MicroResult> => {
   process.stderr.write(`  ${part.position} ${titleOf(row)}\n`)
   await runner.prepare(row.name, warmUpMsOf(timeMs))
-  const turn = await runner.sample(row.name, timeMs, samplesMin)
-  return resultOf(row, [turn], await runner.finish(row.name))
+  const trial = await runner.sample(row.name, timeMs, samplesMin)
+  return resultOf(row, [trial], await runner.finish(row.name))
 }

@@ -5,7 +5,7 @@ import { sized } from "../tiny.ts"
 import type { Micro } from "./Suite.ts"
 
 /** An uninterrupted series of calls. */
-export interface Turn {
+export interface Trial {
   /** The duration of each call. */
   readonly samplesMs: ReadonlyArray<number>
   readonly wallMs: number
@@ -36,7 +36,7 @@ export const settle = async (): Promise<void> => {
 }
 
 /** Calls `run` until it has both taken `timeMs` and been called `samplesMin` times. */
-export const sample = async (run: Micro["run"], timeMs: number, samplesMin: number): Promise<Turn> => {
+export const sample = async (run: Micro["run"], timeMs: number, samplesMin: number): Promise<Trial> => {
   let start = readClocks()
   let end = start
   const bench = new Bench({
@@ -67,9 +67,9 @@ export const sample = async (run: Micro["run"], timeMs: number, samplesMin: numb
   }
 }
 
-/** tinybench's statistics of the samples of several turns. It does not export that function, so a task replays the durations. */
-export const statisticsOf = (turns: ReadonlyArray<Turn>): Statistics => {
-  const samplesMs = turns.flatMap((turn) => turn.samplesMs)
+/** tinybench's statistics of the samples of several trials. It does not export that function, so a task replays the durations. */
+export const statisticsOf = (trials: ReadonlyArray<Trial>): Statistics => {
+  const samplesMs = trials.flatMap((trial) => trial.samplesMs)
   const bench = new Bench({ time: 0, iterations: samplesMs.length, warmup: false, throws: true })
   let next = 0
   bench.add("replay", () => ({ overriddenDuration: samplesMs[next++] }), { async: false })

@@ -1,6 +1,6 @@
 /**
  * A `Runner` in a process of its own, so that two checkouts share no heap, compiled code or native library. The process is suspended
- * between requests. Otherwise its flushes and compactions would cost it nothing, and would slow down the other checkout's turn.
+ * between requests. Otherwise its flushes and compactions would cost it nothing, and would slow down the other checkout's trial.
  */
 import { join } from "node:path"
 import { isTiny } from "../tiny.ts"

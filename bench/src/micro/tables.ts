@@ -86,7 +86,7 @@ export const printComparison = ({ comparisons, otherResults, results }: Compared
       ]
     }),
     [
-      "µs is the median time of one item. The ratio compares neighbouring turns, so it can differ from that of the medians.",
+      "µs is the median time of one item. The ratio compares neighbouring trials, so it can differ from that of the medians.",
       `Its margin comes from the variation between ${rounds} rounds in new processes, at 99% confidence.`,
       "* marks a difference that exceeds the margin. More --rounds narrow the margin."
     ].join("\n")

@@ -4,7 +4,7 @@
  */
 import { closedLoop } from "../cluster/closedLoop.ts"
 import { etcdVersion } from "../cluster/etcd.ts"
-import { type ClusterRow, inTurns, ratioToEtcd } from "../cluster/inTurns.ts"
+import { type ClusterRow, interleaved, ratioToEtcd } from "../cluster/interleaved.ts"
 import { entrantsOf, type SystemName, systemNames, withTargets } from "../cluster/systems.ts"
 import { versionTable } from "../cluster/versions.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
@@ -53,7 +53,7 @@ export const benchMixed = async (options: MixedOptions): Promise<void> => {
             requests.issue(workloads[name], done)
           )
       }))
-      rows.push(...(await inTurns(contestants, { operation: name, concurrency, rounds, seconds })))
+      rows.push(...(await interleaved(contestants, { operation: name, concurrency, rounds, seconds })))
     }
   })
   print(rows, options)

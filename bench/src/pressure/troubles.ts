@@ -67,7 +67,8 @@ const voter = 0
 const betweenMovesMs = 100
 
 /**
- * In turns: splits a region, moves a leader, removes a follower. The scheduler adds the missing follower again, with a snapshot.
+ * Repeats three steps: splits a region, moves a leader, removes a follower. The scheduler adds the missing follower again, with
+ * a snapshot.
  */
 export const moves =
   (keys: number): Trouble =>

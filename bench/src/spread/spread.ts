@@ -6,7 +6,7 @@
  * - `fill`: scattered keys into new stores with default settings, beside another checkout.
  *
  * `bench spread` starts three nodes for each number of regions, with the same number of leaders on each node. The
- * clusters take turns, and the others are frozen meanwhile, because their heartbeats would take CPU time. Each cluster
+ * clusters run one at a time, and the others are frozen meanwhile, because their heartbeats would take CPU time. Each cluster
  * first gets 15 s of load, so that its hot code is compiled.
  */
 import { mkdtemp, rm } from "node:fs/promises"
@@ -14,7 +14,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
 import type { DefaultCluster } from "../cluster/defaultNodes.ts"
-import { inTurns } from "../cluster/inTurns.ts"
+import { interleaved } from "../cluster/interleaved.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
 import { Load } from "../cluster/load.ts"
 import { startReef } from "../cluster/reefkv.ts"
@@ -109,7 +109,7 @@ const comparePuts = (
         await run(entrants[i]!.layout === "default" ? options.windowSeconds : warmUpSeconds)
         before.push(await whileThawed(targets[i]!, () => countsOf(clusters[i]!)))
       }
-      return inTurns(contestants, { operation: "put", concurrency, rounds, seconds })
+      return interleaved(contestants, { operation: "put", concurrency, rounds, seconds })
     })
     const rows = results.map(async (row, i) => {
       const [puts = 0, applied = 0, ...counts] = (await countsOf(clusters[i]!)).map(

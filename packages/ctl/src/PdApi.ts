@@ -18,7 +18,7 @@ const ANSWER_MS = 10_000
 const STATUS_ANSWER_MS = 1_000
 /** The next store is asked if those before it have not answered for this long. After some stores all others are asked at once. */
 const NEXT_STORE_MS = 25
-const STORES_IN_TURN_MAX = 8
+const STAGGERED_STORES_MAX = 8
 
 /** The field names of pd-ctl. */
 export type OperatorRequest =
@@ -212,10 +212,10 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
      * none of them responds.
      */
     apiVersion: Effect.gen(function* () {
-      const asked = (yield* stores).map((store, turn) =>
+      const asked = (yield* stores).map((store, position) =>
         Effect.delay(
           askStore(store, "/config", formats.StoreSettings, STATUS_ANSWER_MS),
-          Math.min(turn, STORES_IN_TURN_MAX) * NEXT_STORE_MS
+          Math.min(position, STAGGERED_STORES_MAX) * NEXT_STORE_MS
         )
       )
       const settings = asked.length === 0 ? Option.none() : yield* Effect.option(Effect.raceAll(asked))

@@ -12,13 +12,15 @@ export const firstAnswer = <A, E>(
   Effect.suspend(() => {
     const failed = addresses.map(() => Deferred.makeUnsafe<void>())
     const errors: Array<E | undefined> = []
-    const inTurn = Effect.fnUntraced(function* (address: string, turn: number) {
-      for (const before of failed.slice(0, turn)) yield* Effect.timeoutOption(Deferred.await(before), patienceMs)
+    const askStaggered = Effect.fnUntraced(function* (address: string, position: number) {
+      for (const before of failed.slice(0, position)) yield* Effect.timeoutOption(Deferred.await(before), patienceMs)
       const answer = yield* Effect.tapError(ask(address), (error) => {
-        errors[turn] = error
-        return Deferred.succeed(failed[turn]!, undefined)
+        errors[position] = error
+        return Deferred.succeed(failed[position]!, undefined)
       })
       return { address, answer }
     })
-    return Effect.mapError(Effect.raceAll(addresses.map(inTurn)), () => errors.find((error) => error !== undefined))
+    return Effect.mapError(Effect.raceAll(addresses.map(askStaggered)), () =>
+      errors.find((error) => error !== undefined)
+    )
   })

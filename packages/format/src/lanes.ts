@@ -5,7 +5,7 @@
  *    lane = ((100 - priority) * 2^44 + hash of the group) / 2^52         the hash is 0 without a group
  *
  * So a consumer finds the highest priority first, and passes a whole group with one seek. Older packages read a lane as a time in the
- * past, and take the message like any other. Two groups with the same hash share their turns, but not their limit.
+ * past, and take the message like any other. Two groups with the same hash share one position in the round robin, but not their limit.
  */
 import type { Message, QueueKey } from "./messages.ts"
 import { msOf } from "./timestamps.ts"

@@ -246,8 +246,8 @@ export const makePdConnection = Effect.fnUntraced(function* (
   const probeIfSeveral = (): void => {
     if (isProbing || !members.hasSeveral) return
     isProbing = true
-    const turn = Effect.suspend(() => (members.hasSeveral ? probe : Effect.void))
-    fork(Effect.forever(Effect.andThen(Effect.sleep(probeMs), turn)))
+    const iteration = Effect.suspend(() => (members.hasSeveral ? probe : Effect.void))
+    fork(Effect.forever(Effect.andThen(Effect.sleep(probeMs), iteration)))
   }
 
   return {

@@ -49,7 +49,7 @@ export const searchLeader = Effect.fnUntraced(function* ({
     )
   }
 
-  const isInTurn = ([address, answer]: (typeof answers)[number]): boolean => {
+  const isEligible = ([address, answer]: (typeof answers)[number]): boolean => {
     const earlier = [...open].slice(0, [...open].indexOf(address))
     return members.clusterId !== undefined || earlier.every((one) => listsAddress(answer, one))
   }
@@ -60,9 +60,9 @@ export const searchLeader = Effect.fnUntraced(function* ({
     const hasOthers = unasked() !== undefined || open.size < reports.size
     yield* hasOthers ? Effect.timeoutOption(answered.await, patienceMs) : answered.await
     answered.closeUnsafe()
-    const isSilent = !answers.some(isInTurn)
+    const isSilent = !answers.some(isEligible)
     let next: string | undefined
-    for (let at = answers.findIndex(isInTurn); at >= 0; at = answers.findIndex(isInTurn)) {
+    for (let at = answers.findIndex(isEligible); at >= 0; at = answers.findIndex(isEligible)) {
       const [address, answer] = answers.splice(at, 1)[0]!
       open.delete(address)
       const verdict = members.onAnswer(address, answer)

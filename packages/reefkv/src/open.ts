@@ -83,8 +83,8 @@ export interface ConnectOptions extends CommonOptions {
   readonly keyspace?: string
   /**
    * TiKV deletes old versions only if a client asks for it. With this option the client does so in the background, and
-   * keeps the versions of this many milliseconds: 60,000 or more. Give it to all processes: they take turns, and the
-   * longest time counts. Backups, TiCDC and a TiDB keep what they need. A failure is the event `failed`. A ReefKV
+   * keeps the versions of this many milliseconds: 60,000 or more. Give it to all processes: any of them may do the work,
+   * and the longest time counts. Backups, TiCDC and a TiDB keep what they need. A failure is the event `failed`. A ReefKV
    * cluster collects by itself, after its `gc-life-time`.
    */
   readonly tikvHistoryMs?: number | undefined

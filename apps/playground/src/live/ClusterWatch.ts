@@ -69,7 +69,7 @@ export class Cluster {
   /** The latest changes of the cluster, oldest first; the same text of several replicas once. */
   events: ReadonlyArray<Event> = []
   /** Counts the changes; with it each region has the time of its last split, conf change or new leader. */
-  turn = 0
+  iteration = 0
   readonly changedAt = new Map<number, number>()
 
   receive(data: string): void {
@@ -80,13 +80,13 @@ export class Cluster {
       this.events = []
     }
     const rows = message.value.type === "state" ? message.value.state : message.value.change
-    this.turn++
+    this.iteration++
     this.problems = rows.problems ?? this.problems
     this.stores = rows.stores ?? this.stores
     this.members = rows.members ?? this.members
     for (const id of rows.removedRegionIds ?? []) this.regions.delete(id)
     for (const region of rows.regions ?? []) {
-      if (shapeOf(this.regions.get(region.id)) !== shapeOf(region)) this.changedAt.set(region.id, this.turn)
+      if (shapeOf(this.regions.get(region.id)) !== shapeOf(region)) this.changedAt.set(region.id, this.iteration)
       this.regions.set(region.id, region)
     }
     for (const event of rows.events ?? []) {

@@ -58,8 +58,8 @@ export class Tenure implements TenureHooks, WritePolicy {
   private doubt: { readonly sinceMs: number } | undefined
   private tickedAt: { readonly nowMs: number; readonly wallMs: number }
   private answeredAtMs: number
-  /** The turn whose request the holder has declined. */
-  private declinedTurn: number | undefined
+  /** The handover round whose request the holder has declined. */
+  private declinedRound: number | undefined
   /** The successor's rank, once the archive has all writes. */
   private heir: string | undefined
   /** An object with at least this number is due. */
@@ -91,16 +91,22 @@ export class Tenure implements TenureHooks, WritePolicy {
 
   holderFor(number: number): Holder {
     const last = this.timeline?.last.holder
-    const turn = last === undefined || last.turn === this.declinedTurn ? number : last.turn
+    const round = last === undefined || last.turn === this.declinedRound ? number : last.turn
     const { isDurable, rankAt } = this.parts
-    if (this.heir !== undefined) return { rank: this.heir, turn, isReleased: true, ...(isDurable && { isDurable }) }
-    return { rank: rankAt(number - 1), turn, ...(isDurable && { isDurable }), ...(this.isEmpty && { isEmpty: true }) }
+    if (this.heir !== undefined)
+      return { rank: this.heir, turn: round, isReleased: true, ...(isDurable && { isDurable }) }
+    return {
+      rank: rankAt(number - 1),
+      turn: round,
+      ...(isDurable && { isDurable }),
+      ...(this.isEmpty && { isEmpty: true })
+    }
   }
 
   isObjectDue(): boolean {
     const last = this.timeline?.last
     if (last?.holder === undefined || last.holder.isReleased === true) return false
-    return this.heir !== undefined || last.holder.turn === this.declinedTurn || last.number < this.dueNumber
+    return this.heir !== undefined || last.holder.turn === this.declinedRound || last.number < this.dueNumber
   }
 
   onObject(timeline: Timeline): void {
@@ -176,7 +182,7 @@ export class Tenure implements TenureHooks, WritePolicy {
       const asked = this.last
       const answer = Effect.gen({ self: this }, function* () {
         if ((heir === "" || (heir > rank && !isDurable)) && (yield* this.sendRest(writer))) this.heir = heir
-        else this.declinedTurn = asked.holder?.turn
+        else this.declinedRound = asked.holder?.turn
         writer.wake()
         yield* until(() => !this.isObjectDue())
       })

@@ -1,4 +1,4 @@
-/** A request for the archive is a small object with the rank of its sender. Each turn of a holder has one name for it. */
+/** A request for the archive is a small object with the rank of its sender. Each handover round has one name for it. */
 import { type Archive, createOrRecognize, encryptionBytes, readWhole } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
 import type { LogHead } from "../log/LogObject.ts"
@@ -13,7 +13,7 @@ export const lowestRank = "0"
 
 export const requestName = ({ holder, log, number }: LogHead): string => `handover/${log}-${holder?.turn ?? number}`
 
-/** If the name is taken, the holder answers the other request. That begins a new turn, in which the sender asks again. */
+/** If the name is taken, the holder answers the other request. That begins a new handover round, in which the sender asks again. */
 export const sendRequest = (archive: Archive, last: LogHead, rank: string) =>
   createOrRecognize(archive, requestName(last), new TextEncoder().encode(rank))
 

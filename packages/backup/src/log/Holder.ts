@@ -4,7 +4,10 @@ import { Schema } from "effect"
 export const Holder = Schema.Struct({
   /** Of two living databases, the one whose rank sorts later gets the archive. In a release it is the successor's rank, or empty. */
   rank: Schema.String,
-  /** The number of the object with which the holder took the archive, or answered the last request. It names the next request. */
+  /**
+   * The handover round, under its stored name. It is the number of the object with which the holder took the archive,
+   * or answered the last request. It names the next request.
+   */
   turn: Schema.Int,
   /** The archive has every write that the holder has acknowledged, and the holder acknowledges no more. */
   isReleased: Schema.optionalKey(Schema.Boolean),

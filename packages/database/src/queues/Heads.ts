@@ -31,13 +31,13 @@ const longPeriodMs = 4_096
 /** The look-back of this period reads the whole queue, for what older packages have moved. */
 const fullScanMs = 65_536
 const [scanPagesMax, scanKeysMax] = [32, 256]
-/** The most lanes of one priority that a full scan collects. Further groups have their turn when these have had theirs. */
+/** The most lanes of one priority that a full scan collects. Further groups are served after these. */
 const lanesMax = 16_384
 const headsMax = 4 * lanesMax
 
 export class Heads {
-  /** By the first lane of a priority: the lane that has the next turn. */
-  readonly turns = new Map<number, number>()
+  /** By the first lane of a priority: the next lane of the round robin. */
+  readonly nextLanes = new Map<number, number>()
   /** Where the consumer goes on in a lane in which it has skipped ahead of other consumers. */
   readonly cursors = new Map<number, QueueKey>()
   /** The keys that were seen next in the plain lane. To get them costs less than a scan. */
@@ -96,13 +96,13 @@ export class Heads {
     this.add(key)
     this.cursors.delete(key[1] < lanesEnd ? key[1] : plainLane)
     this.ahead = []
-    if (key[1] < lanesEnd) for (const first of this.turns.keys()) this.activate(first + (key[1] % priorityStep))
+    if (key[1] < lanesEnd) for (const first of this.nextLanes.keys()) this.activate(first + (key[1] % priorityStep))
   }
 
   /** A slot of the group of this lane may be free. Without a lane, of any group. */
   unblock(lane?: number): void {
     const lanes =
-      lane === undefined ? this.blocked : [...this.turns.keys()].map((first) => first + (lane % priorityStep))
+      lane === undefined ? this.blocked : [...this.nextLanes.keys()].map((first) => first + (lane % priorityStep))
     for (const one of lanes) if (this.blocked.has(one)) this.activate(one)
   }
 

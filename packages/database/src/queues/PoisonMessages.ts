@@ -38,8 +38,8 @@ export class PoisonMessages {
   }
 
   /**
-   * Waits until no other job runs, and returns true; then `endAlone` must follow. Returns false if the signal is aborted, or if its admission
-   * has not come after `patienceMs`: the line can be long, and other jobs may wait for one that is held back. A job that is alone by then
+   * Waits until no other job runs, and returns true; then `endAlone` must follow. Returns false if the signal is aborted, or if the job
+   * is still waiting after `patienceMs`: the line can be long, and other jobs may wait for one that is held back. A job that is alone by then
    * stays so until `endAlone`. In all cases the caller has entered, and must `leave`.
    */
   async enterAlone(patienceMs: number, signal: AbortSignal): Promise<boolean> {

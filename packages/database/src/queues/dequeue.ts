@@ -1,6 +1,6 @@
 /**
- * Chooses the messages of one take. The highest priority comes first. Within a priority the groups take turns, and the messages without
- * a group count as one more group. lanes.ts of @reefkv/format has the layout.
+ * Chooses the messages of one take. The highest priority comes first. Within a priority the groups are served round robin, and the
+ * messages without a group count as one more group. lanes.ts of @reefkv/format has the layout.
  */
 import {
   firstLaneAt,
@@ -32,7 +32,10 @@ const frontLagMs = 1_000
 
 export interface Wish {
   readonly count: number
-  /** How many messages without a group to leave to other consumers, if there are enough. Above 0 the turn of groups is random too. */
+  /**
+   * How many messages without a group to leave to other consumers, if there are enough. Above 0 the round robin also
+   * starts at a random group.
+   */
   readonly skip: number
   /** The first key that is not due. */
   readonly dueEnd: QueueKey
@@ -88,7 +91,7 @@ export class Dequeue {
   private readonly size: PageSize
   private readonly wish: Wish
   private readonly visits: Array<Visit> = []
-  private readonly turns = new Map<number, number>()
+  private readonly nextLanes = new Map<number, number>()
   private readonly freeSlots = new Map<string, Array<number>>()
   private plainPage: Page | undefined
   private bytes = 0
@@ -131,7 +134,7 @@ export class Dequeue {
     for (let lane = heads.next(0); lane < lanesEnd && !this.isFull; ) {
       const first = firstLaneAt(lane)
       if (first > heads.unscanned) break
-      await this.inTurns(first)
+      await this.takeRoundRobin(first)
       lane = heads.next(first + priorityStep)
     }
     for (const { at, front, isLimited, lane, passed, state, taken } of this.visits) {
@@ -147,9 +150,9 @@ export class Dequeue {
     const [head, edge] = [heads.headOf(plainLane), keyAt(Math.floor(wish.dueEnd[1]) - recentMs)]
     const recent = isBefore(head, edge) ? edge : head
     const notRecent = (key = recent): QueueKey => (isBefore(key, recent) ? key : recent)
-    // The plain lane was read even if it had no turn, and the leases of all lanes leave their tombstones there.
+    // The plain lane was read even if the round robin did not reach it, and the leases of all lanes leave their tombstones there.
     if (this.plainPage?.from === head) heads.advance(plainLane, notRecent(this.plainPage.rows[0]?.stored[0]), false)
-    for (const [first, turn] of this.turns) heads.turns.set(first, turn)
+    for (const [first, nextLane] of this.nextLanes) heads.nextLanes.set(first, nextLane)
     for (const { at, cursor, lane, overdue, page, passed, state } of this.visits) {
       const isIdle = overdue === undefined && state !== "open"
       const next = overdue ?? (lane === plainLane && passed === undefined ? notRecent(isIdle ? recent : at) : at)
@@ -165,16 +168,16 @@ export class Dequeue {
     }
   }
 
-  /** The lanes of a priority, from the one whose turn it is. */
+  /** The lanes of a priority, starting with the next one in the round robin. */
   private *lanesAt(first: number): Generator<number, undefined> {
     const { heads, wish } = this
-    const turn = wish.skip > 0 ? first + Math.random() * priorityStep : (heads.turns.get(first) ?? first)
-    for (let lane = heads.next(turn); lane < first + priorityStep; lane = heads.next(lane + laneStep)) yield lane
-    for (let lane = heads.next(first); lane < turn; lane = heads.next(lane + laneStep)) yield lane
+    const nextLane = wish.skip > 0 ? first + Math.random() * priorityStep : (heads.nextLanes.get(first) ?? first)
+    for (let lane = heads.next(nextLane); lane < first + priorityStep; lane = heads.next(lane + laneStep)) yield lane
+    for (let lane = heads.next(first); lane < nextLane; lane = heads.next(lane + laneStep)) yield lane
   }
 
   /** Reads as many lanes at once as messages are missing, and gives each an equal share. */
-  private async inTurns(first: number): Promise<void> {
+  private async takeRoundRobin(first: number): Promise<void> {
     const lanes = this.lanesAt(first)
     const open: Array<Visit> = []
     for (let inVain = 0; !this.isFull; ) {
@@ -194,7 +197,7 @@ export class Dequeue {
       await this.readSlots(round)
       for (const visit of round) {
         if (this.isFull) return
-        this.turns.set(first, visit.lane + laneStep)
+        this.nextLanes.set(first, visit.lane + laneStep)
         this.takeFrom(visit, share)
         if (visit.state === "open") open.push(visit)
         else if (visit.taken === 0) inVain += 1

@@ -1,4 +1,4 @@
-/** The options of `send` and `repeat` that decide when a due message has its turn. */
+/** The options of `send` and `repeat` that decide when a due message is delivered. */
 import { type Message, priorityMax, shown } from "@reefkv/format/internal"
 import { errorIn, tooLong } from "../common/errors.ts"
 import { checkName } from "./queue.ts"
@@ -7,8 +7,8 @@ export interface LaneOptions {
   /** A whole number from -100 to 100. Of the messages that are due, those with a higher priority run first. Default 0. */
   readonly priority?: number
   /**
-   * A name of at most 256 bytes, such as that of a tenant. Groups take turns, and the option `groupConcurrency` of
-   * `consume` limits the running jobs of each.
+   * A name of at most 256 bytes, such as that of a tenant. Groups are served round robin, and the option
+   * `groupConcurrency` of `consume` limits the running jobs of each.
    */
   readonly group?: string
 }

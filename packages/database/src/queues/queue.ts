@@ -50,7 +50,7 @@ export interface QueueOptions<Schema extends StandardSchemaV1> {
   /**
    * With `"commit"`, the default, the messages of a group start in the order in which they were committed, so
    * transactions that send to the same group conflict. With `"none"`, they never conflict, and the messages of
-   * overlapping transactions can start in any order. Groups still take turns, and `groupConcurrency` still applies.
+   * overlapping transactions can start in any order. Groups are still served round robin, and `groupConcurrency` still applies.
    */
   readonly groupOrder?: "commit" | "none"
 }

@@ -1,6 +1,6 @@
 /**
  * Sends the frames of one connection, within the client's flow-control windows. Data that exceeds them waits in its
- * stream. Waiting streams take turns, with one frame each.
+ * stream. Waiting streams are served round robin, one frame at a time.
  */
 import type { Duplex } from "node:stream"
 import { ConnectionError, ErrorCode, Flag, Frame, frameBytesMax, windowDefault, windowMax } from "./frames.ts"
@@ -28,7 +28,7 @@ export interface Waiter {
 
 export class Sender {
   private readonly output: Output
-  /** Streams with waiting data, in the order of their turns. */
+  /** Streams with waiting data, in round-robin order. */
   private readonly waiting = new Set<Waiter>()
   /** The ids of the streams that this side has reset, oldest first. */
   private readonly resets = new Set<number>()

@@ -23,7 +23,7 @@ const answerMsMax = 3_000
 /** The next store is asked if those before it have not answered for this long. */
 const nextStoreMs = 50
 /** After so many stores all others are asked at once. */
-const storesInTurnMax = 8
+const staggeredStoresMax = 8
 
 export interface VersionQuestion {
   readonly pd: PdClient
@@ -93,8 +93,8 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   }
   const { token } = yield* Security
   let denial: GrpcError | undefined
-  const ask = Effect.fnUntraced(function* (store: metapb.Store, turn: number) {
-    if (turn > 0) yield* Effect.sleep(Math.min(turn, storesInTurnMax) * nextStoreMs)
+  const ask = Effect.fnUntraced(function* (store: metapb.Store, position: number) {
+    if (position > 0) yield* Effect.sleep(Math.min(position, staggeredStoresMax) * nextStoreMs)
     note(store)
     const channel = yield* makeGrpcChannel(store.address, { keepsProcess })
     const request = versionQuestion(pd.clusterId)

@@ -8,13 +8,13 @@ import type { CachedRegion, RegionCache } from "./RegionCache.ts"
 
 /** A healthy store says much sooner that it does not lead. */
 const slowAttemptMs = 200
-/** Each turn passes over the whole cache. */
+/** Each sweep passes over the whole cache. */
 const pauseMs = 1_000
 
 export class LostLeaders {
   private readonly cache: RegionCache
   private readonly regionsInUse: () => ReadonlyArray<CachedRegion | undefined>
-  private nextTurnMs = Number.NEGATIVE_INFINITY
+  private nextSweepMs = Number.NEGATIVE_INFINITY
 
   /** `regionsInUse`: those of the open calls. They stay as they are, or their calls would be sent again to a store that is only busy. */
   constructor(cache: RegionCache, regionsInUse: LostLeaders["regionsInUse"]) {
@@ -24,8 +24,8 @@ export class LostLeaders {
 
   /** An attempt that began at `sentMs` has found that the store does not lead its region. */
   onLost(storeId: StoreId, sentMs: number, nowMs: number): void {
-    if (nowMs - sentMs < slowAttemptMs || nowMs < this.nextTurnMs) return
-    this.nextTurnMs = nowMs + pauseMs
+    if (nowMs - sentMs < slowAttemptMs || nowMs < this.nextSweepMs) return
+    this.nextSweepMs = nowMs + pauseMs
     const inUse = new Set(this.regionsInUse())
     for (const region of this.cache.all()) {
       if (region.peer.storeId === storeId && !inUse.has(region)) this.cache.nextPeer(region, region.peer)

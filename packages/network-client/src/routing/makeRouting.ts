@@ -128,8 +128,8 @@ export const makeRouting = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const scheduler = yield* Scheduler.Scheduler
-  const dispatcher = scheduler.makeDispatcher()
-  const defer = (task: () => void): void => dispatcher.scheduleTask(task, 0)
+  const tasks = scheduler.makeDispatcher()
+  const defer = (task: () => void): void => tasks.scheduleTask(task, 0)
   const fibers = yield* FiberSet.make<void, never>()
   const fork = yield* FiberSet.runtime(fibers)()
   const all: Array<{ readonly cache: RegionCache; readonly locator: Locator; readonly dispatcher: Dispatcher }> = []

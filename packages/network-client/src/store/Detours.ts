@@ -32,7 +32,7 @@ export class Detours {
   private readonly checked = new Set<StoreId>()
   private readonly vias = new Map<StoreId, StoreId>()
   /** Each check begins with other candidates than the one before. */
-  private turn = 0
+  private rotation = 0
 
   constructor(parts: DetourParts) {
     this.parts = parts
@@ -74,7 +74,7 @@ export class Detours {
   private findVia(storeId: StoreId): Effect.Effect<StoreId | undefined> {
     const others = [...this.parts.storeIds()].filter((id) => id !== storeId && !this.vias.has(id))
     if (others.length === 0) return Effect.undefined
-    const first = (this.turn++ * candidatesMax) % others.length
+    const first = (this.rotation++ * candidatesMax) % others.length
     const asked = [...others.slice(first), ...others.slice(0, first)]
       .slice(0, candidatesMax)
       .map((via) =>

@@ -21,13 +21,13 @@ export interface Blocked {
   readonly ranges: () => ReadonlyArray<Range>
   /** Ends the locks of transactions that do not run any more. Returns a lock that stays. */
   readonly clearLocks: (range: Range) => Effect.Effect<kvrpcpb.LockInfo | undefined, KvError>
-  /** Called in each turn in which the change has waited long, and a running transaction holds it back. */
+  /** Called in each iteration in which the change has waited long, and a running transaction holds it back. */
   readonly onLongWait: ((lock: kvrpcpb.LockInfo, waitedMs: number) => void) | undefined
   /** Sends a new timestamp of the scheduler to the stores of those ranges. */
   readonly offer: (ts: bigint) => void
 }
 
-/** Returns when no range is left. What fails is repeated in the next turn. */
+/** Returns when no range is left. What fails is repeated in the next iteration. */
 export const unblock = Effect.fnUntraced(function* ({ clearLocks, offer, onLongWait, ranges, routing }: Blocked) {
   const sinceMs = routing.runner.nowMs()
   yield* Effect.sleep(blockedMs)

@@ -4,7 +4,7 @@
  *
  * Each place in the program has its own count of visits, and the chance of a fault falls with that count. So a call that occurs
  * once gets its faults as well as a loop does. Each seed has only some kinds of faults, because one kind can hide another.
- * The later seeds add wrong clocks, and take turns with the faults of LeftWork and BusyIds, which need several steps.
+ * The later seeds add wrong clocks, and rotate through the faults of LeftWork and BusyIds, which need several steps.
  * test/mistakes has the programs by which the chances were chosen.
  */
 
@@ -87,11 +87,12 @@ export class Faults implements Moments {
     this.driver = driver
     this.cluster = cluster
     this.rng = world.rng("faults")
-    // Consecutive seeds take turns, so that each kind is certain to have its share. Pauses have two aims: leases and races.
-    const turns = allowed.flatMap((kind) => (kind === "pauses" ? [kind, kind] : [kind]))
-    const main = turns[(world.seed + turns.length - 1) % turns.length]
+    // Consecutive seeds rotate through the kinds, so that each one is certain to have its share. Pauses have two aims: leases and
+    // races.
+    const rotation = allowed.flatMap((kind) => (kind === "pauses" ? [kind, kind] : [kind]))
+    const main = rotation[(world.seed + rotation.length - 1) % rotation.length]
     // The first seeds have one kind each, so that their stories are short.
-    const share = world.seed <= turns.length ? 0 : 0.5
+    const share = world.seed <= rotation.length ? 0 : 0.5
     this.mainKind = main
     this.kinds = new Set(
       faultKinds.filter(

@@ -190,8 +190,8 @@ export const moveTargets = (view: ClusterView, region: RegionInfo, storeId: Stor
 
 /** Ascending by region score. The order of equal stores is random, or the first store would always be chosen. */
 export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreInfo> => {
-  const turn = stores.length === 0 ? 0 : view.random(stores.length)
-  const rotated = [...stores.slice(turn), ...stores.slice(0, turn)]
+  const offset = stores.length === 0 ? 0 : view.random(stores.length)
+  const rotated = [...stores.slice(offset), ...stores.slice(0, offset)]
   return rotated.sort((a, b) => view.regionScore(a.meta.id) - view.regionScore(b.meta.id))
 }
 

@@ -1,8 +1,8 @@
 /**
  * Finds the wanted changes that make no progress. The checkers decide what is wanted and why it waits; this file only keeps the time.
  *
- * A change that is blocked, or whose step has no effect, stalls after `blockedMsMax`. A change that waits for a snapshot or for its
- * turn stalls when nothing has moved for `regionOperatorTimeoutMs`. A change is judged only when the patrol looks at it, so an old
+ * A change that is blocked, or whose step has no effect, stalls after `blockedMsMax`. A change that waits for a snapshot or to be
+ * started stalls when nothing has moved for `regionOperatorTimeoutMs`. A change is judged only when the patrol looks at it, so an old
  * observation never turns into a stall.
  *
  * There is at most one entry per region, and a few per store. Nothing is persisted: a new scheduler starts all clocks again.

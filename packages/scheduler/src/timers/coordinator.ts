@@ -31,7 +31,7 @@ import { runningKindOf } from "../health/Fault.ts"
 import type { Decision } from "../operators/Operator.ts"
 import { heardTickMs } from "../state/HeardTimes.ts"
 import type { Parts } from "../state/Parts.ts"
-import { makeMergePatrol, mergeTurnMs } from "./mergePatrol.ts"
+import { makeMergePatrol, mergeIterationMs } from "./mergePatrol.ts"
 import type { Stalls } from "./Stalls.ts"
 import { findStoreChanges } from "./storeChanges.ts"
 
@@ -227,10 +227,10 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
 
   const { logFailure = Effect.logWarning } = log
 
-  /** A turn that fails because of the engine is logged, and retried after the next interval. */
-  const every = (name: string, intervalMs: () => number, turn: Effect.Effect<void, SchedulerError>) =>
+  /** An iteration that fails because of the engine is logged, and retried after the next interval. */
+  const every = (name: string, intervalMs: () => number, iteration: Effect.Effect<void, SchedulerError>) =>
     Effect.suspend(() => pause(intervalMs)).pipe(
-      Effect.andThen(turn),
+      Effect.andThen(iteration),
       Effect.catch((error) => logFailure(`scheduler ${name}: ${error.message}`)),
       Effect.forever,
       Effect.forkScoped
@@ -244,8 +244,8 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
       yield* every("patrol", () => config().patrolIntervalMs, patrol)
       yield* every(
         "merges",
-        () => mergeTurnMs,
-        Effect.suspend(() => (started && !config().haltScheduling ? merges.turn : Effect.void))
+        () => mergeIterationMs,
+        Effect.suspend(() => (started && !config().haltScheduling ? merges.iteration : Effect.void))
       )
       yield* every("schedulers", () => config().scheduleIntervalMinMs, balance)
       yield* every(

@@ -1,6 +1,6 @@
 /**
- * Runs the merge checker over all regions in key order. A merge costs each of its stores several syncs, so a turn starts only
- * a few: clients must keep their rate while hundreds of emptied regions merge.
+ * Runs the merge checker over all regions in key order. A merge costs each of its stores several syncs, so an iteration
+ * starts only a few: clients must keep their rate while hundreds of emptied regions merge.
  */
 import { Effect } from "effect"
 import { checkMerge, notSmall, whyNotMerging } from "../checkers/merge.ts"
@@ -8,12 +8,12 @@ import type { SchedulerError } from "../common/SchedulerError.ts"
 import { openMergeGate } from "../state/MergeGate.ts"
 import type { Parts } from "../state/Parts.ts"
 
-export const mergeTurnMs = 200
-/** A turn starts one merge for each so many of `mergeScheduleLimit`. */
+export const mergeIterationMs = 200
+/** An iteration starts one merge for each so many of `mergeScheduleLimit`. */
 const limitPerStart = 8
 
 export interface MergePatrol {
-  readonly turn: Effect.Effect<void, SchedulerError>
+  readonly iteration: Effect.Effect<void, SchedulerError>
   readonly status: () => { readonly diagnostic: string; readonly isBusy: boolean }
 }
 
@@ -25,7 +25,7 @@ export const makeMergePatrol = (parts: Parts): MergePatrol => {
   let hasReason = false
   let isBusy = false
 
-  const turn = Effect.gen(function* () {
+  const iteration = Effect.gen(function* () {
     isBusy = false
     const refusal = whyNotMerging(parts.view())
     if (refusal !== undefined) {
@@ -44,7 +44,7 @@ export const makeMergePatrol = (parts: Parts): MergePatrol => {
     for (const region of batch) {
       const decision = checkMerge(view, region)
       if (decision._tag === "Plan" && !cluster.hasMerged) {
-        // The cluster may change during the write, so the next turn plans again.
+        // The cluster may change during the write, so the next iteration plans again.
         from = region.meta.startKey
         return yield* openMergeGate(parts)
       }
@@ -59,5 +59,5 @@ export const makeMergePatrol = (parts: Parts): MergePatrol => {
       view = parts.view()
     }
   })
-  return { turn, status: () => ({ diagnostic, isBusy }) }
+  return { iteration, status: () => ({ diagnostic, isBusy }) }
 }

@@ -26,7 +26,7 @@ import { Snapshot } from "./Snapshot.ts"
 import { makeStoreStreams } from "./StoreStreams.ts"
 
 const lingerMs = 30_000
-/** Finding problems looks at every region, so it is done in every fourth turn only. */
+/** Finding problems looks at every region, so it is done in every fourth iteration only. */
 const problemsEvery = 4
 const pagesMax = 64
 const rowsAtOnce = 512
@@ -52,7 +52,7 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
   /** Undefined while no page is connected. */
   let stopObserving: (() => void) | undefined
   let pageSeenMs = 0
-  let turn = 0
+  let iteration = 0
   /** The last event of the scheduler itself that the pages have. */
   let ownEventId = 0
   const addOwnEvent = (recorded: Recorded<ProcessEvent>): void => {
@@ -73,7 +73,7 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
       operators: (yield* scheduler.operators).map(operatorRow),
       schedulers: (yield* scheduler.schedulers).map(schedulerRow)
     }
-    if (turn++ % problemsEvery !== 0) return lists
+    if (iteration++ % problemsEvery !== 0) return lists
     return {
       problems: yield* problemsWithRisks(scheduler),
       backups: (scheduler.backups?.all() ?? []).map(backupRow),
@@ -130,7 +130,7 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
       for (const region of known.slice(at, at + rowsAtOnce)) snapshot.rowOf(region)
       yield* Effect.yieldNow
     }
-    turn = 0
+    iteration = 0
     yield* sendChange
     const replicas = (yield* scheduler.config).maxReplicas
     const regions = yield* scheduler.regions

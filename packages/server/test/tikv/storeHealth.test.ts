@@ -7,8 +7,8 @@ import { makeStore, run, STORE_ID } from "../support/store.ts"
 /** One turn of `elapsedMs`, and then turns in time until the window is over. */
 const windowWith = (health: StoreHealth, startMs: number, elapsedMs: number): number => {
   let nowMs = startMs + elapsedMs
-  health.onTurn(elapsedMs, nowMs)
-  for (; nowMs < startMs + 10_000; nowMs += 250) health.onTurn(250, nowMs)
+  health.onProbe(elapsedMs, nowMs)
+  for (; nowMs < startMs + 10_000; nowMs += 250) health.onProbe(250, nowMs)
   return startMs + 10_000
 }
 

@@ -8,7 +8,7 @@ import type { Database, Lease } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
 import { between, chance, oneOf, outcomeOf, rollBack, sleep } from "./calls.ts"
 
-const turnsPerProcess = 8
+const acquisitionsPerProcess = 8
 const stepMs = 25
 /** The clock of the database advances in steps, and its speed can differ a little from that of a process. */
 const overlapMsMax = 150
@@ -37,7 +37,7 @@ class PauseWatch {
   }
 }
 
-const takeTurn = async (run: ApplicationRun, db: Database, lock: Lock, ttlMs: number): Promise<void> => {
+const holdLock = async (run: ApplicationRun, db: Database, lock: Lock, ttlMs: number): Promise<void> => {
   const watch = new PauseWatch()
   const work = async ({ signal, token }: Lease): Promise<void> => {
     const holder = `the lease ${token} of the lock ${lock.name}`
@@ -71,10 +71,10 @@ export const locks: Application = {
     const ttlMs = run.rng.pick([600, 1_500, 3_000])
     const [hot, cold] = ["hot", "cold"].map((name): Lock => ({ name, tokens: new Set(), newest: 0n })) as [Lock, Lock]
     const holder = () => {
-      let turns = 0
+      let acquisitions = 0
       const loop = async (db: Database): Promise<void> => {
-        while (turns++ < turnsPerProcess) {
-          await takeTurn(run, db, oneOf([hot, hot, hot, cold]), ttlMs)
+        while (acquisitions++ < acquisitionsPerProcess) {
+          await holdLock(run, db, oneOf([hot, hot, hot, cold]), ttlMs)
           await sleep(between(0, 300))
         }
       }

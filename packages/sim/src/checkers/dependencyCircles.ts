@@ -98,9 +98,9 @@ const pathBackTo = <Txn>(start: Vertex<Txn>, max: number): ReadonlyArray<Depende
 
 /** Real time is transitive: several steps of it in a row are one. */
 const joined = <Txn>(path: ReadonlyArray<Dependency<Txn>>): ReadonlyArray<Dependency<Txn>> => {
-  const turn = path.findIndex(({ type }) => type !== "rt")
+  const offset = path.findIndex(({ type }) => type !== "rt")
   const circle: Array<Dependency<Txn>> = []
-  for (const one of [...path.slice(turn), ...path.slice(0, turn)]) {
+  for (const one of [...path.slice(offset), ...path.slice(0, offset)]) {
     const last = circle.at(-1)
     if (last?.type === "rt" && one.type === "rt") circle[circle.length - 1] = { ...last, to: one.to }
     else circle.push(one)

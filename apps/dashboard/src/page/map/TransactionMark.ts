@@ -63,8 +63,10 @@ export class TransactionMark {
     if (decided && playing.decidedMs === 0) playing.decidedMs = Math.max(nowMs, playing.sinceMs + COMMIT_MS)
     const { decidedMs } = playing
     const othersMs = decidedMs + OTHERS_MS - COMMIT_MS
-    const turns = decided ? [decidedMs, othersMs, decidedMs + GONE_MS - COMMIT_MS] : [playing.sinceMs + UNDECIDED_MS]
-    const nextMs = turns.find((turn) => turn > nowMs)
+    const changesMs = decided
+      ? [decidedMs, othersMs, decidedMs + GONE_MS - COMMIT_MS]
+      : [playing.sinceMs + UNDECIDED_MS]
+    const nextMs = changesMs.find((changeMs) => changeMs > nowMs)
     if (nextMs === undefined) {
       this.#playing = undefined
       return undefined

@@ -5,7 +5,7 @@
  *   1. Store A is killed. Its leaders have sent heartbeats up to `heartbeatTicks` before.
  *   2. Stores B and C see the end of their connections to A.
  *   3. After `electionTicks` without a message of A, when no vote can break its lease, one voter of each region campaigns.
- *   4. If that one cannot win, because its log is behind, the next voter follows `turnTicks` later.
+ *   4. If that one cannot win, because its log is behind, the next voter follows `staggerTicks` later.
  *
  * Without step 2 the wait is up to twice as long, and longer still if two voters campaign at the same time.
  */
@@ -15,7 +15,7 @@ import type { StoreState } from "../state/StoreState.ts"
 import { wakePeersOf } from "./hibernate.ts"
 
 /** Longer than an election takes. */
-const turnTicks = 2
+const staggerTicks = 2
 
 export const onUnreachable = (
   store: StoreState,
@@ -27,7 +27,8 @@ export const onUnreachable = (
     // Messages may be lost, so a leader probes its peers there again.
     if (peer.isLeader) {
       for (const one of peer.region.peers) if (one.storeId === storeId) peer.raft.reportUnreachable(one.id)
-    } else if (isClosed && peer.leader?.storeId === storeId) peer.raft.reportLeaderLost(turnOf(peer) * turnTicks)
+    } else if (isClosed && peer.leader?.storeId === storeId)
+      peer.raft.reportLeaderLost(campaignPositionOf(peer) * staggerTicks)
   }
 }
 
@@ -35,7 +36,7 @@ export const onUnreachable = (
  * The place of this peer among the voters that are left. Which one is first depends on the region, to spread the new leaders. Ids of
  * regions are often multiples of the same number, so their bits are mixed.
  */
-const turnOf = ({ id, leader, region, regionId }: Peer): number => {
+const campaignPositionOf = ({ id, leader, region, regionId }: Peer): number => {
   const voters = region.peers.filter((peer) => isVoter(peer) && peer.id !== leader?.id)
   const at = voters.findIndex((peer) => peer.id === id)
   return at < 0 ? 0 : (at + (Math.imul(regionId, 0x9e3779b1) >>> 24)) % voters.length

@@ -57,7 +57,7 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection): Promi
         isComputed: one.isComputed || (needsSchema(own) && (filled?.has(one.field) ?? true))
       }
     })
-    // What another version has reached stays, or the two would refresh the rows in turns.
+    // What another version has reached stays, or the two would keep refreshing each other's rows.
     const reached = stale.map(({ field, hasDefault, migrations: count }) => {
       const before = shape.fresh.find((one) => one.field === field)
       const isNewest = count > (before?.migrations ?? 0)

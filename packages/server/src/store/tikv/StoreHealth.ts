@@ -1,26 +1,26 @@
 /**
  * How slow this store is, for clients that can choose between replicas: a score from 1, healthy, to 100. From 80 on they avoid the
- * store. Disk, engine and commands share one thread here, so whatever is slow makes the turns of this thread late.
+ * store. Disk, engine and commands share one thread here, so whatever is slow delays a periodic timer on this thread, the probe.
  *
  * The rules are those of TiKV (`components/health_controller/src/slow_score.rs`), which measures its disk.
  */
 import { kvrpcpb } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 
-const turnMs = 250
-/** A turn that is this late counts as slow. */
+const probeMs = 250
+/** A probe that is this late counts as slow. */
 const lateMs = 500
 const windowMs = 10_000
-/** With this share of late turns, or more, the score doubles. */
+/** With this share of late probes, or more, the score doubles. */
 const lateShareMax = 0.1
-/** In a window without late turns the score falls by this much: from 100 to 1 in five minutes. */
+/** In a window without late probes the score falls by this much: from 100 to 1 in five minutes. */
 const recovery = (100 * windowMs) / 300_000
 
 export class StoreHealth {
   slowScore = 1
   private readonly storeId: number
-  private turns = 0
-  private lateTurns = 0
+  private probes = 0
+  private lateProbes = 0
   private windowEndsMs: number | undefined
   private sequence: number
 
@@ -30,21 +30,21 @@ export class StoreHealth {
     this.sequence = firstSequence
   }
 
-  /** Between two turns that should be `turnMs` apart, `elapsedMs` have passed. */
-  onTurn(elapsedMs: number, nowMs: number): void {
-    // A long delay is as bad as the turns that it has prevented.
-    const turns = Math.max(1, Math.round(elapsedMs / turnMs))
-    this.turns += turns
-    if (elapsedMs >= turnMs + lateMs) this.lateTurns += turns
+  /** Between two probes that should be `probeMs` apart, `elapsedMs` have passed. */
+  onProbe(elapsedMs: number, nowMs: number): void {
+    // A long delay is as bad as the probes that it has prevented.
+    const probes = Math.max(1, Math.round(elapsedMs / probeMs))
+    this.probes += probes
+    if (elapsedMs >= probeMs + lateMs) this.lateProbes += probes
     this.windowEndsMs ??= nowMs + windowMs
     if (nowMs < this.windowEndsMs) return
-    const share = this.lateTurns / this.turns
+    const share = this.lateProbes / this.probes
     this.slowScore =
       share === 0
         ? Math.max(1, this.slowScore - recovery)
         : Math.min(100, this.slowScore * (1 + Math.min(1, share / lateShareMax)))
-    this.turns = 0
-    this.lateTurns = 0
+    this.probes = 0
+    this.lateProbes = 0
     this.windowEndsMs = nowMs + windowMs
   }
 
@@ -62,9 +62,9 @@ export class StoreHealth {
     const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
     let lastMs = nowMs()
     for (;;) {
-      yield* Effect.sleep(turnMs)
+      yield* Effect.sleep(probeMs)
       const now = nowMs()
-      this.onTurn(now - lastMs, now)
+      this.onProbe(now - lastMs, now)
       lastMs = now
     }
   })

@@ -30,7 +30,7 @@ export class Operators {
     return this.running === 0
   }
 
-  /** Returns a process that makes these changes in turns. After a kill, it repeats the one that was interrupted. */
+  /** Returns a process that makes these changes one after another. After a kill, it repeats the one that was interrupted. */
   add(changes: ReadonlyArray<Change>): (db: Database) => Promise<void> {
     let done = 0
     this.running++

@@ -1,6 +1,6 @@
 /**
  * Starts the periodic consistency checks (protocol.ts). A store leads one at a time, at most one in each interval, and pauses after
- * each so that hashing stays within `hashTimeShare` (rounds.ts). The regions take turns in the order of their ids.
+ * each so that hashing stays within `hashTimeShare` (rounds.ts). The regions are checked round robin, in the order of their ids.
  */
 import type { Peer } from "../../state/Peer.ts"
 import type { StoreState } from "../../state/StoreState.ts"
@@ -77,7 +77,7 @@ const startByMessage = (store: StoreState, peer: Peer): void => {
 
 const startByEntry = (store: StoreState, peer: Peer): void => {
   store.checks.isProposing = true
-  // If the proposal is rejected, the region still counts as changed at its next turn.
+  // If the proposal is rejected, the region still counts as changed in the next round.
   proposeAdmin(store, peer, periodicHashCommand, store.nowMs + store.config.requestTimeoutMs, () => {
     store.checks.isProposing = false
   })

@@ -87,7 +87,7 @@ export const stalledReaders: Scenarios = {
       s.mustGet("k", "written beside stalled readers")
       s.assert(s.world.nowMs - startMs < 500, "small requests have waited for stalled readers")
       const healthy = new Reader(s, store, "healthy")
-      // Each stalled client can get one turn before it.
+      // Each stalled client can be served once before it.
       const boundMs = (stalled.length + 1) * (STALLED_MS + 750)
       healthy.mustScan(values, boundMs)
       healthy.mustScan(5, boundMs)

@@ -51,10 +51,10 @@ export const snapshotLogs: Scenarios = {
       const { passes, raftMessagesReceived } = counters
       // The whole time: at first the loop waits for its own slow write.
       s.until("the snapshot is applied", () => incoming.stateOf(region.id) !== "applying")
-      const turns = counters.passes - passes
-      const ownTurns = turns - (counters.raftMessagesReceived - raftMessagesReceived)
-      s.assert(turns > 0, "the loop had no turn while the snapshot was applied")
-      s.assert(ownTurns < 50, `the loop ran ${ownTurns} times without a message while it waited`)
+      const iterations = counters.passes - passes
+      const ownIterations = iterations - (counters.raftMessagesReceived - raftMessagesReceived)
+      s.assert(iterations > 0, "the loop did not run while the snapshot was applied")
+      s.assert(ownIterations < 50, `the loop ran ${ownIterations} times without a message while it waited`)
       store.disk.disarm()
       s.holds(store, "k", "last")
     }

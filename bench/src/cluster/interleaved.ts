@@ -29,7 +29,7 @@ export interface ClusterRow extends LoadResult {
 
 const warmUpSeconds = sized(1, 0.02)
 
-export const inTurns = async (
+export const interleaved = async (
   contestants: ReadonlyArray<Contestant>,
   { concurrency, operation, rounds, seconds }: Contest
 ): Promise<ReadonlyArray<ClusterRow>> => {
