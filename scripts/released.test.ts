@@ -55,7 +55,7 @@ test.each(["put", "(a)"])("the entry %s does not accept a test with a longer nam
   expect(problemsOf([result("put (a)", "refused")], [listed])).toContain("put (a)\n    fails: refused")
 })
 
-test("a test counts as changed if a file that it imports was rewritten, but not if an internal name has moved", () => {
+test("a test counts as changed if a file that it imports was rewritten, but not if an internal name has moved or changed", () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-released-"))
   const printWith = (text: string): string => {
     writeFileSync(join(folder, "rows.ts"), text)
@@ -69,6 +69,9 @@ test("a test counts as changed if a file that it imports was rewritten, but not 
     expect(printWith(`${entry}import { a } from "../src/rows/a.ts"\n`)).toBe(released)
     expect(printWith(`import { a } from "../../database/src/a.ts"\n${entry}`)).toBe(released)
     expect(printWith(`${entry}import { b as a } from "../src/a.ts"\n`)).not.toBe(released)
+    const using = (name: string): string => printWith(`import { ${name} } from "../src/a.ts"\nuse(${name})\n`)
+    expect(using("rowsPerYield")).toBe(using("rowsPerTurn"))
+    expect(using("slotsMax")).not.toBe(using("rowsPerTurn"))
     expect(printWith(entry.replace("index", "open"))).not.toBe(printWith(entry))
   } finally {
     rmSync(folder, { recursive: true })

@@ -5,10 +5,8 @@
 import { existsSync, readFileSync } from "node:fs"
 import { basename, dirname, join, relative } from "node:path"
 import { root } from "../tiers.ts"
+import { renamed } from "./renamed.ts"
 import { publicEntry } from "./select.ts"
-
-/** Today's names of internal exports that have been renamed. */
-const renamed: ReadonlyMap<string, string> = new Map([])
 
 /** Deleted internal exports that tests use only to put a program together. The module has a substitute for each. */
 const substituted: ReadonlySet<string> = new Set(["layerQueueControl", "LoadRowFiles", "rowFiles"])

@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, testFolder } from "./ReleaseTree.ts"
+import { renamed } from "./renamed.ts"
 
 export const publicEntry =
   /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|keyv|kvConnect|testing|unstorage)\.ts$/
@@ -53,7 +54,7 @@ export const publicTests = (tree: ReleaseTree): ReadonlyArray<ReleasedTest> =>
 
 /**
  * relink.ts finds an internal name wherever it is today, so the path of its import makes no difference. Neither does the position
- * of that import, which the formatter sorts by path.
+ * of that import, which the formatter sorts by path. A renamed import counts under today's name, in the whole file.
  */
 const withoutInternalPaths = (text: string): string => {
   const names: Array<string> = []
@@ -65,12 +66,13 @@ const withoutInternalPaths = (text: string): string => {
       return ""
     }
   )
-  return `${names.sort()}\n${rest}`
+  const current = (name: string): string => (names.includes(name) ? (renamed.get(name) ?? name) : name)
+  return `${names.map(current).sort()}\n${rest.replace(/\w+/g, current)}`
 }
 
 /**
- * Equal for two workspaces if the test and its sources have the same bytes in both, apart from the paths of internal imports and
- * the phrases that the runner replaces.
+ * Equal for two workspaces if the test and its sources have the same bytes in both, apart from the paths and names of internal
+ * imports and the phrases that the runner replaces.
  */
 export const fingerprint = (folder: string, { sources }: ReleasedTest): string =>
   sources
