@@ -30,8 +30,8 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
   [/it was held until the waiting time of (\d+) ms was over/g, "timed out after $1 ms waiting for the lock"],
   [/the cluster did not serve within (\d+) ms/g, "timed out after $1 ms waiting for the cluster"],
   ["has not ended within its timeout", "the job timed out"],
-  ["within its timeout of ", "timed out after "],
-  ['"within 5000 ms"', '"timed out after 5000 ms"'],
+  ["within its timeout of 45000 ms", "timed out after 45 s"],
+  ['"within 5000 ms"', '"timed out after 5 s"'],
   ["was nearly over each time that the store", "had almost expired each time the store"],
 
   // Single messages.

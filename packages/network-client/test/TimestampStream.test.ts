@@ -95,7 +95,7 @@ describe("timestamps", () => {
         yield* TestClock.adjust("2 seconds")
         expect(ends).toEqual(["1"])
         yield* TestClock.adjust("4 seconds")
-        expect(ends).toEqual(["1", "the timestamp request timed out after 3000 ms", "cancelled"])
+        expect(ends).toEqual(["1", "the timestamp request timed out after 3 s", "cancelled"])
       })
     ))
 })

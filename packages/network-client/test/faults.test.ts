@@ -99,7 +99,7 @@ describe("region errors", () => {
         }
         const error = yield* advancing(Effect.flip(client.get("a", { timeoutMs: 3_000 })))
         expect(error.reason).toBe("deadline")
-        expect(error.message).toContain('get of "a": timed out after 3000 ms')
+        expect(error.message).toContain('get of "a": timed out after 3 s')
         expect(error.message).toContain("does not lead region 1")
         expect(cluster.counted("rawGet")).toBeLessThan(100)
       })
@@ -236,7 +236,7 @@ describe("connections and stores", () => {
         cluster.misbehave = () => "swallow"
         const error = yield* advancing(Effect.flip(write(client, { timeoutMs: 12_000 })))
         expect(error.reason).toBe("undetermined")
-        expect(error.message).toContain("timed out after 12000 ms (1 attempt")
+        expect(error.message).toContain("timed out after 12 s (1 attempt")
       })
     )
   )

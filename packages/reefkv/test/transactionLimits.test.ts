@@ -63,7 +63,7 @@ describe("the time limit", () => {
         { timeoutMs: 5_000 }
       )
     )
-    expect(result).toMatchObject({ reason: "deadline", message: expect.stringContaining("timed out after 5000 ms") })
+    expect(result).toMatchObject({ reason: "deadline", message: expect.stringContaining("timed out after 5 s") })
     expect(ms).toBeWithin(5_000, 5_050)
     expect(signal?.reason).toBe(result)
     expect(await timed(() => db.add(["n"], 5n))).toEqual({ result: 5n, ms: 0 })

@@ -6,10 +6,12 @@
  * A process that stops for longer than its lease (a full disk, a suspended machine) can believe that it still has the lock when
  * another process has it already. Only the receiver of its writes can notice that, by the token, which grows with each lease.
  */
+
 import { checkSignal } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
 import { checkNotLazy, checkOptions } from "@reefkv/client/internal"
 import { decodeValue, encodeValue, msOf, tuplesWith } from "@reefkv/format"
+import { timeoutText } from "@reefkv/wire/internal"
 import { abortWith } from "../common/abortWith.ts"
 import type { Lifetime } from "../common/Background.ts"
 import type { Clock } from "../common/Clock.ts"
@@ -116,7 +118,7 @@ const cancelled = (name: string, { reason: cause }: AbortSignal): Error =>
   Object.assign(errorIn(`lock ${name}`, "its signal was aborted before the function began", "closed"), { cause })
 
 const notInTime = (name: string, waitMs: number): Error =>
-  errorIn(`lock ${name}`, `timed out after ${waitMs} ms waiting for the lock`, "deadline")
+  errorIn(`lock ${name}`, `timed out after ${timeoutText(waitMs)} waiting for the lock`, "deadline")
 
 const tooSlow = (name: string, ttlMs: number): Error =>
   errorIn(

@@ -8,8 +8,10 @@
  *
  * After `job.done` or `job.postpone` has committed, the message is no longer under its lease, so none of the three changes it.
  */
+
 import { checkNotLazy, checkOptions, checkSurplus } from "@reefkv/client/internal"
 import { attemptsOf, type Message, messageId, serialOf } from "@reefkv/format/internal"
+import { timeoutText } from "@reefkv/wire/internal"
 import { abortWith } from "../common/abortWith.ts"
 import type { Background } from "../common/Background.ts"
 import type { Duration } from "../common/duration.ts"
@@ -306,7 +308,7 @@ export class Attempt<Output> {
   private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {
     await this.worker.clock.pause(timeoutMs, ended)
     if (ended.aborted || this.isInterrupted) return
-    const error = errorIn(this.worker.queue.name, `the job timed out after ${timeoutMs} ms`, "deadline")
+    const error = errorIn(this.worker.queue.name, `the job timed out after ${timeoutText(timeoutMs)}`, "deadline")
     this.refusal = error
     this.outcome.resolve({ type: "failed", error })
     this.timedOut.abort(error)

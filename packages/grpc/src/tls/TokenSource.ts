@@ -2,6 +2,7 @@
  * The token that a client sends with each call, as `authorization: Bearer …`. A server that no longer accepts it answers
  * UNAUTHENTICATED, and has not begun with the request. So a caller can renew the token and repeat the request, whatever it is.
  */
+import { timeoutText } from "@reefkv/wire/internal"
 import { Data, Effect, Semaphore } from "effect"
 
 /** The program's function for tokens has failed, or its text cannot be a token. */
@@ -49,7 +50,8 @@ export const makeTokenSource = Effect.fnUntraced(function* (
   let token = yield* take
   const takeInTime = Effect.timeoutOrElse(take, {
     duration: renewalMsMax,
-    orElse: () => Effect.fail(new TokenError({ message: `the token function timed out after ${renewalMsMax} ms` }))
+    orElse: () =>
+      Effect.fail(new TokenError({ message: `the token function timed out after ${timeoutText(renewalMsMax)}` }))
   })
   let renewals = 0
   const oneAtATime = Semaphore.makeUnsafe(1)

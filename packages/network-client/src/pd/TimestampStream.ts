@@ -5,9 +5,11 @@
  *
  * Each caller gets its timestamp or an error, once. After an error the next caller opens a new stream.
  */
+
 import { GrpcCode, GrpcError, type RequestStream } from "@reefkv/grpc"
 import { defaultPdTimes, type PdChannel } from "@reefkv/pd-client"
 import { composeTimestamp, pdpb, services } from "@reefkv/wire"
+import { timeoutText } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { Defer } from "../time/Defer.ts"
 
@@ -79,7 +81,8 @@ export class TimestampStream {
     const look = Effect.sync(() => {
       this.isWatched = false
       if (this.asked.length === 0) return
-      if (this.requests === request) this.reset(`the timestamp request timed out after ${this.answerMsMax} ms`)
+      if (this.requests === request)
+        this.reset(`the timestamp request timed out after ${timeoutText(this.answerMsMax)}`)
       else this.watch()
     })
     this.fork(Effect.andThen(Effect.sleep(this.answerMsMax), look))

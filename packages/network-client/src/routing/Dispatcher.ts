@@ -17,7 +17,7 @@
 import { GrpcCode, GrpcError, isDenial, type TokenSource, traceHeaders } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
 import { isOverLimit, type metapb } from "@reefkv/wire"
-import { codeOfText, hasFeature, type KvErrorCode } from "@reefkv/wire/internal"
+import { codeOfText, hasFeature, type KvErrorCode, timeoutText } from "@reefkv/wire/internal"
 import { type Clock, Effect, type Fiber, type Random, Result } from "effect"
 import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { type KvError, type KvErrorReason, nothingWritten, reasonOfText } from "../contract/KvError.ts"
@@ -374,7 +374,7 @@ export class Dispatcher implements CallOwner {
     call.noteUnreached()
     call.trouble = isLeaderElsewhere
       ? `store ${peer.storeId} did not answer, and the region has changed or has another leader now`
-      : `store ${peer.storeId} did not answer within ${this.options.attemptTimeoutMs} ms`
+      : `store ${peer.storeId} did not answer within ${timeoutText(this.options.attemptTimeoutMs)}`
     this.afterSilence(call, "noAnswer", region, peer, sent)
   }
 

@@ -1,6 +1,8 @@
 /** Builds the error of a failed call, and classifies errors of gRPC for the Dispatcher. */
+
 import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
 import { isOverLimit, printable } from "@reefkv/wire"
+import { timeoutText } from "@reefkv/wire/internal"
 import { isNotConnected, isUnknownHost } from "../contract/grpcTexts.ts"
 import { KvError, type KvErrorCode, type KvErrorReason } from "../contract/KvError.ts"
 import { unreachableStores } from "../contract/unreachable.ts"
@@ -52,7 +54,7 @@ export const endAtDeadline = (call: Call, locator: Locator): string => {
   const last = call.trouble === "" || unreached.includes(call.trouble) ? "" : `; last: ${call.trouble}`
   const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
   const stores = unreached.length === 0 ? "" : `: ${unreachableStores(unreached)}`
-  return `timed out after ${Math.round(call.timeoutMs)} ms (${tried}${last})${stores}`
+  return `timed out after ${timeoutText(Math.round(call.timeoutMs))} (${tried}${last})${stores}`
 }
 
 /** Errors that every request to this store would get. */

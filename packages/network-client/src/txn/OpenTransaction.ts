@@ -7,7 +7,9 @@
  * The body can lock keys (BodyLocks.ts). While it holds locks, the transaction sends heartbeats to their primary key, so that they
  * do not expire. A rerun can also have the store locks of its rerun lock, which RerunLock.ts keeps.
  */
+
 import { mapKey } from "@reefkv/wire"
+import { timeoutText } from "@reefkv/wire/internal"
 import { Effect, type Fiber, Stream } from "effect"
 import { countOf, keyItems, rangeOf } from "../contract/arguments.ts"
 import { type Bytes, checkedKey, checkedValue, own, toKey } from "../contract/Bytes.ts"
@@ -361,7 +363,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   }
   onDue(): void {
     const limitMs = Math.round(this.deadlineMs - this.time.startMs)
-    const message = `transaction: timed out after ${limitMs} ms while its function was running${nothingWritten}. The function may have been waiting for a store; otherwise shorten it, or raise timeoutMs`
+    const message = `transaction: timed out after ${timeoutText(limitMs)} while its function was running${nothingWritten}. The function may have been waiting for a store; otherwise shorten it, or raise timeoutMs`
     this.abandon(this.call.contention.explained(new KvError({ reason: "deadline", message }), limitMs))
   }
 

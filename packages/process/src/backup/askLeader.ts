@@ -4,7 +4,7 @@ import { request as secureRequest } from "node:https"
 import { KvError } from "@reefkv/client"
 import { headerOfToken, Security, tokenHeader } from "@reefkv/grpc"
 import { followRequest } from "@reefkv/grpc/internal"
-import { codeOfText, isUnknownPath } from "@reefkv/wire/internal"
+import { codeOfText, isUnknownPath, timeoutText } from "@reefkv/wire/internal"
 import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect, Result, Schedule } from "effect"
 
@@ -57,7 +57,7 @@ const exchange = Effect.fnUntraced(function* (
   }).pipe(
     Effect.timeoutOrElse({
       duration: timeoutMs,
-      orElse: () => unavailable(`the request to ${address} timed out after ${timeoutMs} ms`)
+      orElse: () => unavailable(`the request to ${address} timed out after ${timeoutText(timeoutMs)}`)
     })
   )
   const answer = Result.getOrElse(

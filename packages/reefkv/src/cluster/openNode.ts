@@ -6,6 +6,7 @@ import { connectStore, isolationOf } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import type { OnEvent } from "@reefkv/database/internal/api"
 import { shown } from "@reefkv/format"
+import { timeoutText } from "@reefkv/wire/internal"
 import type { MemoryPlan } from "@reefkv/wire/internal/memory"
 import type { BackupOptions } from "../backup/BackupOptions.ts"
 import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
@@ -104,7 +105,7 @@ const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEv
     if (endpoints === "late") {
       throw errorIn(
         "open",
-        `timed out after ${timeoutMs} ms waiting for the cluster: ${thread.waitsFor}`,
+        `timed out after ${timeoutText(timeoutMs)} waiting for the cluster: ${thread.waitsFor}`,
         "unavailable"
       )
     }

@@ -93,7 +93,7 @@ test("after its timeout a job has failed: the signal is aborted, the slot is fre
   await pause(44_000)
   expect([got, await jobs.counts()]).toEqual([[], { ...none, waiting: 1, running: 1 }])
   await pause(2_000)
-  expect(got.toSorted()).toEqual([expect.stringContaining("timed out after 45000 ms"), "deadline", "next"])
+  expect(got.toSorted()).toEqual([expect.stringContaining("timed out after 45 s"), "deadline", "next"])
   expect([failures(), await jobs.counts()]).toEqual([["job-failed slow 1", "job-dead slow 1"], { ...none, dead: 1 }])
 })
 

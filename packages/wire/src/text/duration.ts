@@ -19,3 +19,6 @@ export const parseDuration = (text: string): number | undefined => {
   } while (part.lastIndex < text.length)
   return ms
 }
+
+/** Formats a timeout for an error message: whole seconds as `5 s`, and any other value as `1500 ms`. */
+export const timeoutText = (ms: number): string => (ms > 0 && ms % unitMs.s === 0 ? `${ms / unitMs.s} s` : `${ms} ms`)
