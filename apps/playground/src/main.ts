@@ -194,7 +194,7 @@ const problemsOf = (input: {
 const outside = (flag: string, value: number, from: number, to: number): ReadonlyArray<string> =>
   value >= from && value <= to
     ? []
-    : [`${flag}: expected ${to === Number.MAX_SAFE_INTEGER ? `at least ${from}` : `${from} to ${to}`}, found ${value}`]
+    : [`${flag}: expected ${to === Number.MAX_SAFE_INTEGER ? `at least ${from}` : `${from} to ${to}`}, got ${value}`]
 
 /** The given directory, created if absent; without one a temporary directory, which is deleted with the scope. */
 const dataDirectory = Effect.fnUntraced(function* (given: Option.Option<string>) {

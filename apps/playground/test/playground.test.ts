@@ -200,11 +200,11 @@ describe("errors", () => {
       writeFileSync(badLine, "a\tb\nno tab here\n")
       const absent = join(workplace.directory, "absent.tsv")
       const refusals: ReadonlyArray<readonly [args: ReadonlyArray<string>, code: number, said: string]> = [
-        [["--stores", "0"], 2, "--stores: expected 1 to 16, found 0"],
-        [["--stores", "17"], 2, "--stores: expected 1 to 16, found 17"],
+        [["--stores", "0"], 2, "--stores: expected 1 to 16, got 0"],
+        [["--stores", "17"], 2, "--stores: expected 1 to 16, got 17"],
         [["--engine", "lmdb"], 2, 'Invalid value for flag --engine: "lmdb". Expected: "sqlite" | "rocksdb" | "memory"'],
-        [["--region-size", "10"], 2, "--region-size: expected at least 1024, found 10"],
-        [["--port", "65536"], 2, "--port: expected 0 to 65535, found 65536"],
+        [["--region-size", "10"], 2, "--region-size: expected at least 1024, got 10"],
+        [["--port", "65536"], 2, "--port: expected 0 to 65535, got 65536"],
         [["--sotres", "3"], 2, "Unrecognized flag: --sotres"],
         [["--load", absent], 1, `${absent}: cannot be read: there is no such file`],
         [["--load", badLine], 1, `${badLine}: line 2: expected key, a tab and a value`],

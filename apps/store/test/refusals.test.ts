@@ -46,31 +46,31 @@ describe("an invalid configuration", () => {
     [
       "an unknown engine",
       { "storage.engine": "lmdb" },
-      'storage.engine (flag --storage.engine): expected one of sqlite, rocksdb, memory, found "lmdb"'
+      'storage.engine (flag --storage.engine): expected one of sqlite, rocksdb, memory, got "lmdb"'
     ],
     [
       "a wrong type",
       { "raftstore.heartbeat-ticks": "two" },
-      'raftstore.heartbeat-ticks (flag --raftstore.heartbeat-ticks): expected an integer, found "two"'
+      'raftstore.heartbeat-ticks (flag --raftstore.heartbeat-ticks): expected an integer, got "two"'
     ],
     [
       "a lease longer than an election",
       { "raftstore.lease": "10s", "raftstore.election-ticks": "10" },
       "raftstore.lease (10000) must be at most raftstore.election-ticks - 1 ticks, 900 ms, or two leaders could serve reads"
     ],
-    ["an address without a port", { "server.addr": "localhost" }, 'server.addr: expected host:port, found "localhost"'],
+    ["an address without a port", { "server.addr": "localhost" }, 'server.addr: expected host:port, got "localhost"'],
     [
       "an invalid port",
       { "server.status-addr": "127.0.0.1:65536" },
-      'server.status-addr: expected host:port, found "127.0.0.1:65536"'
+      'server.status-addr: expected host:port, got "127.0.0.1:65536"'
     ],
     ["no scheduler", { "pd.endpoints": "" }, "pd.endpoints: expected at least one address"],
     [
       "a scheduler without a port",
       { "pd.endpoints": "pd.example" },
-      'pd.endpoints: expected host:port, found "pd.example"'
+      'pd.endpoints: expected host:port, got "pd.example"'
     ],
-    ["a label without a value", { "server.labels": "zone" }, 'server.labels: expected key=value, found "zone"']
+    ["a label without a value", { "server.labels": "zone" }, 'server.labels: expected key=value, got "zone"']
   ]
   test(
     "one error text each, exit code 2, and no directory is created",
@@ -98,7 +98,7 @@ describe("an invalid configuration", () => {
       const said = await Promise.all([bad, unknown, absent].map((config) => refusal(workplace, { config })))
       expect(said[0]).toStartWith(`2 error: ${bad}: not valid TOML at line 2, column `)
       expect(said[1]).toBe(
-        `2 error: ${unknown}: unknown key server.adress; did you mean server.addr?\n       storage.engine (${unknown}): expected one of sqlite, rocksdb, memory, found "rocks"`
+        `2 error: ${unknown}: unknown key server.adress; did you mean server.addr?\n       storage.engine (${unknown}): expected one of sqlite, rocksdb, memory, got "rocks"`
       )
       expect(said[2]).toBe(`2 error: ${absent}: cannot be read: there is no such file`)
       expect(await refusal(workplace, {}, { REEFKV_STORAGE_ENGIN: "memory" })).toBe(

@@ -106,7 +106,7 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
 })
 
 const decodeKey = (key: Key<unknown>, text: string, file: string | undefined): Result.Result<unknown, string> => {
-  const problem = `expected ${key.expects}, found "${text}"`
+  const problem = `expected ${key.expects}, got "${text}"`
   return Result.flatMap(
     Result.try({
       try: () => key.locate?.(text.trim(), file) ?? text,
@@ -179,7 +179,7 @@ const readToml = (table: Table, { toml }: Sources, written: Map<string, Written>
         const parts = partsOf(value, ofPairs.has(name))
         const nested = parts.find((part) => typeof part === "object")
         if (nested === undefined) written.set(name, { text: parts.join(","), where: toml.path, isInFile: true })
-        else problems.push(`${name} (${toml.path}): expected a single value, found ${kindOf(nested)}`)
+        else problems.push(`${name} (${toml.path}): expected a single value, got ${kindOf(nested)}`)
       }
     }
   }

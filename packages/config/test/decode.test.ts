@@ -71,10 +71,10 @@ describe("decodeConfig", () => {
       flags: { "raftstore.ticks": "1.5" }
     })
     expect(found).toEqual([
-      'storage.engine (reef.toml): expected one of sqlite, memory, found "rocks"',
-      'raftstore.tick (environment REEFKV_RAFTSTORE_TICK): expected a duration such as "100ms", "3s", "10m", found "soon"',
-      'raftstore.region-max-size (reef.toml): expected a size such as "96MiB", "512KiB" or a number of bytes, found "lots"',
-      'raftstore.ticks (flag --raftstore.ticks): expected an integer, found "1.5"'
+      'storage.engine (reef.toml): expected one of sqlite, memory, got "rocks"',
+      'raftstore.tick (environment REEFKV_RAFTSTORE_TICK): expected a duration such as "100ms", "3s", "10m", got "soon"',
+      'raftstore.region-max-size (reef.toml): expected a size such as "96MiB", "512KiB" or a number of bytes, got "lots"',
+      'raftstore.ticks (flag --raftstore.ticks): expected an integer, got "1.5"'
     ])
   })
 
@@ -118,7 +118,7 @@ describe("decodeConfig", () => {
 
   test("reports invalid TOML with its line", () => {
     expect(problems(toml("[server\naddr = 1"))[0]).toContain("reef.toml: not valid TOML at line")
-    expect(problems(toml("[server]\naddr = { a = 1 }"))[0]).toContain("expected a single value, found a table")
+    expect(problems(toml("[server]\naddr = { a = 1 }"))[0]).toContain("expected a single value, got a table")
   })
 
   test("the example file of a table decodes to its defaults", () => {

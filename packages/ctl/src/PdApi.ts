@@ -73,7 +73,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
 
   const execute = Effect.fnUntraced(function* (send: Send) {
     if (addresses.length === 0) {
-      return yield* new CtlError({ message: `--pd: expected host:port, found ${JSON.stringify(endpoints)}` })
+      return yield* new CtlError({ message: `--pd: expected host:port, got ${JSON.stringify(endpoints)}` })
     }
     const noAnswer = (asked: ReadonlyArray<string>) => (problem: CtlError | undefined) =>
       problem ?? unanswered(`no answer from ${asked.join(" or ")}: ${hint}`)

@@ -23,6 +23,6 @@ export const countFlag = (name: string, least: number, most?: number) =>
   Flag.Int(name).pipe(
     Flag.filter(
       (count) => count >= least && count <= (most ?? count),
-      (count) => `expected ${most === undefined ? `at least ${least}` : `${least} to ${most}`}, found ${count}`
+      (count) => `expected ${most === undefined ? `at least ${least}` : `${least} to ${most}`}, got ${count}`
     )
   )

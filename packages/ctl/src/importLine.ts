@@ -21,14 +21,14 @@ const objectOf = (text: string): Readonly<Record<string, unknown>> => {
   if (text.startsWith("[")) why = "; for an array, write one object on each line, as `jq -c '.[]'` does"
   else if (text === "{") why = "; write each object on one line, as `jq -c` does"
   else if (text.endsWith("},")) why = "; there is a comma after the object"
-  throw new TextError(`expected an object like {"key":"a","value":"b"}, found ${cut(text)}${why}`)
+  throw new TextError(`expected an object like {"key":"a","value":"b"}, got ${cut(text)}${why}`)
 }
 
 const bytesOf = (name: "key" | "value", object: Readonly<Record<string, unknown>>): Uint8Array => {
   const text = object[name] ?? undefined
   const digits = object[`${name}_hex`] ?? undefined
   if (text !== undefined && typeof text !== "string") {
-    throw new TextError(`${name} must be a string, found ${shown(text)}`)
+    throw new TextError(`${name} must be a string, got ${shown(text)}`)
   }
   if (digits === undefined) {
     if (text === undefined)
@@ -37,7 +37,7 @@ const bytesOf = (name: "key" | "value", object: Readonly<Record<string, unknown>
     throw new TextError(`${name} has half of a surrogate pair, which UTF-8 cannot hold; write bytes as ${name}_hex`)
   }
   if (typeof digits !== "string" || digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits)) {
-    throw new TextError(`${name}_hex must be a string of two hex digits for each byte, found ${shown(digits)}`)
+    throw new TextError(`${name}_hex must be a string of two hex digits for each byte, got ${shown(digits)}`)
   }
   const bytes = fromHex(digits)
   // `scan --json` writes both, and a person who edits its output changes only one.
@@ -49,7 +49,7 @@ const bytesOf = (name: "key" | "value", object: Readonly<Record<string, unknown>
 
 const expiryOf = (expiresAt: unknown): number => {
   const expected = "expires_at must be a number of seconds since 1970"
-  if (typeof expiresAt !== "number" || expiresAt < 0) throw new TextError(`${expected}, found ${shown(expiresAt)}`)
+  if (typeof expiresAt !== "number" || expiresAt < 0) throw new TextError(`${expected}, got ${shown(expiresAt)}`)
   if (expiresAt >= expiresAtMax) throw new TextError(`${expected}, and ${expiresAt} looks like milliseconds`)
   return Math.ceil(expiresAt)
 }

@@ -22,7 +22,7 @@ test("certs refuses a host with a port, and a client whose certificate would hav
 
 test("certs refuses more days than its authority is valid", async () => {
   for (const days of ["0", "3651", "99999999"]) {
-    expect(await certs("--days", days)).toContain(`--days: expected 1 to 3650, found ${days}`)
+    expect(await certs("--days", days)).toContain(`--days: expected 1 to 3650, got ${days}`)
   }
 })
 

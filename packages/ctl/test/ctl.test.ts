@@ -216,7 +216,7 @@ describe("the cluster", () => {
   test("settings are listed and changed; schedulers are paused and resumed", async () => {
     expect(await run("config", "max-snapshot-count", "7")).toEqual(["The config is updated."])
     expect(await json("config", "max-snapshot-count")).toEqual({ "schedule.max-snapshot-count": 7 })
-    expect(await run("config", "max-snapshot-count", "many")).toMatch(/^CtlError: .*must be an integer, found "many"/)
+    expect(await run("config", "max-snapshot-count", "many")).toMatch(/^CtlError: .*must be an integer, got "many"/)
     expect(await run("config", "nonsense")).toMatch(/^CtlError: there is no setting "nonsense"/)
     const isOn = async () =>
       ((await json("schedulers")) as ReadonlyArray<{ name: string; enabled: boolean }>).find(

@@ -49,7 +49,7 @@ test("import reads UTF-16 and CR, and a null as no expiry", async () => {
 })
 
 test.each([
-  ['{"key":"a","value":42}', "value must be a string, found 42"],
+  ['{"key":"a","value":42}', "value must be a string, got 42"],
   ['{"key":"a"}', "value must be a string, but is missing"],
   ['{"key":"","value":"b"}', "key is empty"],
   ['{"key_hex":"0x1","value":"b"}', "key_hex must be a string of two hex digits for each byte"],
@@ -61,7 +61,7 @@ test.each([
   ],
   [
     `{"key":"a","value":"${"x".repeat(80)}","expires_at":"9"}`,
-    'expires_at must be a number of seconds since 1970, found "9"'
+    'expires_at must be a number of seconds since 1970, got "9"'
   ],
   ['[{"key":"a","value":"b"}]', "write one object on each line"],
   ['{"key":"a","value":"b"},', "there is a comma after the object"]

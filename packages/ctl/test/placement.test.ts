@@ -19,6 +19,6 @@ test("merge waits for the larger region, and names why it is refused; labels are
 
   expect(String(await at("label", `${storeId}`, "zone=a", "host=h1"))).toMatch(/LABELS\n.* zone=a,host=h1$/)
   expect(String(await at("label", `${storeId}`, "zone="))).toEndWith(" host=h1")
-  expect(await at("label", `${storeId}`, "zone")).toBe('CtlError: expected key=value, found "zone"')
-  expect(await at("label", `${storeId}`, "zone=a b")).toContain('found "a b"')
+  expect(await at("label", `${storeId}`, "zone")).toBe('CtlError: expected key=value, got "zone"')
+  expect(await at("label", `${storeId}`, "zone=a b")).toContain('got "a b"')
 })

@@ -32,7 +32,7 @@ test.each([
   ["a=h2:2379", "no member has this scheduler's address, h1:2379"],
   ["a=h1:2379,a=h2:2379", "two members have the name a"],
   ["a=h1:2379,b=h1:2379", "two members have the address h1:2379"],
-  ["a=h1", 'expected host:port, found "h1"'],
+  ["a=h1", 'expected host:port, got "h1"'],
   ["a=0.0.0.0:2379", "other members cannot connect"],
   ["=h1:2379", "a name has letters"]
 ])("%s is refused", (list, text) => expect(parse(list)).toContain(text))

@@ -153,8 +153,8 @@ test("settings that name no place are refused", () => {
   const refusals = (config) => validateSchedulerConfig({ ...defaultSchedulerConfig, ...config }).join()
   expect(refusals({ isolationLevel: "zone" })).toContain("one of locationLabels (none)")
   expect(refusals({ locationLabels: ["zone", "Zone"] })).toContain("different keys")
-  expect(refusals({ locationLabels: ["zone=a"] })).toContain('found "zone=a"')
-  expect(refusals({ locationLabels: [3] })).toContain("found 3")
+  expect(refusals({ locationLabels: ["zone=a"] })).toContain('got "zone=a"')
+  expect(refusals({ locationLabels: [3] })).toContain("got 3")
 })
 
 test("a requested label outlasts restarts of scheduler and store; one that the store gives up is removed", () =>
@@ -167,7 +167,7 @@ test("a requested label outlasts restarts of scheduler and store; one that the s
       yield* first.service.putStore(makeStore(storeId, { labels: [label("rack", "r"), label("host", "h")] }))
       yield* first.service.setStoreLabels(storeId, [label("zone", "a")], { replace: false })
       const refusal = yield* refusalOf(first.service.setStoreLabels(storeId, [label("zone", "a b")], { replace: true }))
-      expect(refusal.message).toContain('found "a b"')
+      expect(refusal.message).toContain('got "a b"')
       yield* first.stop
       const { service } = yield* startScheduler(disk)
       expect((yield* service.getStore(storeId)).store.labels).toHaveLength(3)

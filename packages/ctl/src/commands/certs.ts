@@ -65,11 +65,11 @@ export const certs = Command.make(
     const wrongHost = hosts.find((host) => !hostName.test(host) && isIP(host) === 0)
     if (wrongHost !== undefined) {
       return yield* new CtlError({
-        message: `--hosts: expected a name or an IP address without a port, found ${JSON.stringify(wrongHost)}`
+        message: `--hosts: expected a name or an IP address without a port, got ${JSON.stringify(wrongHost)}`
       })
     }
     if (days < 1 || days > authorityDays) {
-      return yield* new CtlError({ message: `--days: expected 1 to ${authorityDays}, found ${days}` })
+      return yield* new CtlError({ message: `--days: expected 1 to ${authorityDays}, got ${days}` })
     }
     const names = ["ca", "server", ...clients, "token"]
     const existing = names.filter((name) => existsSync(filesIn(folder, name).cert))

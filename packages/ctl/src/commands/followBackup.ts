@@ -79,14 +79,14 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
   const keepMs = Option.isSome(keep) ? parseDuration(keep.value) : keepMsDefault
   if (keepMs === undefined || keepMs < 1_000) {
     return yield* new CtlError({
-      message: `--keep: expected a time such as 12h or 30d, found ${JSON.stringify(Option.getOrNull(keep))}`,
+      message: `--keep: expected a time such as 12h or 30d, got ${JSON.stringify(Option.getOrNull(keep))}`,
       exitCode: 2
     })
   }
   const intervalMs = Option.isSome(interval) ? parseDuration(interval.value) : backupIntervalMs.default
   if (intervalMs === undefined || !isBackupInterval(intervalMs)) {
     return yield* new CtlError({
-      message: `--interval: expected ${backupIntervalText}, found ${JSON.stringify(Option.getOrNull(interval))}`,
+      message: `--interval: expected ${backupIntervalText}, got ${JSON.stringify(Option.getOrNull(interval))}`,
       exitCode: 2
     })
   }

@@ -234,7 +234,7 @@ export const label = Command.make(
   Effect.fnUntraced(function* ({ id, labels }) {
     const malformed = labels.find((text) => text.indexOf("=") < 1)
     if (malformed !== undefined) {
-      return yield* new CtlError({ message: `expected key=value, found ${JSON.stringify(malformed)}` })
+      return yield* new CtlError({ message: `expected key=value, got ${JSON.stringify(malformed)}` })
     }
     const api = yield* pdApi
     const pairs = labels.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)])

@@ -42,7 +42,7 @@ export const makeTokenSource = Effect.fnUntraced(function* (
   const take = Effect.tryPromise({
     try: async () => {
       const token: unknown = await given()
-      if (typeof token !== "string") throw new Error(`expected a string, found ${typeof token}`)
+      if (typeof token !== "string") throw new Error(`expected a string, got ${typeof token}`)
       return token
     },
     catch: (error) => new TokenError({ message: error instanceof Error ? error.message : String(error) })

@@ -31,7 +31,7 @@ export const makeTokenKeys = (): { readonly publicKey: string; readonly privateK
   })
 
 const ofRightKind = (key: KeyObject): KeyObject => {
-  if (key.asymmetricKeyType !== keyKind) throw new Error(`expected an Ed25519 key, found ${key.asymmetricKeyType}`)
+  if (key.asymmetricKeyType !== keyKind) throw new Error(`expected an Ed25519 key, got ${key.asymmetricKeyType}`)
   return key
 }
 

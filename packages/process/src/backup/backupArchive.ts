@@ -27,9 +27,9 @@ export const backupArchive = Effect.fnUntraced(function* (values: BackupValues, 
     const needsArchive = restoreIfEmpty ? "restore-if-empty" : keyFile !== "" ? "key-file" : undefined
     return needsArchive === undefined ? undefined : yield* problem(`backup.${needsArchive}: needs backup.to`)
   }
-  if (keepMs < keepMsMin) return yield* problem(`backup.keep: expected at least 1s, found ${keepMs}ms`)
+  if (keepMs < keepMsMin) return yield* problem(`backup.keep: expected at least 1s, got ${keepMs}ms`)
   if (!isBackupInterval(intervalMs)) {
-    return yield* problem(`backup.interval: expected ${backupIntervalText}, found ${intervalMs}ms`)
+    return yield* problem(`backup.interval: expected ${backupIntervalText}, got ${intervalMs}ms`)
   }
   const { continuousLocation, openLocation, readKeyFiles } = yield* loadBackups
   const secrets = yield* BackupSecrets

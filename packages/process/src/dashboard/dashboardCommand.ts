@@ -26,7 +26,7 @@ const input = {
     Flag.withDefault(0),
     Flag.filter(
       (port) => port >= 0 && port <= 65_535,
-      (port) => `expected 0 to 65535, found ${port}`
+      (port) => `expected 0 to 65535, got ${port}`
     )
   )
 }

@@ -33,7 +33,7 @@ export const checkStores = (
 ): Effect.Effect<void, ConfigProblems> => {
   const refuse = (text: string) => Effect.fail(new ConfigProblems({ problems: [`node.stores: ${text}`] }))
   const { statusPort, storePort, stores } = node
-  if (stores < 1 || stores > storesMax) return refuse(`expected 1 to ${storesMax}, found ${stores}`)
+  if (stores < 1 || stores > storesMax) return refuse(`expected 1 to ${storesMax}, got ${stores}`)
   if (storage.memory !== 0 && storage.memory / stores < memoryBytesMin) {
     return refuse(`${stores} stores share storage.memory, and each must have ${tooLittleText}`)
   }

@@ -23,7 +23,7 @@ const problem = (text: string) => new ConfigProblems({ problems: [text] })
 /** Parses `host` or `host:port`. */
 const parseWithPort = (key: string, text: string, usualPort: number) =>
   Effect.mapError(parseAddress(key, /^(\[.*\]|[^:]*):\d+$/.test(text) ? text : addressOf(text, usualPort)), () =>
-    problem(`${key}: expected a host or host:port, found "${text}"`)
+    problem(`${key}: expected a host or host:port, got "${text}"`)
   )
 
 /** Parses an address to which other nodes connect. */
@@ -85,7 +85,7 @@ export const nodeParts = Effect.fnUntraced(function* (
   const twice = peers.find((peer, index) => peers.indexOf(peer) !== index)
   if (twice !== undefined) return yield* problem(`node.peers: ${twice} is listed twice`)
   for (const [key, port] of Object.entries({ "store-port": node.storePort, "status-port": node.statusPort })) {
-    if (port < 0 || port > portMax) return yield* problem(`node.${key}: expected 0 to ${portMax}, found ${port}`)
+    if (port < 0 || port > portMax) return yield* problem(`node.${key}: expected 0 to ${portMax}, got ${port}`)
   }
   const directory = expandHome(node.dataDir)
   const other = entries.find(

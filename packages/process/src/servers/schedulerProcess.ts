@@ -39,7 +39,7 @@ export const parseClusterId = (text: string): Effect.Effect<bigint | undefined, 
   return /^[1-9]\d*$/.test(text) && BigInt(text) < 2n ** 64n
     ? Effect.succeed(BigInt(text))
     : Effect.fail(
-        new ConfigProblems({ problems: [`recovery.cluster-id: expected the id of a cluster, found "${text}"`] })
+        new ConfigProblems({ problems: [`recovery.cluster-id: expected the id of a cluster, got "${text}"`] })
       )
 }
 

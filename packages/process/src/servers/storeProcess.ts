@@ -31,14 +31,12 @@ const parseLabel = (text: string) => {
   const at = text.indexOf("=")
   return at > 0
     ? Effect.succeed(metapb.StoreLabel.create({ key: text.slice(0, at), value: text.slice(at + 1) }))
-    : refuse(`server.labels: expected key=value, found "${text}"`)
+    : refuse(`server.labels: expected key=value, got "${text}"`)
 }
 
 const makeTracer = Effect.fnUntraced(function* (endpoint: string) {
   if (!URL.canParse(endpoint)) {
-    return yield* refuse(
-      `tracing.endpoint: expected a URL such as http://127.0.0.1:4318/v1/traces, found "${endpoint}"`
-    )
+    return yield* refuse(`tracing.endpoint: expected a URL such as http://127.0.0.1:4318/v1/traces, got "${endpoint}"`)
   }
   const { makeOtlpTracer } = yield* Effect.promise(() => import("@reefkv/grpc/otlp"))
   return yield* makeOtlpTracer({ url: endpoint, serviceName: "reefkv-store" })

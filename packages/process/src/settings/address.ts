@@ -16,7 +16,7 @@ export const parseAddress = (name: string, text: string): Effect.Effect<HostPort
   const match = /^(?:\[([0-9a-fA-F:]+)\]|([^:\s]+)):(\d{1,5})$/.exec(text)
   const port = Number(match?.[3])
   if (match === null || port > portMax) {
-    return Effect.fail(new ConfigProblems({ problems: [`${name}: expected host:port, found "${text}"`] }))
+    return Effect.fail(new ConfigProblems({ problems: [`${name}: expected host:port, got "${text}"`] }))
   }
   return Effect.succeed({ host: match[1] ?? match[2]!, port })
 }

@@ -19,7 +19,7 @@ const parseSeat = Effect.fnUntraced(function* (entry: string) {
   const address = addressOf(host, port)
   const name = at < 0 ? address : entry.slice(0, at)
   if (!/^[\w.:[\]-]{1,128}$/.test(name)) {
-    return yield* problem(`a name has letters, digits, ".", "_" and "-", found "${name}"`)
+    return yield* problem(`a name has letters, digits, ".", "_" and "-", got "${name}"`)
   }
   return { name, address }
 })

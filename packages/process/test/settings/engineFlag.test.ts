@@ -30,5 +30,5 @@ test.each([
   expect(await engineOf("--engine=memory", "--storage.engine=sqlite")).toBe(
     '--engine is "memory", but --storage.engine is "sqlite": give only one of them'
   )
-  expect(await engineOf("--engine=lmbd")).toContain('expected one of sqlite, rocksdb, memory, found "lmbd"')
+  expect(await engineOf("--engine=lmbd")).toContain('expected one of sqlite, rocksdb, memory, got "lmbd"')
 })

@@ -133,7 +133,7 @@ export const start = Command.make("start", flags, (input) =>
         return yield* new StartError({ message: "--advertise needs fixed ports: give --port and --store-port" })
       }
       if (stores < 1 || stores > storesMax) {
-        return yield* new StartError({ message: `--stores: expected 1 to ${storesMax}, found ${stores}` })
+        return yield* new StartError({ message: `--stores: expected 1 to ${storesMax}, got ${stores}` })
       }
       if (Option.isSome(data) && storesIn(data.value) > stores) {
         const found = storesIn(data.value)

@@ -257,7 +257,7 @@ export const locationLabelsMax = 6
 export const whyNotLabelKey = (key: unknown): string | undefined =>
   typeof key === "string" && /^\$?[a-z\d]([\w./-]{0,251}[a-z\d])?$/i.test(key)
     ? undefined
-    : `a label's key has letters, digits and "-_./", and begins and ends with a letter or digit, found ${JSON.stringify(key)}`
+    : `a label's key has letters, digits and "-_./", and begins and ends with a letter or digit, got ${JSON.stringify(key)}`
 
 const whyNotLocations = ({ isolationLevel, locationLabels }: SchedulerConfig): string | undefined => {
   const malformed = locationLabels.map(whyNotLabelKey).find((why) => why !== undefined)

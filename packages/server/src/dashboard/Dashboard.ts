@@ -106,10 +106,10 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
         const of = query.get("of") ?? "writes"
         const minutes = Number(query.get("minutes") ?? minutesMax)
         if (of !== "writes" && of !== "reads")
-          return refuse(400, `of must be writes or reads, found ${JSON.stringify(of)}`)
+          return refuse(400, `of must be writes or reads, got ${JSON.stringify(of)}`)
         return minutes > 0 && minutes <= minutesMax
           ? Effect.sync(() => compact(heat.read(of, minutes)))
-          : refuse(400, `minutes must be between 1 and ${minutesMax}, found ${JSON.stringify(query.get("minutes"))}`)
+          : refuse(400, `minutes must be between 1 and ${minutesMax}, got ${JSON.stringify(query.get("minutes"))}`)
       }
     },
     /** Reads or writes keys. */

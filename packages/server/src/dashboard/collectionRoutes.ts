@@ -115,7 +115,7 @@ export const collectionRoutes = (collections: Effect.Effect<Collections, BrowseF
         const asked = query.get("state") ?? "waiting"
         const state = states.find((one) => one === asked)
         if (state === undefined) {
-          return yield* refuse(400, `state must be one of ${states.join(", ")}, found ${JSON.stringify(asked)}`)
+          return yield* refuse(400, `state must be one of ${states.join(", ")}, got ${JSON.stringify(asked)}`)
         }
         const page = yield* pageRequest(query)
         return yield* answer(({ messages }) => messages?.({ queue, state, ...page }))
@@ -128,7 +128,7 @@ export const collectionRoutes = (collections: Effect.Effect<Collections, BrowseF
       handler: Effect.fnUntraced(function* ({ query }) {
         const [queue, state] = [yield* required(query, "queue"), yield* required(query, "state")]
         if (state !== "waiting" && state !== "delayed") {
-          return yield* refuse(400, `state must be waiting or delayed, found ${JSON.stringify(state)}`)
+          return yield* refuse(400, `state must be waiting or delayed, got ${JSON.stringify(state)}`)
         }
         return yield* answer(({ backlog }) => backlog?.(queue, state))
       })

@@ -27,5 +27,5 @@ export const foreignRequest = (request: HttpRequest, names: ReadonlyArray<string
   const type = request.headers["content-type"] ?? ""
   return /^application\/json\b/i.test(type)
     ? undefined
-    : `the content type must be application/json, found ${JSON.stringify(type)}`
+    : `the content type must be application/json, got ${JSON.stringify(type)}`
 }

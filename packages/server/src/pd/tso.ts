@@ -26,7 +26,7 @@ const whyNotRequest = (request: pdpb.TsoRequest): string | undefined => {
   }
   return request.count >= 1 && request.count <= TSO_COUNT_MAX
     ? undefined
-    : `tso count must be between 1 and ${TSO_COUNT_MAX}, found ${request.count}`
+    : `tso count must be between 1 and ${TSO_COUNT_MAX}, got ${request.count}`
 }
 
 const batchSize = (waiting: ReadonlyArray<pdpb.TsoRequest>): number => {

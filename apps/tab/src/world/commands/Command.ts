@@ -19,7 +19,7 @@ export const wholeOf = (text: string | undefined, what: string, max: number): nu
   const value = Number(text)
   return text !== undefined && Number.isInteger(value) && value >= 0 && value <= max
     ? value
-    : refuse(`expected ${what}, found ${text === undefined ? "nothing" : `"${text}"`}`)
+    : refuse(`expected ${what}, got ${text === undefined ? "nothing" : `"${text}"`}`)
 }
 
 /** Stores by what they are now, for tours and links. */

@@ -44,8 +44,7 @@ export const configChangeOf = (body: unknown): Result.Result<Partial<SchedulerCo
     const setting = findSetting(given)
     if (setting === undefined) return Result.fail(`unknown configuration item ${JSON.stringify(given)}`)
     const value = settingFromJson(setting, json)
-    if (value === undefined)
-      return Result.fail(`${given} must be ${setting.key.expects}, found ${JSON.stringify(json)}`)
+    if (value === undefined) return Result.fail(`${given} must be ${setting.key.expects}, got ${JSON.stringify(json)}`)
     change[setting.field] = value
   }
   return Result.succeed(change)

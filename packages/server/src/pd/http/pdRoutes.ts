@@ -206,7 +206,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         const state = request.query.get("state")
         if (state === "Up") yield* scheduler.cancelRemoveStore(id)
         else if (state === "Offline") yield* scheduler.removeStore(id, { force: false })
-        else return yield* refuse(400, `state must be Up or Offline, found ${JSON.stringify(state)}`)
+        else return yield* refuse(400, `state must be Up or Offline, got ${JSON.stringify(state)}`)
         return json("The store's state is updated.")
       })
     ),

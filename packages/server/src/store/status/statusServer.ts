@@ -63,8 +63,7 @@ export const statusRoutes = (source: StatusSource): ReadonlyArray<Route> => {
       handler: ({ query }) =>
         Effect.suspend(() => {
           const digits = query.get("from") ?? ""
-          if (!/^(?:[0-9a-f]{2})*$/i.test(digits))
-            return refuse(400, `from must be hex, found ${JSON.stringify(digits)}`)
+          if (!/^(?:[0-9a-f]{2})*$/i.test(digits)) return refuse(400, `from must be hex, got ${JSON.stringify(digits)}`)
           const regions = source.router.regions()
           const from = fromHex(digits)
           const page =
