@@ -21,6 +21,12 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
   [/(must be a number |")from 0 to 1(?=[,"])/g, "$1between 0 and 1"],
   ["from 1 to 1000 processes", "between 1 and 1000 processes"],
 
+  // Limits.
+  ["deleteMany takes 100000 rows at most", "deleteMany accepts at most 100000 rows"],
+  ["copyFrom copies 100000 rows at most", "copyFrom can copy at most 100000 rows"],
+  ["67108864 bytes at most", "at most 67108864 bytes"],
+  ["1000 different values at most", "at most 1000 distinct values"],
+
   // Durations.
   [/from (\d+ms) to 365000d/g, "between $1 and 365000d"],
   ["must be a time from ", "must be a duration between "],
@@ -55,6 +61,10 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
   ["the request is no valid", "the request is not a valid"],
   ["something else than its reads", "something other than its reads"],
   ['"is not whole"', '"is incomplete"'],
+  ["name is no array", "name is not an array"],
+  ["the schema takes no/", "the schema has no/"],
+  ["still gets changes", "is still receiving changes"],
+  ["has got changes since", "has received changes since"],
   ["not in the calendar", "not a valid date"],
   ["delimiter is in doubt", "delimiter is ambiguous"]
 ]

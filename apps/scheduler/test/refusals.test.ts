@@ -51,7 +51,7 @@ describe("a scheduler that cannot start", () => {
         `2 error: ${config}: unknown key schedule.max-replica; did you mean schedule.max-replicas?\n       storage.engine (${config}): expected one of sqlite, rocksdb, memory, got "etcd"`,
         "2 error: schedule.max-replicas must be an integer of at least 1, got 0",
         "2 error: schedule.store-disconnected (3600000), schedule.store-unhealthy (600000) and schedule.max-store-down (1800000) must rise in this order",
-        "2 error: unknown scheduler balance-moon; known are balance-leader, balance-region, balance-hot-region",
+        "2 error: unknown scheduler balance-moon; expected one of balance-leader, balance-region, balance-hot-region",
         '2 error: server.addr: expected host:port, got "127.0.0.1"'
       ])
       expect(Object.keys(directoryBytes(workplace.directory))).toEqual(["bad.toml"])

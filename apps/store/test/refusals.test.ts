@@ -269,8 +269,7 @@ describe("a scheduler that does not respond", () => {
       await cluster.scheduler.kill()
       const flags = { "pd.endpoints": cluster.scheduler.address, "storage.engine": "memory" }
       const waiting = [start(cluster.workplace, flags), start(cluster.workplace, flags)] as const
-      for (const store of waiting)
-        await store.waitForLine(/WARN +the scheduler does not answer, it will be asked again/)
+      for (const store of waiting) await store.waitForLine(/WARN +the scheduler does not answer, retrying/)
       expect(await waiting[0].stop()).toMatchObject({ code: 0 })
       expect(waiting[0].lines.filter(({ text }) => text.includes("does not answer"))).toHaveLength(1)
       await cluster.scheduler.restart()

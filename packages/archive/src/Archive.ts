@@ -75,7 +75,7 @@ export const checkName = (archive: string, name: string): Effect.Effect<void, Ar
     : Effect.fail(
         new ArchiveError({
           reason: "invalid",
-          message: `${archive}: ${JSON.stringify(name)} is not a name of an object`
+          message: `${archive}: ${JSON.stringify(name)} is not a valid object name`
         })
       )
 

@@ -129,7 +129,7 @@ test("frames that are missing, swapped, repeated or foreign are noticed, and so 
   ]
   for (const parts of forgeries) {
     objects.set("log/1", Buffer.concat(parts))
-    expect(await refusalOf(archive, "log/1")).toMatch(/^damaged: .* cut, changed or renamed/)
+    expect(await refusalOf(archive, "log/1")).toMatch(/^damaged: .* truncated, modified or renamed/)
   }
 })
 

@@ -36,7 +36,7 @@ const stating = (plainBytes: number, storedBytes = frame.length - 8) => {
 }
 
 test.each([
-  ["is cut within a compressed frame", { bytes: 100_000 }, frame.subarray(0, -1)],
+  ["is truncated within a compressed frame", { bytes: 100_000 }, frame.subarray(0, -1)],
   ["a compressed frame is not valid", { bytes: 100_000 }, stating(100_000, 100)],
   ["expands past its stated size of 5000 bytes", { bytes: 5_000 }, stating(5_000)],
   ["expands past its stated size of 100000 bytes", { bytes: 100_000 }, Buffer.concat([frame, frame])],

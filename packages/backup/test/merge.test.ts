@@ -93,7 +93,7 @@ test("single objects replace a damaged merged one, but a stale writer's object d
   await run(Effect.provide(merge(archive), Logger.layer([])))
   const problems: Array<string> = []
   expect(await readAll(archive, { onDamage: (problem: string) => problems.push(problem) })).toEqual(objects)
-  expect(problems).toEqual([`${mergedName(block)} in memory is cut: it has only 1 bytes`])
+  expect(problems).toEqual([`${mergedName(block)} in memory is truncated: it has only 1 bytes`])
   archive.objects.set(logName(7), stray)
   expect(await readAll(archive)).toEqual(objects.map((object) => (object.number === 7 ? problems[0] : object)))
 })

@@ -38,7 +38,7 @@ test.each([
   ["2026-03-01 10:00+25:00", "an offset from UTC that does not exist"],
   ["2026-03-01", "is a whole day"],
   ["yesterday", "is a whole day"],
-  ["1781134200", "is no timestamp of a database"],
+  ["1781134200", "is not a database timestamp"],
   ["10m", 'Write "10m ago"'],
   ["99999999 days ago", "is before 1970"],
   ["now", "the newest state is restored"],

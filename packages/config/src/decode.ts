@@ -146,7 +146,7 @@ const names = (table: Table): Map<string, string> => {
 }
 
 const kindOf = (value: unknown): string =>
-  value instanceof Date ? "a date; write text in quotes" : Array.isArray(value) ? "an array in an array" : "a table"
+  value instanceof Date ? "a date; write text in quotes" : Array.isArray(value) ? "a nested array" : "a table"
 
 const partsOf = (value: unknown, isPairs: boolean): ReadonlyArray<unknown> => {
   if (Array.isArray(value)) return value

@@ -116,7 +116,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     Schema.decodeUnknownEffect(schema)(body).pipe(
       Effect.mapError(
         ({ message }) =>
-          new CtlError({ message: `${endpoints}${path} returned a response that PD's API does not have: ${message}` })
+          new CtlError({ message: `${endpoints}${path} returned a response that does not match PD's API: ${message}` })
       )
     )
 
@@ -151,7 +151,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     if (status === 503) return yield* unanswered(said)
     return yield* new CtlError({
       message: isUnknownPath(said)
-        ? "the scheduler that leads runs alone, or is of an earlier release: upgrade all nodes first, or use `ctl remove-store`"
+        ? "the scheduler leader runs alone, or runs an earlier release: upgrade all nodes first, or use `ctl remove-store`"
         : said
     })
   })

@@ -34,7 +34,7 @@ const bytesOf = (name: "key" | "value", object: Readonly<Record<string, unknown>
     if (text === undefined)
       throw new TextError(`${name} must be a string, but is ${name in object ? "null" : "missing"}`)
     if (text.isWellFormed()) return encoder.encode(text)
-    throw new TextError(`${name} has half of a surrogate pair, which UTF-8 cannot hold; write bytes as ${name}_hex`)
+    throw new TextError(`${name} has a lone surrogate, which UTF-8 cannot encode; write bytes as ${name}_hex`)
   }
   if (typeof digits !== "string" || digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits)) {
     throw new TextError(`${name}_hex must be a string of two hex digits for each byte, got ${shown(digits)}`)
@@ -42,7 +42,7 @@ const bytesOf = (name: "key" | "value", object: Readonly<Record<string, unknown>
   const bytes = fromHex(digits)
   // `scan --json` writes both, and a person who edits its output changes only one.
   if (text !== undefined && !equalBytes(bytes, encoder.encode(text))) {
-    throw new TextError(`${name} and ${name}_hex differ; remove the one that is not meant`)
+    throw new TextError(`${name} and ${name}_hex differ; remove one of them`)
   }
   return bytes
 }
@@ -60,7 +60,7 @@ export const parseImportLine = (text: string, options: { readonly ignoreUnknown:
   const unknown = options.ignoreUnknown ? undefined : Object.keys(object).find((name) => !fields.includes(name))
   if (unknown !== undefined) {
     throw new TextError(
-      `unknown field ${shown(unknown)}; there are ${fields.join(", ")} (seconds since 1970). --ignore-unknown skips others`
+      `unknown field ${shown(unknown)}; the valid fields are ${fields.join(", ")} (seconds since 1970). --ignore-unknown skips others`
     )
   }
   const key = bytesOf("key", object)

@@ -44,7 +44,7 @@ export const openReader = Effect.fnUntraced(function* ({ txn }: { readonly txn: 
             Effect.flatMap((other) => Stream.runCollect(other.scan({ ...range, limit: 1, keysOnly: true }))),
             Effect.map(([first]) => {
               if (first === undefined) return undefined
-              if (!txn) return "there is data of transactions: add --txn"
+              if (!txn) return "there is transactional data: add --txn"
               return version === "V1" && isOfTransaction(first[0]) ? undefined : "there is raw data: leave out --txn"
             }),
             Effect.timeout(hintMs),

@@ -141,7 +141,7 @@ test(
     writeFileSync(join(name, "progress.jsonl"), `${lines.join("\n")}\n{"name":"0000`)
     for (const file of ["manifest.json", "000002.txn", "000003.txn"]) rmSync(join(name, file))
     expect(await runAt(source.scheduler.address, "backup", name, "--since", folder("full"))).toContain(
-      "go on with the same"
+      "continue with the same option"
     )
     expect((await backup(name)).timestamp).toBe(plan.timestamp)
     const again = JSON.parse(readFileSync(join(name, "manifest.json"), "utf8"))

@@ -227,7 +227,7 @@ describe("the cluster", () => {
     await run("resume", "balance-region")
     expect(await isOn()).toBe(true)
     expect(await run("pause", "patrol")).toContain("halt-scheduling")
-    expect(await run("pause", "nonsense")).toMatch(/^CtlError: there is no scheduler "nonsense"; there are /)
+    expect(await run("pause", "nonsense")).toMatch(/^CtlError: there is no scheduler "nonsense"; expected one of /)
   })
 
   test("remove-store refuses if the data has no other place", async () => {

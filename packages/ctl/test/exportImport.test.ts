@@ -30,9 +30,7 @@ const inAnHour = Math.floor(Date.now() / 1_000) + 3_600
 test("import refuses text that is not UTF-8, instead of storing other bytes", async () => {
   const latin1 = Buffer.from(linesOf({ key: "cafe", value: "1" }, { key: "café", value: "2" }), "latin1")
   expect(await importRaw(latin1)).toContain("line 2: the text is not UTF-8")
-  expect(await importRaw(linesOf({ key: "caf\ud800", value: "3" }))).toContain(
-    "line 1: key has half of a surrogate pair"
-  )
+  expect(await importRaw(linesOf({ key: "caf\ud800", value: "3" }))).toContain("line 1: key has a lone surrogate")
   expect(await runAt(pd, "scan", "--prefix", "caf")).toEqual([])
 })
 
@@ -54,7 +52,10 @@ test.each([
   ['{"key":"","value":"b"}', "key is empty"],
   ['{"key_hex":"0x1","value":"b"}', "key_hex must be a string of two hex digits for each byte"],
   ['{"key":"a","value":"new","value_hex":"62"}', "value and value_hex differ"],
-  ['{"key":"a","value":"b","ttl":60}', 'unknown field "ttl"; there are key, key_hex, value, value_hex, expires_at'],
+  [
+    '{"key":"a","value":"b","ttl":60}',
+    'unknown field "ttl"; the valid fields are key, key_hex, value, value_hex, expires_at'
+  ],
   [
     '{"key":"a","value":"b","expires_at":1800000000000}',
     "expires_at must be a number of seconds since 1970, and 1800000000000 looks like milliseconds"

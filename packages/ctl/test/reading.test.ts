@@ -33,9 +33,9 @@ test.each(["V1", "V2"] as const)(
   "with %s, get and scan name --txn for keys of transactions, and read them with it",
   async (version) => {
     const pd = clusters[version]
-    const note = "note: in this range there is data of transactions: add --txn"
+    const note = "note: in this range there is transactional data: add --txn"
     expect(await runAt(pd, "get", "city/1")).toBe(
-      "CtlError: there is no value for city/1 among the raw keys, but there is data of transactions: add --txn"
+      "CtlError: there is no value for city/1 among the raw keys, but there is transactional data: add --txn"
     )
     expect(await runAt(pd, "get", "city/")).toBe("CtlError: there is no value for city/")
     expect(await runAt(pd, "get", "--txn", "city/1")).toEqual(["Gore"])

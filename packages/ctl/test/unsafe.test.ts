@@ -101,7 +101,7 @@ test("keys without any replica are named, and get an empty region only on reques
     String(await runAt(pd, "unsafe", "remove-failed-stores", String(first.storeId), ...flags))
   expect(await remove("--dry-run")).toMatch(/No replica is left of 1 region\b.*\n.*\n +\d+ +-∞ +\+∞/)
   expect(await remove("--accept-loss")).toContain("0 regions recovered.\nNo replica is left of these keys")
-  expect(await remove("--accept-loss", "--create-empty")).toContain("1 made anew without data")
+  expect(await remove("--accept-loss", "--create-empty")).toContain("1 recreated without data")
   expect(await runAt(pd, "get", "a")).toBe("CtlError: there is no value for a")
   expect(await runAt(pd, "put", "a", "2")).toEqual(["stored"])
 }, 120_000)

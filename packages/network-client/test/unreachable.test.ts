@@ -132,7 +132,7 @@ test.each([
 
 test("a host that is not known is named, and a write to it was not sent", () => {
   const error = new GrpcError({ code: GrpcCode.unavailable, message: "Name resolution failed for target dns:s1:20160" })
-  expect(storeProblem(1, "s1:20160", error)).toBe("store 1 at s1:20160 is no known host")
+  expect(storeProblem(1, "s1:20160", error)).toBe("store 1 at s1:20160 is not a known host")
   expect(neverSent(error)).toBe(true)
 })
 

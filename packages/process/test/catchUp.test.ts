@@ -43,7 +43,7 @@ const makeCluster = () => {
   }
   const ask: AskPort = (address, path, schema) =>
     Effect.mapError(Schema.decodeUnknownEffect(schema)(answerOf(address, path)), () => ({
-      message: `${address} gives no status`,
+      message: `cannot get the status of ${address}`,
       isClosed: true
     }))
   const whyBehind = Effect.runSync(makeCatchUp(ask, { address: "a", storeId: 1, links: () => cluster.links }))
@@ -94,9 +94,9 @@ test("a node waits until the leader hears its scheduler and its store", async ()
   const { cluster, whyBehind } = makeCluster()
   cluster.schedulers[0]!.is_silent = true
   cluster.stores[0]!.state_name = "Disconnected"
-  expect(await whyBehind()).toBe("the leader does not hear its scheduler")
+  expect(await whyBehind()).toBe("the leader receives no responses from its scheduler")
   cluster.schedulers[0]!.is_silent = false
-  expect(await whyBehind()).toBe("the leader does not hear its store")
+  expect(await whyBehind()).toBe("the leader receives no heartbeats from its store")
 })
 
 test("a node of a new cluster waits for its voter, also before the third store has joined", async () => {

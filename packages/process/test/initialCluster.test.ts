@@ -34,7 +34,7 @@ test.each([
   ["a=h1:2379,b=h1:2379", "two members have the address h1:2379"],
   ["a=h1", 'expected host:port, got "h1"'],
   ["a=0.0.0.0:2379", "other members cannot connect"],
-  ["=h1:2379", "a name has letters"]
+  ["=h1:2379", "a name can contain only letters"]
 ])("%s is refused", (list, text) => expect(parse(list)).toContain(text))
 
 test("without a file of rights, only a certificate with the process's own name is a server", async () => {

@@ -70,7 +70,7 @@ test.each([
   ["0.0.0.0", "h1", [], "other nodes cannot connect"],
   ["h 1", "h1", [], 'expected a host or host:port, got "h 1"'],
   ["h1", "h1,h1:2379", [], "h1:2379 is listed twice"],
-  ["h1", "h1", ["data.sqlite"], "which no node wrote"]
+  ["h1", "h1", ["data.sqlite"], "which does not belong to a node"]
 ])("host %s with peers %s and the files %p is refused", (host, peers, entries, text) =>
   expect(Effect.runSync(Effect.flip(partsOf(host, peers, entries))).message).toContain(text)
 )

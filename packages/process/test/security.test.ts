@@ -54,7 +54,10 @@ describe("the files with rights of clients", () => {
   test("are refused with the file, the section and the mistake", async () => {
     const mistakes: ReadonlyArray<readonly [text: string, problem: string]> = [
       ["[shop", "not valid TOML at line 1"],
-      ['[shop]\nwrites = ["shop/"]', `[shop]: unknown name "writes"; there are read, write, keyspace, admin, server`],
+      [
+        '[shop]\nwrites = ["shop/"]',
+        `[shop]: unknown name "writes"; expected one of read, write, keyspace, admin, server`
+      ],
       ['[shop]\nwrite = "shop/"', `[shop]: Expected array at ["write"]`],
       ['[shop]\nwrite = [""]', "[shop]: an empty text is no range of keys; write .. for all keys"],
       ['[shop]\nread = ["m..a"]', "[shop]: m..a is no range of keys"],

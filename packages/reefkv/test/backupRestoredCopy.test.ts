@@ -21,7 +21,7 @@ test(
     yield* send(store, writer, { a: "2" })
     const objects = new Map(archive.objects)
     for (const copy of copies) {
-      expect(yield* problemOf(yield* startWriter(copy, archive))).toContain("has got changes since")
+      expect(yield* problemOf(yield* startWriter(copy, archive))).toContain("has received changes since")
     }
     expect(archive.objects).toEqual(objects)
     yield* send(store, writer, { a: "3" })

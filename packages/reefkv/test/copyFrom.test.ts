@@ -159,6 +159,6 @@ test("a transaction refuses more rows than it can hold, and gets none of them", 
   await before.in(raw).putMany(Array.from({ length: 100_000 }, (_, n) => [[n], n]))
   await before.in(raw).put([-1], 0)
   const problem = await db.transaction((tx) => tx.in(raw).copyFrom(before.in(raw)).catch(String))
-  expect(problem).toContain("copyFrom copies 100000 rows at most in a transaction")
+  expect(problem).toContain("copyFrom can copy at most 100000 rows in a transaction")
   expect(await db.in(raw).count()).toBe(0)
 }, 120_000)

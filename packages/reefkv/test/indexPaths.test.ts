@@ -254,7 +254,7 @@ describe("a wrong path", () => {
     ["address", "it is an object, which has no order"],
     ["tags", 'it is an array; an index on its elements is "tags[]"'],
     ["items.sku", "items is an array; its elements are items[]"],
-    ["name[]", "name is no array"],
+    ["name[]", "name is not an array"],
     ["name.length", "name has no fields"]
   ])("is refused if the schema shows it: %s", async (path, problem) => {
     await expect(use(schema, path)).rejects.toThrow(problem)

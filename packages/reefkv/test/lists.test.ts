@@ -171,7 +171,7 @@ describe("reads", () => {
     expect(() => table.list({ startsWith: "a" })).toThrow("needs a string as part 1")
     expect(() => table.listBy("slug", { startsWith: "\ud83d" })).toThrow("lone surrogate")
     expect(() => table.listBy(["user", "at"], { prefix: ["a", 1], startsWith: "" })).toThrow("has no more")
-    expect(() => table.byAny("at", range(0, 1_001))).toThrow("1000 different values at most")
+    expect(() => table.byAny("at", range(0, 1_001))).toThrow("at most 1000 distinct values")
     // @ts-expect-error: a text is no list of values
     expect(() => table.byAny("user", "u1")).toThrow("needs an array of values")
     // @ts-expect-error: a field is missing

@@ -91,9 +91,9 @@ test("nonsense and calls that are too large are refused", async () => {
     for (;;) yield ["a", 0] as [string, number]
   }
   const email = "x".repeat(5 * 2 ** 20)
-  await expect(table.deleteMany(endless())).rejects.toThrow("deleteMany takes 100000 rows at most")
+  await expect(table.deleteMany(endless())).rejects.toThrow("deleteMany accepts at most 100000 rows")
   await expect(table.putMany(rowsOf("b", 14).map(([key]) => [key, { email }]))).rejects.toThrow(
-    "67108864 bytes at most"
+    "at most 67108864 bytes"
   )
   await expect(table.putMany({} as never)).rejects.toThrow("putMany needs an array of [key, value]")
   await expect(table.putMany([{ email }] as never)).rejects.toThrow("a row must be [key, value]")

@@ -76,7 +76,7 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
       return Effect.fail(new GroupError({ message }))
     }
     if (damage !== undefined) {
-      const message = `the scheduler's replica is damaged: ${damage}. The other members fill it again if you start it with an empty data directory`
+      const message = `the scheduler's replica is damaged: ${damage}. The other members rebuild it if you start it with an empty data directory`
       return Effect.fail(new GroupError({ message, needsEmptyDirectory: true }))
     }
     const roster = readRoster(engine)

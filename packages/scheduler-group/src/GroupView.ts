@@ -186,7 +186,7 @@ export class GroupView {
           machine: address,
           text: isAtRisk ? `${text}: if one more stops, the cluster has no scheduler` : text,
           advice:
-            "Start it again, with an empty directory if its data is lost, or take it out with `ctl remove-node` (a separate scheduler: `ctl member remove`).",
+            "Start it again, with an empty directory if its data is lost, or remove it with `ctl remove-node` (a separate scheduler: `ctl member remove`).",
           storeIds: [],
           regionIds: []
         }

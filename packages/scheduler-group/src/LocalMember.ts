@@ -44,7 +44,7 @@ export const whyNotSeat = (own: Seat, seat: Seat): GroupError | undefined =>
   own.name === seat.name || (own.name === own.address && seat.name === seat.address)
     ? undefined
     : new GroupError({
-        message: `the data directory is that of the member ${seatText(own)}, not of ${seatText(seat)}. A member can change its address, but not its name. For a new member, start with an empty directory`,
+        message: `the data directory belongs to the member ${seatText(own)}, not to ${seatText(seat)}. A member can change its address, but not its name. For a new member, start with an empty directory`,
         needsEmptyDirectory: true
       })
 

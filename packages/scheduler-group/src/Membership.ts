@@ -111,13 +111,13 @@ export const makeMembership = (local: LocalMember, parts: TermInputs): Membershi
     const rivals = roster.members.filter(({ address, name }) => name === member.name || address === member.address)
     const other = rivals.find((rival) => seatText(rival) !== seatText(member))
     if (other !== undefined) {
-      return yield* refuse(`the member ${seatText(other)} has its name or its address: remove that one first`)
+      return yield* refuse(`the member ${seatText(other)} has the same name or address: remove that member first`)
     }
     if (seats > 0 && nodes.isLeaving(member.address)) return false
     if (seats > 0 && rivals.length === 0 && (roster.members.length >= membersMax || !votes.hasSeatFor(member, seats)))
       return false
     if (roster.members.length - rivals.length >= membersMax) {
-      return yield* refuse(`the group has ${membersMax} members already: remove one first`)
+      return yield* refuse(`the group already has ${membersMax} members: remove one first`)
     }
     const { receiver } = yield* Effect.mapError(
       links.hello(member.address, { clusterId: 0n, sender: view.self }, helloTimeoutMs),

@@ -80,7 +80,7 @@ const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): Grou
   const { initialMembers, knownClusterId, ownClusterId, seat } = applicant
   const { address, clusterId } = answers[0]!
   if (ownClusterId !== undefined) {
-    return `the data directory is that of a single scheduler of cluster ${ownClusterId}, but ${address} is already in a group of cluster ${clusterId}: only an empty directory can join it`
+    return `the data directory belongs to a single scheduler of cluster ${ownClusterId}, but ${address} is already in a group of cluster ${clusterId}: only an empty directory can join it`
   }
   if (knownClusterId === undefined) {
     const other = answers.find((answer) => answer.clusterId !== clusterId)

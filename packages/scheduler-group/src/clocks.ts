@@ -23,7 +23,8 @@ export const readClocks = ({ clusterId, groupClock: clock, links, self, view }: 
       ? Effect.void
       : Effect.timeoutOrElse(Effect.raceAll(view.others().map(askUntilInformed)), {
           duration: readClocksMsMax,
-          orElse: () => Effect.logWarning("too few members have told their time, so this leader trusts its own clock")
+          orElse: () =>
+            Effect.logWarning("too few members have reported their time, so this leader trusts its own clock")
         })
   )
 }

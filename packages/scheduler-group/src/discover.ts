@@ -92,7 +92,7 @@ export const discover = Effect.fnUntraced(function* (member: LocalMember): Effec
 })
 
 const noGroupText = (clusterId: ClusterId | undefined, round: Round): string =>
-  `no peer knows ${clusterId === undefined ? "a cluster, and only listed peers found one" : `cluster ${clusterId}`}${
+  `no peer knows ${clusterId === undefined ? "a cluster, and only listed peers can create one" : `cluster ${clusterId}`}${
     round.silent.length === 0 ? "" : `; no answer from ${silenceText(round)}`
   }`
 
@@ -145,7 +145,7 @@ const found = Effect.fnUntraced(function* (
   if (silent.length > 0) return `all initial members must answer; no answer from ${silenceText(round)}`
   if (ownClusterId !== undefined) return { clusterId: ownClusterId, members: [self], isFounder: true }
   const withRecords = answers.find(({ hasRecords }) => hasRecords)
-  if (withRecords !== undefined) return `${withRecords.address} founds the group with its data`
+  if (withRecords !== undefined) return `${withRecords.address} is creating the group with its data`
   if (options.initialMembers.length === 1 && (waitedMs < aloneWaitMs || callers.greeter !== undefined)) {
     return "a group may already have this address"
   }
@@ -166,7 +166,7 @@ const found = Effect.fnUntraced(function* (
   yield* becomeReady(member)
   const all = [self, ...answers.flatMap(({ receiver }) => receiver ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1))
   const unready = answers.find(({ isReady }) => !isReady)
-  if (unready !== undefined) return `the group is being founded, and ${unready.address} is not ready`
-  if (all[0] !== self) return "the group is being founded"
+  if (unready !== undefined) return `the group is being created, and ${unready.address} is not ready`
+  if (all[0] !== self) return "the group is being created"
   return { clusterId: yield* randomClusterId, members: seats === 0 ? all : all.slice(0, seats), isFounder: true }
 })

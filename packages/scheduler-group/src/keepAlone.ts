@@ -41,7 +41,7 @@ const giveUpOthers = Effect.fnUntraced(function* ({ saveMayLackWrites, view }: L
     const epoch = epochOf(status.region)
     const next = { confVer: epoch.confVer + headStart, version: epoch.version }
     const answer = yield* router.recover({ type: "keepAlone", regionId, epoch, next, term: status.term + headStart })
-    if (answer._tag === "Recovered") return yield* Effect.logWarning("all other schedulers are given up")
+    if (answer._tag === "Recovered") return yield* Effect.logWarning("all other schedulers were removed from the group")
     if (!answer.isTemporary || attempt === attemptsMax) return yield* refuse(answer.reason)
     yield* Effect.sleep(attemptPauseMs)
   }

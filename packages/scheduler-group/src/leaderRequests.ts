@@ -57,7 +57,8 @@ export const leaderRequests = (
       if (wanted !== undefined && health.avoids(to.id) && health.faultOf(to.id) !== undefined) {
         return remain(`${to.name} has a fault, which \`ctl status\` names`)
       }
-      const late = () => Effect.fail(schedulerError("unavailable", `${to.name} has not taken the leadership in time`))
+      const late = () =>
+        Effect.fail(schedulerError("unavailable", `${to.name} did not take over the leadership in time`))
       return own.resign(() => to.id).pipe(Effect.flatMap((hasMoved) => (hasMoved ? Effect.void : late())))
     })
 

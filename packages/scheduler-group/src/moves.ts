@@ -50,7 +50,7 @@ export const whyOutdated = (own: Member, { members }: grouppb.HelloResponse): Gr
 
 const copyError = (address: string) =>
   new GroupError({
-    message: `the member is running at ${address}, so this data directory is a copy of its own. To move the member, stop it before you copy its directory. For one more member, start with an empty directory`
+    message: `the member is running at ${address}, so this data directory is a copy of that member's. To move the member, stop it before you copy its directory. For one more member, start with an empty directory`
   })
 
 /** A start with the directory of an existing member. */
@@ -131,7 +131,7 @@ const awaitMajority = Effect.fnUntraced(function* (member: LocalMember, own: Mem
     const unlisted = findUnlisted(initialMembers, round.answers)
     if (unlisted !== undefined) {
       yield* onWait(
-        `its data directory is that of ${own.address}, whose cluster is running, but is not in the list of peers. To move the member, add ${addressesText(unlisted.members.filter(({ id }) => id !== own.id))} to that list. For a second cluster with this data, restore a backup`
+        `its data directory belongs to ${own.address}, whose cluster is running, but is not in the list of peers. To move the member, add ${addressesText(unlisted.members.filter(({ id }) => id !== own.id))} to that list. For a second cluster with this data, restore a backup`
       )
       yield* Effect.sleep(helloIntervalMs)
       continue

@@ -77,7 +77,7 @@ export const whyListIsWrong = (applicant: Applicant, round: Round): string | und
 }
 
 const differText = (applicant: Applicant, text: string, address: string): string =>
-  `the initial members differ: ${ownText(applicant)} here, but ${text} at ${address}. Give all the same list`
+  `the initial members differ: ${ownText(applicant)} here, but ${text} at ${address}. Give all members the same list`
 
 /** Returns why an applicant that is in its own list must not found a group yet. */
 export const whyListsDiffer = (applicant: Applicant, round: Round): string | undefined => {
@@ -117,7 +117,7 @@ export const whyNotJoin = (applicant: Applicant, round: Round): string | undefin
   const strangers = [applicant.seat, ...round.silent, ...founders].map(({ address }) => address)
   const unknown = strangers.filter((address) => !ofGroup.includes(address))
   return hasMostOf(unknown, own)
-    ? `${first.address} belongs to cluster ${first.clusterId}, which does not know most of the peers. ${bothLists(applicant, first)}. To join that cluster, list only nodes of it; to found a new one, list none of them`
+    ? `${first.address} belongs to cluster ${first.clusterId}, which does not know most of the peers. ${bothLists(applicant, first)}. To join that cluster, list only nodes of it; to create a new one, list none of them`
     : undefined
 }
 

@@ -33,6 +33,6 @@ export const resignIfFaulty = ({ health, self, view }: LocalMember, leadership: 
   Effect.suspend(() => {
     const to = leadership.now() && healthySuccessor(view, health)
     if (to === undefined) return Effect.void
-    const why = `scheduler ${self.name} gives up the leadership for its fault: ${health.faultOf(self.id)?.kind}`
+    const why = `scheduler ${self.name} is stepping down as leader because of a fault: ${health.faultOf(self.id)?.kind}`
     return Effect.all([Effect.logWarning(why), leadership.resign(() => to), Effect.sleep(preferIntervalMs)])
   })

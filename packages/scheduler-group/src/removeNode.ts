@@ -50,7 +50,7 @@ export const whyNotLeave = (members: ReadonlyArray<MemberStatus>, old: MemberSta
   const healthy = voters.length - silent.length
   return healthy * 2 > voters.length
     ? undefined
-    : `without ${old.name}, ${healthy} of the ${voters.length} schedulers that vote would be healthy, which is no quorum: start or remove ${silent.map(({ name }) => name).join(" and ")} first`
+    : `without ${old.name}, ${healthy} of the ${voters.length} schedulers that vote would be healthy, which is not a quorum: start or remove ${silent.map(({ name }) => name).join(" and ")} first`
 }
 
 /** `given` may be a host alone, as `--host` takes it. */
@@ -66,7 +66,7 @@ const findNode = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, given: str
     schedulerError(
       "notFound",
       member !== undefined
-        ? `the scheduler ${member.name} has no store: take it out with \`ctl member remove ${member.name}\``
+        ? `the scheduler ${member.name} has no store: remove it with \`ctl member remove ${member.name}\``
         : found.length > 1
           ? `several nodes have the host ${given}: name one of ${found.join(", ")}`
           : `no node has the address ${JSON.stringify(given)}; ${present.length === 0 ? "the cluster has only separate processes" : `there are ${present.join(", ")}`}`
@@ -161,12 +161,12 @@ export const makeNodeRemovals = (scheduler: SchedulerServiceShape, view: GroupVi
     const hasSeat = members.some((one) => one.address === address)
     const firsts = own.filter(({ store }) => store.nodeAddress === address).map(({ store }) => store.id)
     if (firsts.length > 1 && own.some(isUp)) {
-      const message = `the stores ${firsts.join(" and ")} both name the node ${address}, because a node has moved to the address of another one. Take the one that is gone out with \`ctl remove-store\` and \`ctl member remove\``
+      const message = `the stores ${firsts.join(" and ")} both name the node ${address}, because a node has moved to the address of another one. Remove the one that is gone with \`ctl remove-store\` and \`ctl member remove\``
       return yield* schedulerError("refused", message)
     }
     const obstacle =
       own.length > 0 && stayingStores(nodes, address).length === 0
-        ? "it is the last node, so its data has no other place"
+        ? "it is the last node, so there is nowhere to move its data"
         : (whyNotGiveSeat(address) ?? (replicas > 0 ? ((yield* lostQuorum) ?? whyNotMove(nodes, address)) : undefined))
     return {
       address,

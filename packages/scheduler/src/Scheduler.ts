@@ -217,7 +217,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const switchBalancer = Effect.fnUntraced(function* (name: string, storeId: number | undefined, on: boolean) {
     if (name === "evict-leader") {
       if (storeId === undefined || cluster.store(storeId) === undefined) {
-        return yield* schedulerError("notFound", `evict-leader needs a known store, not ${storeId ?? "none"}`)
+        return yield* schedulerError("notFound", `evict-leader needs a known store, got ${storeId ?? "none"}`)
       }
       yield* changeConfig(({ evictLeaderStores }) => {
         const others = evictLeaderStores.filter((id) => id !== storeId)
@@ -226,7 +226,10 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       return
     }
     if (!on && !schedulerNames.some((known) => known === name)) {
-      return yield* schedulerError("notFound", `unknown scheduler ${name}; known are ${schedulerNames.join(", ")}`)
+      return yield* schedulerError(
+        "notFound",
+        `unknown scheduler ${name}; expected one of ${schedulerNames.join(", ")}`
+      )
     }
     yield* changeConfig(({ schedulers }) => {
       const others = schedulers.filter((other) => other !== name)

@@ -77,7 +77,7 @@ export const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => 
 export const foreignPageRefusal = (request: HttpRequest): HttpResponse | undefined =>
   // PD's API accepts a body of any type, so a web page could send it a form.
   request.method !== "GET" && isForeign(request)
-    ? json("pages of other origins must not change the cluster", 403)
+    ? json("cross-origin requests cannot change the cluster", 403)
     : undefined
 
 /** The counters of a process, which follow its events until the scope closes. */

@@ -1,6 +1,6 @@
 /** The one syntax of durations, which settings, flags and the options of the API share. */
 import { expect, test } from "bun:test"
-import { parseDuration } from "../src/text/duration.ts"
+import { parseDuration, timeoutText } from "../src/text/duration.ts"
 
 test.each([
   ["0", 0],
@@ -39,4 +39,8 @@ test.each([
 ])("%j is no duration, and does not disturb the next call", (text) => {
   expect(parseDuration(text)).toBeUndefined()
   expect(parseDuration("1s")).toBe(1_000)
+})
+
+test("a timeout is printed in seconds only if that loses nothing", () => {
+  expect([0, 100, 1_000, 1_500, 120_000].map(timeoutText)).toEqual(["0 ms", "100 ms", "1 s", "1500 ms", "120 s"])
 })

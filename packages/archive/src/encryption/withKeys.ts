@@ -72,7 +72,7 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
       const beginning = yield* beginningOf(stored, headerBytes)
       if (!magic.equals(beginning.subarray(0, magic.length))) {
         if (reading.includes("none")) return prepend(beginning, stored)
-        if (beginning.length < magic.length) return yield* refuse("damaged", "is damaged: it is cut short")
+        if (beginning.length < magic.length) return yield* refuse("damaged", "is damaged: it is truncated")
         // Otherwise a person who can write to the archive could replace encrypted data without having the key.
         return yield* refuse(
           "wrong-key",
@@ -80,7 +80,7 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
         )
       }
       const header = decodeHeader(beginning.subarray(0, headerBytes))
-      if (header === undefined) return yield* refuse("damaged", "is damaged: its header is cut or changed")
+      if (header === undefined) return yield* refuse("damaged", "is damaged: its header is truncated or modified")
       if (header.version !== version) return yield* refuse("unsupported", "was encrypted by a later release of ReefKV")
       const key = keysById.get(header.keyId)
       if (key === undefined) {
@@ -95,7 +95,9 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
       const frames = new BlockReader(prepend(beginning.subarray(headerBytes), stored))
       return mapBlocks(frames, frameBytes + tagBytes, (frame) => {
         const content = cipher.decrypt(frame)
-        return content ? Effect.succeed(content) : refuse("damaged", "is damaged: it was cut, changed or renamed")
+        return content
+          ? Effect.succeed(content)
+          : refuse("damaged", "is damaged: it was truncated, modified or renamed")
       })
     })
   }

@@ -91,10 +91,10 @@ export const readManifest = Effect.fnUntraced(function* (archive: Archive) {
     Effect.mapError(() => damaged("It is not JSON with the fields sha256 and backup"))
   )
   if (sha256Of(JSON.stringify(backup)) !== sha256)
-    return yield* damaged("It does not fit its checksum: a value or the order of its fields was changed")
+    return yield* damaged("It does not match its checksum: a value or the order of its fields was changed")
   const { moreFiles = [], ...manifest } = yield* Schema.decodeUnknownEffect(Stored)(backup).pipe(
     Effect.mapError(
-      (error) => new BackupError({ code: "unusable", message: `${path} is of another version: ${error.message}` })
+      (error) => new BackupError({ code: "unusable", message: `${path} has an unsupported version: ${error.message}` })
     )
   )
   const layer: Layer = { archive, manifest: { ...manifest, files: [...manifest.files, ...moreFiles] }, sha256 }

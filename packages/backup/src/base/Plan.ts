@@ -85,7 +85,8 @@ export const removePlan = Effect.fnUntraced(function* (archive: Archive) {
     // Credentials that may only add objects are a protection that users choose. Readers ignore the plan of a complete backup.
     Effect.catchIf(
       ({ reason }) => reason === "denied",
-      ({ message }) => Effect.logWarning(`the backup is complete, but its files of progress stay: ${message}`)
+      ({ message }) =>
+        Effect.logWarning(`the backup is complete, but its progress files could not be deleted: ${message}`)
     )
   )
 }, withArchiveRetries)

@@ -42,7 +42,7 @@ export const readBase = Effect.fnUntraced(function* (
     if (layer.sha256 !== since.sha256) {
       return yield* new BackupError({
         code: "unusable",
-        message: `${last.archive.name} builds on another backup than the one that is now in ${layer.archive.name}`
+        message: `${last.archive.name} is based on a different backup from the one that is now in ${layer.archive.name}`
       })
     }
     if (layers.length === layersMax) {

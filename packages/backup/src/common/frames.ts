@@ -47,7 +47,7 @@ export const compress = Effect.fnUntraced(function* (bytes: Uint8Array): Effect.
   return Buffer.concat(parts)
 })
 
-export const cutText = "it is cut within a compressed frame"
+export const cutText = "it is truncated within a compressed frame"
 export const expandsText = (bytes: number): string => `it expands past its stated size of ${bytes} bytes`
 const shortText = (bytes: number): string => `it expands to less than its stated size of ${bytes} bytes`
 

@@ -42,7 +42,7 @@ export const parseLocation = (text: string, kind: "manual" | "continuous"): Resu
     return refuse("looks like a mistyped URL. Write s3://bucket/prefix. If you mean a folder, create it first")
   }
   if (kind === "continuous" && /^(~|\$\{?\w+\}?[/\\])/.test(path)) {
-    return refuse("begins with ~name or a variable that no shell has replaced. Write the whole path of the folder")
+    return refuse("begins with ~name or a variable that the shell did not expand. Use the full path of the folder")
   }
   return Result.succeed(path)
 }

@@ -51,4 +51,4 @@ export interface BackupEndpoint {
 }
 
 export const cannotGoOn =
-  "the stores have deleted old versions since this backup began, so it cannot go on. Begin a new one in an empty folder"
+  "the stores have deleted old versions since this backup began, so it cannot continue. Start a new one in an empty folder"

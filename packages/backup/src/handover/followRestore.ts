@@ -201,7 +201,7 @@ export const finishFollowing = Effect.fnUntraced(function* (
   yield* target.raiseTimestamps(source.timeline.last.to)
   yield* Fiber.join(quiet)
   if (at === undefined && (yield* whole).timeline.last.logBytes !== source.timeline.last.logBytes) {
-    const message = `${archive.name} still gets changes. Stop the writers of its database, and run this command again`
+    const message = `${archive.name} is still receiving changes. Stop the writers of its database, and run this command again`
     return yield* new BackupError({ message })
   }
   const base = yield* baseOf(source)

@@ -137,7 +137,7 @@ export const decodeContent = (bytes: Uint8Array, sha256: string): Result.Result<
   const end = bytes.length
   let at = end < headOffset ? end : headOffset + view.getUint32(0)
   const head = decodeHead(new TextDecoder().decode(bytes.subarray(headOffset, at)))
-  if (Result.isFailure(head)) return Result.fail("is damaged: its head is not valid")
+  if (Result.isFailure(head)) return Result.fail("is damaged: its header is not valid")
   const changes: Array<LogChange> = []
   while (at + changeHeadBytes <= end) {
     const commitTs = view.getBigUint64(at)

@@ -46,11 +46,11 @@ export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: s
   if (bytes === undefined) return yield* fail("is missing")
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = bytes.length - checksumBytes
-  if (end < labelOffset) return yield* fail(`is cut: it has only ${bytes.length} bytes`)
+  if (end < labelOffset) return yield* fail(`is truncated: it has only ${bytes.length} bytes`)
   if (view.getUint32(0) !== magic) return yield* fail("is damaged, or is not an object of a backup's log")
   const sha256 = hex(bytes.subarray(end))
   if (hex(createHash("sha256").update(bytes.subarray(0, end)).digest()) !== sha256) {
-    return yield* fail("is damaged: it was cut or changed, because its checksum is wrong")
+    return yield* fail("is damaged: its checksum is wrong, so it was truncated or modified")
   }
   const at = labelOffset + view.getUint32(4)
   const label = Option.getOrUndefined(labelIn(new TextDecoder().decode(bytes.subarray(labelOffset, at))))
@@ -59,7 +59,7 @@ export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: s
     const { message } = fail(`has format ${label.format}, which only a later release of ReefKV reads`)
     return yield* new ArchiveError({ reason: "unsupported", message })
   }
-  if (label?.bytes === undefined) return yield* fail("is damaged: its head is not valid")
+  if (label?.bytes === undefined) return yield* fail("is damaged: its header is not valid")
   if (label.bytes < 0 || label.bytes > contentBytesMax) return yield* fail("is damaged: it states an impossible size")
   const content = yield* Effect.mapError(expand(bytes.subarray(at, end), label.bytes), (why) =>
     fail(`is damaged: ${why}`)

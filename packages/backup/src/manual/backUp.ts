@@ -72,7 +72,7 @@ const run = Effect.fnUntraced(function* <E, R>(
     const begunWith =
       earlier.since === undefined ? "no --since" : `--since ${locationFrom(folder, earlier.since.folder)}`
     return yield* new BackupError({
-      message: `the backup in ${folder} was begun with ${begunWith}: go on with the same, or name a new folder`
+      message: `the backup in ${folder} was started with ${begunWith}: continue with the same option, or name a new folder`
     })
   }
 
@@ -83,7 +83,7 @@ const run = Effect.fnUntraced(function* <E, R>(
   const previous = earlier ?? base?.[0].manifest
   if (previous && (previous.cluster !== String(clusterId) || previous.keyspace !== data.form.keyspace?.name)) {
     return yield* new BackupError({
-      message: `the backup in ${earlier ? folder : since} is of another ${endpoint.noun} or keyspace`
+      message: `the backup in ${earlier ? folder : since} belongs to another ${endpoint.noun} or keyspace`
     })
   }
   const timestamp = earlier === undefined ? yield* data.timestamp : BigInt(earlier.timestamp)

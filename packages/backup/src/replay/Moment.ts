@@ -80,7 +80,7 @@ const parse = (text: string, nowMs: number, local: Zone): Result.Result<Moment, 
   if (agoMs !== undefined) {
     return agoMs > nowMs ? Result.fail("is before 1970") : Result.succeed(Math.floor(nowMs - agoMs))
   }
-  if (/^\d+$/.test(text)) return Result.fail(`is no timestamp of a database, which has 18 or 19 digits. ${examples}`)
+  if (/^\d+$/.test(text)) return Result.fail(`is not a database timestamp, which has 18 or 19 digits. ${examples}`)
   if (new RegExp(`^(${dateSyntax}|today|yesterday)$`).test(text)) {
     return Result.fail(`is a whole day. Add the time of day, as in "${text} 15:30"`)
   }

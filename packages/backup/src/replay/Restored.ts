@@ -64,7 +64,7 @@ export const restoredOf = (
       : "A gap follows."
   const complete = `The archive is known to be complete until ${timeText(dates.completeUntil)}. ${afterwards}`
   const detours = damaged.map(
-    (problem) => `The restore went around damage, and has all transactions of its time: ${problem}.`
+    (problem) => `The restore bypassed damaged files, and includes all transactions up to its time: ${problem}.`
   )
   const notes = [
     ...(isBeforeGap ? [gap] : []),

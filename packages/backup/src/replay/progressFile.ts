@@ -22,7 +22,7 @@ const partIn = Schema.decodeUnknownOption(
 const withAdvice = Effect.mapError(
   ({ message }: BackupError) =>
     new BackupError({
-      message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir, or in a program with progressDir`
+      message: `${message}. A restore records its progress in this file: name a writable folder with --progress-dir, or in a program with progressDir`
     })
 )
 

@@ -106,7 +106,7 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   const file = named ?? (kept === undefined ? yield* openFile : undefined)
   if (file === undefined && kept === undefined) {
     return yield* new BackupError({
-      message: `this ${target.noun} cannot note the progress of a restore: name a folder for it with --progress-dir, or in a program with progressDir`
+      message: `this ${target.noun} cannot record the progress of a restore: name a folder for it with --progress-dir, or in a program with progressDir`
     })
   }
   const journal = kept ?? journalInMemory(first)

@@ -95,7 +95,7 @@ export const planTakeover = Effect.fnUntraced(function* (
     }
     return {
       type: "refuse",
-      message: `${archive.name} has got changes since this ${noun} was restored from it, and a takeover would lose them. Name another archive for this copy. To replace the original, stop it first and restore again`
+      message: `${archive.name} has received changes since this ${noun} was restored from it, and a takeover would lose them. Name another archive for this copy. To replace the original, stop it first and restore again`
     }
   }
   if (!mark.hasNewest || currentBaseOf(timeline) === undefined || mark.endTs <= last.to) {

@@ -159,7 +159,7 @@ export const makePaced = (timers: Timers): Paced => {
   return <A>(transaction: () => Promise<A>, isLocal = false): Promise<A> => {
     if (isAhead) return run(transaction, isLocal)
     if (waiting.length - next >= waitingMax) {
-      const message = `transaction: ${waitingMax} others have not begun yet; wait for some of them`
+      const message = `transaction: ${waitingMax} transactions are already waiting to start; wait for some of them`
       return Promise.reject(new KvError({ reason: "unavailable", code: "too-many-calls", message }))
     }
     const hasRoom = open < openMax && waiting.length === 0

@@ -60,7 +60,7 @@ export const backup = Command.make(
       if (isContinuous(flags)) return yield* continuousBackup(folder, flags, Option.isSome(since) || keepHours > 0)
       if (keepHours > 0 && Option.isSome((yield* root).data)) {
         return yield* new CtlError({
-          message: "--keep-hours: an embedded database keeps versions by its option historyMs",
+          message: "--keep-hours: an embedded database keeps versions according to its historyMs option",
           exitCode: 2
         })
       }

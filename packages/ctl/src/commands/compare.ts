@@ -29,7 +29,7 @@ export const compare = Command.make(
       const path = expandHome(other)
       const isCluster = !existsSync(path) && addressesIn(other).some((one) => /:\d+$/.test(one))
       if (!isCluster && Option.isSome(keyspace)) {
-        return yield* new CtlError({ message: `--other-keyspace: ${other} is no cluster`, exitCode: 2 })
+        return yield* new CtlError({ message: `--other-keyspace: ${other} is not a cluster`, exitCode: 2 })
       }
       const { compareData, connectEndpoint } = yield* backups
       const there = isCluster

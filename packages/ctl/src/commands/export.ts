@@ -70,7 +70,7 @@ export const exportLines = Command.make(
       rawData !== undefined &&
       (yield* rawData.pages(range, 0n))?.length
     ) {
-      return yield* new CtlError({ message: "there are only raw keys to export, and none of transactions: add --raw" })
+      return yield* new CtlError({ message: "there are no transactional keys to export, only raw keys: add --raw" })
     }
   }, Effect.scoped)
 ).pipe(

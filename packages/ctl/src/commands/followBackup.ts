@@ -192,7 +192,7 @@ export const continuousBackup = Effect.fnUntraced(function* (
   hasManualFlags: boolean
 ) {
   const usage = (message: string) => new CtlError({ message, exitCode: 2 })
-  if (flags.follow && flags.forget) return yield* usage("--follow and --forget exclude each other")
+  if (flags.follow && flags.forget) return yield* usage("--follow and --forget cannot be used together")
   if (!flags.follow && Option.isSome(flags.keep)) return yield* usage("--keep needs --follow")
   if (!flags.follow && Option.isSome(flags.interval)) return yield* usage("--interval needs --follow")
   if (hasManualFlags) return yield* usage("--since and --keep-hours are for a manual backup, not for a continuous one")

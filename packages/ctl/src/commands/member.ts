@@ -65,7 +65,7 @@ const keepAlone = Command.make(
     if (!force) {
       return yield* new CtlError({
         message:
-          "this gives up all other schedulers, and the last writes that only they have. Make sure that they never start again with their data, then add --force"
+          "this permanently removes all other schedulers, and loses any writes that only they have. Make sure that they never start again with their data, then add --force"
       })
     }
     const text = yield* (yield* pdApi).keepMemberAlone

@@ -18,7 +18,7 @@ const awaitMerged = Effect.fnUntraced(function* (source: number) {
     if (operator === undefined) looks++
     else if (operator.status !== "RUNNING") {
       return yield* new CtlError({
-        message: `the merge of region ${source} has ended without success: ${operator.reason}`
+        message: `the merge of region ${source} failed: ${operator.reason}`
       })
     }
     yield* Effect.sleep(lookMs)

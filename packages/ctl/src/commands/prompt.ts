@@ -92,7 +92,7 @@ export const makePrompt = <E, R>(
   const names = new Set(commands.subcommands.map(({ name }) => name))
   const runLine = Effect.fnUntraced(function* (line: string, shared: ReadonlyArray<ReadonlyArray<string>>) {
     const words = splitLine(line)
-    if (words === undefined) return yield* new CtlError({ message: `a quote is not closed: ${line}`, exitCode: 2 })
+    if (words === undefined) return yield* new CtlError({ message: `unterminated quote: ${line}`, exitCode: 2 })
     const [first] = words
     if (first === undefined) return
     if (!first.startsWith("-") && !names.has(first)) {

@@ -58,7 +58,7 @@ export const awaitNodeRemoved = Effect.fnUntraced(function* (api: PdApi, first: 
       if (performance.now() - stillSince > stillMs) {
         const [id] = now.store_ids
         return yield* new CtlError({
-          message: `the removal of node ${address} has stood still for a minute (${stepOf(now)}): ${now.obstacle ?? "`ctl schedulers` says what it waits for"}. It goes on without this command${id === undefined ? "" : `; \`ctl keep-store ${id}\` keeps the node`}`
+          message: `the removal of node ${address} has made no progress for a minute (${stepOf(now)}): ${now.obstacle ?? "`ctl schedulers` shows what it is waiting for"}. It continues in the background${id === undefined ? "" : `; \`ctl keep-store ${id}\` keeps the node`}`
         })
       }
       yield* Effect.sleep(lookMs)
@@ -72,7 +72,7 @@ export const awaitNodeRemoved = Effect.fnUntraced(function* (api: PdApi, first: 
 })
 
 export const removedNodeText = (address: string): string =>
-  `node ${address} is removed, and ends by itself unless it is of an earlier release: stop and disable its service, and delete its data directory`
+  `node ${address} is removed, and exits automatically unless it runs an earlier release: stop and disable its service, and delete its data directory`
 
 export const removeNode = Command.make(
   "remove-node",

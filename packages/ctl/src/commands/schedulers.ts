@@ -17,12 +17,14 @@ const checkName = Effect.fnUntraced(function* (name: string) {
     })
   }
   if (name === "merge-checker") {
-    return yield* new CtlError({ message: "merges stop with `ctl config merge-schedule-limit 0`, and go on with 8" })
+    return yield* new CtlError({
+      message: "merges stop with `ctl config merge-schedule-limit 0`, and resume when it is set to 8"
+    })
   }
   const known = (yield* (yield* pdApi).schedulers).map((one) => one.name)
   if (!known.includes(name)) {
     return yield* new CtlError({
-      message: `there is no scheduler ${JSON.stringify(name)}; there are ${known.join(", ")}`
+      message: `there is no scheduler ${JSON.stringify(name)}; expected one of ${known.join(", ")}`
     })
   }
 })

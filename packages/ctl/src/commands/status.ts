@@ -108,7 +108,7 @@ const readQueues = Effect.gen(function* () {
   Effect.scoped,
   Effect.timeoutOrElse({
     duration: queuesMsMax,
-    orElse: () => Effect.fail(new CtlError({ message: "this takes too long; try `reefkv ctl queues`" }))
+    orElse: () => Effect.fail(new CtlError({ message: "timed out; try `reefkv ctl queues`" }))
   }),
   Effect.catch(({ message }) =>
     Effect.as(Console.error(`note: the queues were not read: ${terminalLine(message)}`), [])

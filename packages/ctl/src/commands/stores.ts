@@ -108,7 +108,7 @@ const awaitRemoved = Effect.fnUntraced(function* (id: number, first: number) {
     if (performance.now() - stillSince > stillMs) {
       progress.end()
       return yield* new CtlError({
-        message: `no replica has left store ${id} for a minute; ${left} are there. The removal goes on: \`ctl status\` shows what it waits for, \`ctl keep-store ${id}\` cancels it`
+        message: `no replica has left store ${id} for a minute; ${left} remain. The removal continues: \`ctl status\` shows what it waits for, \`ctl keep-store ${id}\` cancels it`
       })
     }
     yield* Effect.sleep(lookMs)
@@ -179,11 +179,13 @@ export const removeStore = Command.make(
       const others = (yield* api.stores).filter((one) => one.store.id !== id && one.store.state_name === "Up")
       const needed = (yield* clusterHealth).regions.replicas_wanted
       if (others.length === 0) {
-        return yield* new CtlError({ message: `store ${id} is the only one that is up: its data has no other place` })
+        return yield* new CtlError({
+          message: `store ${id} is the only one that is up: there is nowhere to move its data`
+        })
       }
       if (others.length < needed) {
         const orLost = store.state_name === "Up" ? "" : ". If the new store needs the address of this one, add --lost"
-        const orNode = node === undefined ? "" : `. To go on with fewer replicas, run \`ctl remove-node ${node}\``
+        const orNode = node === undefined ? "" : `. To continue with fewer replicas, run \`ctl remove-node ${node}\``
         return yield* new CtlError({
           message: `${needed} replicas need ${needed} other stores: add one first${orLost}${orNode}`
         })
@@ -194,7 +196,7 @@ export const removeStore = Command.make(
     let advice =
       node === undefined
         ? ": stop its process, and delete its data directory"
-        : `. Node ${node} goes on with its other stores; to take it out, run \`ctl remove-node ${node}\``
+        : `. Node ${node} continues with its other stores; to remove it, run \`ctl remove-node ${node}\``
     if (isLastOfNode && !isMoving) {
       const removal = yield* throughFailover(lasting.nodeRemoval(node))
       // After --lost, the node may be back already with an empty directory.

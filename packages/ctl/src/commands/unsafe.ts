@@ -77,7 +77,7 @@ const recoverAll = Effect.fnUntraced(function* (failed: ReadonlySet<number>, isC
       const unknown = planRecovery(failed, known, []).lost.filter(
         ({ regionId }) => !lost.some((one) => one.regionId === regionId)
       )
-      return unknown.length === 0 ? undefined : `the scheduler has not heard of ${plural(unknown.length, "region")} yet`
+      return unknown.length === 0 ? undefined : `the scheduler has no report of ${plural(unknown.length, "region")} yet`
     })
   )
   progress.end()
@@ -112,7 +112,7 @@ const removeFailedStores = Command.make(
     const done = yield* recoverAll(failed, createEmpty)
     yield* print({ failed_store_ids: ids, ...done }, () =>
       [
-        `${plural(done.kept.length, "region")} recovered${done.created.length === 0 ? "" : `, ${done.created.length} made anew without data`}.`,
+        `${plural(done.kept.length, "region")} recovered${done.created.length === 0 ? "" : `, ${done.created.length} recreated without data`}.`,
         ...(done.lost.length === 0
           ? ["All keys can be read and written again. `ctl status` shows whether stores are missing for more replicas."]
           : [

@@ -23,17 +23,17 @@ export const lostText = (lost: ReadonlyArray<Lost>): string =>
 export const describePlan = (failed: ReadonlyArray<number>, { healthyCount, kept, lost }: Plan): string => {
   const stores = failed.length === 1 ? `Store ${failed[0]}` : `Stores ${failed.join(", ")}`
   return [
-    `${stores} would be given up for good. Delete their data: they must never run again.`,
+    `${stores} would be removed permanently. Delete their data: they must never run again.`,
     "",
     "What may be lost:",
-    "- Writes that only these stores had, also if clients got an answer for them.",
+    "- Writes that only these stores had, even if they were acknowledged to clients.",
     "- Parts of transactions: one region can have its part, and another one not.",
     "",
     `${plural(healthyCount, "region")} ${healthyCount === 1 ? "has its" : "have their"} quorum and ${healthyCount === 1 ? "stays" : "stay"} as ${healthyCount === 1 ? "it is" : "they are"}.`,
     ...(kept.length === 0
       ? []
       : [
-          `${plural(kept.length, "region")} without a quorum would go on from the replica that is furthest ahead:`,
+          `${plural(kept.length, "region")} without a quorum would continue from the replica that is furthest ahead:`,
           cutRows(
             kept.map((one) => [
               `${one.regionId}`,

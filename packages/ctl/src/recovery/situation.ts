@@ -18,7 +18,7 @@ export const checkFailed = Effect.fnUntraced(function* (ids: ReadonlyArray<numbe
     const answers = yield* Effect.option(askStore(found, "/status", Status))
     if (found.store.state_name === "Up" || (answers._tag === "Some" && answers.value.store_id === id)) {
       return yield* new CtlError({
-        message: `store ${id} is alive, or was until some seconds ago. Stop it if it is really lost, and try again when \`ctl stores\` shows it as Disconnected`
+        message: `store ${id} is alive, or was until a few seconds ago. Stop it if it is really lost, and try again when \`ctl stores\` shows it as Disconnected`
       })
     }
   }

@@ -120,7 +120,7 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
         return [Buffer.from(bytesOf(text.trim()))]
       if (exported !== undefined) return [converted(text, exported, anything)]
       if (isUnknown && options.ignoreUnknown) return []
-      if (isUnknown) throw new BadInput("the schema takes no such field. Empty the cell, or add --ignore-unknown")
+      if (isUnknown) throw new BadInput("the schema has no such field. Empty the cell, or add --ignore-unknown")
       const state = `State it with --type ${shown(`${names[at]}=TYPE`)}, where TYPE is string, number, boolean, bigint, date, bytes or json`
       if (type === undefined) {
         throw new BadInput(

@@ -131,7 +131,7 @@ export const parseJson = (text: string): unknown => {
   try {
     return /\d{16}/.test(text) ? JSON.parse(text, keepingDigits) : JSON.parse(text)
   } catch (error) {
-    throw error instanceof SyntaxError ? new BadInput(`this is not JSON (${error.message})`) : error
+    throw error instanceof SyntaxError ? new BadInput(`invalid JSON (${error.message})`) : error
   }
 }
 

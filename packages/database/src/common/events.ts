@@ -162,8 +162,8 @@ export const warn: OnEvent = (event) => {
   if (event.type === "backup-superseded" || event.type === "backup-taken") print(event.message)
   if (event.type === "backup-gap" || event.type === "watch-waits") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
-  if (event.type === "node-stopped") print(`${event.error.message}; calls go on if enough other nodes run`)
-  if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)
+  if (event.type === "node-stopped") print(`${event.error.message}; calls continue if enough other nodes run`)
+  if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be retried`)
 }
 
 /** So many events of one type and queue are printed in each period. */

@@ -62,7 +62,7 @@ export class QuerySnapshot {
     dependencies.ts = await this.read(reader.timestamp)
     const view: DatabaseSnapshot = {
       in: (collection) => {
-        if (isQueue(collection)) throw errorIn("live", "a query reads collections and counters, and this is a queue")
+        if (isQueue(collection)) throw errorIn("live", "a query can read only collections and counters, got a queue")
         dependencies.use(collectionRange(collection.name))
         const table = makeTableReader(
           { shapes, reader: () => reader, getNow: reader.getNow },

@@ -38,7 +38,7 @@ const refuseUnfinishedRestore = (directory: string): Effect.Effect<void, KvError
     const advice = "Let it finish, or repeat it with `reefkv ctl restore` or the option restoreIfEmpty"
     const refuse = (more: string) => cannotOpen(directory, `a restore into it has not finished. ${advice}${more}`)
     if (existsSync(join(directory, restoringFolder)))
-      return refuse(`. To give it up, or after an interrupted salvage, delete its folder ${restoringFolder}`)
+      return refuse(`. To abandon it, or after an interrupted salvage, delete its folder ${restoringFolder}`)
     return existsSync(join(directory, restoredFolder)) ? refuse("") : Effect.void
   })
 
@@ -46,7 +46,7 @@ const refuseUnfinishedRestore = (directory: string): Effect.Effect<void, KvError
 export const nodeRefusal = (directory: string | undefined): KvError =>
   new KvError({
     reason: "refused",
-    message: `${directory} belongs to a node of a cluster: open it with the option cluster, or start \`reefkv node --data\` on it and use connect. For a database that is alone again, restore a backup of the cluster into a new directory`
+    message: `${directory} belongs to a node of a cluster: open it with the option cluster, or start \`reefkv node --data\` on it and use connect. To get a standalone database again, restore a backup of the cluster into a new directory`
   })
 
 const isOfNode = (directory: string): boolean =>

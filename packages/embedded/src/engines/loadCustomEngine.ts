@@ -33,7 +33,7 @@ const importFactory = Effect.fnUntraced(function* (name: string): Effect.fn.Retu
   // CommonJS has all its exports in `default`.
   const main = fieldOf(module, "default")
   const factory = fieldOf(module, "engineFactory") ?? fieldOf(main, "engineFactory") ?? fieldOf(main, "default") ?? main
-  return factory ?? (yield* invalidArgument(`${name} is no engine: it exports neither engineFactory nor a default`))
+  return factory ?? (yield* invalidArgument(`${name} is not an engine: it exports neither engineFactory nor a default`))
 })
 
 const problemOf = (factory: unknown): string | undefined => {
@@ -53,8 +53,8 @@ export const loadCustomEngine = Effect.fnUntraced(function* (
   const factory: unknown = isDefinedEngine(given)
     ? { ...given, openEngine: (files: StoreFiles) => openPlainEngine(given, files) }
     : given
-  const name = typeof choice === "string" ? choice : "the option engine"
-  if (!isFactory(factory)) return yield* invalidArgument(`${name} is no engine: ${problemOf(factory)}`)
+  const name = typeof choice === "string" ? choice : "the engine option"
+  if (!isFactory(factory)) return yield* invalidArgument(`${name} is not an engine: ${problemOf(factory)}`)
   const { kind } = factory
   if (isEngineKind(kind)) {
     const { engineFactory } = yield* builtIn[kind]

@@ -30,7 +30,7 @@ const keptRecords = /^scheduler\/(etcd\/|record\/(?!backup\/|gc\/|cluster\/))/
 
 /** Runs `work` on the closed engine in `folder`, and commits whenever it yields. */
 const fill = Effect.fnUntraced(function* <A>(folder: string, work: (to: LoadedFamilies) => Iterator<void, A>) {
-  const attempt = <B>(step: () => B) => changeFiles("the salvage has failed", step)
+  const attempt = <B>(step: () => B) => changeFiles("the salvage failed", step)
   const file = yield* Effect.acquireRelease(
     attempt(() => new BulkLoad(folder)),
     (opened, exit) => Effect.sync(() => opened.close({ checkpoint: Exit.isSuccess(exit) }))

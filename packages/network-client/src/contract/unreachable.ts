@@ -6,7 +6,7 @@ import { errnoOf, isConnectionRefused, isNotConnected, isUnknownHost, tlsProblem
 /** What follows the address in a sentence. Undefined: the error says nothing about the address. No error: it is silent. */
 const causeOf = (error: GrpcError | undefined): string | undefined => {
   if (error === undefined || error.code === GrpcCode.deadlineExceeded) return "does not answer"
-  if (isUnknownHost(error)) return "is no known host"
+  if (isUnknownHost(error)) return "is not a known host"
   const tlsProblem = tlsProblemOf(error)
   if (tlsProblem !== undefined) return `cannot be used: ${tlsProblem}`
   if (!isNotConnected(error)) return undefined

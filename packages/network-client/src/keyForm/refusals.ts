@@ -38,7 +38,7 @@ export const cutAtRawKey = (
   isV2: boolean,
   kind: ServerKind | undefined
 ): KvError => {
-  const found = `region ${regionId} is cut at the raw key "${printable(bound)}", so the cluster holds raw data of API version V1 or V1TTL`
+  const found = `region ${regionId} is split at the raw key "${printable(bound)}", so the cluster holds raw data of API version V1 or V1TTL`
   const option = isV2 ? ', and this client was told V2. Leave out the options "apiVersion" and "keyspace"' : ""
   return refused(`${found}${option}. ${adviceFor(kind)}`)
 }

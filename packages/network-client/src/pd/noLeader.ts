@@ -17,7 +17,7 @@ export interface NoLeaderVerdict {
 /** Why an endpoint will not accept this client soon, in plain words; undefined for all other errors. */
 const refusalIn = (error: GrpcError): string | undefined => {
   if (isConnectionRefused(error)) return " refuses connections"
-  if (isUnresolved(error)) return " is no known host"
+  if (isUnresolved(error)) return " is not a known host"
   const problem = isDenial(error) ? error.message : tlsProblemOf(error)
   return problem === undefined ? undefined : `: ${problem}`
 }

@@ -10,7 +10,7 @@ const againMs = 60_000
 
 /** Gets the failures of background work, which is repeated. */
 export const OnFailure = Context.Reference<(work: string, error: KvError) => void>("reefkv/OnFailure", {
-  defaultValue: () => (work, error) => process.emitWarning(`reefkv: ${work}: ${error.message}; it will be repeated`)
+  defaultValue: () => (work, error) => process.emitWarning(`reefkv: ${work}: ${error.message}; it will be retried`)
 })
 
 const onTikv = Effect.promise(() => import("./tikv/collect.ts"))

@@ -94,7 +94,7 @@ export const askReports = (addresses: ReadonlyArray<string>): Effect.Effect<Read
   Effect.flatMap(askLeader(addresses, { method: "GET", path: "/backups" }), (answer) =>
     Array.isArray(answer)
       ? Effect.succeed(answer.flatMap((one) => parseBackupReport(one) ?? []))
-      : Effect.fail(new KvError({ reason: "refused", message: "the scheduler's answer is no list of backups" }))
+      : Effect.fail(new KvError({ reason: "refused", message: "the scheduler's response is not a list of backups" }))
   )
 
 export const sendReport = (addresses: ReadonlyArray<string>, report: BackupReport): Effect.Effect<void, KvError> =>

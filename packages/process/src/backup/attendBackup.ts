@@ -39,7 +39,7 @@ export const attendBackup = Effect.fnUntraced(function* (
     const known = (yield* askReports([address])).find(({ source }) => source === "option")
     if (known?.to === archive.name) return known
     if (known === undefined) {
-      const problem = `${address} has backup.to, but the leader of the schedulers has not`
+      const problem = `${address} has backup.to set, but the leader of the schedulers does not`
       const nothing = { lag_ms: 0, restorable: [], reported_ms: 0 }
       const stopped = { to: archive.name, source: "option", writer: address, state: "stopped", problem } as const
       yield* sendReport([address], { ...stopped, ...nothing })

@@ -78,7 +78,7 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   const peers = member.server.initialCluster
   if (!peers.includes(address)) {
     return yield* problem(
-      `node.peers: ${directory} has an embedded database, which cannot join a cluster that exists. To found one with its data, list ${address} too; to join, use an empty directory`
+      `node.peers: ${directory} has an embedded database, which cannot join an existing cluster. To create a cluster with its data, list ${address} too; to join, use an empty directory`
     )
   }
   const seatAt = (at: string) => ({ name: at, address: at })

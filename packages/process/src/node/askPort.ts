@@ -38,10 +38,10 @@ export const makeAskPort = Effect.fnUntraced(function* (security: SecurityValues
   const ask: AskPort = (address, path, schema) =>
     parseAddress("address", address).pipe(
       Effect.flatMap((at) => bodyOf({ ...at, path })),
-      Effect.timeoutOrElse({ duration: answerMsMax, orElse: () => Effect.fail(new Error("it has timed out")) }),
+      Effect.timeoutOrElse({ duration: answerMsMax, orElse: () => Effect.fail(new Error("timed out")) }),
       Effect.flatMap(Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Schema.String, schema])))),
       Effect.mapError((error) => ({
-        message: `${address} gives no status: ${error.message}`,
+        message: `cannot get the status of ${address}: ${error.message}`,
         isClosed: isClosed(error)
       })),
       // A refusal is a JSON string.

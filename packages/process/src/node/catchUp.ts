@@ -62,7 +62,7 @@ const regionsText = (regions: ReadonlyArray<Region>): string =>
 const whyNoSeat = ({ schedulers }: typeof Status.Type, address: string): string | undefined => {
   const heard = schedulers.filter(({ is_silent }) => !is_silent)
   if (schedulers.some((one) => one.address === address && one.is_silent))
-    return "the leader does not hear its scheduler"
+    return "the leader receives no responses from its scheduler"
   const voters = schedulers.filter(({ role }) => role !== "learner").length
   return voters < votersAmong(Math.min(heard.length, schedulerVotersMax))
     ? `only ${voters} of the schedulers vote`
@@ -134,7 +134,7 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
     const first = all.find(({ id }) => id === node.storeId)
     // A store that is being removed gives its replicas away.
     if (first?.state_name === "Offline") return undefined
-    if (first === undefined || !isUp(first)) return "the leader does not hear its store"
+    if (first === undefined || !isUp(first)) return "the leader receives no heartbeats from its store"
     const own = all.filter((store) => isOwn(store) && isUp(store))
     const others = all.filter((store) => !isOwn(store) && (isUp(store) || store.state_name === "Offline"))
     const { regions } = yield* ask(node.address, "/pd/api/v1/regions", Regions)

@@ -46,7 +46,7 @@ export const checkStores = (
   const left = entries.find((name) => (storeNumberOf(name) ?? 0) > stores)
   if (left === undefined) return Effect.void
   return refuse(
-    `${stores} is too few, because ${expandHome(node.dataDir)} has the folder ${left}. To give that store up, run \`ctl remove-store\` while it runs, and then delete its folder`
+    `${stores} is too few, because ${expandHome(node.dataDir)} has the folder ${left}. To remove that store, run \`ctl remove-store\` while it runs, and then delete its folder`
   )
 }
 

@@ -103,7 +103,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
     const error = yield* Effect.flip(current.server.failed)
     if (error._tag !== "GroupError" || error.isRemoved !== true) return yield* Effect.fail(withFolder(error))
     const clusterId = current.server.clusterId || foundClusterId
-    yield* Effect.logWarning("this node's scheduler was removed from the group: the node goes on as a standby")
+    yield* Effect.logWarning("this node's scheduler was removed from the group: the node continues as a standby")
     yield* Effect.uninterruptible(
       Effect.andThen(Scope.close(current.scope, Exit.void), deleteFolder(folder, "a removed"))
     )

@@ -93,7 +93,7 @@ export const nodeParts = Effect.fnUntraced(function* (
   )
   if (other !== undefined) {
     return yield* problem(
-      `node.data-dir: ${directory} has "${other}", which no node wrote: give the node its own directory`
+      `node.data-dir: ${directory} has "${other}", which does not belong to a node: give the node its own directory`
     )
   }
   const store: StoreValues = {

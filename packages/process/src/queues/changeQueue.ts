@@ -134,7 +134,7 @@ export const changeQueue = Effect.fnUntraced(function* ({ clients, isEmbedded }:
         return changed(1, `${action === "resend" ? "Resent" : "Discarded"} ${shown(id)} of ${shown(queue)}.`)
       }
       if (action === "discard" || (yield* find) === undefined) return yield* missing
-      const message = `another message of ${queue} is using the id ${shown(id)}, so the dead letter stays`
+      const message = `another message of ${queue} is using the id ${shown(id)}, so the dead letter was not resent`
       return yield* new QueueRefusal({ reason: "in-use", message })
     }
   }

@@ -35,7 +35,7 @@ const tokenKeysIn = (path: string): AccessRules["tokenKeys"] => {
 const commonNameOf = ({ current }: Tls): string => {
   const name = /^CN=(.+)$/m.exec(new X509Certificate(current().cert ?? "").subject)?.[1]
   if (name === undefined)
-    throw new Error("the certificate of this process has no common name, so others cannot know it")
+    throw new Error("the certificate of this process has no common name, so other processes cannot identify it")
   return name
 }
 
@@ -78,7 +78,7 @@ export const makeClients = Effect.fnUntraced(function* ({
     kind: "unusable-file",
     text: `${tokenKeyPath} is empty, so no token is accepted`,
     advice:
-      "Write a public key into it; it is read again by itself. To do without tokens, remove security.token-key-path."
+      "Write a public key into it; it is reloaded automatically. To do without tokens, remove security.token-key-path."
   }
   // Each by itself, so that a broken file does not keep a revocation in the other one from working.
   const valueOf = <A>(what: string, path: string | undefined, load: (path: string) => A) =>
@@ -87,7 +87,7 @@ export const makeClients = Effect.fnUntraced(function* ({
       load: () => (path === undefined ? undefined : load(path)),
       failed: messageOf,
       changed: `the ${what} have changed`,
-      unusable: `the changed ${what} cannot be used, the old ones stay`
+      unusable: `the changed ${what} cannot be used, so the previous ones remain in effect`
     })
   const rights = yield* valueOf("rights of clients", rightsPath, (path) => certificatesIn(path, tls, warn))
   const keys = yield* valueOf("keys of tokens", tokenKeyPath, (path) => {

@@ -22,7 +22,7 @@ export interface WatchedSecurity {
 export const unusableFile = (text: string): Notice => ({
   kind: "unusable-file",
   text,
-  advice: "Correct the file; it is read again by itself. The process could not start with it."
+  advice: "Correct the file; it is reloaded automatically. The process could not start with it."
 })
 
 const addressNotices = (cert: string, address: string): ReadonlyArray<Notice> => {

@@ -27,6 +27,6 @@ export const engineFlag = (aboutDefault = ""): Flag.Flag<string> =>
 /** For a program without Effect that starts stores. Resolves to a value like that of `engineFlag`, once the engine has been loaded. */
 export const checkEngine = async (name: string, { mustBeDurable = false } = {}): Promise<string> => {
   const { durable } = await Effect.runPromise(loadEngine(name))
-  if (mustBeDurable && !durable) throw new Error(`expected an engine that keeps its data at a restart, got ${name}`)
+  if (mustBeDurable && !durable) throw new Error(`expected a durable engine, got ${name}`)
   return findEngine(name)
 }

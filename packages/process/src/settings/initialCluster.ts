@@ -19,7 +19,7 @@ const parseSeat = Effect.fnUntraced(function* (entry: string) {
   const address = addressOf(host, port)
   const name = at < 0 ? address : entry.slice(0, at)
   if (!/^[\w.:[\]-]{1,128}$/.test(name)) {
-    return yield* problem(`a name has letters, digits, ".", "_" and "-", got "${name}"`)
+    return yield* problem(`a name can contain only letters, digits, ".", "_" and "-", got "${name}"`)
   }
   return { name, address }
 })
@@ -31,7 +31,7 @@ export const parseInitialCluster = Effect.fnUntraced(function* (server: {
   readonly initialCluster: ReadonlyArray<string>
 }): Effect.fn.Return<Pick<MemberServerOptions, "seat" | "initialMembers">, ConfigProblems> {
   const initialMembers = yield* Effect.forEach(server.initialCluster, parseSeat)
-  if (initialMembers.length > membersMax) return yield* problem(`a group has at most ${membersMax} members`)
+  if (initialMembers.length > membersMax) return yield* problem(`a group can have at most ${membersMax} members`)
   for (const field of ["name", "address"] as const) {
     const all = initialMembers.map((one) => one[field])
     const twice = all.find((one, index) => all.indexOf(one) !== index)

@@ -110,7 +110,7 @@ const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEv
       )
     }
     if ((await Promise.race([failed, thread.replicated, timeout, after(replicasWaitMs)])) === "late") {
-      tell(`open goes on, although the cluster is not complete: ${thread.waitsFor}`)
+      tell(`open continues, although the cluster is not complete: ${thread.waitsFor}`)
     }
     return endpoints
   } finally {

@@ -36,7 +36,7 @@ test.concurrent.each(archivesOf("embedded").filter((name) => name.includes("kill
 })
 
 test.each([
-  [{ peers: freeAddresses(1) }, "cannot join a cluster that exists"],
+  [{ peers: freeAddresses(1) }, "cannot join an existing cluster"],
   [{ settings: { "storage.engine": "rocksdb" } }, "storage.engine"],
   [{ settings: { "storage.api-version": "v1" } }, "storage.api-version"]
 ])("%j is refused, and no byte changes", async (options, text) => {

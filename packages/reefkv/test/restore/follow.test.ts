@@ -171,7 +171,7 @@ test(
     const write = Effect.suspend(() => store.write({ a: `${++count}` }))
     const forgotten = yield* Effect.forkScoped(Effect.forever(Effect.delay(write, 1_000)))
     const refusal = yield* Effect.flip(finishFollowing(archive, copy.endpoint, {}))
-    expect(refusal.message).toContain("still gets changes")
+    expect(refusal.message).toContain("is still receiving changes")
     yield* Fiber.interrupt(forgotten)
     yield* writer.flush
     yield* finishFollowing(archive, copy.endpoint, {})

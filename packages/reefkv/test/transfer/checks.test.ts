@@ -69,7 +69,7 @@ test("a row that is added to an export gets its transforms, and cannot set a com
   await using files = await openFiles()
   await files.db.in(posts).put([1], { title: "tea", likes: 0 })
   const text = `${await files.exported("posts", csv)}2,old rum,0,,\n3,gin,0,[],\n`
-  expect(await files.imported("posts", text, csv)).toMatch(/^2 stored; line 4: column "words": the schema takes no/)
+  expect(await files.imported("posts", text, csv)).toMatch(/^2 stored; line 4: column "words": the schema has no/)
   expect((await files.db.in(posts).get(2))?.words).toEqual(["old", "rum"])
 })
 

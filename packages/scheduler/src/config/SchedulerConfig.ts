@@ -257,7 +257,7 @@ export const locationLabelsMax = 6
 export const whyNotLabelKey = (key: unknown): string | undefined =>
   typeof key === "string" && /^\$?[a-z\d]([\w./-]{0,251}[a-z\d])?$/i.test(key)
     ? undefined
-    : `a label's key has letters, digits and "-_./", and begins and ends with a letter or digit, got ${JSON.stringify(key)}`
+    : `a label key can contain only letters, digits and "-_./", and must begin and end with a letter or digit, got ${JSON.stringify(key)}`
 
 const whyNotLocations = ({ isolationLevel, locationLabels }: SchedulerConfig): string | undefined => {
   const malformed = locationLabels.map(whyNotLabelKey).find((why) => why !== undefined)
@@ -312,7 +312,7 @@ export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<
   if (misplaced !== undefined) broken.push(misplaced)
   for (const name of config.schedulers) {
     if (!(schedulerNames as ReadonlyArray<string>).includes(name)) {
-      broken.push(`unknown scheduler ${name}; known are ${schedulerNames.join(", ")}`)
+      broken.push(`unknown scheduler ${name}; expected one of ${schedulerNames.join(", ")}`)
     }
   }
   return broken

@@ -151,7 +151,10 @@ export const makeRequests = (parts: Parts) => {
   const splitRegions = Effect.fnUntraced(function* (keys: ReadonlyArray<Uint8Array>) {
     yield* checkBootstrapped(parts)
     if (keys.length > requestItemsMax) {
-      return yield* schedulerError("refused", `at most ${requestItemsMax} keys at a time, not ${keys.length}`)
+      return yield* schedulerError(
+        "refused",
+        `at most ${requestItemsMax} keys are allowed in one request, got ${keys.length}`
+      )
     }
     const regionsId = new Set<RegionId>()
     let waiting = keys.filter((key) => key.length > 0)

@@ -43,7 +43,10 @@ export const makeScatterRequests = (parts: Parts, scatterer: Scatterer) => {
     scatterRegions: Effect.fnUntraced(function* (regionIds: ReadonlyArray<RegionId>, group: string) {
       yield* checkBootstrapped(parts)
       if (regionIds.length > regionsMax) {
-        return yield* schedulerError("refused", `at most ${regionsMax} regions at a time, not ${regionIds.length}`)
+        return yield* schedulerError(
+          "refused",
+          `at most ${regionsMax} regions are allowed in one request, got ${regionIds.length}`
+        )
       }
       const failedRegionsId: Array<RegionId> = []
       for (const regionId of regionIds) {

@@ -169,7 +169,7 @@ export const findRival = (
     // A store counts as alive after the scheduler's start. Without a heartbeat since then, it has most likely restarted too.
     const hasMoved = self.meta.address !== address && self.meta.address !== run.endedAt && self.stats !== undefined
     if ((run.isOlderCopy && isAlive(self)) || (hasMoved && staysUp(self))) {
-      const message = `store ${id} is running at ${self.meta.address}, so this data directory is a copy of its own. To move the store, stop it before you copy its directory. For one more store, start with an empty directory`
+      const message = `store ${id} is running at ${self.meta.address}, so this data directory is a copy of that store's. To move the store, stop it before you copy its directory. For one more store, start with an empty directory`
       return { store: self, refusal: duplicate(message) }
     }
   }

@@ -36,7 +36,7 @@ const whyNotLabel = ({ key, value }: metapb.StoreLabel, at: number, all: Labels)
   if (all.findIndex((other) => isSameKey(other.key, key)) !== at)
     return `the label ${JSON.stringify(key)} is given twice`
   if (valueForm.test(value)) return whyNotLabelKey(key)
-  return `a label's value has at most 253 letters, digits and "-_./", got ${JSON.stringify(value)}`
+  return `a label value can contain at most 253 letters, digits and "-_./", got ${JSON.stringify(value)}`
 }
 
 export const setStoreLabels = Effect.fnUntraced(function* (

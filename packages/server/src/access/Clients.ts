@@ -87,7 +87,7 @@ const ofCertificate = (
     return `a client without ${needed} is not accepted`
   }
   if (allowedNames?.has(name) === false) {
-    return `${certificateText(name)} is not accepted: security.cert-allowed-cn does not have its name`
+    return `${certificateText(name)} is not accepted: security.cert-allowed-cn does not list its name`
   }
   if (certificates === undefined) return unlimited
   return certificates.get(name) ?? `${certificateText(name)} is not accepted: security.rights-path has no rights for it`
@@ -95,7 +95,7 @@ const ofCertificate = (
 
 /** The reason never has a part of the token, because it is logged. */
 const readToken = (keys: ReadonlyArray<KeyObject>, header: string): Client | string => {
-  if (keys.length === 0) return "no token is accepted: the file of security.token-key-path is empty"
+  if (keys.length === 0) return "no token is accepted: the security.token-key-path file is empty"
   const claims = verifyToken(keys, header.replace(/^bearer +/i, ""))
   if (claims === undefined) return "the token is not valid: no key of security.token-key-path has signed it"
   try {

@@ -56,6 +56,7 @@ export const decodeStrictly = <S extends Decodable & { readonly fields: object }
 ): S["Type"] => {
   const known = Object.keys(schema.fields)
   const unknown = Object.keys(value ?? {}).find((name) => !known.includes(name))
-  if (unknown !== undefined) throw new Error(`unknown name ${JSON.stringify(unknown)}; there are ${known.join(", ")}`)
+  if (unknown !== undefined)
+    throw new Error(`unknown name ${JSON.stringify(unknown)}; expected one of ${known.join(", ")}`)
   return decode(schema, value)
 }

@@ -58,7 +58,7 @@ export const forwardHttp = (
       response.on("error", ({ message }) => fail(message))
       if (response.headers[NOT_LEADER_HEADER] !== undefined) {
         response.resume()
-        return void fail("it does not lead any more", true)
+        return void fail("it is no longer the leader", true)
       }
       const head = headOf(response)
       if (!head.contentType.startsWith("text/event-stream")) {

@@ -26,7 +26,7 @@ export const memberRoutes = (member: GroupMember<Served>, again: HttpHandler): R
       const found = all.find((one) => one.name === name)
       const names = all.map((one) => one.name).join(", ")
       return found === undefined
-        ? refuse(404, `no member has the name ${JSON.stringify(name)}; there are ${names}`)
+        ? refuse(404, `no member has the name ${JSON.stringify(name)}; the members are ${names}`)
         : Effect.succeed(found.id)
     })
   const remove = (request: HttpRequest) => (id: number) =>

@@ -40,7 +40,7 @@ export const timestampBindings = (pd: PdContext): ReadonlyArray<Binding> => {
             return yield* refuse(`the external timestamp ${timestamp} is above the current one, ${now}`)
           const before = yield* external
           if (timestamp <= before)
-            return yield* refuse(`the external timestamp must rise above ${before}, not to ${timestamp}`)
+            return yield* refuse(`the external timestamp must be greater than ${before}, got ${timestamp}`)
           yield* scheduler.putRecord(RECORD_KEY, new TextEncoder().encode(timestamp.toString()))
           return {}
         })

@@ -251,7 +251,7 @@ const read = (
     room.bytes -= chunk.length
     chunks.push(chunk)
     if (bytes > HTTP_BODY_BYTES_MAX) refuse(413, `the body is larger than ${HTTP_BODY_BYTES_MAX} bytes`)
-    else if (room.bytes < 0) refuse(503, "the server holds too many bytes of requests; try again later")
+    else if (room.bytes < 0) refuse(503, "the server is buffering too much request data; try again later")
     else return
     release()
   })

@@ -41,7 +41,7 @@ const forNewDirectory = Effect.fnUntraced(function* (
     if (given === undefined ? !canBeDual : given !== "DUAL") return given ?? "V1TTL"
     if (yield* retryUnavailable(scheduler.servesDual ?? Effect.succeed(false))) return "DUAL"
     if (given === undefined) return "V1TTL"
-    return yield* refuse("the scheduler is of a release without API version dual: upgrade it first")
+    return yield* refuse("the scheduler runs a release that does not support API version dual: upgrade it first")
   }
   const stores = yield* retryUnavailable(scheduler.getAllStores)
   const served = namedBy(stores)
@@ -73,6 +73,6 @@ const askStores = (scheduler: SchedulerClientService): Effect.Effect<ApiVersion,
     Effect.retry(Schedule.spaced(askAgainMs)),
     Effect.timeout(askStoresMs),
     Effect.mapError(() =>
-      refuse("no store of the cluster has told its API version: start one of them, or give --storage.api-version")
+      refuse("no store of the cluster has reported its API version: start one of them, or set --storage.api-version")
     )
   )

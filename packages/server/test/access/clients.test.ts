@@ -107,7 +107,7 @@ describe("a certificate", () => {
     rules = { allowedNames: new Set(["server", "shop", "lost"]), certificates, tokenKeys: undefined }
     expect(["server", "shop"].map((name) => levelOf(withCertificate(name)))).toEqual(["server", "any"])
     expect(levelOf(withCertificate("lost"))).toContain("security.rights-path has no rights for it")
-    expect(levelOf(withCertificate("stranger"))).toContain("security.cert-allowed-cn does not have its name")
+    expect(levelOf(withCertificate("stranger"))).toContain("security.cert-allowed-cn does not list its name")
     expect(levelOf(withCertificate(undefined))).toBe("a client without a certificate is not accepted")
   })
 })

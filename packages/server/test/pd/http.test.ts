@@ -354,7 +354,7 @@ describe("errors", () => {
         [400, /missing operator name/, send(fixture, "POST", operators, [])],
         [
           400,
-          /unknown operator "explode"; known are transfer-leader/,
+          /unknown operator "explode"; expected one of transfer-leader/,
           send(fixture, "POST", operators, { name: "explode" })
         ],
         [400, /bad add-peer operator/, send(fixture, "POST", operators, { name: "add-peer", region_id: 2 })],

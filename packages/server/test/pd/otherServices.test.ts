@@ -115,7 +115,7 @@ describe("timestamps outside of the stream", () => {
         (await client.unary(PD.SetExternalTimestamp, { header, timestamp })).header?.error?.message
       expect(await get()).toBe(0n)
       expect(await set(5n)).toBeUndefined()
-      expect(await set(5n)).toContain("must rise above 5")
+      expect(await set(5n)).toContain("must be greater than 5")
       expect(await set(2n ** 63n)).toContain("above the current one")
       expect(await get()).toBe(5n)
     }))

@@ -147,9 +147,9 @@ test("a directory of another cluster or another member, and a name that is taken
   expect(errorOf(group, "a")).toContain("the data directory belongs to cluster")
   group.at("d").disk = own
   group.start("d", [...abc, "d"])
-  expect(errorOf(group, "d")).toContain("is that of the member a=a:2379")
+  expect(errorOf(group, "d")).toContain("belongs to the member a=a:2379")
   group.start("e", ["b", "e"], { name: "c", address: "e:2379" })
-  expect(errorOf(group, "e")).toContain("the member c=c:2379 has its name or its address")
+  expect(errorOf(group, "e")).toContain("the member c=c:2379 has the same name or address")
   expect(group.askLeader(get("key"))).toBe("value")
 })
 

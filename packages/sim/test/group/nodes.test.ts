@@ -143,7 +143,7 @@ test("a removal that would cost a quorum is refused with the cause, and changes 
   const [dead, running] = [..."abc"].filter((name) => name !== group.awaitLeader().name)
   group.kill(dead)
   group.wait(4_000)
-  expect(() => begin(group, running)).toThrow(`no quorum: start or remove ${dead} first`)
+  expect(() => begin(group, running)).toThrow(`not a quorum: start or remove ${dead} first`)
   expect(() => begin(group, "x")).toThrow("there are a:2379, b:2379, c:2379")
   expect(askLeader(group, (member) => member.nodeRemoval(running)).state).toBe("staying")
 })

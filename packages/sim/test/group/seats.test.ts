@@ -148,7 +148,7 @@ test("a node that is not among its peers founds nothing, nor does one whose stor
   group.start("a", ["b"])
   group.start("b", ["a"])
   group.wait(4_000)
-  expect(group.at("a").member!.waitsFor()).toContain("only listed peers found one")
+  expect(group.at("a").member!.waitsFor()).toContain("only listed peers can create one")
   const wiped = new Group(7, { node: { seats: 3, replaceAfterMs, storeClusterId: 7n } })
   wiped.start("a", ["a"])
   expect(errorOf(wiped, "a")).toContain("store belongs to cluster 7, but no peer has the scheduler's data")

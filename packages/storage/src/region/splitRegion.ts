@@ -26,7 +26,7 @@ export const splitRegion: Command<kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegio
       return refuse("SplitRegion needs split keys, none of them empty")
     }
     if (plain.length > splitKeysMax) {
-      return refuse(`SplitRegion takes ${splitKeysMax} split keys at most, got ${plain.length}`)
+      return refuse(`SplitRegion accepts at most ${splitKeysMax} split keys, got ${plain.length}`)
     }
     let abort: string | undefined
     for (const key of plain) abort ??= checkBoundSizes(config, key, key)

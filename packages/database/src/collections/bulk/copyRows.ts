@@ -153,7 +153,7 @@ const chosenOf = async (
     if (copies.size > heldRowsMax)
       throw errorIn(
         definition.name,
-        `copyFrom copies ${heldRowsMax} rows at most in a transaction; select a range, or call it outside`
+        `copyFrom can copy at most ${heldRowsMax} rows in a transaction; select a range, or call it outside`
       )
   }
   return copies

@@ -125,7 +125,7 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
     if (part.output === "array") {
       if (step !== eachElement) return `${parent} is an array; its elements are ${parent}[]`
       part = outputPartOf((part.element ?? part.rest)?.())
-    } else if (step === eachElement) return `${parent} is no array`
+    } else if (step === eachElement) return `${parent} is not an array`
     else if (part.output === "ordered") return `${parent} has no fields`
     else {
       const next = outputOfField(part, step)

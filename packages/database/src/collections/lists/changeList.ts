@@ -91,7 +91,7 @@ const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): P
       // A key can be a part of a buffer with the values of its page.
       for (const [key] of page) keys.push(new Uint8Array(key.subarray(writer.rows.length)))
       if (keys.length <= manyRowsMax) continue
-      const problem = `${call} of a list changes ${manyRowsMax} rows at most in a transaction; give it a limit, or call it outside`
+      const problem = `${call} of a list can change at most ${manyRowsMax} rows in a transaction; give it a limit, or call it outside`
       throw errorIn(writer.definition.name, problem)
     }
   } finally {
@@ -176,7 +176,7 @@ const changeRows = async (
         if (!isOwn || cause instanceof KvError || cause instanceof CollectionError) throw cause
         // The program's own error has no place for the number of changed rows.
         const details = { collection, key: unpackKey(packed, keyTypes), cause }
-        throw new CollectionError("invalid-value", `${call} has thrown: ${messageOfThrown(cause)}`, details)
+        throw new CollectionError("invalid-value", `${call} threw an error: ${messageOfThrown(cause)}`, details)
       }
       count += 1
     }

@@ -48,7 +48,7 @@ const testOf = (definition: AnyCollection, where: (value: never, key: never) => 
     try {
       result = where(value as never, key as never)
     } catch (cause) {
-      const problem = `where has thrown: ${messageOfThrown(cause)}`
+      const problem = `where threw an error: ${messageOfThrown(cause)}`
       throw new CollectionError("invalid-value", problem, { collection, key, cause })
     }
     if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== "function") return Boolean(result)

@@ -43,7 +43,7 @@ const searchesOf = (whole: Search, fields: IndexFields, values: Iterable<unknown
     }
     const search = searchOf(definition, fields, { value }, reverse)
     if (searches.set(mapKey(search.all.start), search).size <= valuesMax) continue
-    throw errorIn(definition.name, `byAny takes ${valuesMax} different values at most; divide them into several calls`)
+    throw errorIn(definition.name, `byAny accepts at most ${valuesMax} distinct values; split them into several calls`)
   }
   return [...searches.values()].sort((a, b) => Buffer.compare(a.all.start, b.all.start))
 }

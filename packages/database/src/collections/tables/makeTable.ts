@@ -323,7 +323,7 @@ const listed = <A>(collection: string, call: string, given: Iterable<A>, what: s
   const all: Array<A> = []
   for (const one of given) {
     if (all.push(one) <= manyRowsMax) continue
-    throw errorIn(collection, `${call} takes ${manyRowsMax} rows at most; divide them into several calls`)
+    throw errorIn(collection, `${call} accepts at most ${manyRowsMax} rows; split them into several calls`)
   }
   return all
 }

@@ -28,7 +28,7 @@ export const encodeRows = (
   const add = (index: number, packed: Uint8Array, { encoded, origin, withBase }: PutValue): void => {
     bytes += packed.length + encoded.length
     if (bytes > manyBytesMax) {
-      throw errorIn(collection, `${call} takes ${manyBytesMax} bytes at most; divide the rows into several calls`)
+      throw errorIn(collection, `${call} accepts at most ${manyBytesMax} bytes; split the rows into several calls`)
     }
     rows.set(index, packed, encoded)
     if (withBase !== undefined) rows.withBases.set(index, withBase)

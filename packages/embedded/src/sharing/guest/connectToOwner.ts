@@ -38,7 +38,7 @@ export const connectToOwner = Effect.fnUntraced(function* (
   const noSocket = (error: unknown) =>
     cannotOpen(
       directory,
-      `another process has this directory open, and its socket cannot be used: ${error}. Each needs the right to write the directory, on a local file system`,
+      `another process has this directory open, and its socket cannot be used: ${error}. Each process needs write permission for the directory, which must be on a local file system`,
       error
     )
   const path = yield* Effect.mapError(ownerAddress(directory), ({ cause }) => noSocket(cause))

@@ -42,7 +42,10 @@ export const maintenanceBindings = (pd: PdContext): ReadonlyArray<Binding> => {
       if (action === etcdserverpb.AlarmRequest_AlarmAction.GET) {
         reply.send({ header: etcdHeader(pd, undefined), alarms: alarms() })
       } else {
-        reply.fail(GrpcCode.unimplemented, "alarms cannot be changed: there is one while the server is full")
+        reply.fail(
+          GrpcCode.unimplemented,
+          "alarms cannot be changed: an alarm is active for as long as the server is full"
+        )
       }
     }),
     etcdUnary(pd, Auth.methods.AuthStatus, () => Effect.sync(() => etcdserverpb.AuthStatusResponse.create())),

@@ -33,7 +33,7 @@ export const operatorRequestOf = (body: unknown): Result.Result<OperatorRequest,
   if (typeof body !== "object" || body === null || !("name" in body)) return Result.fail("missing operator name")
   const name = (operatorNames as ReadonlyArray<unknown>).find((known) => known === body.name)
   if (name === undefined) {
-    return Result.fail(`unknown operator ${JSON.stringify(body.name)}; known are ${operatorNames.join(", ")}`)
+    return Result.fail(`unknown operator ${JSON.stringify(body.name)}; expected one of ${operatorNames.join(", ")}`)
   }
   const decoded = decodeBody(body)
   if (Result.isFailure(decoded)) return Result.fail(`bad ${name} operator: ${decoded.failure.message}`)

@@ -190,7 +190,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         const id = yield* idParam("store id", params.id)
         const status = (yield* scheduler.stores).find(({ store }) => store.id === id)
         if (status?.store.state === metapb.StoreState.Tombstone) {
-          return yield* refuse(410, `store ${id} is a tombstone already`)
+          return yield* refuse(410, `store ${id} is already a tombstone`)
         }
         const force = request.query.has("force") && request.query.get("force") !== "false"
         // A store that has not joined can be removed only by force, and only if regions have peers on it.

@@ -56,7 +56,7 @@ export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => 
     const isNew = reason !== last
     last = reason
     if (isNew && reason === "unavailable") {
-      yield* Effect.logWarning(`the scheduler does not answer, it will be asked again: ${message}`)
+      yield* Effect.logWarning(`the scheduler does not answer, retrying: ${message}`)
     } else if (isNew) yield* Effect.logError(message)
     return yield* schedulerError(reason, message)
   })

@@ -16,7 +16,7 @@ const methods = services.PD.methods
 
 const detourNotice = (leaderAddress: string): Notice => ({
   kind: "unreachable",
-  text: `the store reaches the scheduler that leads (${leaderAddress}) only through another scheduler`,
+  text: `the store reaches the scheduler leader (${leaderAddress}) only through another scheduler`,
   advice: "Check firewalls, routes, certificates and the advertised addresses."
 })
 

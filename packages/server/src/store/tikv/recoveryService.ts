@@ -24,7 +24,7 @@ export const recoveryBindings = Effect.fnUntraced(function* (parts: {
     named === clusterId
       ? Effect.map(Effect.flatMap(request, router.recover), responseOf)
       : Effect.fail(
-          new GrpcError({ code: GrpcCode.failedPrecondition, message: `this store is of cluster ${clusterId}` })
+          new GrpcError({ code: GrpcCode.failedPrecondition, message: `this store belongs to cluster ${clusterId}` })
         )
   const newId = Effect.mapError(
     scheduler.allocId,
