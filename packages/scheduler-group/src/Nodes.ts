@@ -3,7 +3,7 @@
  * state and the labels of the stores say whether that node stays, and where it is. That also holds for nodes of earlier releases.
  */
 import type { SchedulerConfig, StoreStatus } from "@reefkv/scheduler"
-import { crowding, isAway, isExtra, placesOf } from "@reefkv/scheduler/internal"
+import { crowding, failureDomainsOf, isAway, isExtra } from "@reefkv/scheduler/internal"
 import { metapb, type StoreId } from "@reefkv/wire"
 
 const { Tombstone, Up } = metapb.StoreState
@@ -84,7 +84,7 @@ export class Nodes {
     return found && nodeOf(found)
   }
 
-  /** Looks a store up in the form that `placesOf` and `crowding` need. */
+  /** Looks a store up in the form that `failureDomainsOf` and `crowding` need. */
   store(id: StoreId): { readonly meta: metapb.Store } | undefined {
     const found = this.stores.find(({ store }) => store.id === id)
     return found && { meta: found.store }
@@ -95,12 +95,12 @@ export class Nodes {
     const own = this.storesAt(address).find((one) => !isTombstone(one))
     if (own !== undefined) return own.store.id
     const beside = this.stores.filter((one) => !isTombstone(one) && hostOf(one.store.address) === hostOf(address))
-    return new Set(beside.map(({ store }) => placesOf(this, store.id).at(-1))).size === 1
+    return new Set(beside.map(({ store }) => failureDomainsOf(this, store.id).at(-1))).size === 1
       ? beside[0]?.store.id
       : undefined
   }
 
-  /** How close a voter at the address is to the `others`, by the rule for replicas: lower is better. 0 for an unknown place. */
+  /** How close a voter at the address is to the `others`, by the rule for replicas: lower is better. 0 for an unknown failure domain. */
   crowding(address: string, others: ReadonlyArray<{ readonly address: string }>): number {
     const storeId = this.locate(address)
     const roles = new Map(others.flatMap((one) => this.locate(one.address) ?? []).map((id) => [id, "voter" as const]))

@@ -12,12 +12,12 @@ import {
   schedulerError,
   votersAmong
 } from "@reefkv/scheduler"
-import { placesOf } from "@reefkv/scheduler/internal"
+import { failureDomainsOf } from "@reefkv/scheduler/internal"
 import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { GroupView, MemberStatus } from "./GroupView.ts"
 import { hostOf, isTombstone, isUp, isWorking, Nodes, nodeOf } from "./Nodes.ts"
-import { placesNeeded } from "./zones.ts"
+import { domainsNeeded } from "./zones.ts"
 
 export interface NodeRemoval {
   readonly address: string
@@ -77,8 +77,8 @@ const findNode = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, given: str
 const stayingStores = (nodes: Nodes, address: string) =>
   nodes.stores.filter((one) => isUp(one) && nodeOf(one) !== address)
 
-const placeCount = (nodes: Nodes, stores: ReadonlyArray<StoreStatus>, level: number): number =>
-  new Set(stores.map(({ store }) => placesOf(nodes, store.id)[level] ?? store.id)).size
+const domainCount = (nodes: Nodes, stores: ReadonlyArray<StoreStatus>, level: number): number =>
+  new Set(stores.map(({ store }) => failureDomainsOf(nodes, store.id)[level] ?? store.id)).size
 
 /** Why the replicas of the node have no other place. */
 const whyNotMove = (nodes: Nodes, address: string): string | undefined => {
@@ -95,9 +95,9 @@ const whyNotMove = (nodes: Nodes, address: string): string | undefined => {
     const names = new Set(silent.map((one) => nodeOf(one) || `store ${one.store.id}`))
     return `without it the quorum of regions would depend on stores that are silent, hung or cut off: repair, start or remove ${[...names].join(" and ")} first`
   }
-  const places = isolationLevel === "" ? wanted : placeCount(nodes, staying, locationLabels.indexOf(isolationLevel))
-  return places < wanted
-    ? `isolation-level allows one replica in each ${isolationLevel}, and only ${places} would be left for ${wanted} replicas: add a node in another ${isolationLevel}, or lower max-replicas first`
+  const domains = isolationLevel === "" ? wanted : domainCount(nodes, staying, locationLabels.indexOf(isolationLevel))
+  return domains < wanted
+    ? `isolation-level allows one replica in each ${isolationLevel}, and only ${domains} would be left for ${wanted} replicas: add a node in another ${isolationLevel}, or lower max-replicas first`
     : undefined
 }
 
@@ -128,13 +128,13 @@ const costsOf = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, address: st
     )
   }
   const [key = "host"] = locationLabels
-  const places = placeCount(nodes, staying, 0)
-  const before = placeCount(
+  const domains = domainCount(nodes, staying, 0)
+  const before = domainCount(
     nodes,
     nodes.stores.filter((one) => !isTombstone(one)),
     0
   )
-  if (left >= placesNeeded && places < placesNeeded && places < before) {
+  if (left >= domainsNeeded && domains < domainsNeeded && domains < before) {
     costs.push(`The loss of one ${key} can stop the cluster, until you add a node in another ${key}.`)
   }
   return costs

@@ -1,15 +1,15 @@
 /** The seats of the schedulers follow the location labels, as replicas do. */
 import { type Problem, problemSeverities } from "@reefkv/scheduler"
-import { placesOf } from "@reefkv/scheduler/internal"
+import { failureDomainsOf } from "@reefkv/scheduler/internal"
 import type { MemberStatus } from "./GroupView.ts"
 import { isUp, type Nodes } from "./Nodes.ts"
 
-/** With two places, one of them has the majority of any odd number of voters. */
-export const placesNeeded = 3
+/** With two failure domains, one of them has the majority of any odd number of voters. */
+export const domainsNeeded = 3
 
 /**
  * The voter whose seat is better placed on the node at `address`. Each such change lowers the sum of what all pairs of voters share,
- * so seats never move back and forth. The leader keeps its seat: a voter that shares its place is as good a choice.
+ * so seats never move back and forth. The leader keeps its seat: a voter that shares its failure domain is as good a choice.
  */
 export const worsePlaced = (
   nodes: Nodes,
@@ -27,18 +27,18 @@ export const worsePlaced = (
   return voters.filter((one) => one.id !== leaderId && gainOf(one) > 0).sort((a, b) => gainOf(b) - gainOf(a))[0]
 }
 
-/** The largest declared place without which the other voters are no majority. A single voter is a risk of its machine instead. */
+/** The largest declared failure domain without which the other voters are no majority. A single voter is a risk of its machine instead. */
 export const zoneProblems = (nodes: Nodes, members: ReadonlyArray<MemberStatus>): ReadonlyArray<Problem> => {
   const voters = members.filter(({ isVoter }) => isVoter)
-  if (voters.length < placesNeeded) return []
+  if (voters.length < domainsNeeded) return []
   for (const [level, key] of nodes.config.locationLabels.entries()) {
-    const placeOf = (address: string): string | undefined => {
+    const domainOf = (address: string): string | undefined => {
       const storeId = nodes.locate(address)
-      return storeId === undefined ? undefined : placesOf(nodes, storeId)[level]
+      return storeId === undefined ? undefined : failureDomainsOf(nodes, storeId)[level]
     }
-    for (const [place, own] of Map.groupBy(voters, ({ address }) => placeOf(address))) {
+    for (const [domain, own] of Map.groupBy(voters, ({ address }) => domainOf(address))) {
       // Stores without the label are a problem of their own.
-      if (place === undefined || place.endsWith("=") || own.length * 2 < voters.length) continue
+      if (domain === undefined || domain.endsWith("=") || own.length * 2 < voters.length) continue
       const staying = nodes.addresses().filter((address) => !nodes.isLeaving(address))
       const kind = "shared-location"
       return [
@@ -46,10 +46,10 @@ export const zoneProblems = (nodes: Nodes, members: ReadonlyArray<MemberStatus>)
           kind,
           severity: problemSeverities[kind],
           count: own.length,
-          text: `if ${place} is lost, all transactions stop: it has ${own.length} of the ${voters.length} schedulers that vote`,
+          text: `if ${domain} is lost, all transactions stop: it has ${own.length} of the ${voters.length} schedulers that vote`,
           advice:
-            new Set(staying.map(placeOf)).size < placesNeeded
-              ? `That needs schedulers or nodes with ${placesNeeded} values of the label ${key}. Start one in another ${key}, or take ${key} out of location-labels.`
+            new Set(staying.map(domainOf)).size < domainsNeeded
+              ? `That needs schedulers or nodes with ${domainsNeeded} values of the label ${key}. Start one in another ${key}, or take ${key} out of location-labels.`
               : `A standby in another ${key} takes a seat when it runs, all schedulers answer, and scheduling is not halted.`,
           storeIds: [],
           regionIds: []

@@ -1,8 +1,8 @@
 /**
  * Where stores are, by their labels. `locationLabels` names the levels from the largest to the smallest, such as zone and host.
- * Two stores share a place of a level if they agree in its label and in all before it. Case is ignored, as in PD.
+ * Two stores share a failure domain of a level if they agree in its label and in all before it. Case is ignored, as in PD.
  *
- * Stores that lack one of these labels share one place, because they may fail together. Without `locationLabels` the only level
+ * Stores that lack one of these labels share one failure domain, because they may fail together. Without `locationLabels` the only level
  * is `host`, and a store without this label is a host of its own.
  */
 import { isLearner, type metapb, type StoreId } from "@reefkv/wire"
@@ -28,24 +28,24 @@ export const isSameKey = (a: string, b: string): boolean => a.toLowerCase() === 
 export const labelOf = (store: metapb.Store, key: string): string =>
   store.labels.find((label) => isSameKey(label.key, key))?.value ?? ""
 
-/** The patrol asks for the places of all replicas of all regions. An entry ends with its record. */
+/** The patrol asks for the failure domains of all replicas of all regions. An entry ends with its record. */
 const known = new WeakMap<
   metapb.Store,
-  { readonly levels: ReadonlyArray<string>; readonly places: ReadonlyArray<string> }
+  { readonly levels: ReadonlyArray<string>; readonly domains: ReadonlyArray<string> }
 >()
 
-/** The store's place on each level, such as `zone=a` and `zone=a,host=h1`. Empty if it shares none. */
-export const placesOf = (topology: Topology, storeId: StoreId): ReadonlyArray<string> => {
+/** The store's failure domain on each level, such as `zone=a` and `zone=a,host=h1`. Empty if it shares none. */
+export const failureDomainsOf = (topology: Topology, storeId: StoreId): ReadonlyArray<string> => {
   const store = topology.store(storeId)?.meta
   if (store === undefined) return []
   const levels = levelsOf(topology.config)
   const cached = known.get(store)
-  if (cached?.levels === levels) return cached.places
+  if (cached?.levels === levels) return cached.domains
   const labels = levels.map((key) => `${key}=${labelOf(store, key).toLowerCase()}`)
   const isAlone = levels === onlyHost && labelOf(store, "host") === ""
-  const places = isAlone ? [] : labels.map((_, level) => labels.slice(0, level + 1).join(","))
-  known.set(store, { levels, places })
-  return places
+  const domains = isAlone ? [] : labels.map((_, level) => labels.slice(0, level + 1).join(","))
+  known.set(store, { levels, domains })
+  return domains
 }
 
 /** The region's replicas, without the one on the store `leaving`. */
@@ -61,36 +61,36 @@ export const rolesWithout = (region: RegionInfo, leaving?: StoreId): Map<StoreId
 const base = 16
 
 /**
- * How close a replica on the store is to the `others`: 0 if it shares no place with them, and lower is better. A shared place of
+ * How close a replica on the store is to the `others`: 0 if it shares no failure domain with them, and lower is better. A shared domain of
  * a larger level weighs more than all of smaller levels. What voters share with voters weighs most, because only they make a
  * majority.
  */
 export const crowding = (topology: Topology, others: Roles, storeId: StoreId, role: Role): number => {
-  const places = placesOf(topology, storeId)
+  const domains = failureDomainsOf(topology, storeId)
   let amongVoters = 0
   let amongAll = 0
-  for (const [level, place] of places.entries()) {
+  for (const [level, domain] of domains.entries()) {
     let voters = 0
     let all = 0
     for (const [otherId, otherRole] of others) {
-      if (placesOf(topology, otherId)[level] !== place) continue
+      if (failureDomainsOf(topology, otherId)[level] !== domain) continue
       all++
       if (role === "voter" && otherRole === "voter") voters++
     }
     amongVoters = amongVoters * base + Math.min(voters, base - 1)
     amongAll = amongAll * base + Math.min(all, base - 1)
   }
-  return amongVoters * base ** places.length + amongAll
+  return amongVoters * base ** domains.length + amongAll
 }
 
 /** Why `isolationLevel` forbids a replica on the store beside the `others`; undefined if it does not. */
 export const whyNotIsolated = (topology: Topology, others: Roles, storeId: StoreId): string | undefined => {
   const { isolationLevel, locationLabels } = topology.config
   const level = locationLabels.indexOf(isolationLevel)
-  const place = level < 0 ? undefined : placesOf(topology, storeId)[level]
-  if (place === undefined) return undefined
+  const domain = level < 0 ? undefined : failureDomainsOf(topology, storeId)[level]
+  if (domain === undefined) return undefined
   for (const otherId of others.keys()) {
-    if (placesOf(topology, otherId)[level] === place) {
+    if (failureDomainsOf(topology, otherId)[level] === domain) {
       return `shares its ${isolationLevel} with store ${otherId}, which isolation-level forbids`
     }
   }

@@ -1,6 +1,6 @@
 /** Stores without a location, and regions that lose their majority with one zone or host. For clusters without labels see machineRisks.ts. */
 import type { StoreId } from "@reefkv/wire"
-import { labelOf, placesOf, type Topology } from "../cluster/locations.ts"
+import { failureDomainsOf, labelOf, type Topology } from "../cluster/locations.ts"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import type { StoreInfo } from "../cluster/StoreInfo.ts"
 import { count, listOf } from "../common/words.ts"
@@ -8,8 +8,8 @@ import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { Problem } from "../contract/Problem.ts"
 import { Affected } from "./regionProblems.ts"
 
-/** With two places, one of them has the majority of any odd number of voters. */
-const placesNeeded = 3
+/** With two failure domains, one of them has the majority of any odd number of voters. */
+const domainsNeeded = 3
 
 type Found = Omit<Problem, "severity">
 
@@ -38,18 +38,18 @@ export const findLocationProblems = (
 
   let unreported = regions
   for (const [level, key] of config.locationLabels.entries()) {
-    const placeOf = (id: StoreId): string | undefined => placesOf(topology, id)[level]
-    const places = new Set(staying.map(({ meta }) => placeOf(meta.id) ?? meta.id)).size
+    const domainOf = (id: StoreId): string | undefined => failureDomainsOf(topology, id)[level]
+    const domains = new Set(staying.map(({ meta }) => domainOf(meta.id) ?? meta.id)).size
     const affected = new Affected()
     const names = new Set<string>()
     unreported = unreported.filter(({ meta }) => {
       const voters = meta.peers.filter(isVoter).map(({ storeId }) => storeId)
-      const place = voters.length < placesNeeded ? undefined : majorityOf(voters.map(placeOf))
-      if (place === undefined) return true
-      names.add(place)
+      const domain = voters.length < domainsNeeded ? undefined : majorityOf(voters.map(domainOf))
+      if (domain === undefined) return true
+      names.add(domain)
       affected.add(
         meta.id,
-        voters.filter((id) => placeOf(id) === place)
+        voters.filter((id) => domainOf(id) === domain)
       )
       return false
     })
@@ -59,8 +59,8 @@ export const findLocationProblems = (
       count: affected.total,
       text: `${count(affected, "region loses its", "regions lose their")} majority with one ${key}: ${listOf([...names].sort())}`,
       advice:
-        places < placesNeeded
-          ? `That needs ${placesNeeded} values of the label ${key}, and the stores have ${places}. Add stores in another ${key}, or take ${key} out of location-labels.`
+        domains < domainsNeeded
+          ? `That needs ${domainsNeeded} values of the label ${key}, and the stores have ${domains}. Add stores in another ${key}, or take ${key} out of location-labels.`
           : config.haltScheduling
             ? "Scheduling is halted, so no replica is moved."
             : `The scheduler moves their replicas apart when a store in another ${key} runs and has space.`,
@@ -71,6 +71,8 @@ export const findLocationProblems = (
   return found
 }
 
-/** The place without which the others are no majority. */
-const majorityOf = (places: ReadonlyArray<string | undefined>): string | undefined =>
-  places.find((place) => place !== undefined && places.filter((other) => other === place).length * 2 >= places.length)
+/** The failure domain without which the others are no majority. */
+const majorityOf = (domains: ReadonlyArray<string | undefined>): string | undefined =>
+  domains.find(
+    (domain) => domain !== undefined && domains.filter((other) => other === domain).length * 2 >= domains.length
+  )
