@@ -1,12 +1,13 @@
 import { expect, test } from "bun:test"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import { parseDifferences, problemsOf } from "./released/differences.ts"
+import { movesSince } from "./released/moves.ts"
 import { withCurrentPhrases } from "./released/phrases.ts"
 import { releaseTree } from "./released/ReleaseTree.ts"
 import { relinked } from "./released/relink.ts"
-import { fingerprint } from "./released/select.ts"
+import { fingerprint, runsToday } from "./released/select.ts"
 
 const result = (name: string, failure?: string) => ({ file: "a.test.ts", name, failure, isSkipped: false })
 const file = "packages/reefkv/test/a.test.ts"
@@ -101,6 +102,47 @@ test("a test that differs only by replaced phrases counts as unchanged", () => {
     const released = printWith("must be a whole number from 1 to 100, this is 101")
     expect(printWith("must be an integer between 1 and 100, got 101")).toBe(released)
     expect(printWith("must be an integer between 1 and 100, got 102")).not.toBe(released)
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+})
+
+test("a moved test counts as unchanged while its paths lead to the same files and CI runs it", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "reefkv-released-"))
+  const [release, workspace] = [join(folder, "release"), join(folder, "today")]
+  const put = (path: string, text: string): void => {
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, text)
+  }
+  const git = (...args: Array<string>) => Bun.$`git ${args}`.cwd(workspace).text()
+  const body = Array.from({ length: 30 }, (_, i) => `expect(rows[${i}]).toBe(${i})\n`).join("")
+  const released = { file, sources: [file] }
+  const movedRuns = async (tree: string, path: string, support: string, end = ""): Promise<boolean> => {
+    put(join(workspace, path), `import { rows } from "${support}"\n${body}${end}`)
+    await git("add", "--all")
+    const today = await movesSince(tree, workspace)
+    expect(today(file)).toBe(path)
+    const result = runsToday({ folder: release, today }, released, workspace)
+    rmSync(join(workspace, path))
+    return result
+  }
+  try {
+    for (const base of [release, workspace]) {
+      put(join(base, file), `import { rows } from "./rows.ts"\n${body}`)
+      put(join(base, "packages/reefkv/test/rows.ts"), "1")
+      put(join(base, "packages/database/test/rows.ts"), "2")
+    }
+    await git("init")
+    await git("add", "--all")
+    const tree = (await git("write-tree")).trim()
+    rmSync(join(workspace, file))
+    const moved = "packages/database/test/locks/b.test.ts"
+    expect(await movedRuns(tree, moved, "../../../reefkv/test/rows.ts")).toBe(true)
+    expect(await movedRuns(tree, moved, "../../../reefkv/test/rows.ts", "rows.pop()\n")).toBe(false)
+    expect(await movedRuns(tree, moved, "../rows.ts")).toBe(false)
+    // Only the hunt runs a file at this path.
+    expect(await movedRuns(tree, "packages/reefkv/test/judge/long.test.ts", "../rows.ts")).toBe(false)
+    expect(await movedRuns(tree, "packages/reefkv/test/judge/short.test.ts", "../rows.ts")).toBe(true)
   } finally {
     rmSync(folder, { recursive: true })
   }

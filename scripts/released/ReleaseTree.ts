@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { root, type Tier } from "../tiers.ts"
+import { movesSince, type PathToday } from "./moves.ts"
 
 export const testFolder = "packages/reefkv/test"
 
@@ -25,6 +26,7 @@ export interface ReleaseTree extends Disposable {
   /** The paths of the files that are the release's own. */
   readonly files: ReadonlySet<string>
   readonly tierOf: (file: string) => Tier
+  readonly today: PathToday
 }
 
 const archiveOf = async (commit: string): Promise<Bun.Archive> => {
@@ -37,6 +39,7 @@ const archiveOf = async (commit: string): Promise<Bun.Archive> => {
 
 export const releaseTree = async (commit: string): Promise<ReleaseTree> => {
   const archive = await archiveOf(commit)
+  const today = await movesSince(commit)
   const folder = realpathSync(mkdtempSync(join(tmpdir(), `reefkv-${commit}-`)))
   await archive.extract(folder)
   for (const path of wiring) rmSync(join(folder, path), { force: true })
@@ -48,5 +51,5 @@ export const releaseTree = async (commit: string): Promise<ReleaseTree> => {
     if (path !== ".git" && !existsSync(join(folder, path))) symlinkSync(join(root, path), join(folder, path))
   }
   const { tierOf }: Pick<ReleaseTree, "tierOf"> = await import(join(folder, "scripts/tiers.ts"))
-  return { folder, files, tierOf, [Symbol.dispose]: () => rmSync(folder, { recursive: true }) }
+  return { folder, files, tierOf, today, [Symbol.dispose]: () => rmSync(folder, { recursive: true }) }
 }

@@ -8,12 +8,12 @@ import { parseArgs } from "node:util"
 import { parseCases, type TestCase } from "../report.ts"
 import { exactly, testTimeoutMs, withoutThreads } from "../runTests.ts"
 import { buildTestExecutable } from "../testExecutable.ts"
-import { root, tierOf } from "../tiers.ts"
+import { root } from "../tiers.ts"
 import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
 import { withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
 import { relinked } from "./relink.ts"
-import { fingerprint, publicTests, type ReleasedTest } from "./select.ts"
+import { fingerprint, publicTests, type ReleasedTest, runsToday } from "./select.ts"
 
 const commits: ReadonlyMap<string, string> = new Map([
   ["0.4", "8d504068"],
@@ -95,7 +95,7 @@ const check = async (
   const { filters, system } = options
   const all = publicTests(tree).map((test) => ({
     ...test,
-    print: fingerprint(tree.folder, test),
+    print: fingerprint(tree.folder, test, tree),
     accepted: listed.filter(({ file }) => file === shortName(test)).map(({ name }) => name)
   }))
   for (const { file } of listed) {
@@ -106,7 +106,7 @@ const check = async (
   const chosen = ofTier.filter((test) =>
     filters.length > 0
       ? filters.some((filter) => `./${test.file}`.includes(filter))
-      : test.accepted.length > 0 || tierOf(test.file) === "hunt" || test.print !== fingerprint(root, test)
+      : test.accepted.length > 0 || !runsToday(tree, test)
   )
   const left = chosen.filter(({ print }) => !results.has(print))
   const waiting = left.filter((test) => waitingFiles.includes(shortName(test)))

@@ -1,6 +1,7 @@
 /** Which tests of a release use the public API. The rule reads only the release, so no later change can drop a test. */
 import { existsSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { root, tierOf } from "../tiers.ts"
 import { withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, testFolder } from "./ReleaseTree.ts"
 import { renamed } from "./renamed.ts"
@@ -53,33 +54,55 @@ export const publicTests = (tree: ReleaseTree): ReadonlyArray<ReleasedTest> =>
     .filter(({ sources }) => !sources.flatMap((source) => quotedPaths(tree, source)).some((path) => builder.test(path)))
 
 /**
- * relink.ts finds an internal name wherever it is today, so the path of its import makes no difference. Neither does the position
- * of that import, which the formatter sorts by path. A renamed import counts under today's name, in the whole file.
+ * relink.ts finds an internal name wherever it is today, so the path of its import makes no difference. Neither do the order and
+ * the line breaks of imports, which the formatter derives from their paths. A renamed internal import counts under
+ * today's name, in the whole file.
  */
-const withoutInternalPaths = (text: string): string => {
-  const names: Array<string> = []
-  const rest = text.replace(
-    /^import (?:type )?\{([^}]*)\} from "((?:\.\.\/)+(?:[\w-]+\/)?src\/[^"]+)"\n/gm,
-    (statement, list: string, path: string) => {
-      if (publicEntry.test(path)) return statement
-      names.push(...list.split(",").map((name) => name.trim().replace(/^type /, "")))
-      return ""
-    }
-  )
-  const current = (name: string): string => (names.includes(name) ? (renamed.get(name) ?? name) : name)
-  return `${names.map(current).sort()}\n${rest.replace(/\w+/g, current)}`
+const withSortedImports = (text: string, resolved: (text: string) => string): string => {
+  const imports: Array<string> = []
+  const rest = text.replace(/^import (?:type )?\{([^}]*)\} from "(\.[^"]+)"\n/gm, (_, list: string, path: string) => {
+    const isInternal = /^(\.\.\/)+([\w-]+\/)?src\//.test(path) && !publicEntry.test(path)
+    const origin = isInternal ? "" : resolved(`"${path}"`)
+    imports.push(...list.split(",").map((name) => name.trim().replace(/^type /, "") + origin))
+    return ""
+  })
+  const current = (name: string): string => (imports.includes(name) ? (renamed.get(name) ?? name) : name)
+  return `${imports.map(current).sort()}\n${resolved(rest).replace(/\w+/g, current)}`
 }
 
+/** A string that begins with "./" or "../", or that is joined to the folder of the module. */
+const relativePath = /(?<=["`])\.\.?\/[\w./-]+|(?<=import\.meta\.dir, ["`])[\w./-]+/g
+
 /**
- * Equal for two workspaces if the test and its sources have the same bytes in both, apart from the paths and names of internal
- * imports and the phrases that the runner replaces.
+ * Equal for two workspaces if the test and its sources have the same text in both, apart from the paths and names of internal
+ * imports, the phrases that the runner replaces, and relative paths that lead to the same file.
+ * `today` maps the workspace's paths to today's.
  */
-export const fingerprint = (folder: string, { sources }: ReleasedTest): string =>
+export const fingerprint = (
+  folder: string,
+  { sources }: ReleasedTest,
+  { today }: Pick<ReleaseTree, "today"> = { today: (file) => file }
+): string =>
   sources
     .map((file) => {
-      const path = join(folder, file)
-      if (!existsSync(path)) return `${file} false`
-      const text = readFileSync(path, "latin1")
-      return `${file} ${Bun.hash(withoutInternalPaths(file.endsWith(".ts") ? withCurrentPhrases(text) : text))}`
+      if (!existsSync(join(folder, file))) return `${today(file)} false`
+      const text = readFileSync(join(folder, file), "latin1")
+      if (!file.endsWith(".ts")) return `${today(file)} ${Bun.hash(text)}`
+      const resolved = (part: string): string =>
+        part.replace(relativePath, (path) => {
+          const target = join(dirname(file), path)
+          return existsSync(join(folder, target)) ? today(target) : path
+        })
+      return `${today(file)} ${Bun.hash(withSortedImports(withCurrentPhrases(text), resolved))}`
     })
     .join()
+
+/** True if CI runs an unchanged copy of the test among today's tests, at the same path or at another. */
+export const runsToday = (
+  tree: Pick<ReleaseTree, "folder" | "today">,
+  test: ReleasedTest,
+  workspace = root
+): boolean => {
+  const copy = { file: tree.today(test.file), sources: test.sources.map(tree.today) }
+  return tierOf(copy.file) !== "hunt" && fingerprint(tree.folder, test, tree) === fingerprint(workspace, copy)
+}
