@@ -14,11 +14,12 @@ const waiting: ReadonlyArray<string> = [
  * that the others spend waiting. There a process can get less than a tenth of a core.
  */
 const patient: ReadonlyArray<string> = [
-  "packages/client/test/{apiVersion,embedded,tikvRequests,tikvStores}.test.ts",
-  "packages/engine-{rocksdb,sqlite}/test/{crash,logJournal}.test.ts",
-  "packages/reefkv/test/{fromGit,interrupted/short,tikv/collections,tikv/jobs}.system.test.ts",
-  "packages/reefkv/test/{judge/short,simulate*}.test.ts",
-  "packages/sim/test/{disk,mutants,scenarios}.test.ts",
+  "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.test.ts",
+  "packages/engine-rocksdb/test/crash.test.ts",
+  "packages/engine-sqlite/test/{crash,log/logJournal}.test.ts",
+  "packages/reefkv/test/{interrupted/short,package/fromGit,tikv/collections,tikv/jobs}.system.test.ts",
+  "packages/reefkv/test/{judge/short,simulation/simulate*}.test.ts",
+  "packages/sim/test/{disk/disk,mutants/mutants,workloads/scenarios}.test.ts",
   "packages/storage/test/recorded.test.ts",
   "scripts/{released,typeErrors}.system.test.ts"
 ]
@@ -31,10 +32,14 @@ const patient: ReadonlyArray<string> = [
 const offline: ReadonlyArray<string> = [
   "apps/{playground,scheduler,store}/test/**",
   "{bench,chaos}/test/**",
-  "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**",
+  "packages/{archive,client,embedded,engine-sqlite,process,server}/test/**",
+  "packages/ctl/test/*",
+  "packages/ctl/test/{backup,commands,prompt,raft,recovery}/**",
   "packages/reefkv/test/{kubernetes,life}/**",
-  "packages/reefkv/test/{appNode,nodeStart,releases/cluster,releases/nodes,sharedNode}.system.test.ts",
-  "packages/reefkv/test/{convert/convert,directoryTools,onlyCopy,restore/commands,salvage/salvage}.system.test.ts",
+  "packages/reefkv/test/{cli/nodeStart,cluster/appNode,cluster/sharedNode,releases/cluster}.system.test.ts",
+  "packages/reefkv/test/releases/nodes.system.test.ts",
+  "packages/reefkv/test/{cli/directoryTools,convert/convert,open/onlyCopy,restore/commands}.system.test.ts",
+  "packages/reefkv/test/salvage/salvage.system.test.ts",
   "packages/reefkv/test/backup/{handover,holder,keysAndKeep,tikv,writers}.system.test.ts"
 ]
 
@@ -48,9 +53,11 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "chaos/test/*.test.ts",
     "examples/test/*.test.ts",
     "packages/client/test/realCluster.test.ts",
-    "packages/ctl/test/{backup,consistencyCheck,ctl,prompt,removeStore,shell,status,unsafe}.test.ts",
-    "packages/process/test/{frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
-    "packages/reefkv/test/{executable,package,readme,secureGuide,start}.test.ts"
+    "packages/ctl/test/{backup/backup,commands/consistencyCheck,commands/removeStore,commands/status,ctl}.test.ts",
+    "packages/ctl/test/{prompt/prompt,recovery/unsafe,shell}.test.ts",
+    "packages/process/test/{frozen,fullDisk,lostScheduler,monitoring,security/rights,security/tls,strangers}.test.ts",
+    "packages/process/test/{tracing,upgrade}.test.ts",
+    "packages/reefkv/test/{cli/start,guide/readme,guide/secureGuide,package/executable,package/package}.test.ts"
   ],
   hunt: [
     "apps/playground/test/{gone,stops,transfers}.test.ts",
@@ -60,19 +67,20 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/client/test/tikv/variants.test.ts",
     "packages/core/test/raft/gateway.test.ts",
     "packages/process/test/board.test.ts",
-    "packages/reefkv/test/{contention,convert/underLoad,hermitage/regions,salvage/trials,scaleDown}.system.test.ts",
+    "packages/reefkv/test/{cli/scaleDown,contention,convert/underLoad,hermitage/regions,salvage/trials}.system.test.ts",
     "packages/reefkv/test/backup/{guide,moveGuide}.system.test.ts",
     "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/betterAuth/suites.system.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",
-    "packages/reefkv/test/guides.test.ts",
+    "packages/reefkv/test/guide/guides.test.ts",
     "packages/reefkv/test/{interrupted,judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/kubernetes/{apiServer,deployment.system}.test.ts",
     "packages/reefkv/test/mistakes/{allForms,mistakes.system}.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",
-    "packages/sim/test/{applications.system,determinism,generic,halfBrokenNode,health}.test.ts",
-    "packages/sim/test/{mirror,random,seeds,transactions}.test.ts"
+    "packages/sim/test/{applications/applications.system,determinism,workloads/generic}.test.ts",
+    "packages/sim/test/{workloads/halfBrokenNode,workloads/health}.test.ts",
+    "packages/sim/test/{disk/mirror,workloads/random,workloads/seeds,workloads/transactions}.test.ts"
   ]
 }
 
@@ -109,10 +117,12 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     "after a failure at any step only one side opens",
     "a killed database of the first release keeps both of its stores"
   ],
-  "packages/reefkv/test/fromGit.system.test.ts": ["Bun runs no script of a dependency, so the first import builds"],
+  "packages/reefkv/test/package/fromGit.system.test.ts": [
+    "Bun runs no script of a dependency, so the first import builds"
+  ],
   "packages/reefkv/test/life/life.system.test.ts": ["the life of seed 4 from", "the life of seed 5 from"],
-  "packages/sim/test/disk.test.ts": ["its replicas are replaced (seed 9)"],
-  "packages/sim/test/mutants.test.ts": ["the search finds mutants and prints the failure"]
+  "packages/sim/test/disk/disk.test.ts": ["its replicas are replaced (seed 9)"],
+  "packages/sim/test/mutants/mutants.test.ts": ["the search finds mutants and prints the failure"]
 }
 
 export const isHuntVariant = (file: string, name: string): boolean =>

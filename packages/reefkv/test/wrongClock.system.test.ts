@@ -3,9 +3,9 @@ import { expect, spyOn, test } from "bun:test"
 import { connectEndpoint } from "@reefkv/backup/internal"
 import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
+import { openFiles } from "../../ctl/test/transfer/files.ts"
 import { collection, connect, open, queue, unchecked } from "../src/index.ts"
 import { makePrograms } from "./backup/programs.ts"
-import { openFiles } from "./transfer/files.ts"
 
 const hour = 3_600_000
 const year = 8_760 * hour

@@ -4,7 +4,7 @@
  *
  * To change a table: copy its present definition into the versions here that have it, change it in the schema, add a version, and run
  * `bun run generate`.
- * A released version never changes; `test/schema.test.ts` compares each with what the releases wrote.
+ * A released version never changes; `test/schema/schema.test.ts` compares each with what the releases wrote.
  */
 import { columnFamilies } from "@reefkv/engine"
 import { type SQL, sql } from "drizzle-orm"

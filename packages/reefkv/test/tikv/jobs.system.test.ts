@@ -1,4 +1,10 @@
 /** The tests of locks, queues and jobs on virtual time, through the strict front. long.test.ts has the slower ones. */
 import { testOnTikv } from "./target.ts"
 
-testOnTikv(["lock", "queue", "jobs/retries", "jobs/pausing", "jobs/slowLeases"])
+testOnTikv([
+  "../../database/test/locks/lock",
+  "../../database/test/queues/queue",
+  "../../database/test/queues/retries",
+  "../../database/test/queues/pausing",
+  "../../database/test/queues/slowLeases"
+])

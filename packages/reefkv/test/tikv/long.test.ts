@@ -1,5 +1,19 @@
 /** The tests through the strict front that take too long for the tier `system`. */
 import { testOnTikv } from "./target.ts"
 
-testOnTikv(["indexDefaults", "indexPaths", "shapeRaces", "writeOrder", "deploys", "hermitage/embedded"])
-testOnTikv(["jobs/taking", "jobs/failures", "jobs/ids", "jobs/deadLetters", "jobs/schedules", "jobs/tools"])
+testOnTikv([
+  "../../database/test/collections/shapes/indexDefaults",
+  "../../database/test/collections/definitions/indexPaths",
+  "../../database/test/collections/shapes/shapeRaces",
+  "../../database/test/database/writeOrder",
+  "../../database/test/collections/schemaChanges/deploys",
+  "hermitage/embedded"
+])
+testOnTikv([
+  "../../database/test/queues/taking",
+  "../../database/test/queues/failures",
+  "../../database/test/queues/ids",
+  "../../database/test/queues/deadLetters",
+  "../../database/test/queues/schedules",
+  "../../database/test/queues/tools"
+])

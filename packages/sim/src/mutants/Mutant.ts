@@ -1,7 +1,7 @@
 /**
  * One change of the source: a text inside a declaration, and its replacement.
  *
- * Three races in collections need too rare an order of events for a mutant. `reefkv/test/shapeRaces.test.ts` causes
+ * Three races in collections need too rare an order of events for a mutant. `database/test/collections/shapes/shapeRaces.test.ts` causes
  * them directly.
  *
  * The simulator cannot see the loss of the following checks, because another guard prevents the harm. Keep that in mind

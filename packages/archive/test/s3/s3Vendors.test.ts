@@ -1,0 +1,73 @@
+/** What the manuals of Amazon S3 and Cloudflare R2 ask of a client. */
+import { expect, spyOn, test } from "bun:test"
+import { Clock, Duration, Effect, Latch } from "effect"
+import { checkConditions, openArchive, readWhole } from "../../src/internal/index.ts"
+import { partBytes } from "../../src/s3/upload.ts"
+import { answer, credentials, refusal, scriptedS3, stored } from "../scriptedS3.ts"
+
+const opening = ({ endpoint }, s3: object, environment = {}) =>
+  openArchive({ location: "s3://bucket/shop", s3: { endpoint, ...s3 } }, environment)
+
+test.each(["first", "second"])("a small upload is repeated after two seconds, and the %s may answer", async (which) => {
+  const twoSeconds = Latch.makeUnsafe(false)
+  const responses = []
+  const stall = (response) => {
+    responses.push(response)
+    twoSeconds.openUnsafe()
+  }
+  using s3 = await scriptedS3(stall, (second, request) => stored(which === "first" ? responses[0] : second, request))
+  const sleep = (time) => (Math.round(Duration.toMillis(time)) === 2_000 ? twoSeconds.await : Effect.never)
+  const upload = Effect.clockWith((clock) =>
+    Effect.provideService(
+      s3.archive.create("a", Uint8Array.of(1)),
+      Clock.Clock,
+      Object.create(clock, { sleep: { value: sleep } })
+    )
+  )
+  expect(await Effect.runPromise(upload)).toBe("created")
+  expect(s3.requests.map(({ headers }) => headers["if-none-match"])).toEqual(["*", "*"])
+})
+
+test("the first check of conditions waits a second after a 429, and a later check writes once", async () => {
+  const taken = refusal(412, "PreconditionFailed")
+  using s3 = await scriptedS3(stored, refusal(429, "TooManyRequests"), taken, taken)
+  await s3.run(checkConditions(s3.archive))
+  expect([s3.requests.length, s3.pausesMs[0]]).toEqual([3, 1_000])
+  await s3.run(checkConditions(s3.archive))
+  expect(s3.requests.map(({ path }) => path)).toEqual(Array(4).fill("/bucket/shop/.probe-conditions"))
+})
+
+test.each([
+  [{ serverSideEncryption: "AES256" }, {}, "AES256,"],
+  [{ kmsKeyId: "alias/a" }, {}, "aws:kms,alias/a"],
+  [{}, { REEFKV_S3_SERVER_SIDE_ENCRYPTION: "aws:kms:dsse", REEFKV_S3_KMS_KEY_ID: "b" }, "aws:kms:dsse,b"]
+])("only the requests that begin an object ask for encryption: %j %j", async (options, environment, sent) => {
+  const begun = answer(200, "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>")
+  const completed = answer(200, "<CompleteMultipartUploadResult/>")
+  using s3 = await scriptedS3(stored, begun, stored, completed, refusal(404, "NoSuchKey"))
+  const archive = await s3.run(opening(s3, { ...credentials, ...options }, environment))
+  for (const bytes of [1, partBytes]) await s3.run(archive.create("a", Buffer.alloc(bytes)))
+  await s3.run(readWhole(archive, "b"))
+  const header = "x-amz-server-side-encryption"
+  const found = s3.requests.map(({ headers }) => [headers[header], headers[`${header}-aws-kms-key-id`]].join())
+  expect(found).toEqual([sent, sent, ",", ",", ","])
+})
+
+test.each([{ serverSideEncryption: "kms" }, { serverSideEncryption: "AES256", kmsKeyId: "a" }, { kmsKeyId: "a\nb" }])(
+  "%j is refused",
+  async (options) => {
+    using s3 = await scriptedS3()
+    expect((await s3.failureOf(opening(s3, { ...credentials, ...options }))).reason).toBe("invalid")
+  }
+)
+
+test("a profile beside the variables of an access key gives one warning", async () => {
+  using s3 = await scriptedS3()
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => {})
+  const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" }
+  const both = { ...keys, AWS_PROFILE: "other" }
+  await s3.run(Effect.all([opening(s3, {}, keys), opening(s3, credentials, both)]))
+  expect(warn.mock.calls).toEqual([])
+  await s3.run(Effect.all([opening(s3, {}, both), opening(s3, {}, both)]))
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("both AWS_PROFILE and AWS_ACCESS_KEY_ID")]])
+})

@@ -1,0 +1,160 @@
+import { expect, test } from "bun:test"
+import { parse } from "csv-parse/sync"
+import fc from "fast-check"
+import { guarded, unguarded } from "../../src/transfer/csvText.ts"
+import { libraries, people, texts, tickets } from "./definitions.ts"
+import { definition, openFiles } from "./files.ts"
+
+const csv = { format: "csv", definition } as const
+
+const clean = 'id,name,zip,balance,active,joined,note\n1,Zoë,007,-12.5,true,2024-01-02,"two\nlines"\n2,Bob,,3,false,,\n'
+const rows = [
+  [
+    [1],
+    { id: 1, name: "Zoë", zip: "007", balance: -12.5, active: true, joined: new Date("2024-01-02"), note: "two\nlines" }
+  ],
+  [[2], { id: 2, name: "Bob", balance: 3, active: false }]
+]
+const parsed = (lines: string) => JSON.parse(`[${lines.trim().replaceAll("\n", ",")}]`)
+const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, "utf16le")
+
+test.each([
+  ["a clean file", clean],
+  ["a byte order mark and CRLF", `\ufeff${clean.replace(/(?<!two)\n/g, "\r\n")}`],
+  ["UTF-16 with tabs", utf16(clean.replaceAll(",", "\t"))],
+  ["big-endian UTF-16", utf16(clean).swap16()],
+  ["spaces after the commas", clean.replaceAll(",", ", ")],
+  ["capitals in the header, and slashes after the year", clean.replace("id,name", "ID,Name").replace("-01-", "/01/")],
+  ["semicolons", clean.replaceAll(",", ";")],
+  ["sep=", `sep=~\r\n${clean.replaceAll(",", "~")}`],
+  ["empty rows and columns", `\n${clean.replace(/(?<!two)\n/g, ",,\n")},,,,,,,,\n\n`],
+  ["TRUE and FALSE, and no last line end", clean.replace(/true|false/g, (word) => word.toUpperCase()).trim()]
+])("%s gives the same rows, wherever its chunks end", async (_, file) => {
+  await using files = await openFiles()
+  for (const chunkBytes of [1, 4_096]) {
+    expect(await files.imported("people", file, { ...csv, overwrite: true }, chunkBytes)).toBe(2)
+    expect<unknown>(await files.db.in(people).list().toArray()).toStrictEqual(rows)
+  }
+})
+
+test.each([
+  ["id;name;balance\n1;a;1,5", /line 2: column "balance": the decimal mark/],
+  ["id;name;balance\n1;a;1.234", /--decimal comma/],
+  ["id,name,balance\n1,a,1.23457E+15", /may have rounded/],
+  ["id,name,balance\n1,a,0x10", /not a number/],
+  ["id,name,joined\n1,a,01/02/2024", /unknown order/],
+  ["id,name,joined\n1,a,2024-02-30", /not a valid date/],
+  ["id,name,joined\n1,a,2024-02-03 10:00", /--time-zone/],
+  ["id,name,nmae\n1,a,b", /line 1: the column "nmae" is unknown/],
+  ["id,name,name\n1,a,b", /two columns "name"/],
+  ["id,name;zip\n", /delimiter is ambiguous/],
+  ['id,name\r\n1,"a\r\nb"\r\n\r\n2,b,c', /^1 stored; line 5: the header has 2 columns, and this row has 3/],
+  ['id,name\n1,a\n2,"b\n3,c', /^1 stored; line 3: a quote is opened/],
+  [Buffer.from("id,name\n1,a\n2,Zoë\n", "latin1"), /^1 stored; line 3: the text is not UTF-8/],
+  [Buffer.from('id,name\n1,a\n2,"b\nZoë"\n3,c\n', "latin1"), /^1 stored; line 4: the text is not UTF-8/]
+])("%j is refused", async (file, error) => {
+  await using files = await openFiles()
+  expect(await files.imported("people", file, csv)).toMatch(error)
+})
+
+test("flags settle what is in doubt", async () => {
+  await using files = await openFiles()
+  const options = { ...csv, decimal: "comma", timeZone: "Europe/Oslo", ignoreUnknown: true } as const
+  expect(await files.imported("people", "id;name;balance;joined;x\n1;a;1.234,5;2024-07-01 12:00;y", options)).toBe(1)
+  expect(await files.db.in(people).get(1)).toMatchObject({ balance: 1234.5, joined: new Date("2024-07-01T10:00Z") })
+  // toMatchObject takes any two dates as equal.
+  expect((await files.db.in(people).get(1)).joined).toEqual(new Date("2024-07-01T10:00Z"))
+  expect(await files.imported("people", "id;name;joined\n2;b;2024-10-27 02:30", options)).toMatch(/twice or never/)
+
+  const plain = { format: "csv", keyFields: ["id"] } as const
+  const file = "id,name,balance\n3,007,007"
+  expect(await files.imported("people", file, plain)).toMatch(/not known without --definition.*--type/)
+  const types = new Map([
+    ["balance", "number"],
+    ["*", "string"]
+  ] as const)
+  expect(await files.imported("people", file, { ...plain, types })).toBe(1)
+  expect(await files.db.in(people).get(3)).toEqual({ id: 3, name: "007", balance: 7 })
+})
+
+test.each(Object.values(libraries))("a schema of $name gives the types", async (collection) => {
+  await using files = await openFiles()
+  expect(await files.imported(collection.name, "$key,at,n,s\n1,2024-01-02,007,", csv)).toBe(1)
+  const read = await files.db.in(collection as typeof libraries.valibot).get(1)
+  expect(read).toStrictEqual({ at: new Date("2024-01-02"), n: 7 })
+})
+
+test("an export comes back with its types, empty cells and expiry", async () => {
+  await using from = await openFiles()
+  await using to = await openFiles()
+  await from.db
+    .in(people)
+    .put([1], { id: 1, name: "-", zip: "", balance: -5, note: null, big: -(2n ** 70n) }, { ttl: "1h" })
+  await from.db
+    .in(people)
+    .put([2], { id: 2, name: "", note: "a\r\nb", joined: new Date(5), visits: [{ at: new Date(0) }] })
+  for (const options of [csv, { format: "csv" } as const]) {
+    const text = await from.exported("people", options)
+    expect(text).toContain(",'-,,-5,-1180591620717411303424,")
+    expect(await to.imported("people", text, { ...csv, overwrite: true })).toBe(2)
+    // The fields have the order of the columns.
+    expect(parsed(await to.exported("people"))).toEqual(parsed(await from.exported("people")))
+  }
+})
+
+test.each(["+05:30", "+0530"])("the offset %s counts with its minutes", async (offset) => {
+  await using files = await openFiles()
+  await files.imported("people", `id,name,joined\n1,a,2024-07-01T12:00${offset}`, csv)
+  expect((await files.db.in(people).get(1))?.joined).toEqual(new Date("2024-07-01T06:30Z"))
+})
+
+test("a row that gets a generated id keeps its expiry time", async () => {
+  await using files = await openFiles()
+  expect(await files.imported("tickets", "text,$expires\na,2000-01-01\nb,2500-01-01", csv)).toBe(1)
+  expect(await files.db.in(tickets).expiresIn(1)).toBeGreaterThan(0)
+})
+
+test("an export with tabs has no number whose point could group thousands", async () => {
+  await using from = await openFiles()
+  await using to = await openFiles()
+  await from.db.in(people).put([1], { id: 1, name: "1.234", balance: -59.913 })
+  expect(await to.imported("people", await from.exported("people", { ...csv, delimiter: "\t" }), csv)).toBe(1)
+  expect(await to.db.in(people).get(1)).toEqual({ id: 1, name: "1.234", balance: -59.913 })
+})
+
+test("no header, key or cell is a formula, and an import restores them", async () => {
+  await using from = await openFiles()
+  await using to = await openFiles()
+  const risky = [
+    "=1+1",
+    "+1",
+    "-1",
+    "@SUM(A1)",
+    "\t=1",
+    "\r=1",
+    " =1",
+    "＝1",
+    "'=1",
+    "a;=1",
+    "a\t=1",
+    "a\n=1;",
+    "a\r=1;",
+    "$version",
+    "$key"
+  ]
+  for (const text of risky) await from.db.in(texts).put([text], { [text.trim()]: text })
+  const text = await from.exported("texts", csv)
+  const cells = parse(text).flat()
+  expect(cells.flatMap((cell) => cell.split(/[;\t\r\n]/)).filter((cell) => /^\s*[=+\-@＝]/.test(cell))).toEqual([])
+  expect(await to.imported("texts", text, csv)).toBe(risky.length)
+  expect(await to.exported("texts")).toBe(await from.exported("texts"))
+
+  const any = fc.string({ unit: fc.constantFrom(..."'=; \t\n\"a-") })
+  for (const one of fc.sample(any, { seed: 1, numRuns: 5_000 })) expect(unguarded(guarded(one))).toBe(one)
+})
+
+test("an apostrophe stays in a file that is no export", async () => {
+  await using files = await openFiles()
+  await files.imported("people", "id,name,balance,active\n1,'-',0,true\n", csv)
+  expect((await files.db.in(people).get(1)).name).toBe("'-'")
+})

@@ -1,0 +1,94 @@
+/** Work on many rows is bounded by their bytes, not only by their number. */
+import { afterEach, beforeEach, expect, test } from "bun:test"
+import type { Kv } from "@reefkv/client"
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
+import { keyvStore } from "../../../reefkv/src/keyv.ts"
+import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
+import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+
+const count = 30
+const data = "x".repeat(300_000)
+/** The first request is for 8 to 10 rows, whose size is not known yet. A queue reads the messages that it takes twice. */
+const rowsMax = 14
+
+let world: VirtualStore
+let db: Database
+/** The most large rows that one transaction, or one `getMany`, has read. */
+let most: number
+beforeEach(async () => {
+  world = await virtualStore()
+  most = 0
+  const measured = <Reader extends KvSnapshot>(reader: Reader, isSummed: boolean, read = { sum: 0 }): Reader => {
+    const note = <A>(found: A, values: ReadonlyArray<Uint8Array | undefined>): A => {
+      read.sum = (isSummed ? read.sum : 0) + values.filter((value) => (value?.length ?? 0) > data.length).length
+      most = Math.max(most, read.sum)
+      return found
+    }
+    const own: Partial<KvSnapshot> = {
+      get: (key) => reader.get(key).then((value) => note(value, [value])),
+      getMany: (keys) => reader.getMany(keys).then((values) => note(values, values)),
+      scan: (options) => {
+        const scan = reader.scan(options)
+        const iterate = async function* () {
+          for await (const entry of scan) yield note(entry, [entry[1]])
+        }
+        const pages = async function* () {
+          for await (const page of scan.pages()) yield page.map((entry) => note(entry, [entry[1]]))
+        }
+        return { ...scan, [Symbol.asyncIterator]: iterate, toArray: () => Array.fromAsync(iterate()), pages }
+      },
+      // A consumer reads through a view of its transaction. Without direct reads, all of them pass the methods above.
+      frozen: () =>
+        new Proxy(measured(reader.frozen(), true, read), {
+          get: (view, name) => (name === "direct" ? undefined : view[name])
+        })
+    }
+    return new Proxy(reader, { get: (_, name) => Reflect.get(own, name) ?? Reflect.get(reader, name) })
+  }
+  const { store } = world
+  const transaction: Kv["transaction"] = (body, options) =>
+    store.transaction((txn) => body(measured(txn, true)), options)
+  db = world.process({}, { transaction, snapshot: (options) => measured(store.snapshot(options), false) })
+})
+afterEach(async () => {
+  await world.close()
+  expect(most).toBeGreaterThan(1)
+  expect(most).toBeLessThanOrEqual(rowsMax)
+})
+
+const value = unchecked<{ data: string; kind: number }>()
+const files = collection("files", { key: [Number], value })
+
+test("filling an index, searching it, and deleting expired rows", async () => {
+  for (let id = 0; id < count; id++) await db.in(files).put([id], { data, kind: 1 }, { ttl: "10s" })
+  const indexed = collection("files", { key: [Number], value, index: ["kind"] })
+  await db.indexed(indexed)
+  expect(await db.in(indexed).by("kind", 1).toArray()).toHaveLength(count)
+  await world.clock.pause(46_000)
+  // Only the shape and the lock for filling are left.
+  expect(await world.store.snapshot().scan().toArray()).toHaveLength(2)
+})
+
+test("clearing a cache", async () => {
+  const cache = keyvStore(db)
+  for (let id = 0; id < count; id++) await cache.set(`${id}`, data)
+  await cache.clear()
+  expect(await Array.fromAsync(cache.iterator())).toEqual([])
+})
+
+notOnTikv("without direct reads, a search for ended leases reads values, and there it meets the backlog")(
+  "taking messages",
+  async () => {
+    const jobs = db.in(queue("jobs", { value: unchecked<string>() }))
+    let handled = 0
+    await using _ = jobs.consume(() => handled++, { concurrency: 100 })
+    // An idle consumer must not conclude that messages are small.
+    await world.clock.pause(11_000)
+    await db.transaction((tx) =>
+      Promise.all(Array.from({ length: count }, () => tx.in(queue("jobs", { value: unchecked() })).send(data)))
+    )
+    await world.clock.pause(6_000)
+    expect(handled).toBe(count)
+  }
+)

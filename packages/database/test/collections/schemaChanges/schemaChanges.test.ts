@@ -1,0 +1,239 @@
+/** Transforms run once, and rows from before a change of the schema have the type of today. */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { indexOf, tuplesWith } from "@reefkv/format"
+import type { StandardSchemaV1 } from "@standard-schema/spec"
+import { z } from "zod"
+import { z as z3 } from "zod/v3"
+import { collection, type Database, queue, unchecked } from "../../../../reefkv/src/index.ts"
+import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+})
+afterEach(() => world.close())
+
+/** A schema of a library whose structure is not known. */
+const opaque = <I, O>(schema: StandardSchemaV1<I, O>): StandardSchemaV1<I, O> => ({
+  "~standard": { version: 1, vendor: "other", validate: (value) => schema["~standard"].validate(value) }
+})
+const cents = z.number().transform((euros) => euros * 100)
+
+describe("update", () => {
+  const after = async <I, O>(value: StandardSchemaV1<I, O>, first: I, change: (row: O) => I) => {
+    const table = db.in(collection("items", { key: [Number], value }))
+    await table.put([1], first)
+    const returned = await table.update([1], change)
+    expect(await table.get(1)).toEqual(returned)
+    return returned as unknown
+  }
+  const item = z.object({ price: cents, stock: z.number() })
+  const tea = { price: 5, stock: 1 }
+
+  test("keeps what the function leaves alone, and transforms what it changes", async () => {
+    expect(await after(item, tea, (row) => ({ ...row, stock: 2 }))).toEqual({ price: 500, stock: 2 })
+    expect(await after(item, tea, (row) => Object.assign(row, { stock: 2 }))).toEqual({ price: 500, stock: 2 })
+    expect(await after(item, tea, (row) => ({ ...row, price: 7 }))).toEqual({ price: 700, stock: 1 })
+    expect(await after(item, tea, (row) => ({ price: row.price / 100, stock: 2 }))).toEqual({ price: 500, stock: 2 })
+    expect(
+      await after(z.object({ price: z.number().overwrite((euros) => euros * 100) }), { price: 5 }, (same) => same)
+    ).toEqual({ price: 500 })
+    expect(await after(cents, 5, (same) => same)).toBe(500)
+    await expect(after(item, tea, (row) => ({ ...row, stock: "2" as never }))).rejects.toThrow("items[1]: stock: ")
+  })
+
+  test("follows elements that have moved", async () => {
+    const lines = [1, 2, 3].map((n) => ({ price: n, stock: n }))
+    const change = (rows: typeof lines) => [tea, ...rows.slice(1).map((row) => ({ ...row, stock: 9 }))].reverse()
+    expect(await after(z.array(item), lines, change)).toEqual([
+      { price: 300, stock: 9 },
+      { price: 200, stock: 9 },
+      { price: 500, stock: 1 }
+    ])
+    expect(await after(z.array(cents), [1, 2], (all) => [3, ...all])).toEqual([300, 100, 200])
+    expect(await after(z.set(cents), new Set([1]), (all) => all.add(2))).toEqual(new Set([100, 200]))
+    const map = await after(z.map(z.string(), cents), new Map([["a", 1]]), (all) => all.set("b", 2))
+    expect([...(map as Map<string, number>).values()]).toEqual([100, 200])
+  })
+
+  test("does not hash a hash, also with a salt and asynchronously", async () => {
+    let salt = 0
+    const user = z.object({ name: z.string(), password: z.string().transform(async (text) => `${++salt}#${text}`) })
+    let password = ""
+    const renamed = await after(user, { name: "a", password: "p" }, (row) => {
+      password = row.password
+      return { ...row, name: "b" }
+    })
+    expect(password).toMatch(/^\d#p$/)
+    expect(renamed).toEqual({ name: "b", password })
+  })
+
+  test("keeps a transformed field beside one whose type changes, and if the transform works in place", async () => {
+    const dated = z.object({ price: cents, at: z.number().transform((ms) => new Date(ms)) })
+    const moved = await after(dated, { price: 5, at: 1 }, (row) => ({ ...row, at: 2 }))
+    expect(moved).toEqual({ price: 500, at: new Date(2) })
+    const inPlace = z.custom<typeof tea>().transform((row) => Object.assign(row, { price: row.price * 100 }))
+    expect(await after(inPlace, { ...tea }, (row) => ({ ...row, stock: 2 }))).toEqual({ price: 500, stock: 2 })
+  })
+
+  test("computed fields follow, and one that would be computed from a transformed field is refused", async () => {
+    const titled = item.extend({ name: z.string() }).transform((row) => ({ ...row, slug: row.name.toLowerCase() }))
+    const renamed = await after(titled, { ...tea, name: "A" }, (row) => ({ ...row, name: "B" }))
+    expect(renamed).toEqual({ price: 500, stock: 1, name: "B", slug: "b" })
+    const summed = item.transform((row) => ({ ...row, total: row.price * row.stock }))
+    expect(await after(summed, tea, (row) => ({ ...row, price: 7 }))).toEqual({ price: 700, stock: 1, total: 700 })
+    expect(await after(summed, tea, (row) => row)).toEqual({ price: 500, stock: 1, total: 500 })
+    await expect(after(summed, tea, (row) => ({ ...row, stock: 2 }))).rejects.toThrow("cannot recompute total")
+    await expect(after(summed, tea, ({ price }) => ({ price, stock: 2 }))).rejects.toThrow("cannot recompute total")
+  })
+})
+
+describe("defaults", () => {
+  const old = collection("links", { key: [Number], value: unchecked<object>() })
+  const link = z.object({
+    price: cents,
+    clicks: z.number().default(0),
+    tags: z.array(z.object({ weight: z.number().default(1) })).optional()
+  })
+  const stored = { price: 500, tags: [{}] }
+  const whole = { price: 500, clicks: 0, tags: [{ weight: 1 }] }
+  const schemas = Object.entries({ zod: link, other: opaque(link), async: opaque(link.refine(async () => true)) })
+
+  test.each(schemas)("every read has them: %s", async (_, value) => {
+    const links = collection("links", { key: [Number], value, index: ["clicks"] })
+    const since = await db.snapshot().timestamp()
+    await db.in(old).put([1], stored)
+    const table = db.in(links)
+    const watch = table.watch({ since })[Symbol.asyncIterator]()
+    const values = [
+      await table.get(1),
+      (await table.getMany([[1]]))[0],
+      (await table.list().toArray())[0]?.[1],
+      (await table.by("clicks", 0).toArray())[0]?.[1],
+      (await watch.next()).value.value,
+      await db.snapshot().in(links).get(1),
+      await db.transaction((tx) => tx.in(links).get(1)),
+      await table.update([1], (row) => ({ ...row, clicks: row.clicks * 2 }))
+    ]
+    await watch.return?.()
+    expect(values).toEqual(values.map(() => whole))
+  })
+
+  test.each([
+    ["an added index", []],
+    ["an index from before the default", ["clicks"]]
+  ])("%s has the old rows, which keep their expiry", async (_, index) => {
+    const first = collection("links", { key: [Number], value: unchecked<object>(), index: index as [] })
+    await db.in(first).put([1], stored, { ttl: "10s" })
+    const links = collection("links", { key: [Number], value: link, index: ["clicks"] })
+    await db.indexed(links)
+    const entries = world.store.snapshot().scan(tuplesWith(indexOf("links", "clicks")))
+    expect(await entries.toArray()).toHaveLength(1)
+    expect(await db.in(links).by("clicks", 0).toArray()).toEqual([[[1], whole]])
+    world.block(10_000)
+    expect(await db.in(links).get(1)).toBeUndefined()
+  })
+
+  test("a read runs no transform, and finds defaults beside one that changes the type", async () => {
+    let runs = 0
+    const toDate = (ms: number) => new Date(ms + 0 * runs++)
+    await db.in(old).put([1], { at: new Date(5) })
+    for (const value of [
+      z.object({ at: z.number().transform(toDate), seen: z.array(z.string()).default([]) }),
+      z3.object({ at: z3.number().transform(toDate), seen: z3.array(z3.string()).default([]) })
+    ]) {
+      const table = db.in(collection("links", { key: [Number], value }))
+      ;(await table.get(1))?.seen.push("a read has a default of its own")
+      expect(await table.get(1)).toEqual({ at: new Date(5), seen: [] })
+    }
+    expect(runs).toBe(0)
+  })
+
+  test("in unions, records and recursive schemas", async () => {
+    const n = z.number().default(1)
+    const node: z.ZodType = z.lazy(() => z.object({ n, next: node.optional() }))
+    const value = z.object({
+      one: z.discriminatedUnion("type", [z.object({ type: z.literal("a") }), z.object({ type: z.literal("b"), n })]),
+      all: z.record(z.string(), z.object({ n })),
+      node
+    })
+    await db.in(old).put([1], { one: { type: "b" }, all: { k: {} }, node: { next: {} } })
+    expect(await db.in(collection("links", { key: [Number], value })).get(1)).toEqual({
+      one: { type: "b", n: 1 },
+      all: { k: { n: 1 } },
+      node: { n: 1, next: { n: 1 } }
+    })
+  })
+})
+
+describe("migrations", () => {
+  const first = collection("users", { key: [Number], value: z.object({ mail: z.string() }) })
+  const rename = ({ mail }: { mail: string }) => ({ email: mail })
+  const lower = ({ email }: { email: string }) => ({ email: email.toLowerCase() })
+  const value = z.object({ email: z.string(), age: z.number().default(0) })
+  const second = collection("users", { key: [Number], value, unique: ["email"], migrations: [rename] })
+  const third = collection("users", { key: [Number], value, unique: ["email"], migrations: [rename, lower] })
+
+  test("each row gets those that it lacks, and indexes follow", async () => {
+    await db.in(first).put([1], { mail: "A@x" })
+    await db.in(second).put([2], { email: "B@x" }, { ttl: "1h" })
+    await db.indexed(second)
+    await db.in(third).put([3], { email: "C@x" })
+    const ids = async (email: string) => (await db.in(third).by("email", email).toArray()).map(([[id]]) => id)
+    const check = async () => {
+      expect((await db.in(third).list().toArray()).map(([, { email }]) => email)).toEqual(["a@x", "b@x", "C@x"])
+      expect([await ids("a@x"), await ids("b@x"), await ids("A@x")]).toEqual([[1], [2], []])
+    }
+    await check()
+    await db.indexed(third)
+    await check()
+    await expect(db.in(third).put([4], { email: "a@x" })).rejects.toMatchObject({ reason: "taken" })
+  })
+
+  test("a value that is a number is not taken for a version", async () => {
+    await db.in(collection("n", { key: [Number], value: z.number() })).put([1], 300, { ttl: "1h" })
+    const table = db.in(collection("n", { key: [Number], value: z.number(), migrations: [(n: number) => n + 1] }))
+    await table.update([1], (n) => n * 2)
+    expect(await table.get(1)).toBe(602)
+  })
+
+  test("a program with fewer of them is refused, also if it is running", async () => {
+    const running = world.process()
+    await running.in(first).put([1], { mail: "a@x" })
+    await db.in(second).put([2], { email: "b@x" })
+    await world.clock.pause(100)
+    const calls = [
+      () => running.in(first).get(2),
+      () => running.in(first).put([3], { mail: "c@x" }),
+      () => world.process().in(first).get(1)
+    ]
+    for (const call of calls) await expect(call()).rejects.toMatchObject({ reason: "other-shape" })
+  })
+
+  test("one that fails is named with its row, which can be deleted", async () => {
+    await db.in(first).put([1], { mail: "a@x" })
+    const broken = db.in(collection("users", { key: [Number], value, migrations: [lower] }))
+    await expect(broken.get(1)).rejects.toThrow("users[1]: migration 1 has failed: TypeError")
+    expect(await broken.delete(1)).toBe(true)
+    expect(() => collection("a", { key: [Number], value, migrations: [1 as never] })).toThrow("an array of functions")
+  })
+
+  test("messages get migrations and defaults once, also as dead letters and when they are sent again", async () => {
+    await db.in(queue("mails", { value: z.object({ mail: z.string() }) })).send({ mail: "a@x" })
+    const mails = db.in(queue("mails", { value, migrations: [rename] }))
+    await mails.send({ email: "b@x" })
+    const got: Array<unknown> = []
+    const handle = ({ value }: { value: unknown }) => {
+      if (got.push(value) <= 2) throw new Error("not yet")
+    }
+    await using _ = mails.consume(handle, { attempts: 1 })
+    await world.clock.pause(1_000)
+    const dead = await Array.fromAsync(mails.dead())
+    for (const { id } of dead) await mails.resend(id)
+    await world.clock.pause(6_000)
+    const both = ["a@x", "b@x"].map((email) => ({ email, age: 0 }))
+    expect([dead.map(({ value }) => value), got]).toEqual([both, [...both, ...both]])
+  })
+})

@@ -1,0 +1,134 @@
+/** `job.again`, the event for a dropped send, and the group and priority of jobs. */
+import { expect, test } from "bun:test"
+import { AsyncResource } from "node:async_hooks"
+import { z } from "zod"
+import { queue } from "../../../reefkv/src/index.ts"
+import { jobWorld, never, none, work } from "./jobWorld.ts"
+
+const { events, pause, start } = jobWorld()
+/** Runs a callback as a shared rate limiter does: outside the context of the job. */
+const outside = new AsyncResource("limiter")
+const limited = (task) => outside.runInAsyncScope(task)
+const dropped = () => events.filter(({ type }) => type === "send-dropped")
+
+test.each([{ id: "order-7" }, {}, { id: "order-7", group: "ada", priority: 3 }, { group: "ada" }])(
+  "again works outside the context of its job, and passes on %j",
+  async (options) => {
+    const { db, jobs } = start()
+    const id = await jobs.send("", options)
+    const got = []
+    jobs.consume((job) => {
+      got.push([job.value, job.id, job.group, job.priority])
+      return limited(async () => job.value.length < 2 && got.push(await job.again(`${job.value}x`, { delay: "1s" })))
+    })
+    await pause(3_000)
+    const run = (value) => [value, id, options.group, options.priority ?? 0]
+    expect(got).toEqual([run(""), id, run("x"), id, run("xx")])
+    expect([events, await db.in(work.messages).count()]).toEqual([[], 0])
+  }
+)
+
+test("again can change the group and the priority, and cancel ends the chain", async () => {
+  const { jobs } = start()
+  const id = await jobs.send("first", { group: "ada", priority: 3 })
+  jobs.consume((job) => job.again("second", { delay: "1h", group: "bob", priority: 0 }))
+  await pause(100)
+  expect(await Array.fromAsync(jobs.delayed())).toMatchObject([{ id, group: "bob", priority: 0, value: "second" }])
+  expect([await jobs.cancel(id), await jobs.counts()]).toEqual([true, none])
+})
+
+test("again in a transaction sends only if that commits, also after done", async () => {
+  const { db, jobs } = start()
+  await jobs.send("first", { id: "7", keepId: "1h" })
+  const got = []
+  jobs.consume(async (job) => {
+    if (got.push(job.value) > 1) return
+    await db.transaction((tx) => job.again("rolled back", {}, tx).then(() => Promise.reject())).catch(() => {})
+    await db.transaction(async (tx) => {
+      await job.done(tx)
+      await limited(() => job.again("second", {}, tx))
+    })
+  })
+  await pause(500)
+  await jobs.send("kept", { id: "7" })
+  expect([got, await jobs.counts(), events]).toEqual([["first", "second"], none, []])
+})
+
+test("the retry of a job that has called again adds no second successor", async () => {
+  const { jobs } = start()
+  await jobs.send("first")
+  jobs.consume(
+    async (job) => {
+      await job.again("second", { delay: "1h" })
+      if (job.attempt === 1) throw new Error("after again")
+    },
+    { retry: "10ms" }
+  )
+  await pause(500)
+  expect(await jobs.counts()).toEqual({ ...none, delayed: 1 })
+})
+
+test("again does not transform the parts of its job's value twice", async () => {
+  const prices = queue("prices", { value: z.object({ cents: z.number().transform((n) => n * 100), n: z.number() }) })
+  const jobs = start().db.in(prices)
+  await jobs.send({ cents: 2, n: 0 })
+  const got = []
+  jobs.consume(({ again, value }) => got.push(value.cents) < 2 && limited(() => again({ cents: value.cents, n: 1 })))
+  await pause(500)
+  expect(got).toEqual([200, 200])
+})
+
+test("again refuses wrong arguments, and a job whose time is over", async () => {
+  const { db, jobs } = start()
+  await jobs.send("first")
+  const errors = []
+  const refused = (call) => call.then(String, ({ message }) => errors.push(message))
+  const handle = async (job) => {
+    await refused(job.again("x", { id: "other" }))
+    await refused(job.again("x", {}, db))
+    await db.transaction((tx) => refused(job.again("x", tx)))
+    await pause(200)
+    await refused(job.again("x"))
+  }
+  jobs.consume(handle, { attempts: 1, timeout: "100ms" })
+  await pause(500)
+  expect(errors).toEqual([
+    expect.stringContaining("id"),
+    "work: the third argument of again must be the tx of db.transaction",
+    "work: the transaction must be the third argument, as in job.again(value, {}, tx)",
+    expect.stringContaining("timed out")
+  ])
+  expect(await jobs.counts()).toEqual({ ...none, dead: 1 })
+})
+
+test("a send that is dropped for a running job is reported once, and only after a commit", async () => {
+  const { db, jobs } = start()
+  const worker = start()
+  await jobs.send("first", { id: "7" })
+  await jobs.send("duplicate of a waiting message", { id: "7" })
+  worker.jobs.consume(never)
+  await pause(100)
+  const sendTwice = (tx) => Promise.all([tx.in(work).send("a", { id: "7" }), tx.in(work).send("b", { id: "7" })])
+  await db.transaction((tx) => sendTwice(tx).then(() => Promise.reject())).catch(() => {})
+  expect(dropped()).toEqual([])
+  await db.transaction(sendTwice)
+  expect(dropped()).toEqual([{ type: "send-dropped", queue: "work", id: "7" }])
+  worker.kill()
+})
+
+test("a send that keepId drops is reported while the job that has called done is still running", async () => {
+  const { db, jobs } = start()
+  await jobs.send("first", { id: "7", keepId: "1h" })
+  jobs.consume((job) => db.transaction(job.done).then(() => limited(() => jobs.send("next", { id: job.id }))))
+  await pause(100)
+  await jobs.send("duplicate of a finished job", { id: "7" })
+  expect(dropped()).toHaveLength(1)
+})
+
+test("a dead letter has its group and priority", async () => {
+  const { jobs } = start()
+  await jobs.send("a", { group: "ada", priority: -2 })
+  jobs.consume(() => Promise.reject("no"), { attempts: 1 })
+  await pause(100)
+  expect(await Array.fromAsync(jobs.dead())).toMatchObject([{ group: "ada", priority: -2 }])
+})

@@ -1,0 +1,75 @@
+import { expect, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { WriteBatch } from "@reefkv/engine"
+import { bytes, runScoped } from "@reefkv/engine/testing"
+import Database from "better-sqlite3"
+import { Effect } from "effect"
+import { makeSqliteStore } from "../../src/index.ts"
+import { pageBytes } from "../../src/options.ts"
+import { sqliteRemains } from "../../src/salvage/data.ts"
+import { Pages } from "../../src/salvage/Pages.ts"
+import { temporaryDirectory } from "../temporary.ts"
+
+test("a damaged frame of the write-ahead log is noticed, and later commits are still read", () =>
+  runScoped(
+    Effect.map(temporaryDirectory, (directory) => {
+      const [path, copy] = [join(directory, "open.db"), join(directory, "copy.db")]
+      const db = new Database(path)
+      db.pragma("journal_mode = WAL")
+      db.exec("CREATE TABLE t (text); INSERT INTO t VALUES ('first'); INSERT INTO t VALUES ('second')")
+      copyFileSync(path, copy)
+      const log = readFileSync(`${path}-wal`)
+      db.close()
+      for (const isDamaged of [false, true]) {
+        if (isDamaged) log[log.indexOf("first")]! ^= 1
+        writeFileSync(`${copy}-wal`, log)
+        const pages = new Pages(copy)
+        const found = [pages.isLogDamaged, pages.read(2).includes("second")]
+        pages.close()
+        expect(found).toEqual([isDamaged, true])
+      }
+    })
+  ))
+
+test("an unreadable frame at the end of the write-ahead log is not taken for an interrupted write", () =>
+  runScoped(
+    Effect.map(temporaryDirectory, (directory) => {
+      const [path, copy] = [join(directory, "open.db"), join(directory, "copy.db")]
+      const db = new Database(path)
+      db.pragma("journal_mode = WAL")
+      db.exec("CREATE TABLE t (text); INSERT INTO t VALUES ('last')")
+      for (const suffix of ["", "-wal"]) copyFileSync(path + suffix, copy + suffix)
+      db.close()
+      const { readSync } = fs
+      const badAt = readFileSync(`${copy}-wal`).indexOf("last")
+      const read = (fd: number, buffer: Buffer, offset: number, length: number, at: number) => {
+        if (at <= badAt && badAt < at + length) throw Object.assign(new Error("EIO"), { code: "EIO" })
+        return readSync(fd, buffer, offset, length, at)
+      }
+      using _ = spyOn(fs, "readSync").mockImplementation(read as typeof readSync)
+      const pages = new Pages(copy)
+      pages.close()
+      expect(pages.isLogDamaged).toBe(true)
+    })
+  ))
+
+test("SQLite's index names the keys of a lost page of values", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* temporaryDirectory
+      const batch = new WriteBatch().put("default", bytes(7), Buffer.from("the value"))
+      yield* Effect.scoped(
+        Effect.flatMap(makeSqliteStore({ directory }), ({ engine }) => engine.write(batch, { sync: false }))
+      )
+      const path = join(directory, "data.db")
+      const file = readFileSync(path)
+      const start = Math.floor(file.indexOf("the value") / pageBytes) * pageBytes
+      writeFileSync(path, file.fill(0, start, start + pageBytes))
+      const remains = sqliteRemains(directory)
+      const found = [...remains.read("default")]
+      remains.close()
+      expect(found).toEqual([{ type: "key", key: Buffer.of(7) }])
+    })
+  ))

@@ -1,0 +1,272 @@
+/** The engine gives disk space back in steps, between which it serves, and after each of which it can crash. */
+import { afterEach, expect, mock, spyOn, test } from "bun:test"
+import { copyFileSync, existsSync, readdirSync, statSync } from "node:fs"
+import { join } from "node:path"
+import { type ReadView, WriteBatch } from "@reefkv/engine"
+import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
+import Database from "better-sqlite3"
+import { Effect } from "effect"
+import { makeSqliteEngine } from "../../src/index.ts"
+import type { SqliteOptions } from "../../src/options.ts"
+import { RowScans } from "../../src/RowScans.ts"
+import type { SqliteEngineHandle } from "../../src/SqliteEngine.ts"
+import { MemTableWriter } from "../../src/table/MemTableWriter.ts"
+import { closable, newPath } from "../temporary.ts"
+
+afterEach(() => mock.restore())
+
+const mb = 1_000_000
+const all = { start: bytes(), end: bytes() }
+const keyOf = (i: number) => bytes(i >> 8, i & 255)
+const diskOf = (directory: string) =>
+  readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0)
+const open = (directory: string, options: Partial<SqliteOptions> = {}) =>
+  closable(makeSqliteEngine({ directory, checkpointWorker: false, syncThread: false, ...options }))
+const draftOf = (directory: string) => join(directory, "data.db.next")
+
+/** The first byte of each value, by the number of its key. */
+type Model = Map<number, number>
+const contentOf = (view: ReadView): Model => {
+  const found: Model = new Map()
+  view.scan("default", { ...all, limit: 1e6 }, (key, value) => void found.set(key[0]! * 256 + key[1]!, value[0]!))
+  return found
+}
+
+/** A closed store with rows of 100 kB. Files of the releases have no `auto_vacuum`. */
+const filled = (rows: number, { isReleased = false, rowBytes = 100_000 } = {}) =>
+  Effect.gen(function* () {
+    const directory = yield* newPath
+    yield* (yield* open(directory)).close
+    if (isReleased) new Database(join(directory, "data.db")).exec("PRAGMA auto_vacuum = NONE; VACUUM").close()
+    const engine = yield* open(directory)
+    const batch = new WriteBatch()
+    for (let i = 0; i < rows; i++) batch.put("default", keyOf(i), new Uint8Array(rowBytes).fill(1))
+    yield* engine.write(batch, { sync: false })
+    yield* engine.close
+    return directory
+  })
+const deleteFrom = (engine: SqliteEngineHandle, row: number) =>
+  engine.write(new WriteBatch().deleteFrom("default", keyOf(row)), { sync: false })
+
+/** Steps until three in a row are idle. Returns how many have worked. */
+const settle = (engine: SqliteEngineHandle, between: Effect.Effect<unknown, unknown, never> = Effect.void) =>
+  Effect.gen(function* () {
+    let worked = 0
+    for (let idle = 0; idle < 3; idle++) {
+      if ((yield* engine.reclaim) === "idle") continue
+      expect(++worked).toBeLessThan(100)
+      idle = 0
+      yield* between
+    }
+    return worked
+  })
+
+const contentAfterCrash = (directory: string) =>
+  Effect.scoped(
+    Effect.gen(function* () {
+      const copy = yield* newPath
+      copyRunningStore(directory, copy)
+      const engine = yield* open(copy)
+      yield* settle(engine)
+      return contentOf(engine.latest)
+    })
+  )
+
+for (const isReleased of [false, true]) {
+  const file = isReleased ? "a file without auto_vacuum" : "a new file"
+  test(`${file} shrinks after nearly all is deleted, and the estimates fall`, () =>
+    runScoped(
+      Effect.gen(function* () {
+        const directory = yield* filled(100, { isReleased })
+        const engine = yield* open(directory, { checkpointWorker: true })
+        expect(engine.approximateSize(all).keys).toBe(100)
+        yield* deleteFrom(engine, 2)
+        expect(engine.approximateSize(all)).toEqual({ keys: 2, bytes: 200_004 })
+        yield* settle(engine)
+        expect(diskOf(directory)).toBeLessThan(0.5 * mb)
+        expect(engine.stats().reclaimedBytes).toBeGreaterThan(9.5 * mb)
+        expect(contentOf(engine.latest).size).toBe(2)
+      })
+    ))
+
+  test(`${file} with much data shrinks in steps, while rows on both sides of each step change`, () =>
+    runScoped(
+      Effect.gen(function* () {
+        const directory = yield* filled(200, { isReleased })
+        const engine = yield* open(directory, { checkpointWorker: true })
+        const deletes = new WriteBatch()
+        for (let i = 0; i < 200; i += 2) deletes.delete("default", keyOf(i))
+        engine.approximateSize(all)
+        yield* engine.write(deletes, { sync: false })
+        const model = contentOf(engine.latest)
+        let round = 1
+        const change = Effect.gen(function* () {
+          const batch = new WriteBatch()
+          round++
+          for (const i of [round * 4 + 1, 199 - round * 4]) {
+            batch.put("default", keyOf(i), bytes(round)).deleteRange("default", keyOf(i + 2), keyOf(i + 3))
+            model.set(i, round).delete(i + 2)
+          }
+          yield* engine.write(batch, { sync: false })
+          if (round % 2 === 0) yield* engine.flush
+          if (round === 3) expect(yield* contentAfterCrash(directory)).toEqual(model)
+        })
+        expect(yield* settle(engine, change)).toBeGreaterThan(2)
+        expect(contentOf(engine.latest)).toEqual(model)
+        expect(diskOf(directory)).toBeLessThan(11 * mb)
+        yield* engine.close
+        expect(contentOf((yield* open(directory)).latest)).toEqual(model)
+      })
+    ))
+}
+
+test("the copy of a file goes on in the next process, and waits for snapshots before it replaces the file", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* filled(150, { isReleased: true })
+      const first = yield* open(directory)
+      yield* deleteFrom(first, 100)
+      yield* first.flush
+      for (let i = 0; i < 3; i++) yield* first.reclaim
+      yield* first.close
+      expect(statSync(draftOf(directory)).size).toBeGreaterThan(6 * mb)
+
+      const engine = yield* open(directory)
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const snapshot = yield* engine.snapshot
+          expect(yield* settle(engine)).toBeLessThan(3)
+          expect(existsSync(draftOf(directory))).toBe(true)
+          expect(contentOf(snapshot).size).toBe(100)
+        })
+      )
+      const viewer = new Database(join(directory, "data.db"))
+      viewer.pragma("user_version")
+      expect(yield* failureReason(engine.reclaim)).toBe("locked")
+      viewer.close()
+      yield* settle(engine)
+      expect(diskOf(directory)).toBeLessThan(11 * mb)
+      expect(contentOf(yield* engine.snapshot).size).toBe(100)
+    })
+  ))
+
+test("a copy that has missed a table is made anew, and none is made without room for it", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* filled(150, { isReleased: true })
+      const first = yield* open(directory)
+      yield* deleteFrom(first, 100)
+      yield* first.flush
+      yield* first.reclaim
+      yield* first.close
+      copyFileSync(draftOf(directory), join(directory, "..", "old"))
+
+      const second = yield* open(directory)
+      second.setReserve!(Number.MAX_SAFE_INTEGER)
+      yield* settle(second)
+      expect(existsSync(draftOf(directory))).toBe(false)
+      expect(second.stats().reusableBytes).toBeGreaterThan(4.5 * mb)
+      yield* second.write(new WriteBatch().put("default", keyOf(0), bytes(7)), { sync: false })
+      yield* second.close
+      copyFileSync(join(directory, "..", "old"), draftOf(directory))
+
+      const engine = yield* open(directory)
+      yield* settle(engine)
+      expect(diskOf(directory)).toBeLessThan(11 * mb)
+      expect(contentOf(engine.latest).get(0)).toBe(7)
+    })
+  ))
+
+test("a disk that is nearly full gets back what is otherwise too little", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* filled(150)
+      const engine = yield* open(directory)
+      yield* deleteFrom(engine, 130)
+      yield* engine.flush
+      yield* settle(engine)
+      expect(diskOf(directory)).toBeGreaterThan(15 * mb)
+      engine.setReserve!(Number.MAX_SAFE_INTEGER)
+      yield* settle(engine)
+      expect(diskOf(directory)).toBeLessThan(13.5 * mb)
+    })
+  ))
+
+test("a range with many rows is deleted in several commits, and a crash between them shows none of its rows", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* filled(20_000, { rowBytes: 1 })
+      const copy = yield* newPath
+      const engine = yield* open(directory)
+      const { clearSome } = MemTableWriter.prototype
+      const clear = spyOn(MemTableWriter.prototype, "clearSome").mockImplementationOnce(function (
+        this: MemTableWriter,
+        ...args
+      ) {
+        const hasMore = clearSome.apply(this, args)
+        copyRunningStore(directory, copy)
+        return hasMore
+      })
+      yield* engine.write(new WriteBatch().deleteFrom("default", keyOf(1)).put("default", keyOf(5), bytes(9)), {
+        sync: false
+      })
+      yield* engine.flush
+      expect(clear).toHaveBeenCalledTimes(3)
+      const expected = new Map([
+        [0, 1],
+        [5, 9]
+      ])
+      expect(contentOf(engine.latest)).toEqual(expected)
+      expect(contentOf((yield* open(copy)).latest)).toEqual(expected)
+    })
+  ))
+
+test("under overwrites the journal stays small", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* open(directory)
+      for (let second = 0; second < 20; second++) {
+        for (let i = 0; i < 100; i++)
+          yield* engine.write(new WriteBatch().put("default", keyOf(i % 10), new Uint8Array(10_000)), { sync: false })
+        yield* engine.reclaim
+        expect(diskOf(directory)).toBeLessThan(6 * mb)
+      }
+    })
+  ))
+
+test("a program that deletes and closes at once gets its space back", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* filled(50, { isReleased: true })
+      const engine = yield* open(directory, { reclaimAtCloseMs: 60_000 })
+      yield* deleteFrom(engine, 1)
+      yield* engine.close
+      expect(diskOf(directory)).toBeLessThan(0.5 * mb)
+    })
+  ))
+
+test("the estimates fall to nothing when large rows are deleted one by one", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* open(yield* filled(60, { rowBytes: 30_000 }))
+      expect(engine.approximateSize(all).keys).toBe(60)
+      for (let i = 0; i < 60; i++) yield* engine.write(new WriteBatch().delete("default", keyOf(i)), { sync: false })
+      expect(engine.approximateSize(all)).toEqual({ keys: 0, bytes: 0 })
+    })
+  ))
+
+test("a scan does not read the rows of a deleted range that are still in the file", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* open(yield* filled(3_000, { rowBytes: 1 }))
+      yield* engine.write(new WriteBatch().deleteRange("default", keyOf(1), keyOf(2_999)), { sync: false })
+      const reads = spyOn(RowScans.prototype, "read")
+      for (const reverse of [false, true]) {
+        let rows = 0
+        engine.latest.scan("default", { ...all, limit: 1e6, reverse }, () => void rows++)
+        expect(rows).toBe(2)
+      }
+      expect(reads).toHaveBeenCalledTimes(4)
+    })
+  ))

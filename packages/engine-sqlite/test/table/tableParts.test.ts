@@ -1,0 +1,100 @@
+/** A large table reaches the file in several commits. The file alone then has half a batch, which no reader may see. */
+import { afterEach, expect, mock, spyOn, test } from "bun:test"
+import { truncateSync } from "node:fs"
+import { join } from "node:path"
+import { type ReadView, WriteBatch } from "@reefkv/engine"
+import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
+import Database from "better-sqlite3"
+import { Effect } from "effect"
+import { makeSqliteEngine } from "../../src/index.ts"
+import { LogSync } from "../../src/journal/LogSync.ts"
+import { MemTableWriter } from "../../src/table/MemTableWriter.ts"
+import { newPath } from "../temporary.ts"
+
+afterEach(() => mock.restore())
+
+const keys = 40
+/** Replaces all rows by 4 MB of new ones. */
+const generation = (number: number): WriteBatch => {
+  const batch = new WriteBatch().deleteFrom("default", bytes())
+  for (let i = 0; i < keys; i++) batch.put("default", bytes(i), new Uint8Array(100_000).fill(number))
+  return batch
+}
+const generationsIn = (view: ReadView): Array<number | undefined> => {
+  const found: Array<number | undefined> = []
+  view.scan("default", { start: bytes(), end: bytes(), limit: 1_000 }, (_, value) => void found.push(value[0]))
+  return found
+}
+const allOf = (number: number): Array<number> => Array(keys).fill(number)
+
+const open = (directory: string) => makeSqliteEngine({ directory, checkpointWorker: false, syncThread: false })
+
+/** Generation 1 is in the file and in `snapshot`; generation 2 is in memory, and not synced. */
+const stage = Effect.gen(function* () {
+  const directory = yield* newPath
+  const engine = yield* open(directory)
+  yield* engine.write(generation(1), { sync: false })
+  yield* engine.flush
+  const snapshot = yield* engine.snapshot
+  yield* engine.write(generation(2), { sync: false })
+  return { directory, engine, snapshot }
+})
+
+const { commitPart } = MemTableWriter.prototype
+const afterFirstPart = (call: () => void) =>
+  spyOn(MemTableWriter.prototype, "commitPart").mockImplementationOnce(function (this: MemTableWriter, lastBatch) {
+    commitPart.call(this, lastBatch)
+    call()
+  })
+
+test("after a crash between two parts the journal has the rest, and without it the store does not open", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { directory, engine } = yield* stage
+      const [whole, cut] = [yield* newPath, yield* newPath]
+      const syncs = spyOn(LogSync.prototype, "syncNow")
+      let syncsBefore = 0
+      afterFirstPart(() => {
+        syncsBefore = syncs.mock.calls.length
+        for (const copy of [whole, cut]) copyRunningStore(directory, copy)
+      })
+      yield* engine.flush
+      expect(syncsBefore).toBe(1)
+
+      const file = new Database(join(whole, "data.db"))
+      expect(file.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBeWithin(1, keys)
+      file.close()
+      expect(generationsIn((yield* open(whole)).latest)).toEqual(allOf(2))
+
+      truncateSync(join(cut, "data.journal1"), 1_000)
+      expect(yield* failureReason(Effect.scoped(open(cut)))).toBe("corrupt")
+    })
+  ))
+
+test("after a failure between two parts all readers have whole states, and the table is written again", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { engine, snapshot } = yield* stage
+      afterFirstPart(() => {
+        throw Object.assign(new Error("no space"), { code: "SQLITE_FULL" })
+      })
+      expect(yield* failureReason(engine.flush)).toBe("disk-full")
+      const views = [snapshot, yield* engine.snapshot, engine.latest]
+      expect(views.map(generationsIn)).toEqual([1, 2, 2].map(allOf))
+      yield* engine.flush
+      expect(views.map(generationsIn)).toEqual([1, 2, 2].map(allOf))
+    })
+  ))
+
+test("while a copy is made, tables are committed as a whole", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { engine } = yield* stage
+      const parts = spyOn(MemTableWriter.prototype, "commitPart")
+      yield* engine.checkpoint(yield* newPath)
+      expect(parts).not.toHaveBeenCalled()
+      yield* engine.write(generation(3), { sync: false })
+      yield* engine.flush
+      expect(parts).toHaveBeenCalled()
+    })
+  ))

@@ -1,0 +1,46 @@
+/** Clients of the raw API can write large values to the family of the locks. The rows in memory must stay small. */
+import { expect, test } from "bun:test"
+import { FewRows } from "../../src/cache/FewRows.ts"
+import type { ReadView } from "../../src/index.ts"
+
+const mib = 1024 * 1024
+const keyOf = (i: number) => Uint8Array.of(i)
+const put = (i: number, bytes: number) =>
+  ({ type: "put", cf: "lock", key: keyOf(i), value: new Uint8Array(bytes) }) as const
+
+/** A family with `count` rows. Counts those that were read. */
+const viewOf = (count: number, valueBytes: number) => {
+  const read = { rows: 0 }
+  const view: ReadView = {
+    get: () => undefined,
+    getMany: () => [],
+    scan: (_, { limit }, visit) => {
+      for (let i = 0; i < Math.min(count, limit); i++) {
+        read.rows++
+        if (visit(keyOf(i), new Uint8Array(valueBytes)) === false) return
+      }
+    }
+  }
+  return { view, read }
+}
+
+test("large values are not kept, and no more of them are read than the limit allows", () => {
+  const { read, view } = viewOf(100, mib)
+  const rows = new FewRows("lock")
+  expect(rows.in(view)).toBeUndefined()
+  expect(read.rows).toBeLessThan(10)
+})
+
+test("writes of large values end it; replaced and deleted ones do not count", () => {
+  const { view } = viewOf(0, 0)
+  const rows = new FewRows("lock")
+  expect(rows.in(view)?.size).toBe(0)
+  for (let i = 0; i < 10; i++) rows.onWrite(put(1, mib))
+  for (let i = 0; i < 10; i++) {
+    rows.onWrite(put(2, mib))
+    rows.onWrite({ type: "delete", cf: "lock", key: keyOf(2) })
+  }
+  expect(rows.in(view)?.size).toBe(1)
+  for (let i = 0; i < 10; i++) rows.onWrite(put(i, mib))
+  expect(rows.in(view)).toBeUndefined()
+})

@@ -1,0 +1,62 @@
+/** The memtable stack with a flush that the test ends, and with room for writes that the test decides. */
+import { expect, test } from "bun:test"
+import { Effect } from "effect"
+import { EngineError, WriteBatch } from "../../src/index.ts"
+import { LayeredView, MemTableStack } from "../../src/internal/index.ts"
+import { BlockPool, MemTable, Writes } from "../../src/table/index.ts"
+
+const fullBytes = 1024 * 1024
+const bytes = (text) => new TextEncoder().encode(text)
+const put = (key, value) => new WriteBatch().put("default", bytes(key), bytes(value)).takeOps()
+
+class Stack extends MemTableStack {
+  room = true
+  /** Ends the flush that was started last. */
+  endFlush
+
+  constructor(pool = new BlockPool(fullBytes)) {
+    super(pool, [new MemTable(new Writes(pool))], fullBytes)
+  }
+  startFlush(_frozen, onEnd) {
+    this.endFlush = onEnd
+  }
+  successorOf(_frozen, writes) {
+    return { memtable: new MemTable(writes), fullBytes }
+  }
+  hasRoom() {
+    return this.room
+  }
+  onWritten() {}
+}
+
+test("a snapshot after a flush reads the file, and not the memory of the dropped memtable", () => {
+  const stack = new Stack()
+  stack.write(put("a", "in the memtable"))
+  stack.flush()
+  stack.snapshot().release()
+  stack.endFlush(undefined)
+  const { states } = stack.snapshot()
+  expect(states.length).toBe(1)
+  const view = new LayeredView(() => states, { get: () => bytes("in the file") })
+  expect(view.get("default", bytes("a"))).toEqual(bytes("in the file"))
+})
+
+test("if a resumed caller repeats a failed flush, the other waiting writes wait for the new result", async () => {
+  const stack = new Stack()
+  stack.write(put("a", "1"))
+  stack.flush()
+  stack.room = false
+  stack.admit(() => {
+    stack.room = false
+    stack.flush()
+    return Effect.void
+  })
+  const second = stack.admit(() => Effect.sync(() => stack.write(put("b", "2"))))
+  stack.room = true
+  stack.endFlush(Effect.fail(new EngineError({ reason: "disk-full", message: "no space" })))
+  expect(stack.isFlushing).toBe(true)
+  stack.room = true
+  stack.endFlush(undefined)
+  await Effect.runPromise(second)
+  expect(stack.active.keys).toBe(1)
+})

@@ -1,0 +1,137 @@
+/** When a holder keeps its archive, and what both sides of a handover report. */
+import { expect, test } from "bun:test"
+import { within } from "@reefkv/archive/internal"
+import { embeddedEndpoint, Handover, keepBackup, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
+import { gateOf } from "@reefkv/client/internal/embedded"
+import { Duration, Effect, Exit, Fiber, Scope } from "effect"
+import { dayMs, gated, inWorld, keysAt, openStore, until, viewOf } from "../writerWorld.ts"
+
+const start = Effect.fnUntraced(function* (shared, { archive = viewOf(shared), isDurable = false } = {}) {
+  const store = yield* openStore()
+  const { gate, ungatedClients } = gateOf(store.embedded)
+  yield* restoreIfEmpty(store.endpoint, archive)
+  gate.guard()
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const openFolder = (name) => Effect.succeed(within(archive, name))
+  const handover = new Handover({ gate, isDurable, openFolder, wasGuest: false })
+  const events: Array<string> = []
+  const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded))
+  const onNotice = ({ type }) => type !== "base" && events.push(type)
+  const options = { archive, connect, handover, keepMs: dayMs, onNotice, source: "option", writer: "test" }
+  const backup = yield* Scope.provide(Effect.andThen(gate.control(handover), keepBackup(options)), scope)
+  yield* Effect.sleep(50)
+  const workInBackground = Effect.forkChild(
+    Effect.forever(
+      Effect.delay(
+        Effect.sync(() => handover.askIfVacant()),
+        100
+      )
+    )
+  )
+  return { ...store, ...backup, archive, events, handover, workInBackground, kill: Scope.close(scope, Exit.void) }
+})
+
+for (const isDurable of [true, false]) {
+  test(
+    `a durable holder keeps the archive until it closes, and a ${isDurable ? "durable" : "plain"} successor writes within a second`,
+    inWorld(function* ({ archive }) {
+      const old = yield* start(archive, { isDurable: true })
+      yield* old.write({ a: "1" })
+      const next = yield* start(archive, { isDurable })
+      const error = yield* Effect.flip(next.write({ never: "" }))
+      expect([error.reason, error.message]).toEqual(["deadline", expect.stringContaining("readiness must not await")])
+      const waiting = yield* Effect.forkChild(next.write({ c: "1" }))
+      yield* Effect.delay(old.write({ b: "1" }), 5_000)
+      expect(yield* old.finish).toBeUndefined()
+      expect(Duration.toMillis((yield* Effect.timed(Fiber.join(waiting)))[0])).toBeLessThan(1_000)
+      expect(yield* next.all).toEqual({ a: "1", b: "1", c: "1" })
+      expect([...old.events, ...next.events]).toEqual([])
+    })
+  )
+}
+
+for (const [end, events] of [
+  ["finish", []],
+  ["kill", ["taken"]]
+] as const) {
+  test(
+    `background work takes the archive only after the holder's ${end}`,
+    inWorld(function* ({ archive }) {
+      const old = yield* start(archive)
+      yield* old.write({ a: "1" })
+      const next = yield* start(archive)
+      yield* next.workInBackground
+      yield* Effect.sleep(30_000)
+      expect([old.handover.isStandby, next.handover.isStandby]).toEqual([false, true])
+      yield* old[end]
+      yield* Effect.sleep(end === "kill" ? 16_000 : 1_500)
+      expect([next.handover.isStandby, next.events]).toEqual([false, events])
+    })
+  )
+}
+
+test(
+  "background work does not take an archive that was released to an older standby",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* old.write({ a: "1" })
+    const [next, unready] = [yield* start(archive), yield* start(archive)]
+    yield* unready.workInBackground
+    next.archive.faults.delayMsMax = 150
+    yield* next.write({ b: "1" })
+    expect([old.events, next.events, unready.handover.isStandby]).toEqual([["superseded"], [], true])
+  })
+)
+
+test(
+  "a holder and a standby whose requests hang report their lag",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+    const next = yield* start(archive)
+    yield* Effect.sleep(5_000)
+    expect(next.report().lag_ms).toBe(0)
+    for (const one of [old, next]) one.archive.faults.delayMsMax = dayMs
+    yield* Effect.andThen(old.write({ b: "1" }), Effect.sleep(20_000))
+    for (const one of [old, next]) expect(one.report().lag_ms).toBeWithin(19_000, 22_000)
+  })
+)
+
+test(
+  "a holder that was cut off reports the takeover, and remembers that it has dropped writes",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+    old.archive.faults.isAway = true
+    yield* old.write({ unsent: "1" })
+    const next = yield* start(archive)
+    yield* Effect.andThen(next.write({ b: "1" }), next.flush)
+    old.archive.faults.isAway = false
+    yield* old.flush
+    expect([old.events, next.events]).toEqual([["superseded", "gap"], ["taken"]])
+    expect(old.handover.droppedBecause).toContain("its changes of 1 key")
+  })
+)
+
+test(
+  "a holder whose last flush times out releases nothing, and writes on",
+  inWorld(function* ({ archive }) {
+    let isStuck = false
+    // The log goes on, but the copy of the raw keys hangs.
+    const slow = gated(viewOf(archive), (name) => isStuck && !name.startsWith("log/"))
+    const old = yield* start(archive, { archive: slow })
+    yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+    const next = yield* start(archive)
+    isStuck = true
+    yield* old.raw.put("raw", "1")
+    expect((yield* Effect.flip(next.write({ never: "" }))).reason).toBe("deadline")
+    yield* until("the end of the handover", () => !old.handover.isStandby)
+    yield* old.write({ b: "1" })
+    expect(yield* old.finish).toContain("within 8 s")
+    expect([(yield* readTimeline(archive)).last.holder.isReleased, old.events]).toEqual([undefined, []])
+    yield* slow.latch.open
+    yield* Effect.andThen(next.write({ c: "1" }), next.flush)
+    expect(yield* next.raw.get("raw")).toBeDefined()
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1", c: "1" })
+  })
+)

@@ -1,0 +1,48 @@
+/** A node with several stores, each in a process of its own. */
+import { expect, test } from "bun:test"
+import { join } from "node:path"
+import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { connect } from "../../src/index.ts"
+import { runsAfterChangedRead } from "../runsAfterChangedRead.ts"
+
+const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+
+test("the stores of a node have its host, end with it, and are not left out", async () => {
+  await using workplace = makeWorkplace()
+  const [host] = await freeAddresses(1)
+  const start = (stores) =>
+    spawnProcess({
+      name: "node",
+      main,
+      args: ["node", "--data", workplace.directory, "--host", host, "--stores", stores]
+    })
+  const storesUp = async () => {
+    const { stores } = await (await fetch(`http://${host}/pd/api/v1/stores`, { proxy: false })).json()
+    return stores.map(({ store }) => [store.id, store.labels])
+  }
+  let node = start("2")
+  try {
+    await node.waitForLine(/node of cluster/)
+    const stores = await storesUp()
+    const labels = [{ key: "host", value: "127.0.0.1" }]
+    expect(stores.map(([, own]) => own)).toEqual([labels, labels])
+    await using db = await connect(host, { isolation: "serializable" })
+    expect(await db.raw.transaction((tx) => tx.isolation)).toBe("serializable")
+    expect(await runsAfterChangedRead(db)).toBe(2)
+    await db.add(["visits"], 1n)
+
+    // The output ends only when the second store has ended too.
+    await node.kill()
+    const refused = await start("1").awaitEnd()
+    expect(refused.stderr).toContain("has the folder store-2")
+    expect(refused.code).toBe(2)
+
+    node = start("2")
+    await node.waitForLine(/node of cluster/)
+    expect(await awaitCondition("the stores are known", storesUp)).toEqual(stores)
+    expect(await db.total(["visits"])).toBe(1n)
+    expect((await node.stop()).code).toBe(0)
+  } finally {
+    await node.kill()
+  }
+}, 120_000)

@@ -1,0 +1,60 @@
+/** `reefkv start -- command`, as CI calls it. */
+import { expect, test } from "bun:test"
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
+import { networkInterfaces, tmpdir } from "node:os"
+import { join } from "node:path"
+import { commandOf } from "@reefkv/process/testing"
+
+const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+
+test("start does not exit with 0 if a signal stops its command", async () => {
+  await using child = Bun.spawn([...commandOf(main), "start", "--stores", "1", "--", "cat"], { stdin: "pipe" })
+  // `cat` runs when it has copied a line.
+  child.stdin.write("a line\n")
+  await child.stdin.flush()
+  await child.stdout.getReader().read()
+  child.kill("SIGTERM")
+  expect(await child.exited).toBe(143)
+}, 120_000)
+
+test("start refuses fewer stores than its directory has, because regions would have no quorum", async () => {
+  const data = mkdtempSync(join(tmpdir(), "reefkv-start-"))
+  try {
+    for (const name of ["store-1", "store-2", "store-3"]) mkdirSync(join(data, name))
+    const command = [...commandOf(main), "start", "--data", data, "--stores", "1", "--", "true"]
+    await using child = Bun.spawn(command, { stderr: "pipe" })
+    expect(await child.stderr.text()).toContain("has the data of 3 stores: give --stores 3")
+    expect(await child.exited).toBe(1)
+  } finally {
+    rmSync(data, { recursive: true })
+  }
+}, 120_000)
+
+/** Runs a command that prints the address of the cluster. */
+const startAt = async (...flags: ReadonlyArray<string>) => {
+  const command = [...commandOf(main), "start", "--stores", "1", ...flags, "--", "printenv", "REEFKV_PD"]
+  await using child = Bun.spawn(command, { stderr: "pipe" })
+  return { out: await child.stdout.text(), errors: await child.stderr.text(), code: await child.exited }
+}
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"))
+
+test.skipIf(!hasIpv6)(
+  "start listens on an IPv6 address, with or without brackets",
+  async () => {
+    for (const host of ["::1", "[::1]"]) {
+      expect(await startAt("--host", host)).toEqual({
+        out: expect.stringMatching(/^\[::1\]:\d+\n$/),
+        errors: "",
+        code: 0
+      })
+    }
+  },
+  120_000
+)
+
+test("start warns if other machines can connect, because its cluster has no TLS", async () => {
+  const { code, errors } = await startAt("--host", "0.0.0.0")
+  expect(errors).toContain("other machines can connect to 0.0.0.0, and read and change all data")
+  expect(code).toBe(0)
+}, 120_000)

@@ -1,0 +1,129 @@
+/**
+ * Runs each command of the repository's README. Added flags and variables only shorten a command, or give it a free port and
+ * a temporary directory, because a developer's own cluster may run on this machine.
+ */
+import { afterEach, expect, test } from "bun:test"
+import { join } from "node:path"
+import { connect } from "@reefkv/client"
+import { awaitCondition, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { packageManager } from "../../../../package.json"
+import { gitInstalls, readmeCommands, wordsOf } from "../readmeCommands.ts"
+
+type Start = (flags?: string, env?: Record<string, string>) => RealProcess
+
+const timeoutMs = 300_000
+const root = join(import.meta.dir, "../../../..")
+const tested = new Set<string>()
+const started: Array<RealProcess> = []
+
+afterEach(async () => {
+  for (const one of started.splice(0).reverse()) await one.stop()
+}, timeoutMs)
+
+/** `use` gets a function for each command, and must call them all. */
+const testCommands = (commands: ReadonlyArray<string>, use: (...starts: Array<Start>) => Promise<void>): void => {
+  for (const command of commands) tested.add(command)
+  const starts = commands.map(
+    (name): Start =>
+      (flags = "", env = {}) => {
+        const [main, ...args] = wordsOf(`${name} ${flags}`.trim())
+        const child = spawnProcess({ name, main, args, env, cwd: root })
+        started.push(child)
+        return child
+      }
+  )
+  test(
+    commands.join("; "),
+    async () => {
+      await use(...starts)
+      expect(started.map(({ name }) => name)).toEqual([...commands])
+    },
+    timeoutMs
+  )
+}
+
+const stdoutOf = async (child: RealProcess): Promise<string> => {
+  const { code, lines } = await child.awaitEnd(timeoutMs)
+  expect(code, lines.join("\n")).toBe(0)
+  return child.lines.flatMap(({ from, text }) => (from === "stdout" ? [text] : [])).join("\n")
+}
+
+test("the tested commands are those of the README", () => {
+  // mainReadme.system.test.ts runs `npx reefkv start` with the example, and `.ci/run` is what runs this file.
+  const elsewhere = [...Object.values(gitInstalls), "npx reefkv start", ".ci/run"]
+  expect([...readmeCommands].sort()).toEqual([...tested, ...elsewhere].sort())
+})
+
+testCommands(["bun start", "bun run ctl status", "bun run ctl get city/NZ/Gore/093560"], async (start, status, get) => {
+  const playground = start("--port 0")
+  const [, address] = await playground.waitForLine(
+    /^The cluster is up\. Any TiKV client can connect to (\S+);/,
+    timeoutMs
+  )
+  await playground.waitForLine(/^read back 138,?398 keys .* every value is as it was written$/)
+  await playground.waitForLine(/^\d{2,} regions on 3 stores$/)
+  expect(await stdoutOf(status("", { REEFKV_PD: address }))).toMatch(/regions/)
+  expect(JSON.parse(await stdoutOf(get("", { REEFKV_PD: address })))).toMatchObject({ name: "Gore", country: "NZ" })
+  expect((await fetch(`http://${address}/dashboard/`)).status).toBe(200)
+  expect(await playground.stop("SIGINT")).toMatchObject({ code: 0 })
+})
+
+testCommands(["bun start --engine memory"], async (start) => {
+  expect(await stdoutOf(start("--port 0 --load none --exit"))).toContain("first write accepted")
+})
+
+const byHand = ["bun run scheduler", "bun run store", "bun run ctl split m", "bun run ctl regions"]
+testCommands(byHand, async (startScheduler, startStore, split, regions) => {
+  await using workplace = makeWorkplace()
+  const placeOf = (name: string) => ({
+    REEFKV_SERVER_ADDR: "127.0.0.1:0",
+    REEFKV_STORAGE_DATA_DIR: join(workplace.directory, name)
+  })
+  const scheduler = startScheduler("", placeOf("scheduler"))
+  const [, address] = await scheduler.waitForLine(/listening on (\S+)/)
+  const store = startStore(`--pd.endpoints ${address} --server.status-addr 127.0.0.1:0`, placeOf("store"))
+  await store.waitForLine(/listening on/)
+  const twoRegions = /^ *\d+ +-∞ +m .*\n *\d+ +m +\+∞ .*$/m
+  expect(await stdoutOf(split("", { REEFKV_PD: address }))).toMatch(twoRegions)
+  await awaitCondition("the new region has sent its heartbeat", async () =>
+    (await (await fetch(`http://${address}/pd/api/v1/regions`)).json()).count === 2 ? true : undefined
+  )
+  expect(await stdoutOf(regions("", { REEFKV_PD: address }))).toMatch(twoRegions)
+  {
+    await using kv = await connect(address)
+    await kv.put("tea", "green")
+    expect(new TextDecoder().decode(await kv.get("tea"))).toBe("green")
+  }
+  for (const one of [store, scheduler]) expect(await one.stop("SIGINT")).toMatchObject({ code: 0 })
+})
+
+testCommands(["bun run test"], async (start) => {
+  expect(await stdoutOf(start("./scripts/tiers.test.ts"))).toMatch(/\n[1-9]\d* passed, 0 failed$/)
+})
+
+testCommands(["bun run bench micro"], async (start) => {
+  const bench = start("--tiny")
+  const tables = await stdoutOf(bench)
+  expect(tables).toMatch(/^benchmark .* sqlite µs .* rocksdb µs .* memory µs/m)
+  expect(tables).toMatch(/^engine put, batches of 64 +put( +[\d.,]+){6}$/m)
+  expect((await bench.ended).stderr).toContain("1/9 sqlite: engine put")
+})
+
+testCommands([`npx -y ${packageManager}`], async (start) => {
+  expect(`bun@${await stdoutOf(start("--version"))}`).toBe(packageManager)
+})
+
+for (const [name, path, text] of [
+  ["shop", "/", "<h1>Shop"],
+  ["chat", "/", "<h1>Chat"],
+  ["conduit", "/api/tags", '"tags"']
+]) {
+  testCommands([`bun run ${name}`], async (start) => {
+    const [url] = await start("", { PORT: "0" }).waitForLine(/http:\/\/localhost:\d+/)
+    expect(await (await fetch(`${url}${path}`)).text()).toContain(text)
+  })
+}
+
+testCommands(["bun run jobs"], async (start) => {
+  await start().waitForLine(/Ada has paid/)
+})

@@ -1,0 +1,89 @@
+/** The disk of a scheduler without a group has lost a write. */
+import { expect, test } from "bun:test"
+import { Engine, EngineError, type EngineService } from "@reefkv/engine"
+import { damagedRange } from "@reefkv/engine/internal"
+import { makeMemoryEngine } from "@reefkv/engine-memory"
+import { EMPTY, pdpb } from "@reefkv/wire"
+import { Effect, Logger } from "effect"
+import { TestClock } from "effect/testing"
+import { makeScheduler, makeSingleStoreScheduler } from "../../src/index.ts"
+import { layerNotices } from "../../src/internal/index.ts"
+import { makeCommandLog } from "../../src/records/persist.ts"
+import { bootstrap, run } from "../support.ts"
+
+const mismatch = damagedRange("default", { start: EMPTY, end: EMPTY }, "expected 9 rows, found 8")
+const diskFull = new EngineError({ reason: "disk-full", message: "the disk is full" })
+const startMs = Date.UTC(2030, 0)
+
+const withDigests = (engine: EngineService, outcome: () => EngineError | undefined): EngineService => ({
+  ...engine,
+  digests: {
+    verify: (cf) =>
+      Effect.suspend(() => {
+        const error = cf === "default" ? outcome() : undefined
+        if (error === diskFull) return Effect.fail(error)
+        return Effect.succeed({ next: undefined, found: error === undefined ? [] : [error] })
+      }),
+    mismatches: () => [],
+    setBoundaries: () => {}
+  }
+})
+
+const allocators = {
+  "a single scheduler": Effect.flatMap(makeScheduler(), (scheduler) => scheduler.allocId(1)),
+  "the scheduler of an embedded store": Effect.flatMap(makeSingleStoreScheduler, ({ client }) => client.allocId)
+}
+
+for (const [name, allocId] of Object.entries(allocators)) {
+  test(`${name} allocates no id twice after its limit of ids was lost, even before the check in the background`, () =>
+    run(
+      Effect.gen(function* () {
+        yield* TestClock.setTime(startMs)
+        const files = makeMemoryEngine()
+        let outcome: EngineError | undefined
+        const engine = withDigests(files, () => outcome)
+        yield* Effect.scoped(Effect.flatMap(makeScheduler(), bootstrap)).pipe(Effect.provideService(Engine, engine))
+        const startAndAllocate = Effect.provideService(Effect.scoped(allocId), Engine, engine)
+        const { idWindowEnd } = yield* makeCommandLog(files).load
+        expect(yield* startAndAllocate).toBeLessThan(startMs)
+        yield* makeCommandLog(files).write([{ type: "idWindow", end: idWindowEnd }], { sync: true })
+        outcome = mismatch
+        expect(yield* startAndAllocate).toBeGreaterThan(startMs)
+      })
+    ))
+}
+
+test("the status shows a mismatch that a later check finds, but not a check that has failed", () =>
+  run(
+    Effect.gen(function* () {
+      let outcome = diskFull
+      const engine = withDigests(makeMemoryEngine(), () => outcome)
+      const scheduler = yield* Effect.provideService(
+        makeScheduler({ config: { haltScheduling: true } }),
+        Engine,
+        engine
+      )
+      yield* bootstrap(scheduler)
+      const reports = Effect.map(scheduler.problems, (all) => all.filter(({ kind }) => kind === "damaged-replica"))
+      yield* TestClock.adjust(2_000)
+      expect(yield* reports).toEqual([])
+      outcome = mismatch
+      yield* TestClock.adjust(60_000)
+      expect(yield* reports).toMatchObject([{ text: expect.stringContaining("expected 9 rows, found 8") }])
+    }).pipe(Effect.provide([layerNotices(), Logger.layer([])]))
+  ))
+
+test("a backup learns of a mismatch from its own request, and other requests still work", () =>
+  run(
+    Effect.gen(function* () {
+      let outcome: EngineError | undefined
+      const engine = withDigests(makeMemoryEngine(), () => outcome)
+      const scheduler = yield* Effect.provideService(makeScheduler(), Engine, engine)
+      const ask = (verifiesRecords: boolean) =>
+        scheduler.updateBackupState!(pdpb.UpdateBackupStateRequest.create({ verifiesRecords }))
+      yield* ask(true)
+      outcome = mismatch
+      yield* ask(false)
+      expect((yield* Effect.flip(ask(true))).message).toStartWith("the data is damaged: ")
+    })
+  ))

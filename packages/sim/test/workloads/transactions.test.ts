@@ -1,0 +1,85 @@
+/** Fixed seeds of the workloads with transactions, which are not in the history of operations and not counted there. */
+
+import { expect, test } from "bun:test"
+import { runSeed } from "../../src/index.ts"
+import { append } from "../../src/workloads/append.ts"
+import { bank } from "../../src/workloads/bank.ts"
+import { dual } from "../../src/workloads/dual.ts"
+import { lookups } from "../../src/workloads/lookups.ts"
+import { olderClients } from "../../src/workloads/olderClients.ts"
+import { reshape } from "../../src/workloads/reshape.ts"
+import { serializable, serializableWith } from "../../src/workloads/serializable.ts"
+
+for (const workload of [bank, append, dual]) {
+  for (const seed of workload === dual ? [1, 2] : [1, 2, 3, 5]) {
+    test(`${workload.name} seed ${seed}`, () => {
+      expect(runSeed(workload, seed).failure).toBeUndefined()
+    })
+  }
+}
+
+for (const seed of [3, 5, 9]) {
+  test(`reshape seed ${seed} has its merges and splits`, () => {
+    const { counts, failure } = runSeed(reshape, seed)
+    expect(failure).toBeUndefined()
+    expect(Math.min(counts.merges, counts.splits)).toBeGreaterThanOrEqual(2)
+  })
+}
+
+// Any change of the code changes what a seed does. So these tests take as many seeds as they need, usually one or two.
+const seedsMax = 12
+
+test("readers that do not know async commit meet its locks, and undo no commit", () => {
+  let missing = ["cleanups", "statusChecks", "killedClients"]
+  for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
+    const { counts, failure } = runSeed(olderClients, seed)
+    expect(failure).toBeUndefined()
+    missing = missing.filter((name) => !(counts[name] > 0))
+  }
+  expect(missing).toEqual([])
+}, 120_000)
+
+test("serializable checks and refuses commits, beside writers that commit at once", () => {
+  let missing = ["checks", "refusals", "onePhase", "asyncCommits", "killedClients", "splits", "merges"]
+  for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
+    const { counts, failure } = runSeed(serializable, seed)
+    expect(failure).toBeUndefined()
+    missing = missing.filter((name) => !(counts[name] > 0))
+  }
+  expect(missing).toEqual([])
+}, 120_000)
+
+test("the workload serializable has write skew if its transactions use snapshot isolation", () => {
+  let failure: string | undefined
+  for (let seed = 1; seed <= seedsMax && !failure?.startsWith("G2"); seed++) {
+    const result = runSeed(serializableWith("snapshot"), seed)
+    expect(result.counts.checks).toBeUndefined()
+    failure = result.failure
+  }
+  expect(failure).toStartWith("G2")
+}, 120_000)
+
+test("a cluster starts when the loss ends that has broken every snapshot for a new member", () => {
+  let startedMs = 0
+  const echo = (line) => {
+    if (line.endsWith(" started")) startedMs = Number.parseFloat(line)
+  }
+  const drawn = reshape.options(1_051_752)
+  const options = () => ({ ...drawn, network: { ...drawn.network, loss: 0.9 } })
+  const play = (run) => {
+    run.start()
+    run.cluster.network.faults.loss = 0
+  }
+  expect(runSeed({ ...reshape, options, play }, 1_051_752, { echo }).failure).toBeUndefined()
+  expect(startedMs).toBeGreaterThan(30_000)
+})
+
+test("lookups reads keys, ranges and rows with KvRead, and the rest in the ordinary way", () => {
+  let missing = ["keyLookups", "rangeLookups", "rowLookups", "ordinaryReads"]
+  for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
+    const { counts, failure } = runSeed(lookups, seed)
+    expect(failure).toBeUndefined()
+    missing = missing.filter((name) => !(counts[name] > 0))
+  }
+  expect(missing).toEqual([])
+}, 120_000)

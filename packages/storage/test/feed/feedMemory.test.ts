@@ -1,0 +1,32 @@
+import { expect, test } from "bun:test"
+import { cdcpb } from "@reefkv/wire"
+import { ReplyMemory } from "@reefkv/wire/internal/replies"
+import { FeedStream, type Registration } from "../../src/feed/FeedStream.ts"
+
+test("the events that wait for a client stay within its share of the memory for replies", () => {
+  const limitBytes = 1024 * 1024
+  const memory = new ReplyMemory(limitBytes, () => {})
+  const account = memory.client("a client", () => {}).account({ progress: () => undefined, cutOff() {} })
+  const sent: Array<cdcpb.Event> = []
+  const write = ({ events }: cdcpb.ChangeDataEvent): boolean => {
+    sent.push(...events)
+    return false
+  }
+  const stream = new FeedStream({ write, fail() {}, account }, () => {})
+  const registration = { stream, regionId: 1, requestId: 1, phase: "live" } as Registration
+  for (let i = 0; i < 20; i++) {
+    stream.rows(registration, [cdcpb.Event_Row.create({ value: new Uint8Array(100_000) })])
+    stream.flush()
+  }
+  expect(memory.stats().usedBytes).toBeWithin(limitBytes / 2, limitBytes / 2 + 101_000)
+  let mayScan = false
+  stream.onRoom(() => {
+    mayScan = true
+  })
+  expect(mayScan).toBe(false)
+
+  stream.writable()
+  expect(mayScan).toBe(true)
+  expect(sent.at(-1)?.event).toMatchObject({ case: "error", value: { congested: { regionId: 1 } } })
+  expect(memory.stats().usedBytes).toBe(0)
+})

@@ -1,0 +1,126 @@
+import { describe, expect, test } from "bun:test"
+import { composeTimestamp } from "@reefkv/wire"
+import { Effect } from "effect"
+import { CommitTimestamps } from "../../src/command/CommitTimestamps.ts"
+import { TxnMemory } from "../../src/mvcc/TxnMemory.ts"
+import { makeTxnWorld } from "../support/txns.ts"
+import { bytes } from "../support/world.ts"
+
+const onePhase = { tryOnePc: true }
+/** The clock of the test store shows second 1000. Calculated timestamps may be up to a minute ahead of it. */
+const now = Number(composeTimestamp(1_000_000, 0))
+
+describe("a commit in one phase", () => {
+  test("has a timestamp above every read that was served", async () => {
+    const world = await makeTxnWorld()
+    expect(await world.get("k", 900)).toBeUndefined()
+    const { errors, onePcCommitTs } = await world.prewrite(100, { k: "new" }, onePhase)
+    expect(errors).toEqual([])
+    expect(onePcCommitTs).toBe(901n)
+    expect(await world.get("k", 900)).toBeUndefined()
+    expect(await world.get("k", 901)).toBe("new")
+    await world.close()
+  })
+
+  test("is seen by reads that arrive before it is applied; they wait", async () => {
+    const world = await makeTxnWorld()
+    const ends: Array<string> = []
+    world.router.hold()
+    const written = world.prewrite(100, { a: "1", b: "1" }, onePhase).then(() => ends.push("written"))
+    const reads = [
+      world.get("a", 500).then((value) => ends.push(`get a at 500: ${value}`)),
+      world.scan(500).then((pairs) => ends.push(`scan at 500: ${pairs}`)),
+      world.get("c", 500).then((value) => ends.push(`get c at 500: ${value}`)),
+      world.get("a", 100).then((value) => ends.push(`get a at 100: ${value}`))
+    ]
+    await Promise.all(reads.slice(2))
+    expect(ends).toEqual(["get c at 500: undefined", "get a at 100: undefined"])
+    world.router.release()
+    await Promise.all([written, ...reads])
+    expect(ends.slice(2).sort()).toEqual(["get a at 500: 1", "scan at 500: a=1,b=1", "written"])
+    await world.close()
+  })
+
+  test("becomes one in two phases after a read far in the future", async () => {
+    const world = await makeTxnWorld()
+    await world.get("k", 10 * now)
+    const { errors, onePcCommitTs } = await world.prewrite(now, { k: "new" }, onePhase)
+    expect({ errors, onePcCommitTs }).toEqual({ errors: [], onePcCommitTs: 0n })
+    expect((await world.commit(now, now + 1, ["k"])).error).toBeUndefined()
+    expect(await world.get("k", now + 1)).toBe("new")
+    await world.close()
+  })
+})
+
+describe("calculated timestamps after a change of leaders", () => {
+  /** The scheduler answers when the test calls `answer`. */
+  const makeLeaders = () => {
+    const memory = new TxnMemory()
+    const answers: Array<(ts: bigint) => void> = []
+    const takeTimestamp = Effect.callback<bigint>((resume) => void answers.push((ts) => resume(Effect.succeed(ts))))
+    const commits = new CommitTimestamps(
+      memory,
+      takeTimestamp,
+      () => 1_000,
+      (effect) => Effect.runFork(effect)
+    )
+    const answer = async (ts: bigint) => {
+      await settled()
+      answers.shift()?.(ts)
+      await settled()
+    }
+    return { memory, commits, answer, answers }
+  }
+  const settled = () => new Promise((resolve) => setImmediate(resolve))
+  const leads = { isLeader: true }
+
+  test("none until the scheduler has given a timestamp, which is above all reads of the leader before", async () => {
+    const { answer, commits, memory } = makeLeaders()
+    commits.onRole(7, leads)
+    expect(commits.max(7)).toBe(0n)
+    await answer(5_000n)
+    expect(commits.max(7)).toBeGreaterThan(0n)
+    expect(memory.maxTs).toBe(5_000n)
+  })
+
+  test("a timestamp that was requested in an earlier leadership does not count", async () => {
+    const { answer, answers, commits } = makeLeaders()
+    commits.onRole(7, leads)
+    await settled()
+    commits.onRole(7, { isLeader: false })
+    commits.onRole(7, leads)
+    await answer(5_000n)
+    expect(commits.max(7)).toBe(0n)
+    await answer(6_000n)
+    expect(commits.max(7)).toBeGreaterThan(0n)
+    expect(answers).toEqual([])
+    expect(commits.unready).toBe(0)
+  })
+
+  test("a read by another replica waits for the commits under way, and later commits are above it", () => {
+    const { commits, memory } = makeLeaders()
+    const ends: Array<string> = []
+    const commit = commits.begin(7, ["k"], 100n)
+    expect(commits.onReplicaRead(7, 500n, () => ends.push("asked again"))).toBe(false)
+    expect(memory.maxTs).toBe(500n)
+    expect(commits.onReplicaRead(8, 500n, () => {})).toBe(true)
+    expect(commits.onReplicaRead(7, 100n, () => {})).toBe(true)
+    commits.end(commit)
+    expect(ends).toEqual(["asked again"])
+    expect(commits.onReplicaRead(7, 500n, () => {})).toBe(true)
+  })
+})
+
+test("a read waits for a commit under way only if it reads one of its keys", () => {
+  const commits = new CommitTimestamps(new TxnMemory(), Effect.never, () => 0, Effect.runFork)
+  commits.begin(7, ["m", "c", "x"], 100n)
+  const waits = (keys, ...ranges) =>
+    commits.blocking(7, {
+      ts: 500n,
+      keys: keys.map(bytes),
+      ranges: ranges.map(([start, end]) => ({ start: bytes(start), end: bytes(end) }))
+    }) !== undefined
+  expect(["a", "c", "cc", "m", "x", "y"].filter((key) => waits(["b", key]))).toEqual(["c", "m", "x"])
+  expect([waits([], ["", "c"]), waits([], ["d", "m"]), waits([], ["y", ""])]).toEqual([false, false, false])
+  expect([waits([], ["", "d"]), waits([], ["a", "b"], ["m", "n"]), waits([], ["x", ""])]).toEqual([true, true, true])
+})
