@@ -20,13 +20,16 @@ export interface Lifetime {
 
 export class Background implements Lifetime {
   readonly clock: Clock
-  /** True while another database holds the archive of `restoreIfEmpty`. Work must not begin then, because a write would take it. */
+  /** True while work must wait before it begins. Call it only if there is work to do. */
   readonly isDeferred: () => boolean
+  /** True while periodic cleanup is left to another database. */
+  readonly skipsCleanup: () => boolean
   private readonly closing = new AbortController()
   private readonly tasks = new Set<Promise<unknown>>()
 
-  constructor(clock: Clock, isDeferred: () => boolean = () => false) {
+  constructor(clock: Clock, isDeferred = () => false, skipsCleanup = () => false) {
     this.isDeferred = isDeferred
+    this.skipsCleanup = skipsCleanup
     this.clock = clock
   }
 

@@ -5,7 +5,7 @@ import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
 import { onRowsRead } from "./CallMeter.ts"
 import { type ExpiryReader, onAlive } from "./expiries.ts"
 import type { PageSize } from "./PageSize.ts"
-import { entryPages, storable, storedPages } from "./storedEntries.ts"
+import { entryPages, storable, storedPages } from "./read.ts"
 
 /** A row expires at the timestamp of its reader. So a snapshot does not change with the time, and no clock of a machine counts. */
 export const hasExpired = async (key: Uint8Array, { expiresMs }: Row, reader: ExpiryReader): Promise<boolean> => {

@@ -4,7 +4,7 @@ import { checkOptions } from "@reefkv/client/internal"
 import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/internal"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { CollectionError, tooLong } from "../common/errors.ts"
-import type { GetNow } from "../common/GetNow.ts"
+import type { ReadSource } from "../common/ReadSource.ts"
 import { partsOf, storedKey } from "../common/storedKey.ts"
 import { type Change, canExpire, changeCounter, plainTotalNow, readCounter } from "./storedCounter.ts"
 
@@ -38,10 +38,9 @@ export const add = async (txn: KvTransaction, key: Key, amount: bigint, options?
   // Without the lock, transactions that add at the same time would run again and again.
   (await changeCounter(txn, txn.getForUpdate, checkedChange(key, amount, options))) + amount
 
-/** `getNow` reads the same as `reader()`. */
-export const total = async (reader: () => KvSnapshot, getNow: GetNow, key: Key): Promise<bigint> => {
+export const total = async (source: ReadSource, key: Key): Promise<bigint> => {
   const packed = storedKey(key, "counter")
-  return plainTotalNow(getNow, packed) ?? (await readCounter(reader(), packed)).total
+  return plainTotalNow(source, packed) ?? (await readCounter(source(), packed)).total
 }
 
 export const expiresIn = async (reader: KvSnapshot, key: Key): Promise<number | undefined> =>

@@ -20,7 +20,8 @@ import {
 import { mapKey } from "@reefkv/wire"
 import { deleteDue, type ExpiryList } from "../common/deleteDue.ts"
 import { type ExpiryReader, onAlive, onOwnExpiry } from "../common/expiries.ts"
-import type { GetNow } from "../common/GetNow.ts"
+import type { ReadSource } from "../common/ReadSource.ts"
+import { tryRead } from "../common/read.ts"
 
 /** Tag 55799 of CBOR, which has no meaning of its own (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)
@@ -62,10 +63,10 @@ export const readCounter = async (reader: KvSnapshot & ExpiryReader, packed: Uin
 }
 
 /** The total of a counter that does not expire, if the store can tell it within the call. That takes a fraction of `readCounter`. */
-export const plainTotalNow = (getNow: GetNow, packed: Uint8Array): bigint | undefined => {
-  const counter = getNow(packed)
+export const plainTotalNow = (source: ReadSource, packed: Uint8Array): bigint | undefined => {
+  const counter = tryRead(source, packed)
   if (counter?.value === undefined) return counter && 0n
-  const expiry = canExpire(packed) ? getNow(counterExpiryKey(packed)) : undefined
+  const expiry = canExpire(packed) ? tryRead(source, counterExpiryKey(packed)) : undefined
   return expiry !== undefined && expiry.value === undefined ? totalIn(counter.value) : undefined
 }
 

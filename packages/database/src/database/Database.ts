@@ -26,20 +26,18 @@ import { makeTableReader } from "../collections/tables/makeTableReader.ts"
 import { type TransactionAccess, transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { watchRows } from "../collections/tables/watchRows.ts"
 import { reportingDropped } from "../collections/writes/droppedFieldEvents.ts"
-import { Background } from "../common/Background.ts"
 import type { Backups } from "../common/BackupCalls.ts"
 import type { BackupStatus } from "../common/BackupStatus.ts"
 import { attachMeter, type CallMeter, startingMeter } from "../common/CallMeter.ts"
 import { type Clock, type PeekTime, realClock } from "../common/Clock.ts"
 import { withCaller } from "../common/callerStack.ts"
-import { type CatchUp, catchingUp } from "../common/catchUp.ts"
 import { KvError } from "../common/errors.ts"
 import { guarded, type OnEvent } from "../common/events.ts"
-import { forceCommit, recheckingDuplicates, takeArchive } from "../common/forceCommit.ts"
-import type { GetNow } from "../common/GetNow.ts"
 import { withNamedKeys } from "../common/namedKeys.ts"
+import type { ReadSource } from "../common/ReadSource.ts"
 import { sharedGetter } from "../common/sharedGetter.ts"
 import { withSnapshotIsolation } from "../common/snapshotIsolation.ts"
+import { type StandbyOptions, withStandby } from "../common/standby.ts"
 import { partsOf, storedKey } from "../common/storedKey.ts"
 import { Adder } from "../counters/Adder.ts"
 import { type AddOptions, add, expiresIn, total } from "../counters/counters.ts"
@@ -153,17 +151,11 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
   close(): Promise<void>
 }
 
-export interface DatabaseOptions {
+export interface DatabaseOptions extends StandbyOptions {
   readonly backupStatus?: Database["backupStatus"] | undefined
   readonly flushBackup?: Database["flushBackup"] | undefined
   /** What the leases of jobs call this process. By default it is `host:pid`. */
   readonly processName?: string
-  /** See `Background.isDeferred`. */
-  readonly defersWork?: (() => boolean) | undefined
-  /** With `restoreIfEmpty`: true if a write would ask another database for the archive. */
-  readonly isStandby?: (() => boolean) | undefined
-  /** Set if the directory can be a standby of a durable database. */
-  readonly catchUp?: CatchUp | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
   readonly leaseMs: number
   /** The share of their usual size that the batches of `load` have. Default 1. */
@@ -172,8 +164,8 @@ export interface DatabaseOptions {
   readonly timeoutMs?: number | undefined
   readonly onEvent: OnEvent
   readonly slowMs?: number | undefined
-  /** `getNow` of new snapshots, if the store is in this process. */
-  readonly newestNow?: GetNow
+  /** Set if the store is in this process. */
+  readonly newestNow?: ReadSource["newestNow"]
   /** Must run at the speed of the timestamps of the store. Default: the real one. */
   readonly clock?: Clock
   /** No other program may come to clean the store, so closing does a little of that. */
@@ -189,35 +181,33 @@ export const makeDatabase = (
     backups = notInSimulation,
     backupStatus = async () => undefined,
     batchShare = 1,
-    catchUp,
     clock = realClock,
-    defersWork,
     flushBackup = noBackup,
     isEmbedded = false,
-    isStandby,
     peekTime,
     processName,
     leaseMs,
     newestNow = () => undefined,
     onEvent: listener,
     slowMs,
-    timeoutMs
+    timeoutMs,
+    ...ofStandby
   }: DatabaseOptions
 ): Database => {
   const onEvent = guarded(listener)
-  const inRealTime = catchingUp(raw, catchUp, ({ isolation }) => isolation === "serializable")
-  const named = withNamedKeys(isStandby === undefined ? inRealTime : recheckingDuplicates(inRealTime, isStandby))
-  const forApplication = reportingDropped(named, onEvent)
+  const stores = withStandby(raw, ofStandby, clock)
+  const { background, mayBeStale } = stores
+  const reporting = (given: ByteStore) => reportingDropped(withNamedKeys(given), onEvent)
+  const forApplication = reporting(stores.store)
   const store = withSnapshotIsolation(forApplication)
-  /** For a program's writes, which can be refused or skipped because of what they read: an `update` that throws, or a lock. */
-  const forWrites = catchingUp(store, catchUp, () => isStandby?.() === true)
-  const background = new Background(clock, defersWork)
+  const forDecisions = withSnapshotIsolation(reporting(stores.forDecisions))
+  const forWrites = withSnapshotIsolation(reporting(stores.forWrites))
   const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
   const rewritten = new RewrittenRows(store)
   const work = { store: rewritten.store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)
   const expiry = once(() =>
-    background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime, isStandby))
+    background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime))
   )
   const writes = new WriteQueue(clock, timeoutMs)
   const inRowOrder = orderOfRows(writes)
@@ -225,20 +215,14 @@ export const makeDatabase = (
   const adder = new Adder(store, writes)
   const checkCaller = checkOfCaller()
   const queries = new QueryContext()
-  const reader = queries.outside("a read of db", () => store.snapshot())
-  const getNow = queries.outside("a read of db", newestNow)
-  const writeAsStandby: ByteStore["transaction"] = (body, options) =>
-    forWrites.transaction((txn) => {
-      if (isStandby?.() === true) forceCommit(txn)
-      return body(txn)
-    }, options)
+  const newSnapshot = queries.outside("a read of db", () => store.snapshot())
+  const reader: ReadSource = Object.assign(newSnapshot, { newestNow: queries.outside("a read of db", newestNow) })
   const tables: WriteAccess = {
     batchShare,
     shapes,
     reader,
-    getNow,
-    isStandby,
-    write: isStandby === undefined ? store.transaction : writeAsStandby,
+    mayBeStale,
+    write: forWrites.transaction,
     writes,
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write of db")
@@ -300,7 +284,7 @@ export const makeDatabase = (
       total: (key, ...surplus: ReadonlyArray<unknown>) => {
         checkSurplus("tx.total", 1, surplus)
         return withCaller(
-          readInView(access, (view) => total(() => view, view.getNow, key)),
+          readInView(access, (view) => total(() => view, key)),
           true
         )
       },
@@ -320,7 +304,7 @@ export const makeDatabase = (
       let runs = 0
       return given.transaction(async (txn) => {
         if (meter !== undefined) meter.attempts = ++runs
-        const access = transactionAccess(shapes, txn, isStandby?.() === true, meter)
+        const access = transactionAccess(shapes, txn, stores.intendWriteIn(txn), meter)
         const result = await body(transactionOf(txn, access))
         // Otherwise the commit would have only some of the writes that the function has not awaited.
         const settling = access.calls.settled()
@@ -335,25 +319,24 @@ export const makeDatabase = (
 
   const snapshotOf = (snapshot: KvSnapshot): DatabaseSnapshot => {
     const view: DatabaseSnapshot = {
-      in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
-      total: (key) => total(() => snapshot, snapshot.getNow, key),
+      in: (collection) => makeTableReader({ shapes, reader: () => snapshot }, collection),
+      total: (key) => total(() => snapshot, key),
       expiresIn: (key) => expiresIn(snapshot, key),
       timestamp: snapshot.timestamp
     }
     return checkingSurplus(view, argumentCounts.snapshot)
   }
-  const write = transactionIn({ ...store, transaction: isStandby === undefined ? store.transaction : writeAsStandby })
   const queues: Queues = new Queues(
     {
       store,
       shapes,
       background,
-      isStandby,
+      mayBeStale,
       onEvent,
       processName,
       transaction,
-      write,
-      writeIfChanged: transactionIn(forWrites),
+      write: transactionIn(forWrites),
+      writeIfChanged: transactionIn(forDecisions),
       snapshot: () => snapshotOf(store.snapshot())
     },
     writes
@@ -380,10 +363,9 @@ export const makeDatabase = (
     tables.inOrder(collection, claim, (permit) => {
       permit.begin()
       // It may list the rows that it deletes outside its transactions.
-      if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
-      return write(applicationTransaction)
+      return stores.whenCurrent(store, () => write(applicationTransaction))
     })
-  const queued = throughQueue(inRealTime, writes)
+  const queued = throughQueue(stores.raw, writes)
   const orderedRaw = { ...observed.table("raw", { ...queued }), [compoundWrite]: { run } }
   const embedded = embeddedOf.get(raw)
   if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
@@ -405,7 +387,7 @@ export const makeDatabase = (
       // Inside a transaction the call may wait for that transaction's lock. It must not share this fate with other callers.
       return adder.add(key, amount, options, callingTransaction())
     },
-    total: (key) => total(reader, getNow, key),
+    total: (key) => total(reader, key),
     expiresIn: async (key) => expiresIn(reader(), key),
     // With options it does not count as one of the package's own transactions.
     transaction: (body, options = {}) => {
@@ -429,7 +411,7 @@ export const makeDatabase = (
     lock: async (key, options, body) => {
       queries.checkOutside("db.lock")
       const packed = storedKey(key, "lock")
-      const locking = withLock(forWrites, packed, describeKey(partsOf(key)), options, background, body)
+      const locking = withLock(forDecisions, packed, describeKey(partsOf(key)), options, background, body)
       // Closing waits a moment for the release. Otherwise the next process would wait until the lease has ended.
       background.run(async () => {
         await Promise.allSettled([locking])

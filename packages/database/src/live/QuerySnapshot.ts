@@ -64,11 +64,7 @@ export class QuerySnapshot {
       in: (collection) => {
         if (isQueue(collection)) throw errorIn("live", "a query can read only collections and counters, got a queue")
         dependencies.use(collectionRange(collection.name))
-        const table = makeTableReader(
-          { shapes, reader: () => reader, getNow: reader.getNow },
-          collection,
-          () => listRefusals
-        )
+        const table = makeTableReader({ shapes, reader: () => reader }, collection, () => listRefusals)
         return Object.assign(table, refusals)
       },
       total: async (key) => (await this.counter(partsOf(key))).total,

@@ -95,7 +95,7 @@ export class DamagedMessages {
     const id = await host.store.transaction(async (txn) => {
       const [bytes] = await valuesAt(txn, [storedKey])
       if (bytes === undefined || isMessage(bytes)) return undefined
-      const table = makeTable(transactionAccess(host.shapes, txn, false), messages)
+      const table = makeTable(transactionAccess(host.shapes, txn), messages)
       const rows = new QueueRows({ in: () => table, timestamp: () => txn.timestamp() }, messages)
       const locator = await rows.locators.get(...queueKeys.locator(serialOf(key)))
       const letter: Message = {

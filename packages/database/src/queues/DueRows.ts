@@ -23,7 +23,7 @@ import {
   unpackKey
 } from "@reefkv/format/internal"
 import type { PageSize } from "../common/PageSize.ts"
-import { directOf, entryPages, valuesOf } from "../common/storedEntries.ts"
+import { entryPages, read } from "../common/read.ts"
 import { longestLeaseMs } from "./counts.ts"
 import { keyAfter } from "./keyOrder.ts"
 import type { Stored } from "./QueueRows.ts"
@@ -67,7 +67,7 @@ export class DueRows {
 
   async getMany(keys: ReadonlyArray<QueueKey>): Promise<Array<Found | undefined>> {
     const storedKeys = keys.map((key) => this.storedKey(key))
-    return allFoundIn(keys, await this.read(async (view) => valuesOf(view, storedKeys)))
+    return allFoundIn(keys, await this.withView(async (view) => read(view, storedKeys)))
   }
 
   async page(from: QueueKey, to: QueueKey, limit: number): Promise<Page> {
@@ -97,17 +97,8 @@ export class DueRows {
     const storedKeys = [...keys.map((key) => this.storedKey(key)), ...leaseKeys]
     const [from, to] = [queueKeys.locator([since ?? (await this.txn.timestamp()), 0]), promotionAt(1)]
     const page = { range: { start: this.storedKey(from), end: this.storedKey(to) }, limit: sentMax, reverse: false }
-    const [values, sent] = await this.read(async (view) => {
-      const [direct, lookup] = [directOf(view), { keys: storedKeys, page }]
-      const all = direct?.lookUpNow(lookup) ?? (await direct?.lookUpLater(lookup))
-      if (all === undefined) await this.txn.timestamp()
-      return Promise.all([
-        all?.values.length === storedKeys.length ? all.values : valuesOf(view, storedKeys),
-        all !== undefined && all.rest === undefined
-          ? all.entries.map(([key, bytes]) => keyInLocator(this.keyOf(key), bytes))
-          : this.scan(from, to, sentMax, keyInLocator)
-      ])
-    })
+    const [values, locators] = await this.withView((view) => read(view, storedKeys, page))
+    const sent = locators.map(([key, bytes]) => keyInLocator(this.keyOf(key), bytes))
     for (const key of leaseKeys) if (leaseMs > longestLeaseMs(values.at(-1))) this.txn.put(key, encodeValue(leaseMs))
     return { found: allFoundIn(keys, values), sent }
   }
@@ -128,7 +119,7 @@ export class DueRows {
 
   private scan<Row>(from: QueueKey, to: QueueKey, limit: number, rowOf: (key: QueueKey, bytes: Uint8Array) => Row) {
     const range = { start: this.storedKey(from), end: this.storedKey(to) }
-    return this.read(async (view) => {
+    return this.withView(async (view) => {
       const rows: Array<Row> = []
       for await (const entries of entryPages(view, range, limit, false)) {
         for (const [key, bytes] of entries) rows.push(rowOf(this.keyOf(key), bytes))
@@ -137,7 +128,7 @@ export class DueRows {
     })
   }
 
-  private async read<A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> {
+  private async withView<A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> {
     const view = frozenView(this.txn)
     try {
       return await use(view)

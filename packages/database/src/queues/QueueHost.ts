@@ -21,12 +21,13 @@ export interface QueueHost {
   readonly processName?: string | undefined
   readonly background: Background
   readonly restoreGate: RestoreGate
-  readonly isStandby?: (() => boolean) | undefined
+  /** True if reads can lack the newest rows. A write is expensive then, because it must first get them. */
+  readonly mayBeStale: () => boolean
   readonly onEvent: OnEvent
   readonly transaction: Transact
-  /** For the changes that a program asks for. On a standby it takes the archive even if it finds nothing to change. */
+  /** For the changes that a program asks for. They are decided on current data, even if they find nothing to change. */
   readonly write: Transact
-  /** For a program's change that often finds nothing to do. A durable standby catches up first, and takes the archive only to write. */
+  /** For a program's change that often finds nothing to do. It commits only if it writes. */
   readonly writeIfChanged: Transact
   readonly snapshot: () => QueueSnapshot
 }

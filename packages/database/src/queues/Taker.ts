@@ -165,7 +165,7 @@ export class Taker {
   private async begin(txn: KvTransaction, free: number, finished: ReadonlyArray<Stored>): Promise<Run> {
     const { clock, leaseMs, messages, shapes } = this.options
     const endMs = clock.nowMs() + leaseMs
-    const table = makeTable(transactionAccess(shapes, txn, false), messages)
+    const table = makeTable(transactionAccess(shapes, txn), messages)
     const { heads } = this
     const due = new DueRows(txn, messages)
     const expected = heads.ahead.length >= free ? heads.ahead.slice(0, free) : []

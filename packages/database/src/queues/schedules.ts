@@ -122,8 +122,8 @@ export const makeSchedules = <Input, Output>(
         const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
         const ofClock = isSameTime && before?.runs && { runs: before.runs }
         const schedule = { ...stored, ...lane, ...ofOverlap, ...ofClock, cron, timeZone, nextMs, serial }
-        // Programs repeat their schedules at each start, and a write of a standby would take the archive.
-        if (host.isStandby?.() !== true || !isEqual(before, schedule)) await replace(rows, name, before, schedule)
+        // Programs repeat their schedules at each start, which must not cause an expensive write.
+        if (!host.mayBeStale() || !isEqual(before, schedule)) await replace(rows, name, before, schedule)
         noteDroppedIn(tx, queue, dropped)
         return dateMs
       })

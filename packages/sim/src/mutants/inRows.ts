@@ -18,8 +18,8 @@ export const inRows: MutantsByName = {
     what: "putMany does not see the unique values of its own earlier rows",
     workload: "rows",
     in: "writeMany",
-    from: "written.get(id) ?? read.get(id)",
-    to: "read.get(id)"
+    from: "written.get(id) ?? stored.get(id)",
+    to: "stored.get(id)"
   },
   "clear-ends-after-a-page": {
     what: "clear returns after its first page",

@@ -32,7 +32,7 @@ interface Destination {
   readonly shapes: Shapes
   /** Each page has a transaction of its own. */
   readonly isOwn: boolean
-  readonly isStandby?: (() => boolean) | undefined
+  readonly mayBeStale?: (() => boolean) | undefined
   /** Calls `copy` after the earlier writes of the range. */
   readonly inOrder: (range: Range, copy: (write: Write) => Promise<number>) => Promise<number>
 }
@@ -58,8 +58,8 @@ export const copyRows = async (to: Destination, table: unknown, options: Options
   const viewing = source.access.view?.()
   let count = 0
   const copy = async (write: Write): Promise<number> => {
-    // The source may be this database, and a standby has all rows only after a write.
-    if (to.isStandby?.() === true) await write(async () => {})
+    // The source may be this database, so it must be current before the view is taken.
+    if (to.mayBeStale?.() === true) await write(async () => {})
     const view = (await viewing) ?? source.access.reader()
     const hold = view.hold?.()
     try {

@@ -7,7 +7,7 @@ import type { Claim, Space, Start, WriteQueue } from "@reefkv/client/internal"
 import { decodeRow, join, type Range } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { CollectionError, KvError } from "../../common/errors.ts"
-import { smallReadMax, valuesOf } from "../../common/storedEntries.ts"
+import { read, smallReadMax } from "../../common/read.ts"
 import { scanRows } from "../../common/storedRows.ts"
 import { within } from "../keys/cursors.ts"
 import type { Finder, Listed, Pages, Query } from "../queries/Query.ts"
@@ -70,8 +70,8 @@ export class ListWrite {
       return "isNewRow" in claim ? undefined : this.waitIfAny((view) => scanRows(view, range, undefined))
     }
     const keys = Array.from(typeof claim === "function" ? claim() : [claim], (packed) => join(rows, packed))
-    // A standby has all rows only after the first step of the list.
-    if (access.isStandby?.() === true) await this.opening.promise
+    // The first step of the list makes the data current.
+    if (access.mayBeStale?.() === true) await this.opening.promise
     await this.waitIfAny((view) => rowsAt(view, keys))
     if (this.overtaken.size + keys.length > overtakenMax) await this.opening.promise
     if (this.opened === undefined) for (const key of keys) this.overtaken.add(mapKey(key))
@@ -81,11 +81,11 @@ export class ListWrite {
     return !this.overtaken.has(mapKey(listed[0])) && (this.where?.(listed) ?? true)
   }
 
-  private async waitIfAny(read: (view: KvSnapshot) => Pages<Listed>): Promise<void> {
+  private async waitIfAny(pagesIn: (view: KvSnapshot) => Pages<Listed>): Promise<void> {
     if (this.hasEnded) return
     let [view, finder] = this.opened ?? [this.writer.access.reader()]
     try {
-      for await (const page of read(view)) {
+      for await (const page of pagesIn(view)) {
         for (const listed of page) {
           finder ??= await this.query.open(view, this.query.after)
           if (this.hasEnded || ((await finder.has(listed)) && (await this.keeps(listed)))) return this.ending.promise
@@ -104,9 +104,7 @@ const isInvalidArgument = (error: unknown): boolean => error instanceof KvError 
 const rowsAt = async function* (view: KvSnapshot, all: ReadonlyArray<Uint8Array>): Pages<Listed> {
   for (let at = 0; at < all.length; at += smallReadMax) {
     const keys = all.slice(at, at + smallReadMax)
-    yield (await valuesOf(view, keys)).flatMap(
-      (bytes, i): Array<Listed> => (bytes ? [[keys[i]!, decodeRow(bytes)]] : [])
-    )
+    yield (await read(view, keys)).flatMap((bytes, i): Array<Listed> => (bytes ? [[keys[i]!, decodeRow(bytes)]] : []))
   }
 }
 

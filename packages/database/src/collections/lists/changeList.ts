@@ -108,7 +108,7 @@ const changeInPages = async (
 ): Promise<number> => {
   const { call, selection, writer } = change
   const { limit, where } = selection
-  // A write that cannot begin fails also if the list is empty, and a standby has all rows only after this.
+  // A write that cannot begin fails also if the list is empty, and the view must be of current data.
   await step(async () => {})
   const view = writer.access.reader()
   let count = 0

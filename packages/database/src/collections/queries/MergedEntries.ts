@@ -1,6 +1,6 @@
 /** Merges the entries of several values of an index into the order of their rows' keys. It reads a few entries ahead of each value. */
 import { equalBytes } from "@reefkv/wire"
-import { smallReadMax } from "../../common/storedEntries.ts"
+import { smallReadMax } from "../../common/read.ts"
 
 /** The most requests that are open at the same time. */
 export const requestsMax = 64

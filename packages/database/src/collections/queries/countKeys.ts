@@ -6,7 +6,6 @@
  * the next entry that will be due.
  */
 
-import type { KvDirectReads } from "@reefkv/client/internal"
 import {
   decodeRow,
   decodeValue,
@@ -25,7 +24,7 @@ import {
 import { EMPTY, equalBytes, mapKey } from "@reefkv/wire"
 import { isOutsideRights } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
-import { type DirectReader, directOf, smallReadMax, storable, valuesOf } from "../../common/storedEntries.ts"
+import { type KeyReads, keyReadsOf, type Reader, read, smallReadMax, storable, timestampOf } from "../../common/read.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import type { ShapeReader } from "../shapes/shapes.ts"
@@ -38,7 +37,7 @@ export interface LiveReads {
   addExpiry(expiresMs: number): void
 }
 
-export interface CountReader extends ShapeReader, DirectReader {
+export interface CountReader extends ShapeReader, Reader {
   readonly live?: LiveReads
 }
 
@@ -63,8 +62,8 @@ const pageExpiriesMax = 2_048
 type Keys = Omit<KeysToCount, "limit">
 
 /** Undefined if the keys alone cannot answer. A locked row can be newer than the snapshot's entries. */
-export const directFor = (reader: CountReader, { collection, index }: Keys): KvDirectReads | undefined => {
-  const direct = directOf(reader)
+export const directFor = (reader: CountReader, { collection, index }: Keys): KeyReads | undefined => {
+  const direct = keyReadsOf(reader)
   return index !== undefined && direct?.mayHaveLocked(tuplesWith(rowsOf(collection))) === true ? undefined : direct
 }
 
@@ -97,7 +96,7 @@ export const expiredKeys = async (
     if (count < live.readsMax) return undefined
     live.dependOn(tuplesWith(rowsOf(collection)))
   }
-  const nowMs = msOf(direct.timestampNow() ?? (await reader.timestamp()))
+  const nowMs = msOf(await timestampOf(reader))
   const expiries = new Expiries(keys)
   const entriesMax = Math.min(expiriesMax, Math.max(expiriesMin, count))
   const due = await expiries.due(reader, direct, nowMs, entriesMax)
@@ -149,7 +148,7 @@ class Expiries {
   /** The keys of the rows with due entries. Undefined if there are too many entries, or the client may not see them all. */
   async due(
     reader: CountReader,
-    direct: KvDirectReads,
+    direct: KeyReads,
     nowMs: number,
     entriesMax: number
   ): Promise<ReadonlyArray<Uint8Array> | undefined> {
@@ -184,7 +183,7 @@ class Expiries {
 }
 
 /** Undefined if the store may hide entries of rows that the client can read. */
-const visibleEntries = async (reader: CountReader, direct: KvDirectReads, range: Range, limit: number) => {
+const visibleEntries = async (reader: CountReader, direct: KeyReads, range: Range, limit: number) => {
   try {
     const { keys, mayBeFiltered } = await direct.peekKeys(range, limit)
     // This key names no row, so only a client that may read the whole list gets an answer.
@@ -211,7 +210,7 @@ const expiredAmong = async (
     const keys = due.slice(at, at + size.rows)
     at += keys.length
     await slices.before(keys.length)
-    const values = await valuesOf(reader, keys)
+    const values = await read(reader, keys)
     size.cut(values, (bytes) => bytes?.length ?? 0)
     const expired = keys.flatMap((key, i) => {
       const row = values[i] && decodeRow(values[i])
@@ -227,7 +226,7 @@ const expiredAmong = async (
         .map((entry) => ({ entry, packed }))
     )
     // An expired row can lack its entries, and another row can have its entry in a unique index; see writeRow.ts.
-    const holders = await valuesOf(
+    const holders = await read(
       reader,
       entries.map(({ entry }) => entry)
     )

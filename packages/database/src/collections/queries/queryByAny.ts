@@ -4,7 +4,7 @@ import { indexOf, join, plainNameOf, restOf, rowsOf, sortKeysOf, tuplesWith } fr
 import { mapKey } from "@reefkv/wire"
 import { errorIn } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
-import { smallReadMax, storable, valuesOf } from "../../common/storedEntries.ts"
+import { read, smallReadMax, storable } from "../../common/read.ts"
 import { rowIn, scanRows } from "../../common/storedRows.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { FindOptions } from "../contract/List.ts"
@@ -192,7 +192,7 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
           // Expired rows take the places of others. The more there were, the more will probably follow.
           const next = left.splice(0, Math.min(size.rows, wanted + passed))
           const stored = next.map((packed) => join(rows, packed))
-          const values = await valuesOf(view, stored)
+          const values = await read(view, stored)
           size.cut(values, (bytes) => bytes?.length ?? 0)
           const found: Array<Listed> = []
           for (const [i, key] of stored.entries()) {

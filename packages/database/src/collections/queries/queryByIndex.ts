@@ -2,7 +2,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { indexOf, join, type Range, rowsOf, sortKeysOf, tupleLength, tuplesWith } from "@reefkv/format/internal"
 import { partOfBytes } from "@reefkv/wire"
-import { firstEntries } from "../../common/storedEntries.ts"
+import { read } from "../../common/read.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import type { Scope } from "../keys/cursors.ts"
 import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
@@ -59,7 +59,8 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
     const { index } = ready
     // A cursor is a sort key, and the entries of a unique index are not.
     if (index.isUnique && hasCursor) return undefined
-    for (const hole of search.holes) if ((await firstEntries(view, hole, 1, false)).length > 0) return undefined
+    for (const hole of search.holes)
+      if ((await read(view, { range: hole, limit: 1, reverse: false })).length > 0) return undefined
     // The check can throw at once, so it starts first. Otherwise nothing would handle a rejection of the read.
     const checking = shapes.checkVersion(definition, index, view)
     return (await Promise.all([checking, use({ collection, range, index, limit, reverse })]))[1]

@@ -23,7 +23,7 @@ import { equalBytes, partOfBytes } from "@reefkv/wire"
 import { copyBytes, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
 import { onRowsRead } from "../../common/CallMeter.ts"
 import { PageSize } from "../../common/PageSize.ts"
-import { directOf, firstEntries, storable, valuesOf } from "../../common/storedEntries.ts"
+import { read, storable, tryReadIndex } from "../../common/read.ts"
 import { hasExpired, scanRows } from "../../common/storedRows.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
@@ -150,9 +150,8 @@ const firstPage = async (
   const size = pageSizeOf(definition)
   const keys = isPoint ? [all.start, index.shapeKey] : [index.shapeKey]
   const page = isPoint ? undefined : { range: storable(range), limit: Math.min(wanted, size.rowsOfFirstPage), reverse }
-  const direct = directOf(reader)
-  const lookup = { keys, page, rowPrefix }
-  const answer = direct?.lookUpNow(lookup) ?? (await direct?.lookUpLater(lookup))
+  const reading = tryReadIndex(reader, keys, page, rowPrefix)
+  const answer = reading instanceof Promise ? await reading : reading
   if (answer === undefined || (isPoint && answer.values.length === 0)) return undefined
   const [packed] = answer.values
   const hits = index.isUnique
@@ -161,7 +160,7 @@ const firstPage = async (
   const rowKeys = hits?.map((hit) => join(rowPrefix, hit.packed)) ?? rowKeysIn(answer.page, rowPrefix)
   let { values } = answer
   if (values.length < keys.length + rowKeys.length)
-    values = [...values, ...(await valuesOf(reader, [...keys, ...rowKeys].slice(values.length)))]
+    values = [...values, ...(await read(reader, [...keys, ...rowKeys].slice(values.length)))]
   const shapeBytes = values[keys.length - 1]
   if (shapeBytes === undefined || !equalBytes(shapeBytes, index.shapeBytes)) {
     shapes.onOtherShape(definition)
@@ -227,12 +226,12 @@ export const searchIndex = async function* (
     // Expired rows take the places of others. The more there were, the more will probably follow.
     const size = Math.min(wanted + skipped, ready ? pageMax : sortedMax)
     const checking = ready && range === search.range ? shapes.checkVersion(definition, ready.index, reader) : undefined
-    const read = () =>
+    const readHits = () =>
       ready
         ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
         : hitsInRows(reader, { ...search, range }, size, lowest)
     // The read can throw at once, and a rejection of the check must still be handled.
-    const reading = checking ? Promise.all([(async () => read())(), checking]).then(([hits]) => hits) : read()
+    const reading = checking ? Promise.all([(async () => readHits())(), checking]).then(([hits]) => hits) : readHits()
     const page = reading instanceof Promise ? await reading : reading
     const sorted = gaps?.merged(page, page.length < size) ?? page
     // The entry of a unique index is before its sort key, so a reverse search meets the row of its cursor again.
@@ -244,7 +243,7 @@ export const searchIndex = async function* (
       skipped += next.length - hits.length
       if (hits.length === 0) continue
       const keys = hits.map(({ packed }) => join(rows, packed))
-      const getting = valuesOf(reader, keys)
+      const getting = read(reader, keys)
       const values = getting instanceof Promise ? await getting : getting
       atOnce.cut(values, (bytes) => bytes?.length ?? 0)
       const found: Array<Listed> = []
@@ -281,11 +280,11 @@ export const hitsInIndex = (
   if (isUnique && isOneValue) {
     const entry = all.start
     if (!isIn(range, entry)) return []
-    return andThen(valuesOf(reader, [entry]), ([packed]) =>
+    return andThen(read(reader, [entry]), ([packed]) =>
       packed ? [{ entry, sortKey: join(entry, packed), packed }] : []
     )
   }
-  return andThen(firstEntries(reader, range, limit, reverse), (entries) => hitsOf(search, entries, isUnique))
+  return andThen(read(reader, { range, limit, reverse }), (entries) => hitsOf(search, entries, isUnique))
 }
 
 export const hitsOf = (

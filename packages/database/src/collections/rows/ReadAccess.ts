@@ -2,18 +2,16 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { attachMeter, type CallMeter, startingMeter } from "../../common/CallMeter.ts"
 import type { CallOrder } from "../../common/CallOrder.ts"
-import type { GetNow } from "../../common/GetNow.ts"
+import type { ReadSource } from "../../common/ReadSource.ts"
 import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
 
 type View = KvSnapshot & { release?(): void }
 
 export interface ReadAccess {
-  /** Whether another database may hold the archive. A transaction does not need it, because it runs again. */
-  readonly isStandby?: (() => boolean) | undefined
   readonly shapes: Shapes
-  /** The transaction, or a new snapshot for each call. */
-  readonly reader: () => KvSnapshot
-  readonly getNow: GetNow
+  readonly reader: ReadSource
+  /** True if `reader` can lack the newest rows until a write has ended. Undefined in a transaction, which runs again instead. */
+  readonly mayBeStale?: () => boolean
   /** Only a transaction has these two. The view has the writes of all earlier calls, and none of later calls. */
   readonly view?: () => View | Promise<View>
   readonly calls?: CallOrder

@@ -1,7 +1,7 @@
 /** Deletes rows and counters that have expired. They are not returned any more, but still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
 import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
-import type { Lifetime } from "../../common/Background.ts"
+import type { Background } from "../../common/Background.ts"
 import type { PeekTime } from "../../common/Clock.ts"
 import { deleteDue, type ExpiryList } from "../../common/deleteDue.ts"
 import type { OnEvent } from "../../common/events.ts"
@@ -45,11 +45,10 @@ const overlapMs = 60_000
 export const deleteAtIntervals = async (
   store: ByteStore,
   shapes: Shapes,
-  { clock, signal }: Lifetime,
+  { clock, signal, skipsCleanup }: Background,
   onEvent: OnEvent,
   isEmbedded: boolean,
-  peekTime: PeekTime | undefined,
-  isStandby?: () => boolean
+  peekTime: PeekTime | undefined
 ): Promise<void> => {
   const sweepOf = (
     work: string,
@@ -78,14 +77,13 @@ export const deleteAtIntervals = async (
   }
   const run = async (isEnded: () => boolean): Promise<void> => {
     for (const sweep of sweeps) {
-      // The holder of the archive deletes these rows, and a write would take the archive from it.
-      if (isStandby?.() === true) return
+      if (skipsCleanup()) return
       try {
         const fromMs = Math.max(0, sweep.doneMs - overlapMs)
         if (sweep.doneMs > 0 && !(await mayHaveDue(sweep.between, fromMs))) continue
         sweep.doneMs = await sweep.deleteFrom(fromMs, isEnded)
       } catch (error) {
-        if (!signal.aborted && isStandby?.() !== true) onEvent({ type: "failed", work: sweep.work, error })
+        if (!signal.aborted && !skipsCleanup()) onEvent({ type: "failed", work: sweep.work, error })
       }
     }
   }

@@ -4,7 +4,7 @@ import { frozenView } from "@reefkv/client/internal"
 import { decodeValue, rowKeyOf } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../../common/PageSize.ts"
-import { valuesOf } from "../../common/storedEntries.ts"
+import { read } from "../../common/read.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import { entriesOf } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
@@ -27,7 +27,7 @@ interface ManyOptions {
 const valuesIn = async (txn: KvTransaction, keys: ReadonlyArray<Uint8Array>) => {
   const view = frozenView(txn)
   try {
-    return await valuesOf(view, keys)
+    return await read(view, keys)
   } finally {
     view.release()
   }
@@ -59,13 +59,13 @@ export const writeMany = async (
   }
   type Known = Map<string, readonly [key: Uint8Array, value: Uint8Array | undefined]>
   let written: Known = new Map()
-  let read: Known = new Map()
+  let stored: Known = new Map()
   let timestamp: Promise<bigint> | undefined
   const store: RowStore = {
     inner: txn,
     get: async (key) => {
       const id = mapKey(key)
-      const known = written.get(id) ?? read.get(id)
+      const known = written.get(id) ?? stored.get(id)
       return known === undefined ? txn.get(key) : known[1]
     },
     put: (key, value) => void written.set(mapKey(key), [key, value]),
@@ -92,9 +92,9 @@ export const writeMany = async (
     const values = keys.length === 0 ? [] : await valuesIn(txn, keys)
     const bytesRead = values.reduce((sum, value) => sum + (value?.length ?? 0), 0)
     txn.allowTimeFor(0, bytesRead)
-    read = new Map()
-    for (const [i, key] of keys.entries()) read.set(mapKey(key), [key, values[i]])
-    size.cut(page, ({ packed }) => packed.length + (read.get(mapKey(rowKeyOf(collection, packed)))?.[1]?.length ?? 0))
+    stored = new Map()
+    for (const [i, key] of keys.entries()) stored.set(mapKey(key), [key, values[i]])
+    size.cut(page, ({ packed }) => packed.length + (stored.get(mapKey(rowKeyOf(collection, packed)))?.[1]?.length ?? 0))
     for (const one of page) await write(store, one)
     if (isOwn) handOver()
   }

@@ -20,7 +20,7 @@ import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../../common/Clock.ts"
 import { CollectionError } from "../../common/errors.ts"
 import type { OnEvent } from "../../common/events.ts"
-import { directOf } from "../../common/storedEntries.ts"
+import { read, timestampOf } from "../../common/read.ts"
 import { oldestVersionOf } from "../../schemas/upgraded.ts"
 import { type Index, nameOf } from "../definitions/indexEntries.ts"
 import { checkSearchedIndexes, noteProperties } from "../definitions/indexOptions.ts"
@@ -211,7 +211,7 @@ export class Shapes {
   async readyIndex(definition: AnyCollection, field: string, reader: ShapeReader): Promise<ReadyIndex | undefined> {
     const need = (await demandsOf(definition)).needs.find((one) => one.field === field)
     if (need === undefined) return undefined
-    const timestamp = directOf(reader)?.timestampNow() ?? (await reader.timestamp())
+    const timestamp = await timestampOf(reader)
     const known = reader.readsShape === true || reader.isolation === "serializable" ? undefined : this.ready.get(need)
     const isLikely = known !== undefined && known.index === this.likelyIndex(definition, field)
     if (isLikely && known.from <= timestamp && timestamp <= known.to) return known.index
@@ -261,8 +261,8 @@ export class Shapes {
     const check = (bytes: Uint8Array | undefined): undefined => {
       if (bytes !== undefined && !equalBytes(bytes, index.shapeBytes)) checkFit(decodeShape(bytes), definition)
     }
-    const now = reader.getNow(index.shapeKey)
-    return now === undefined ? reader.get(index.shapeKey).then(check) : check(now.value)
+    const reading = read(reader, index.shapeKey)
+    return reading instanceof Promise ? reading.then(check) : check(reading)
   }
 
   /** A search has found gaps. Only a definition that writes the collection anyway stores its defaults in those rows. */

@@ -286,7 +286,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("copyFrom", 2, surplus)
       return copyRows(
-        { definition, shapes: access.shapes, isOwn, isStandby: access.isStandby, inOrder: inSteps },
+        { definition, shapes: access.shapes, isOwn, mayBeStale: access.mayBeStale, inOrder: inSteps },
         source,
         options
       )

@@ -3,7 +3,7 @@ import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus, yieldToEventLoop } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, msOf, rowsOf, unpackKey } from "@reefkv/format"
 import { startingMeter } from "../../common/CallMeter.ts"
-import { firstValue, valuesOf } from "../../common/storedEntries.ts"
+import { read } from "../../common/read.ts"
 import { hasExpired, rowIn } from "../../common/storedRows.ts"
 import { rowsPerYield } from "../../common/TimeSlices.ts"
 import type { GivenBound, GivenPrefix } from "../contract/arguments.ts"
@@ -47,8 +47,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
   Lists<K, O, List<K, O> & Writes> & { readonly [copySource]: () => CopySource } => {
   const { name } = definition
   const rows = rowsOf(name)
-  const { calls, getNow, reader, shapes } = access
-  const read = <A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> =>
+  const { calls, reader, shapes } = access
+  const withView = <A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> =>
     readInView(access, async (view) => {
       const checking = shapes.check(definition)
       if (checking !== undefined) await checking
@@ -81,10 +81,9 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
         if (calls !== undefined) return getInView(packed, checking)
         await checking
       }
-      const now = getNow(packed)
-      const view = now === undefined ? reader() : undefined
+      const reading = read(reader, packed)
       // Each `await` would cost a part of the time that the read takes.
-      const bytes = view === undefined ? now?.value : await firstValue(view, packed)
+      const { reader: view, value: bytes } = reading instanceof Promise ? await reading : reading
       if (bytes === undefined) return undefined
       if (meter !== undefined) meter.rowsRead += 1
       const row = decodeRow(bytes)
@@ -94,7 +93,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     },
     expiresIn: async (...args: ReadonlyArray<unknown>) => {
       const key = rowKey(rows, definition, keyIn(args))
-      return read(async (view) => {
+      return withView(async (view) => {
         const expiresMs = (await rowIn(key, await view.get(key), view))?.expiresMs ?? Number.POSITIVE_INFINITY
         return Number.isFinite(expiresMs) ? expiresMs - msOf(await view.timestamp()) : undefined
       })
@@ -103,8 +102,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       checkSurplus("getMany", 1, surplus)
       checkIterable(name, "getMany", keys, "keys")
       const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
-      return read(async (snapshot) => {
-        const found = await valuesOf(snapshot, packed)
+      return withView(async (snapshot) => {
+        const found = await read(snapshot, packed)
         const values: Array<O | undefined> = []
         for (let at = 0; at < packed.length; at += rowsPerYield) {
           if (at > 0) await yieldToEventLoop()
@@ -126,7 +125,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     getBy: async (fields: IndexFields, value: unknown, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("getBy", 2, surplus)
       const search = uniqueSearchOf(definition, fields, value)
-      return read(async (view) => {
+      return withView(async (view) => {
         const first = await searchOne(shapes, view, search)
         if (first === undefined) return undefined
         const [key, row] = first

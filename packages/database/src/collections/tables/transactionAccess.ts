@@ -3,7 +3,6 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { frozenView } from "@reefkv/client/internal"
 import { attachMeter, type CallMeter } from "../../common/CallMeter.ts"
 import { CallOrder } from "../../common/CallOrder.ts"
-import { forceCommit } from "../../common/forceCommit.ts"
 import { makeSequence } from "../../common/sequence.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { Shapes } from "../shapes/shapes.ts"
@@ -11,7 +10,7 @@ import type { WriteAccess } from "./makeTable.ts"
 
 export interface TransactionAccess extends WriteAccess {
   readonly calls: CallOrder
-  /** For a call that may find nothing to write; see forceCommit.ts. */
+  /** Makes sure that the transaction is decided on current data, even if it finds nothing to write. */
   readonly intendWrite: () => void
 }
 
@@ -20,7 +19,7 @@ const permit = { begin: () => {} }
 export const transactionAccess = (
   shapes: Shapes,
   txn: KvTransaction,
-  isStandby: boolean,
+  intendWrite = (): void => {},
   meter?: CallMeter
 ): TransactionAccess => {
   attachMeter(txn, meter)
@@ -29,16 +28,12 @@ export const transactionAccess = (
   // which reads the row and its index entries first.
   const alone = makeSequence()
   const slices = new TimeSlices()
-  const intendWrite = (): void => {
-    if (isStandby) forceCommit(txn)
-  }
   return {
     intendWrite,
     shapes,
     calls,
     meter,
     reader: () => txn,
-    getNow: txn.getNow,
     view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),
     write: (change) =>
       alone(() => {

@@ -15,9 +15,9 @@ import type { RowWriter } from "./RowWriter.ts"
 /** `insertRows` can let the event loop run after so many rows. */
 const pageRows = 128
 
-/** A program's transaction needs the error at the call. A standby has its own check of duplicates (forceCommit.ts). */
+/** A program's transaction needs the error at the call. A duplicate in stale data must be read, so that it is checked again. */
 const presumptionOf = ({ access }: RowWriter, txn: KvTransaction): Presumption | undefined =>
-  access.calls !== undefined || access.isStandby?.() === true ? undefined : presumeAbsence(txn)
+  access.calls !== undefined || access.mayBeStale?.() === true ? undefined : presumeAbsence(txn)
 
 /** The write of a new row puts every key that it has found absent, so the store checks them all. */
 class WithoutReads implements RowStore {
