@@ -10,6 +10,7 @@ import { compoundWriteOf } from "../../src/database/compoundWrite.ts"
 const rows = collection("rows", { key: [Number], value: unchecked<string>() })
 const copies = collection("copies", { key: [Number], value: unchecked<string>() })
 const jobs = queue("jobs", { value: unchecked<string>() })
+const known = { id: "known", delay: "1h" }
 
 let world: VirtualStore
 let holder: Database
@@ -47,6 +48,7 @@ beforeEach(async () => {
   db = world.process({ isStandby: () => isStandby, defersWork: () => isStandby, catchUp }, { transaction })
   for (const table of [rows, copies]) await db.in(table).delete(0)
   await db.in(rows).put(1, "one")
+  await db.in(jobs).send("x", known)
   await db.in(jobs).repeat("yearly", "x", { cron: "0 0 1 6 *" })
   await world.clock.pause(1_000)
   steps.clear()
@@ -63,7 +65,7 @@ test.each([
   ["a serializable raw transaction", () => db.raw.transaction((txn) => txn.get("a"), serializable), ["catch up"]],
   ["an update of no row", () => db.in(rows).update(2, String), ["catch up", "force"]],
   ["an update of no row in a transaction", () => db.transaction((tx) => tx.in(rows).update(2, String)), ["force"]],
-  ["a send in a transaction", () => db.transaction((tx) => tx.in(jobs).send("x")), ["force", "write"]],
+  ["a send of a known id", () => db.transaction((tx) => tx.in(jobs).send("x", known)), ["force"]],
   ["the removal of no schedule", () => db.in(jobs).stopRepeating("none"), ["catch up", "force"]],
   ["an unchanged schedule", () => db.in(jobs).repeat("yearly", "x", { cron: "0 0 1 6 *" }), ["catch up"]],
   ["a lock", () => db.lock("a", { ttl: "10s" }, () => {}), ["catch up", "write"]],
