@@ -65,6 +65,7 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
   ["the schema takes no/", "the schema has no/"],
   ["still gets changes", "is still receiving changes"],
   ["has got changes since", "has received changes since"],
+  ["refusal(/of another database/)", "refusal(/belongs to another/)"],
   ["not in the calendar", "not a valid date"],
   ["delimiter is in doubt", "delimiter is ambiguous"]
 ]

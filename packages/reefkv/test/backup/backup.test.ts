@@ -79,7 +79,7 @@ test("what cannot be done is a KvError with the cause, and changes nothing", asy
   await expect(db.backup(undefined)).rejects.toMatchObject(refusal(/path of a folder/, "invalid-argument"))
   await expect(db.restore(folder)).rejects.toMatchObject(refusal(/the database is not empty/))
   await using other = await open()
-  await expect(other.backup(newFolder(), { since: folder })).rejects.toMatchObject(refusal(/of another database/))
+  await expect(other.backup(newFolder(), { since: folder })).rejects.toMatchObject(refusal(/belongs to another/))
   appendFileSync(
     join(
       folder,
