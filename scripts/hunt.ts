@@ -4,11 +4,11 @@
  * power losses and chaos. The simulator, the lives and chaos get M minutes each. A failure that it finds becomes a scenario, or a test with that seed.
  */
 import { readFileSync } from "node:fs"
-import { availableParallelism } from "node:os"
+import { availableParallelism, constants } from "node:os"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import type { Report } from "./report.ts"
-import { exactly, finish, runTests } from "./runTests.ts"
+import { exactly, finish, lowerPriority, runTests } from "./runTests.ts"
 import { filesOf, huntVariants, root, testFiles } from "./tiers.ts"
 
 const refuse = (problem: string): never => {
@@ -26,17 +26,22 @@ const readFlags = (): { readonly minutes: string; readonly seed: string } => {
 }
 
 const { minutes, seed } = readFlags()
-if (!(Number(minutes) > 0)) refuse(`--minutes must be a number above 0, not ${JSON.stringify(minutes)}`)
-if (!/^\d{1,9}$/.test(seed)) refuse(`--seed must have 1 to 9 digits, not ${JSON.stringify(seed)}`)
+if (!(Number(minutes) > 0)) refuse(`--minutes must be a positive number, got ${JSON.stringify(minutes)}`)
+if (!/^\d{1,9}$/.test(seed)) refuse(`--seed must have 1 to 9 digits, got ${JSON.stringify(seed)}`)
 
-/** Counts as one test. */
-const run = async (script: string, ...args: ReadonlyArray<string>): Promise<Report> => {
-  const command = `bun run ${script} ${args.join(" ")}`
+/** Runs a script, which counts as one test. Its processes inherit the priority. */
+const runScript = async (args: ReadonlyArray<string>, priority?: number): Promise<Report> => {
+  const command = `bun run ${args.join(" ")}`
   console.log(`\n== ${command}`)
-  const child = Bun.spawn([process.execPath, "run", "--silent", script, ...args], { cwd: root, stdout: "inherit" })
-  if ((await child.exited) === 0) return { passed: 1, failed: 0, failures: [] }
-  return { passed: 0, failed: 1, failures: [command] }
+  const startedMs = performance.now()
+  const child = Bun.spawn([process.execPath, "run", "--silent", ...args], { cwd: root, stdout: "inherit" })
+  if (priority !== undefined) lowerPriority(child.pid, priority)
+  const code = await child.exited
+  console.log(`== ${command}: exit code ${code} after ${((performance.now() - startedMs) / 1000).toFixed(0)} s`)
+  return code === 0 ? { passed: 1, failed: 0, failures: [] } : { passed: 0, failed: 1, failures: [command] }
 }
+
+const run = (...args: ReadonlyArray<string>): Promise<Report> => runScript(args)
 
 /** Tests of `simulate` must not get the variable: it would leave them one seed of the many that they ask for. */
 const takesSeed = (file: string): boolean =>
@@ -47,6 +52,8 @@ const runFiles = (files: ReadonlyArray<string>, env: Readonly<Record<string, str
 const jobs = ["--jobs", String(availableParallelism())]
 
 console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
+// The search for planted bugs runs in virtual time, so it can use the cores while the other tests wait for real timers.
+const plantedBugs = runScript(["sim", "mutants", ...jobs], constants.priority.PRIORITY_LOW)
 finish([
   await runFiles(testFiles().filter(takesSeed), { REEFKV_SEED: seed }),
   await runFiles(
@@ -55,11 +62,11 @@ finish([
   ),
   await run("conformance"),
   await run("test:released", "--system"),
-  await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
   await run("packages/reefkv/test/life/main.ts", "--minutes", minutes, "--seed", seed),
   await run("packages/reefkv/test/salvage/main.ts", "--seed", seed),
   await run("chaos:power", "--seed", seed),
   await run("chaos", "--minutes", minutes, "--seed", seed),
-  await run("chaos", "--nodes", "--minutes", minutes, "--seed", seed)
+  await run("chaos", "--nodes", "--minutes", minutes, "--seed", seed),
+  await plantedBugs
 ])
