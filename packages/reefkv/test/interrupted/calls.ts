@@ -161,7 +161,8 @@ const raw: Examples = {
 
 const job: Examples = {
   done: (a, { db }) => db.transaction((tx) => a.done(tx)),
-  postpone: (a) => a.postpone("1s")
+  postpone: (a) => a.postpone("1s"),
+  again: (a, { db }) => Promise.all([a.again(9, { delay: "1h" }), db.transaction((tx) => a.again(9, {}, tx))])
 }
 
 const queueAccess: Examples = {
