@@ -41,10 +41,10 @@ export interface SchemaChanges {
     options?: { readonly repair?: boolean | undefined }
   ): Promise<IndexReport>
   /**
-   * Deletes a stored index that the definition does not declare. If the definition lists the fields in `index`, only
-   * the unique constraint is removed. Indexes on the same fields with other options than the declared ones are
-   * deleted. Returns false if there is nothing to remove. If another program still declares the index, its writes do
-   * not add the index again.
+   * Deletes a stored index that the definition does not declare. If the definition lists the fields in `index`, a
+   * unique index on them is replaced by a plain one. Indexes on the same fields with other options than the declared
+   * ones are deleted. Returns false if there is nothing to remove. If another program still declares the index, its
+   * writes do not add the index again.
    */
   dropIndex<K extends Key, I, O, F extends IndexFields>(
     collection: Collection<K, I, O, F>,
