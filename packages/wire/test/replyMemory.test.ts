@@ -122,6 +122,17 @@ test("a frozen program with many connections delays another client only until th
   }
 })
 
+test("a client that has been cut off goes last, even if it has the newest request", () => {
+  const { ask, client, pass } = makeWorld()
+  const frozen = client()
+  ask(frozen, 50 * mib)
+  const healthy = Object.assign(ask(client(), 50 * mib), { isReading: true })
+  pass(100)
+  const later = Array.from({ length: 5 }, () => ask(frozen, 50 * mib))
+  pass(STALLED_MS + 1_000)
+  expect(statesOf([healthy, ...later])).toEqual(["built", ...Array(5).fill("waiting")])
+})
+
 test("clients take turns, whatever the lengths of their queues", () => {
   const { ask, client, pass } = makeWorld()
   const greedy = client()

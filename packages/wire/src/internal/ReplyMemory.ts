@@ -11,6 +11,7 @@
  * - A small reply needs no reservation, unless its own client is over its share. It is counted only if it has to be queued.
  * - While memory is short, an account whose client has taken no byte for `STALLED_MS` is cut off. The requests that wait
  *   at that moment may come from the same frozen program. So they must leave twice as much free, and the newest goes first.
+ *   Clients that have been cut off go last, so each of them delays another client only once.
  */
 
 /** A reply up to this size does not wait for other clients. Reservations grow in steps of this size. */
@@ -325,7 +326,7 @@ export class ReplyMemory {
       if (account.isClosed || account.hasKernelProgress()) continue
       const { bytes, calls } = losses.get(account.client) ?? { calls: 0, bytes: 0 }
       losses.set(account.client, { calls: calls + 1, bytes: bytes + account.bytes })
-      this.cutOff++
+      account.client.lastCutOff = ++this.cutOff
       account.close()
       account.reader.cutOff()
     }
@@ -337,9 +338,10 @@ export class ReplyMemory {
 
   /** A frozen program sends no new requests. Each of its connections that gets memory holds that for `STALLED_MS`. */
   private suspectWaiters(): void {
-    const newestFirst = [...this.roundRobin].sort((a, b) => b.lastArrival - a.lastArrival)
+    // A request that waits again also counts as an arrival, so a frozen client can have the newest one.
+    const ordered = [...this.roundRobin].sort((a, b) => a.lastCutOff - b.lastCutOff || b.lastArrival - a.lastArrival)
     this.roundRobin.clear()
-    for (const client of newestFirst) {
+    for (const client of ordered) {
       for (const { reservation } of client.waiters) if (reservation !== undefined) reservation.isSuspect = true
       this.roundRobin.add(client)
     }
@@ -378,6 +380,8 @@ export class ReplyClient {
   reserving = 0
   /** Counts up with each waiter of any client. */
   lastArrival = 0
+  /** Counts up with each call of any client that is cut off. 0 if this client has lost none. */
+  lastCutOff = 0
 
   constructor(memory: ReplyMemory, name: string, onCutOff: (line: string) => void) {
     this.memory = memory
