@@ -9,6 +9,7 @@ import { compoundWriteOf } from "../../src/database/compoundWrite.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked<string>() })
 const copies = collection("copies", { key: [Number], value: unchecked<string>() })
+const users = collection("users", { key: [Number], value: unchecked<{ email: string }>(), unique: ["email"] })
 const jobs = queue("jobs", { value: unchecked<string>() })
 const known = { id: "known", delay: "1h" }
 
@@ -85,6 +86,41 @@ test("an insert that meets a duplicate runs once more, without presuming that th
   await expect(db.in(rows).insert(1, "x")).rejects.toMatchObject({ reason: "exists" })
   // The second transaction takes the archive.
   expect([transactions.mock.calls.length, steps.has("write")]).toEqual([3, false])
+})
+
+test("a unique value that only the old data has in use is accepted", async () => {
+  await holder.in(users).put(1, { email: "a" })
+  let runs = 0
+  const id = await db.transaction(async (tx) => {
+    runs++
+    try {
+      await tx.in(users).put(2, { email: "a" })
+      return 2
+    } finally {
+      // The holder's deletion arrives after the first run has read the index.
+      if (runs === 1) await holder.in(users).delete(1)
+    }
+  })
+  expect([runs, await db.in(users).getBy("email", "a")]).toEqual([2, [[id], { email: "a" }]])
+})
+
+test("a transaction with one attempt reports a duplicate without running again or taking the archive", async () => {
+  using transactions = spyOn(world.store, "transaction")
+  let runs = 0
+  const inserting = db.transaction(
+    (tx) => {
+      runs++
+      return tx.in(rows).insert(1, "x")
+    },
+    { attempts: 1 }
+  )
+  await expect(inserting).rejects.toMatchObject({ reason: "exists" })
+  expect([runs, transactions.mock.calls.length]).toEqual([1, 1])
+})
+
+test("a changed schedule is stored", async () => {
+  await db.in(jobs).repeat("yearly", "y", { cron: "0 0 1 7 *" })
+  expect(await holder.in(jobs).repeating()).toMatchObject([{ name: "yearly", cron: "0 0 1 7 *", value: "y" }])
 })
 
 test("copyFrom copies the rows that the standby lacked", async () => {
