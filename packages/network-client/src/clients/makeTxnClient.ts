@@ -15,7 +15,7 @@ import type { TransactionOptions } from "../contract/options.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { Call } from "../txn/Call.ts"
 import { Contention } from "../txn/Contention.ts"
-import { makeCheckGiven } from "../txn/checkGiven.ts"
+import { givenTimestampOf, makeCheckGiven } from "../txn/checkGiven.ts"
 import { makeClearLocks } from "../txn/clearLocks.ts"
 import { plainRead } from "../txn/commands.ts"
 import { makeCommit } from "../txn/commit.ts"
@@ -215,7 +215,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       ),
     snapshot: (options = {}) => {
       const deadlineMs = () => runner.nowMs() + timeoutOf(options, settings.timeoutMs)
-      const { fromReplicas: isReplicaRead = false, timestamp } = options
+      const { fromReplicas: isReplicaRead = false } = options
+      const timestamp = givenTimestampOf(options.timestamp)
       const ts =
         timestamp === undefined
           ? new (ofThisMoment in options ? MomentTimestamp : ReadTimestamp)(parts, deadlineMs)

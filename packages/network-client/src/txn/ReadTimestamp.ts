@@ -5,6 +5,7 @@
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { isReefKv } from "../contract/Servers.ts"
+import { isTimestamp } from "./checkGiven.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 export class ReadTimestamp {
@@ -110,7 +111,7 @@ export class GivenTimestamp extends ReadTimestamp {
   }
   /** A hold is a read, which only our stores may get before the check. */
   override get held(): bigint | undefined {
-    return isReefKv(this.parts.routing) ? this.given : this.known
+    return isReefKv(this.parts.routing) && isTimestamp(this.given) ? this.given : this.known
   }
   /** Its age is not known. */
   override get knownSinceMs(): number {
