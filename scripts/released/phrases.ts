@@ -67,7 +67,21 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
   ["has got changes since", "has received changes since"],
   ["refusal(/of another database/)", "refusal(/belongs to another/)"],
   ["not in the calendar", "not a valid date"],
-  ["delimiter is in doubt", "delimiter is ambiguous"]
+  ["delimiter is in doubt", "delimiter is ambiguous"],
+  ["ttlSeconds; there are ", "ttlSeconds; valid options are "],
+  [/(no field town|no collection "\w+"); there are /g, "$1; available: "],
+  ["a key has the parts ", "too few parts for key "],
+  ['"name has no index; there are email, age"', `'there is no index on "name"; available: "email", "age"'`],
+  [
+    '"address.city has no unique index; there are number"',
+    `'there is no unique index on "address.city"; available: "number"'`
+  ],
+  ['["user","slug"] has no index; there are slug,', 'there is no index on ["user","slug"]; available: "slug",'],
+  ["`at has an index: ", '`index on "at": '],
+  [/"this (Array|Map|Object) has no order/g, '"a value of type $1 cannot be sorted'],
+  ['"includes restoreIfEmpty"', '"restoreIfEmpty cannot be false"'],
+  [/(?<=["/]|backup to \S+ )stands still/g, "is stalled"],
+  [/\b(ada|backoff|check|onClockWarning|onEvent|onProgress) has thrown/g, "$1 threw"]
 ]
 
 /** Returns the source of a test with the current wording. Its lines keep their numbers. */

@@ -96,7 +96,7 @@ const partOf = ({ ignoreCase, name: field }: Field, value: unknown): Uint8Array 
   const kind = typeof value === "object" && !isBytes(value) ? kindOf(value) : undefined
   if (kind !== undefined && kind !== "Date") {
     const advice = kind === "Array" || kind === "Set" ? `. An index on its elements is ${field}${eachElement}` : ""
-    const problem = `this ${kind} has no order; an index takes numbers, strings, bigints, booleans, dates and bytes`
+    const problem = `a value of type ${kind} cannot be sorted; an index takes numbers, strings, bigints, booleans, dates and bytes`
     throw new Unindexable(field, problem + advice)
   }
   const part = kind === "Date" ? (value as Date).getTime() : value

@@ -98,7 +98,8 @@ export class Unindexable extends Error {
   readonly field: string
 
   constructor(field: string, problem: string) {
-    super(`${field} has an index: ${problem}`)
+    // The name of an index on several fields is a JSON array, which has its own quotes.
+    super(`index on ${field.startsWith('["') ? field : JSON.stringify(field)}: ${problem}`)
     this.field = field
   }
 }

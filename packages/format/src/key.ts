@@ -70,7 +70,8 @@ export const problemOf = (part: unknown, expected: string | undefined = typeOf(p
     case "boolean":
       return undefined
     default:
-      return isBytes(part) ? undefined : `${typeOf(part)} cannot be a part of a key`
+      if (isBytes(part)) return undefined
+      return `a key part must be a number, string, bigint, boolean or Uint8Array, got ${part === null ? "null" : typeof part}`
   }
 }
 const BIGINT_BOUND = 2n ** 2040n

@@ -17,4 +17,9 @@ const partsShownMax = 32
 
 /** `[1, "EUR"]`, for messages. */
 export const describeKey = (key: ReadonlyArray<unknown>): string =>
-  `[${Array.from(key.slice(0, partsShownMax), shown).join(", ")}]`
+  `[${Array.from(key.slice(0, partsShownMax), shownPart).join(", ")}]`
+
+const shownPart = (part: unknown): string => {
+  const text = shown(part)
+  return text === "[object Object]" ? "{…}" : text
+}

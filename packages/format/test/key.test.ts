@@ -66,7 +66,7 @@ test("values that have no order or no bytes of their own are refused", () => {
   expect(problemOf(Number.NaN)).toBe("NaN has no order")
   expect(problemOf("\ud800")).toBe("the string has a lone surrogate")
   expect(problemOf(2n ** 2040n)).toBe("the bigint has more than 255 bytes")
-  expect(problemOf(null)).toBe("object cannot be a part of a key")
+  expect(problemOf(null)).toBe("a key part must be a number, string, bigint, boolean or Uint8Array, got null")
   expect(problemOf("1", "number")).toBe("expected a number, got string")
   expect(packKey([-0])).toEqual(packKey([0]))
 })

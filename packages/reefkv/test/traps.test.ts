@@ -23,7 +23,7 @@ const calls: ReadonlyArray<[string, (db: any) => unknown, string]> = [
   ["in('users')", (db) => db.in("users"), "in needs a definition from collection() or queue(), got string"],
   ["open(URL)", () => open(new URL("file:///x") as object), "got file:///x"],
   ["open(Promise)", () => open(Promise.resolve("x") as object), "got [object Promise]"],
-  ["get()", (db) => db.in(users).get(), "a key has the parts [number]"],
+  ["get()", (db) => db.in(users).get(), "too few parts for key [number]"],
   ["get('1')", (db) => db.in(users).get("1"), "expected a number, got string"],
   ["getMany(1)", (db) => db.in(users).getMany(1), "getMany needs an array of keys"],
   ["put([1])", (db) => db.in(users).put([1]), "undefined cannot be stored"],

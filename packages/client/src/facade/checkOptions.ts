@@ -17,7 +17,7 @@ export const wrongOptions = (where: string, options: unknown, known: ReadonlyArr
   const unknown = Object.keys(options).filter((option) => !known.includes(option))
   warnOfTypes(where, options)
   if (unknown.length === 0) return undefined
-  return errorIn(where, `unknown option ${unknown.join(", ")}; there are ${known.join(", ")}`)
+  return errorIn(where, `unknown option ${unknown.join(", ")}; valid options are ${known.join(", ")}`)
 }
 
 export const checkOptions = (where: string, options: unknown, known: ReadonlyArray<string>): void => {

@@ -22,7 +22,7 @@ export const warnOfUnknown = (where: string, options: unknown, known: ReadonlyAr
   if (unknown?.length === 0) return
   const what =
     unknown === undefined ? `a ${typeof options} in place of the options` : `the option ${unknown.join(", ")}`
-  warnOfArgument(where, `${what} is not used; there are ${known.join(", ")}`)
+  warnOfArgument(where, `${what} is not used; valid options are ${known.join(", ")}`)
 }
 
 /** Programs give these methods to events and test hooks. */

@@ -26,7 +26,11 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
     ["deleteRange({ prefix: undefined })", (kv) => kv.deleteRange({ prefix: undefined }), "prefix is undefined"],
     ["putMany({})", (kv) => kv.putMany({}), "iterable of entries [key, value]"],
     ["putMany([{ key: 'a' }])", (kv) => kv.putMany([{ key: "a" }]), "an entry must be an array [key, value]"],
-    ["put(…, { ttl: 1 })", (kv) => kv.put("a", "1", { ttl: 1 }), "put: unknown option ttl; there are ttlSeconds"],
+    [
+      "put(…, { ttl: 1 })",
+      (kv) => kv.put("a", "1", { ttl: 1 }),
+      "put: unknown option ttl; valid options are ttlSeconds"
+    ],
     ["put('a')", (kv) => kv.put("b"), "a value must be"],
     ["get()", (kv) => kv.get(), "a key must be"],
     ["a key with a lone surrogate", (kv) => kv.put("a\ud800", "2"), "a key has a lone surrogate"],
@@ -39,11 +43,15 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
     ["getMany('a')", (kv) => kv.getMany("a"), "got a single key"],
     ["deleteMany()", (kv) => kv.deleteMany(), "expected an array or another iterable of keys"],
     ["transaction()", (kv) => kv.transaction(), "transaction needs a function"],
-    ["snapshot({ ts: 1n })", (kv) => kv.snapshot({ ts: 1n }), "snapshot: unknown option ts; there are timestamp"],
+    [
+      "snapshot({ ts: 1n })",
+      (kv) => kv.snapshot({ ts: 1n }),
+      "snapshot: unknown option ts; valid options are timestamp"
+    ],
     ["collectGarbage()", (kv) => kv.collectGarbage(), "collectGarbage: the options must be an object with historyMs"],
     ["collectGarbage({ historyMs: -1 })", (kv) => kv.collectGarbage({ historyMs: -1 }), "historyMs must be"],
     ["open({ historyMs: '1h' })", () => open({ historyMs: "1h" } as object), "historyMs must be"],
-    ["open({ dir })", () => open({ dir: "x" } as object), "open: unknown option dir; there are directory"],
+    ["open({ dir })", () => open({ dir: "x" } as object), "open: unknown option dir; valid options are directory"],
     ["open(URL)", () => open(new URL("file:///x") as object), "got file:///x"],
     ["a path with NUL", () => open("a\0b"), "a path cannot contain a NUL character"],
     ["open(Promise)", () => open(Promise.resolve("x") as object), "got [object Promise]"],

@@ -14,6 +14,6 @@ export interface BackupStatus {
   readonly lagMs: number
   /** The periods that `restore` accepts for `at`, oldest first. Between two periods the archive has a gap. */
   readonly restorable: ReadonlyArray<{ readonly from: Date; readonly until: Date }>
-  /** What is wrong and what to do, if the backup stands still. */
+  /** What is wrong and what to do, if the backup is stalled. */
   readonly problem?: string
 }

@@ -78,7 +78,7 @@ export type DatabaseEvent =
    */
   | { readonly type: "job-suspected"; readonly queue: string; readonly id: string; readonly attempt: number }
   /**
-   * The continuous backup stands still: it fails, it is more than 30 seconds behind, or no process runs its writer. The
+   * The continuous backup is stalled: it fails, it is more than 30 seconds behind, or no process runs its writer. The
    * event is repeated every ten minutes, and for a new cause.
    */
   | { readonly type: "backup-stalled"; readonly message: string; readonly status: BackupStatus }
@@ -135,7 +135,7 @@ const sentByCalls: ReadonlySet<DatabaseEvent["type"]> = new Set([
 export const guarded =
   (onEvent: OnEvent): OnEvent =>
   (event) => {
-    const what = `onEvent has thrown for the event ${event.type}`
+    const what = `onEvent threw for the event ${event.type}`
     try {
       warnOfRejection(what, onEvent(event))
     } catch (error) {

@@ -215,8 +215,10 @@ export const makeDatabase = (
   const adder = new Adder(store, writes)
   const checkCaller = checkOfCaller()
   const queries = new QueryContext()
-  const newSnapshot = queries.outside("a read of db", () => store.snapshot())
-  const reader: ReadSource = Object.assign(newSnapshot, { newestNow: queries.outside("a read of db", newestNow) })
+  const newSnapshot = queries.outside("a read method of db", () => store.snapshot())
+  const reader: ReadSource = Object.assign(newSnapshot, {
+    newestNow: queries.outside("a read method of db", newestNow)
+  })
   const tables: WriteAccess = {
     batchShare,
     shapes,
@@ -225,7 +227,7 @@ export const makeDatabase = (
     write: forWrites.transaction,
     writes,
     inOrder: (space, claim, start) => {
-      queries.checkOutside("a write of db")
+      queries.checkOutside("a write method of db")
       const meter = startingMeter()
       if (meter === undefined) return inRowOrder(space, claim, start)
       return inRowOrder(space, claim, (permit) => {
@@ -300,7 +302,7 @@ export const makeDatabase = (
         const message = `transaction needs a function, got ${typeof body}`
         throw new KvError({ reason: "invalid-argument", message })
       }
-      queries.checkOutside("a transaction of db")
+      queries.checkOutside("a transaction")
       let runs = 0
       return given.transaction(async (txn) => {
         if (meter !== undefined) meter.attempts = ++runs

@@ -36,6 +36,9 @@ export class QueryContext {
     const run = this.storage?.getStore()
     // The function of an unrelated transaction can inherit the context from the fiber that runs it again.
     if (run === undefined || !this.running.has(run) || isInsideTransaction()) return
-    throw errorIn("live", `a query must not write, and must read through its argument, but this one uses ${call}`)
+    throw errorIn(
+      "live",
+      `a query must not write, and must read only through its argument, but this query uses ${call}`
+    )
   }
 }

@@ -65,7 +65,7 @@ const backoffMs = (
   try {
     result = backoff(attempt, error)
   } catch (cause) {
-    throw Object.assign(errorIn(queue, `backoff has thrown ${errorText(cause)}`), { cause })
+    throw Object.assign(errorIn(queue, `backoff threw ${errorText(cause)}`), { cause })
   }
   if (result instanceof Promise) {
     // The next line reports the mistake. A rejection must not end the process as well.

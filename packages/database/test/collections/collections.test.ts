@@ -110,7 +110,7 @@ describe("rows", () => {
     const error = await failure(db.in(users).get("7"))
     expect(error.message).toBe('users["7"]: part 1: expected a number, got string')
     // @ts-expect-error: the key has two parts
-    expect((await failure(db.in(accounts).get(1))).message).toBe("accounts[1]: a key has the parts [number, string]")
+    expect((await failure(db.in(accounts).get(1))).message).toBe("accounts[1]: too few parts for key [number, string]")
   })
 })
 
@@ -211,7 +211,7 @@ describe("indexes", () => {
 
   test("a field without an index cannot be searched", () => {
     // @ts-expect-error: there is no index of names
-    expect(() => db.in(users).by("name", "Ada")).toThrow("name has no index; there are email, age")
+    expect(() => db.in(users).by("name", "Ada")).toThrow('there is no index on "name"; available: "email", "age"')
   })
 
   test("a collection with another shape than the stored one is refused", async () => {

@@ -77,7 +77,7 @@ test("backoff gets the attempt and the error, and is not asked after the last at
 })
 
 test.each<[() => unknown, string]>([
-  [() => JSON.parse("{"), "work: backoff has thrown SyntaxError"],
+  [() => JSON.parse("{"), "work: backoff threw SyntaxError"],
   [() => 5_000, 'the result of backoff must be a duration like "500ms", "30s", "5m", "1.5h" or "7d", got 5000'],
   [() => undefined, "got undefined"],
   [() => "NaNs", 'got "NaNs"'],

@@ -66,7 +66,7 @@ test("a resent message keeps its version, although the tool has no migrations", 
 test("a name that is no queue is refused, and nothing is stored", async () => {
   const { db } = start()
   await db.in(collection("users", { key: [String], value: unchecked() })).put(["ada"], 1)
-  expect(await change("pause")).toBe('invalid-argument: there is no collection "work"; there are users')
+  expect(await change("pause")).toBe('invalid-argument: there is no collection "work"; available: users')
   expect(await change("pause", { queue: "users" })).toBe('invalid-argument: "users" is a collection, not a queue')
   expect(await Effect.runPromise(browse().list)).toMatchObject([{ name: "users", rows: 1 }])
 })

@@ -179,7 +179,7 @@ export const collectionNamed = Effect.fnUntraced(function* (
   if (shape !== undefined) return { ...shape, head: rowsOf(name) }
   if (name === countersName) return { ...countersShape, head: allCounters() }
   const names = (yield* listCollections(reads)).map((one) => one.name)
-  return yield* invalidArgument(`there is no collection ${shown(name)}; there are ${names.join(", ") || "none"}`)
+  return yield* invalidArgument(`there is no collection ${shown(name)}; available: ${names.join(", ") || "none"}`)
 })
 
 /** `wanted` is the name of the index, or its fields with commas. Of several indexes on the same fields, a whole one comes first. */

@@ -19,8 +19,8 @@ export const guardedListener = (
   listener &&
   ((message) => {
     try {
-      warnOfRejection(`${name} has thrown`, listener(message))
+      warnOfRejection(`${name} threw`, listener(message))
     } catch (error) {
-      warnOfListener(`${name} has thrown`, error)
+      warnOfListener(`${name} threw`, error)
     }
   })

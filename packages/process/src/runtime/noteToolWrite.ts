@@ -13,7 +13,7 @@ export const noteToolWrite = (tool: string, directory: string): Effect.Effect<vo
       catch: (error) => `the status of the backup cannot be saved: ${error instanceof Error ? error.message : error}`
     })
     if (to === undefined) return
-    yield* warn(`the backup to ${to} stands still until a program opens ${directory} with the option backup`)
+    yield* warn(`the backup to ${to} is stalled until a program opens ${directory} with the option backup`)
   }).pipe(Effect.catch(warn))
   return Effect.acquireRelease(mark, () => mark)
 }

@@ -44,7 +44,7 @@ const locationOf = (where: string, text: unknown): string => {
 
 /** An exception of the listener fails the call. The call does not wait for a promise, so a rejection is only a warning. */
 const tell = (onProgress: CallOptions["onProgress"], progress: BackupProgress): void =>
-  warnOfRejection("onProgress has thrown", onProgress?.(progress))
+  warnOfRejection("onProgress threw", onProgress?.(progress))
 
 /** The options that both calls have. The archive checks the keys and `s3`. */
 const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions) => {

@@ -34,7 +34,7 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
   for (const [name, value] of Object.entries({ durable, restoreIfEmpty })) {
     if (typeof value !== "boolean") throw errorIn(where, `${name} must be true or false, got ${shown(value)}`)
   }
-  if (durable && !restoreIfEmpty) throw errorIn(where, "durable includes restoreIfEmpty, so that cannot be false")
+  if (durable && !restoreIfEmpty) throw errorIn(where, "restoreIfEmpty cannot be false when durable is true")
   const keepMs = Math.round(millisOf(`${where}: keep`, keep, 1_000))
   const intervalMs = Math.round((typeof interval === "string" ? parseDuration(interval) : undefined) ?? Number.NaN)
   if (!isBackupInterval(intervalMs)) {

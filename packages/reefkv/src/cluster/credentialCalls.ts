@@ -21,7 +21,9 @@ export const answerFor = async ({ backupSecrets }: NodeStart, call: number): Pro
     return { call, credentials: structuredClone({ accessKeyId, expiration, secretAccessKey, sessionToken }) }
   } catch (thrown) {
     const { message, name } =
-      thrown instanceof Error ? thrown : new Error(typeof thrown === "string" ? thrown : "it has thrown no Error")
+      thrown instanceof Error
+        ? thrown
+        : new Error(typeof thrown === "string" ? thrown : "it threw a value that is not an Error")
     return { call, error: { message, name } }
   }
 }

@@ -109,7 +109,7 @@ export class AppProcess implements Owner {
     incarnation.tell(`${isPassing ? "crashes with" : "throws"} ${errorName(error)}`, "throws")
     const fail = (): void => {
       const when = isPassing ? ` in ${this.crashes} starts` : this.starts > 1 ? ` in its start ${this.starts}` : ""
-      driver.fail("failed", `${name} has thrown${when}: ${errorText(error)}`, error)
+      driver.fail("failed", `${name} threw${when}: ${errorText(error)}`, error)
     }
     // Until the step has ended, a function can look stuck although it is about to continue.
     driver.afterStep(() => {

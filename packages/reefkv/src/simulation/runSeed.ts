@@ -56,7 +56,7 @@ export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<S
       if (error instanceof Failure) return
       const isEndless = error instanceof Livelock
       const what = isEndless
-        ? "virtual time stands still"
+        ? "virtual time is not advancing"
         : "the simulated cluster has failed, which is a bug in ReefKV"
       driver.fail(isEndless ? "stuck" : "failed", `${what}: ${errorText(error)}`, error)
     }

@@ -39,7 +39,7 @@ test("open refuses a wrong option, a cluster, and a bucket without conditional w
   const backup = { to: join(root, "unused"), durable: true }
   for (const [options, text] of [
     [{ backup: { ...backup, durable: "yes" } }, "durable must be true or false"],
-    [{ backup: { ...backup, restoreIfEmpty: false } }, "includes restoreIfEmpty"],
+    [{ backup: { ...backup, restoreIfEmpty: false } }, "restoreIfEmpty cannot be false"],
     [{ backup, cluster: { host: "127.0.0.1" } }, "only for an embedded database"]
   ]) {
     expect((await errorOf(open(join(root, "refused"), options))).message).toContain(text)

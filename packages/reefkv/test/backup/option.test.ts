@@ -103,7 +103,7 @@ test(
     const events = []
     await using db = await open(directory, { backup, onEvent: (event) => events.push(event) })
     await order(db)
-    expect((await eventOf(events, "backup-stalled")).message).toContain("stands still, and has nothing to restore")
+    expect((await eventOf(events, "backup-stalled")).message).toContain("is stalled, and has nothing to restore")
     rmSync(files.at("mount"))
     await eventOf(events, "backup-current")
     await db.close()

@@ -44,7 +44,7 @@ test(
 
     expect(await programs.ctl("--data", "db", "put", "k", "v")).toEqual({
       code: 0,
-      text: expect.stringContaining(`warning: the backup to ${to} stands still`)
+      text: expect.stringContaining(`warning: the backup to ${to} is stalled`)
     })
     expect(await programs.ctl("--data", "db", "status")).toEqual({
       code: 1,
@@ -83,7 +83,7 @@ test(
       })
     await lead(2)
     await order(db)
-    await without.waitForLine(/stands still/)
+    await without.waitForLine(/is stalled/)
     await awaitCondition("the program is told", () => events.find(({ type }) => type === "backup-stalled"))
     expect(await (await fetch(`http://${peers[2]}/metrics`)).text()).toMatch(/kind="backup-stands".* 1$/m)
 

@@ -101,7 +101,7 @@ test("ctl operates the queue of a running program, and prints the texts of its e
 
 test("ctl names what is wrong, and creates no directory", async () => {
   expect(await inDirectory("rows", "order")).toBe(
-    '1 error: there is no collection "order"; there are orders, (counters)'
+    '1 error: there is no collection "order"; available: orders, (counters)'
   )
   expect(await inDirectory("rows", "orders", "ada", "one")).toMatch(
     /^\d error: .*\[string, number\].*part 2 cannot be "one"/

@@ -32,13 +32,13 @@ test.each([rejecting, throwing])("the error of onEvent is a warning: %p", async 
   await world.clock.pause(1_000)
   const types = ["indexes-filled", "job-dead", "job-failed", "slow-call"]
   expect((await warnings()).sort()).toEqual(
-    types.map((type) => `reefkv: onEvent has thrown for the event ${type}: Error: down`)
+    types.map((type) => `reefkv: onEvent threw for the event ${type}: Error: down`)
   )
 })
 
 test("an event of open fails it only if the listener throws at once", async () => {
   await using _ = await open({ directory: undefined, onEvent: rejecting })
-  expect(await warnings()).toEqual(["reefkv: onEvent has thrown for the event location: Error: down"])
+  expect(await warnings()).toEqual(["reefkv: onEvent threw for the event location: Error: down"])
   expect(await open({ directory: undefined, onEvent: throwing }).catch(String)).toBe("Error: down")
 })
 
@@ -48,7 +48,7 @@ test.each([rejecting, throwing])("the error of a listener of the client is a war
   world.setWallClock(-3_600_000)
   await world.clock.pause(2_000)
   await world.store.transaction((txn) => txn.put("k", "v"))
-  expect(await warnings()).toEqual(["reefkv: onClockWarning has thrown: Error: down"])
+  expect(await warnings()).toEqual(["reefkv: onClockWarning threw: Error: down"])
 })
 
 test("an async migration is refused, and its rejection is handled", async () => {
@@ -68,7 +68,7 @@ test("a rejection of onProgress is a warning, and a close ends a backup or a res
     await source.backup(join(folder, "whole"), { onProgress: rejecting })
     await target.restore(join(folder, "whole"), { onProgress: rejecting })
     expect(await target.in(rows).get(1)).toEqual({ user: 1 })
-    expect(await warnings()).toEqual(["reefkv: onProgress has thrown: Error: down"])
+    expect(await warnings()).toEqual(["reefkv: onProgress threw: Error: down"])
 
     const backup = source.backup(join(folder, "part"), { onProgress: () => source.close() })
     expect(await backup.catch((error) => error.reason)).toBe("closed")

@@ -27,7 +27,7 @@ const failingStory = async (kind, options): Promise<string> => {
   for (let seed = 1; seed <= 20; seed++) {
     const { failure, story } = await runSeed(plan, seed)
     if (failure === undefined) continue
-    expect(failure.message).toStartWith("check has thrown")
+    expect(failure.message).toStartWith("check threw")
     return story.whole()
   }
   throw new Error("no seed has failed")
@@ -44,7 +44,7 @@ test("a failure names its seed, tells who called what, and repeats", async () =>
   expect(error).toBeInstanceOf(SimulationError)
   expect([error.reason, error.seed]).toEqual(["failed", 2])
   expect(error.cause.message).toContain("toBe")
-  expect(error.message).toMatch(/^seed 2: check has thrown.*bob +tx.rows.count\(\) → 0.*\{ seed: 2 \}/s)
+  expect(error.message).toMatch(/^seed 2: check threw.*bob +tx.rows.count\(\) → 0.*\{ seed: 2 \}/s)
   expect(error.story).toMatch(/ada +tx.rows.put\(\["ada"\], "booked"\) is done/)
   await calmRun({ ...options, options: { isolation: "serializable" } })
 })
@@ -125,7 +125,7 @@ test("an AggregateError is a crash only if faults explain all of its errors", as
   expect(explained.failure).toBeUndefined()
   expect(explained.story.whole()).toContain("crashes with AggregateError")
   const mixed = await runWith(() => [Promise.reject(new TypeError("a bug"))])
-  expect(mixed.failure?.message).toStartWith("ada has thrown: AggregateError")
+  expect(mixed.failure?.message).toStartWith("ada threw: AggregateError")
 })
 
 test("a correct application passes, and the report counts its faults", async () => {
@@ -201,7 +201,7 @@ test("check does not wait for a timer that would not keep a process alive", () =
 test("a deadline without any fault fails the seed, and the process does not start again", async () => {
   const ada = (db, { start }) => start === 1 && db.transaction(() => sleep(2_000), { timeoutMs: 500 })
   const { failure } = await runSeed(planOf({ faults: false, processes: { ada } }), 1)
-  expect(failure?.message).toStartWith("ada has thrown: KvError deadline")
+  expect(failure?.message).toStartWith("ada threw: KvError deadline")
 })
 
 test("the first use of a definition gives the same run as a later one", async () => {

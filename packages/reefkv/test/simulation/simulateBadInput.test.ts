@@ -148,7 +148,7 @@ test("a busy wait for the clock ends", async () => {
 
 test("an error in a timer fails the seed", async () => {
   const error = await ofProcess(() => setTimeout(() => JSON.parse("{"), 10))
-  expect(error).toStartWith("failed: seed 1: ada has thrown: SyntaxError")
+  expect(error).toStartWith("failed: seed 1: ada threw: SyntaxError")
 })
 
 test("state that outlives a run is no failure of the application", async () => {

@@ -54,7 +54,7 @@ test("a writer that stops reporting is a problem for the next leader, until the 
     expect(yield* c.problems()).toEqual([])
     yield* c.restartAt(600)
     expect(yield* c.problems()).toEqual([
-      "failure: the backup to s3://b/p stands still, and is 10 min behind: a has stopped reporting, and no other process runs the writer"
+      "failure: the backup to s3://b/p is stalled, and is 10 min behind: a has stopped reporting, and no other process runs the writer"
     ])
     expect(c.service.backups.all()).toMatchObject([{ state: "stopped", lag_ms: 600_400, restorable }])
     yield* c.service.backups.forget("s3://b/p")
@@ -76,10 +76,7 @@ test("writers that restart and never reach the archive show the whole lag", () =
 
 test.each([
   [{ lag_ms: 31_000 }, "failure: the backup to s3://b/p is 31 s behind"],
-  [
-    { state: "failing", problem: "denied" },
-    "failure: the backup to s3://b/p stands still, and is 0.4 s behind: denied"
-  ],
+  [{ state: "failing", problem: "denied" }, "failure: the backup to s3://b/p is stalled, and is 0.4 s behind: denied"],
   [
     { state: "base", restorable: [], lag_ms: 99_000 },
     "note: the backup to s3://b/p writes a base, and has nothing to restore"

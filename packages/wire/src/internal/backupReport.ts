@@ -130,7 +130,7 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
       : stands(`the ${place} cannot be restored from ${to}${because}`, "Remove the cause. The restore is retried.")
   }
   const behind = restorable.length === 0 ? "has nothing to restore" : `is ${lagText(lag_ms)} behind`
-  const text = `the backup to ${to} stands still, and ${behind}${because}`
+  const text = `the backup to ${to} is stalled, and ${behind}${because}`
   if (state === "failing") return stands(text, "Remove the cause. Until then the writer keeps trying.")
   if (state === "stopped") {
     const option =

@@ -186,7 +186,7 @@ export const collection = <
   const unknown = Object.keys(others)
   if (unknown.length > 0)
     throw wrong(
-      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, fresh, groupCommit, onWrite, unique, index and migrations`
+      `unknown option ${unknown.join(", ")}; valid options are key, value, keyFields, generate, fresh, groupCommit, onWrite, unique, index and migrations`
     )
   if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
   const keyTypes = key.map((type) => {

@@ -60,7 +60,10 @@ const checkIndexOptions = (
 ): void => {
   const unknown = Object.keys(others)
   if (unknown.length > 0) {
-    throw refusal(collection, `unknown option ${unknown.join(", ")} of an index; there are on, ignoreCase and nulls`)
+    throw refusal(
+      collection,
+      `unknown option ${unknown.join(", ")} of an index; valid options are on, ignoreCase and nulls`
+    )
   }
   if (typeof on !== "string" && !Array.isArray(on)) {
     throw refusal(collection, `an index with options must name its field or fields in "on", got ${shown(on)}`)
@@ -131,7 +134,7 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
       const next = outputOfField(part, step)
       if (next === undefined && (part.others ?? part.rest) !== undefined) return undefined
       if (next === undefined)
-        return `${parent} has no field ${step}; there are ${part.fields?.map(({ name }) => name).join(", ") || "none"}`
+        return `${parent} has no field ${step}; available: ${part.fields?.map(({ name }) => name).join(", ") || "none"}`
       part = next
     }
   }

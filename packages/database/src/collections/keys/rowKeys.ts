@@ -57,7 +57,8 @@ export const checkedKey = (
     })
   }
   if (key.length > keyTypes.length || (form === "key" && key.length < keyTypes.length)) {
-    throw new CollectionError("invalid-key", `a key has the parts ${shape()}`, { collection, key })
+    const problem = `too ${key.length > keyTypes.length ? "many" : "few"} parts for key ${shape()}`
+    throw new CollectionError("invalid-key", problem, { collection, key })
   }
   for (let index = 0; index < key.length; index++) {
     const problem = problemOf(key[index], keyTypes[index])

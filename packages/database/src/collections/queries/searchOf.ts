@@ -69,8 +69,13 @@ const nameAmong = (definition: AnyCollection, fields: IndexFields, kind: "index"
   const name = isNamed ? nameOf(fields) : shown(fields)
   const stored = names.find((one) => plainNameOf(one) === name)
   if (stored !== undefined) return stored
-  throw errorIn(definition.name, `${name} has no ${kind}; there are ${names.map(plainNameOf).join(", ") || "none"}`)
+  const available = names.map((one) => quoted(plainNameOf(one))).join(", ")
+  const advice = names.length === 0 ? "the collection has none" : `available: ${available}`
+  throw errorIn(definition.name, `there is no ${kind} on ${isNamed ? quoted(name) : name}; ${advice}`)
 }
+
+/** The name of an index on several fields is a JSON array, which has its own quotes. */
+const quoted = (name: string): string => (name.startsWith('["') ? name : shown(name))
 
 const rangesOf = (
   collection: string,

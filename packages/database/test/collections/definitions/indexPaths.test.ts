@@ -82,7 +82,7 @@ test("getBy takes only unique indexes, with all their values", async () => {
   const table = db.in(orders)
   // @ts-expect-error: the index is not unique
   await expect(table.getBy("address.city", "Oslo")).rejects.toThrow(
-    "address.city has no unique index; there are number"
+    'there is no unique index on "address.city"; available: "number"'
   )
   // @ts-expect-error: a value is missing
   await expect(table.getBy(["user", "number"], ["ada"])).rejects.toThrow("a value for each field")
@@ -256,7 +256,7 @@ describe("a wrong path", () => {
   const storedKeys = async () => (await world.store.snapshot().scan().toArray()).length
 
   test.each([
-    ["address.town", "address has no field town; there are city"],
+    ["address.town", "address has no field town; available: city"],
     ["nmae", "the schema has no field nmae"],
     ["address", "it is an object, which has no order"],
     ["tags", 'it is an array; an index on its elements is "tags[]"'],

@@ -132,12 +132,12 @@ test("a combination is unique", async () => {
 test.each([
   [new Date(Number.NaN), "an invalid date has no order"],
   [Number.NaN, "NaN has no order"],
-  [[1], "this Array has no order; an index takes numbers"],
-  [new Map(), "this Map has no order"]
+  [[1], "a value of type Array cannot be sorted; an index takes numbers"],
+  [new Map(), "a value of type Map cannot be sorted"]
 ])("a value without an order is refused, and nothing is written: %#", async (at, problem) => {
   const error = { name: "CollectionError", reason: "invalid-value", field: "at" }
   await expect(db.in(posts).put([1], { user: "ada", at: at as Date })).rejects.toMatchObject(error)
-  expect(() => db.in(posts).listBy("at", { from: at as Date })).toThrow(`at has an index: ${problem}`)
+  expect(() => db.in(posts).listBy("at", { from: at as Date })).toThrow(`index on "at": ${problem}`)
   expect(await db.in(posts).count()).toBe(0)
 })
 
@@ -151,7 +151,7 @@ test("wrong fields and values are errors of the compiler and of the program", as
   expect(() => collection("other", { key, value, index: [["user"]] })).toThrow("fields must name distinct fields")
   // @ts-expect-error: there is no such index
   expect(() => table.by(["user", "slug"], ["ada"])).toThrow(
-    '["user","slug"] has no index; there are slug, ["user","at"]'
+    'there is no index on ["user","slug"]; available: "slug", ["user","at"]'
   )
   // @ts-expect-error: the values are an array
   expect(() => table.by(["user", "at"], "ada")).toThrow("takes an array of up to 2 values")
@@ -164,7 +164,7 @@ test("wrong fields and values are errors of the compiler and of the program", as
   // @ts-expect-error: there is no such bound
   expect(() => table.listBy("at", { since: day(1) })).toThrow("unknown option since")
   // @ts-expect-error: an object from a request must not become a range
-  expect(() => table.by("slug", { from: "" })).toThrow("this Object has no order")
+  expect(() => table.by("slug", { from: "" })).toThrow("a value of type Object cannot be sorted")
   await table.putMany(rows)
   const page = table.listBy("slug", { limit: 1 })
   await page.toArray()

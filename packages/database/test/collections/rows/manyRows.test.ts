@@ -80,7 +80,7 @@ test("get and delete take a key as put does", async () => {
   await db.in(users).putMany(rowsOf("a", 1))
   expect(await db.in(users).get(["a", 0])).toEqual({ email: "0@a" })
   // @ts-expect-error: the key has two parts
-  await expect(db.in(users).get(["a"])).rejects.toThrow("a key has the parts [string, number]")
+  await expect(db.in(users).get(["a"])).rejects.toThrow("too few parts for key [string, number]")
   expect(await db.in(users).delete(["a", 0])).toBe(true)
 })
 

@@ -144,7 +144,7 @@ test("nonsense is refused, and named", async () => {
   expect(await message({ ttl: "-5m" })).toContain('got "-5m"')
   expect(await message({ ttl: "0s" })).toContain("between 1ms and 365000d")
   expect(await message({ ttl: "1e9d" })).toContain("must be a duration")
-  expect(await message({ ttlSeconds: 5 })).toBe("plain: unknown option ttlSeconds; there are fresh, ttl")
+  expect(await message({ ttlSeconds: 5 })).toBe("plain: unknown option ttlSeconds; valid options are fresh, ttl")
   expect(await db.in(plain).get(1)).toBeUndefined()
   // @ts-expect-error: a unit is absent
   const wrong: Duration = "300"
