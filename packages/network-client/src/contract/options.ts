@@ -90,7 +90,10 @@ export interface TransactionOptions {
 }
 
 export interface SnapshotOptions {
-  /** Reads the data as of this timestamp. Default: now. */
+  /**
+   * Reads the data as of this timestamp. Default: now. Pass only timestamps that the database has returned. After a read at a
+   * timestamp in the future, the commits of the last minute before that time can stay invisible until it is reached.
+   */
   readonly timestamp?: bigint
   /**
    * Reads from any replica of a region, not only from its leader. The data is the same. With a `timestamp` that is a few seconds
