@@ -50,3 +50,10 @@ export class WriteAheadLog {
     this.fd = undefined
   }
 }
+
+/** Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has kept a part of it from being copied. */
+export const checkpointFully = (db: Database): boolean => {
+  const result = db.prepare<[], [busy: number, frames: number, copied: number]>("PRAGMA wal_checkpoint(PASSIVE)")
+  const [busy, frames, copied] = result.raw().get()!
+  return busy === 0 && copied === frames
+}

@@ -12,7 +12,7 @@ import { Draft, removeDraft } from "./space/Draft.ts"
 import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts"
 import { opsInGroups, readOps } from "./table/opsCodec.ts"
-import { isSyncFailure, restartWal, WriteAheadLog } from "./WriteAheadLog.ts"
+import { checkpointFully, isSyncFailure, restartWal, WriteAheadLog } from "./WriteAheadLog.ts"
 
 /** A piece is decoded in small groups. The objects of a whole piece would outlive the worker's young generation, and be copied. */
 const decodedOpsMax = 4 * putsAtOnce
@@ -32,7 +32,10 @@ export type Work =
       readonly truncates?: boolean
       readonly restartsWal?: boolean
     }
-  /** Writes the mark of journal/JournalMark.ts, in the transaction of a memtable if one is open. */
+  /**
+   * Writes the mark of journal/JournalMark.ts, in the transaction of a memtable if one is open. Otherwise a
+   * checkpoint follows, and the answer `hasMore` if a reader has held that back.
+   */
   | { readonly type: "mark"; readonly record: number }
   | { readonly type: "checkPages" }
   /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
@@ -110,6 +113,7 @@ export class FileServant {
       if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
       if (request.type === "copyNext") return { type: "done", hasMore: !this.copyNext(request.deleted ?? []) }
       if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests(request.stepRanges) }
+      if (request.type === "mark") return { type: "done", hasMore: this.mark(request.record) }
       this.perform(request)
       return { type: "done" }
     } catch (cause) {
@@ -158,6 +162,11 @@ export class FileServant {
     if (mismatches.length === 0) return
     this.found.push(...mismatches)
     throw new Error(`rows in ${range.cf} do not match their digest, so the file is not rewritten`)
+  }
+
+  private mark(record: number): boolean {
+    this.db.prepare(this.statements().setInfo).run(markName, String(record))
+    return !this.db.inTransaction && !checkpointFully(this.db)
   }
 
   private buildDigests(stepRanges: number): boolean {
@@ -233,17 +242,13 @@ export class FileServant {
     return this.memtables
   }
 
-  private perform(request: Exclude<WorkerRequest, { readonly type: "clear" }>): void {
+  private perform(request: Exclude<WorkerRequest, { readonly type: "clear" | "mark" }>): void {
     switch (request.type) {
       case "checkpoint":
         if (request.syncsFirst === true) this.wal.sync()
         this.db.pragma("wal_checkpoint(PASSIVE)")
         if (request.truncates === true) truncateLog(this.db)
         if (request.restartsWal === true) restartWal(this.db)
-        return
-      case "mark":
-        this.db.prepare(this.statements().setInfo).run(markName, String(request.record))
-        if (!this.db.inTransaction) this.db.pragma("wal_checkpoint(PASSIVE)")
         return
       case "copy":
         this.db.prepare(this.statements().copyFile).run(request.to)

@@ -15,7 +15,7 @@ import { busyTimeoutMs } from "../options.ts"
 import { readInfo } from "../readInfo.ts"
 import { sizeOf, worthBytes } from "../space/fileSpace.ts"
 import { isSqliteOrFileError } from "../sqliteError.ts"
-import { isSyncFailure } from "../WriteAheadLog.ts"
+import { checkpointFully, isSyncFailure } from "../WriteAheadLog.ts"
 import { markName } from "./neededRecord.ts"
 
 /** The part of a journal that a sync has made durable. */
@@ -113,10 +113,7 @@ export class JournalMark {
       this.file.checkpointLater()
       return
     }
-    const result = db.prepare<[], [busy: number, frames: number, copied: number]>("PRAGMA wal_checkpoint(PASSIVE)")
-    const [busy, frames, copied] = result.raw().get()!
-    // An open snapshot or a viewer can hold the checkpoint back.
-    this.needsCheckpoint = busy !== 0 || copied < frames
+    this.needsCheckpoint = !checkpointFully(db)
   }
 }
 

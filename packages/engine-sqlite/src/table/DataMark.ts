@@ -94,6 +94,10 @@ export class DataMark {
     this.options.file().worker.request(work, (answer) => {
       const failure = failureOf(answer)
       if (isSyncFailure(failure)) this.options.toError(failure)
+      if (answer.type !== "done" || answer.hasMore !== true || !this.options.mayWrite()) return
+      // A read on this thread before the mark was committed keeps its transaction open, which holds back the checkpoint.
+      this.options.file().endRead()
+      this.request({ type: "checkpoint" })
     })
   }
 }

@@ -215,3 +215,24 @@ test("a deferred mark of data.db is written by the first step of reclaim, withou
       expect(yield* opening(yield* copyOf(directory, allButDb), "data")).toBe("corrupt")
     })
   ))
+
+test("a mark that the worker writes reaches data.db although a read began before it", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* makeSqliteEngine({ directory, syncThread: true, blockingSyncs: false })
+      yield* engine.reclaim
+      const request = FileWorker.prototype.request
+      const ended = Promise.withResolvers()
+      spyOn(FileWorker.prototype, "request").mockImplementation(function (work, done) {
+        if (work.type === "mark") expect(parts.data.has(engine, 2)).toBe(false)
+        request.call(this, work, (answer) => {
+          done(answer)
+          if (!this.busy) ended.resolve(undefined)
+        })
+      })
+      yield* parts.data.write(engine, 1)
+      yield* Effect.promise(() => ended.promise)
+      expect(yield* opening(yield* copyOf(directory, allButDb), "data")).toBe("corrupt")
+    })
+  ))
