@@ -48,7 +48,7 @@ test.each([
   ["ttl must be a positive duration like", () => db.lock("a", { ttl: 0 }, () => {})],
   ["rows: ttl must be a positive duration like", () => db.in(rows).put(2, { group: 1 }, { ttl: "-5m" })],
   ["jobs: delay must be a non-negative duration like", () => db.in(jobs).send("x", { delay: "-1s" })],
-  ['(a non-negative bigint), got "5"', () => Array.fromAsync(db.in(rows).watch({ since: "5" }))]
+  ['(a bigint, 0n or more), got "5"', () => Array.fromAsync(db.in(rows).watch({ since: "5" }))]
 ])("%s", async (message, call) => {
   expect(await errorOf(call)).toMatchObject({ message: expect.stringContaining(message) })
 })

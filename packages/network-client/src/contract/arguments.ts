@@ -95,7 +95,7 @@ export const boundsOf = ({ end, prefix, start }: KeyRangeOptions): Range => {
 export const sinceOf = ({ since }: WatchOptions): bigint | undefined => {
   if (since === undefined || (typeof since === "bigint" && since >= 0n && since < TIMESTAMP_MAX)) return since
   throw invalidArgument(
-    `since must be the revision of a change or the timestamp of a snapshot (a non-negative bigint), got ${shown(since)}`
+    `since must be the revision of a change or the timestamp of a snapshot (a bigint, 0n or more), got ${shown(since)}`
   )
 }
 
