@@ -95,12 +95,13 @@ const advance = (store: StoreState, peer: Peer, round: HashRound): void => {
   }
   // A store that has just started may not have announced itself yet.
   const isYoung = ageTicks <= config.electionTicks
-  // Nothing repeats an operator's check. So while it has no majority, it also waits for a store that has only paused.
+  // Nothing repeats an operator's check. So while it has no majority, it also waits for a store that has only paused, or that has
+  // not connected to this one yet. It gives up early only on a store that has announced an older release.
   const waitsForSilent = !round.isPeriodic && majority === undefined
   const mayAnswer = ({ storeId }: metapb.Peer): boolean =>
     isYoung ||
     reportsHashes(store, storeId) ||
-    (waitsForSilent && store.neighbours.runOf(storeId)?.hashMethod === hashMethod)
+    (waitsForSilent && (store.neighbours.runOf(storeId)?.hashMethod ?? hashMethod) === hashMethod)
   if (!isLate && unanswered.some(mayAnswer)) return
   endRound(store, peer, round)
 }

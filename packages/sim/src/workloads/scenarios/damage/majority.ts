@@ -194,6 +194,23 @@ export const majority: Scenarios = {
       untilReplaced(s, s.status(store, id)!.peerId)
     }
   },
+  "majority/leader-has-just-started": {
+    what: "a leader that has not heard from a follower's store since its own start waits for that hash",
+    options: { store: manual },
+    plot: (s, { region, followers: [store, late] }) => {
+      changeSilently(s, victim(s, store))
+      // The other store's next attempt to connect comes only after a pause.
+      const unconnected = s.wires.lose((_, from, to) => from === late && to === store)
+      s.restart(store)
+      s.put("k", "1")
+      s.transferLeader(oddKey, store)
+      check(s)
+      s.forMs(2_000)
+      unconnected.end()
+      s.until("the leader is halted", () => isDamaged(s, store, region.id))
+      untilReplaced(s, peerOn(region, store)!.id)
+    }
+  },
   "majority/new-leader-finishes": {
     what: "if the reports are lost and the leadership moves, the new leader requests them again and proposes the verdict",
     options: { store: manual },
