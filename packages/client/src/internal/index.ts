@@ -8,6 +8,7 @@ export {
   contextSlowsPromises,
   directReads,
   forServers,
+  fromScheduler,
   frozenReadsOf,
   type HasDirectReads,
   hasRestoreMark,

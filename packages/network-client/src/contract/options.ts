@@ -91,8 +91,8 @@ export interface TransactionOptions {
 
 export interface SnapshotOptions {
   /**
-   * Reads the data as of this timestamp. Default: now. Pass only timestamps that the database has returned. After a read at a
-   * timestamp in the future, the commits of the last minute before that time can stay invisible until it is reached.
+   * Reads the data as of this timestamp. Default: now. With a timestamp in the future, the snapshot shows the commits up to its
+   * first read, and rows that expire before the timestamp are absent. A TiKV cluster refuses such a timestamp.
    */
   readonly timestamp?: bigint
   /**
