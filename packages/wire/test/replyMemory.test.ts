@@ -133,6 +133,31 @@ test("a client that has been cut off goes last, even if it has the newest reques
   expect(statesOf([healthy, ...later])).toEqual(["built", ...Array(5).fill("waiting")])
 })
 
+test("a client that has been cut off does not go last once it has begun another call", () => {
+  const { ask, client, pass } = makeWorld()
+  const thawed = client()
+  const lost = ask(thawed, 50 * mib)
+  const other = Object.assign(ask(client(), 50 * mib), { isReading: true })
+  pass(STALLED_MS + 1_000)
+  other.account.close()
+  for (let i = 0; i < 20; i++) ask(client(), 50 * mib)
+  pass(500)
+  const next = Object.assign(ask(thawed, 50 * mib), { isReading: true })
+  pass(STALLED_MS + 1_000)
+  expect(statesOf([lost, next])).toEqual(["cut off", "built"])
+})
+
+test("of two clients that have been cut off, the one that was cut off earlier goes first", () => {
+  const { ask, client, pass } = makeWorld()
+  const [first, second] = [client(), client()]
+  const lost = [ask(first, 50 * mib)]
+  const ofFirst = ask(first, 50 * mib)
+  lost.push(ask(second, 50 * mib))
+  const ofSecond = ask(second, 50 * mib)
+  pass(2 * STALLED_MS + 1_000)
+  expect(statesOf([...lost, ofFirst, ofSecond])).toEqual(["cut off", "cut off", "built", "waiting"])
+})
+
 test("clients take turns, whatever the lengths of their queues", () => {
   const { ask, client, pass } = makeWorld()
   const greedy = client()

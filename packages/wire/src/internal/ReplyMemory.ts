@@ -380,7 +380,7 @@ export class ReplyClient {
   reserving = 0
   /** Counts up with each waiter of any client. */
   lastArrival = 0
-  /** Counts up with each call of any client that is cut off. 0 if this client has lost none. */
+  /** Counts up with each call of any client that is cut off. 0 if this client has lost none since it began its last call. */
   lastCutOff = 0
 
   constructor(memory: ReplyMemory, name: string, onCutOff: (line: string) => void) {
@@ -390,6 +390,8 @@ export class ReplyClient {
   }
 
   account(reader: ReplyReader): ReplyAccount {
+    // A client that begins a call is not frozen.
+    this.lastCutOff = 0
     return new ReplyAccount(this, reader)
   }
 }
