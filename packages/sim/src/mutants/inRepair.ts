@@ -126,6 +126,13 @@ export const inRepair: MutantsByName = {
     in: "canAllAnswer",
     from: "!reportsHashes(store, storeId) ||"
   },
+  "check-waits-for-older-store": {
+    what: "a manual check without a majority waits for the hash of a store that has announced an older release",
+    workload: "scenario/majority/none-beside-older-store",
+    in: "advance",
+    from: "(store.neighbours.runOf(storeId)?.hashMethod ?? hashMethod) === hashMethod",
+    to: "true"
+  },
   "verdict-after-split": {
     what: "hashes from before a split halt a replica",
     workload: "scenario/majority/reports-from-before-a-split",

@@ -159,6 +159,27 @@ export const majority: Scenarios = {
       s.until("the report has ended", () => s.stores.every((one) => noticesOf(one).length === 0))
     }
   },
+  "majority/none-beside-older-store": {
+    what: "a check without a majority does not wait for a store that has announced an older release",
+    options: { store: manual },
+    plot: (s, { store, followers: [odd, older] }) => {
+      const downgrade = s.wires.lose((message, from) => {
+        if (from === older && message.probe !== undefined) message.probe.hashMethod = 0
+        return from === older && isReport(message)
+      })
+      s.forMs(500)
+      changeSilently(s, odd)
+      check(s)
+      s.until("the leader reports it", () => noticesOf(store).length === 1)
+      downgrade.end()
+      s.forMs(500)
+      victim(s, odd)
+      const { peerId, region } = s.status(odd, s.region(oddKey).id)!
+      check(s)
+      s.until("the replica is halted", () => isDamaged(s, odd, region.id))
+      untilReplaced(s, peerId)
+    }
+  },
   "majority/learner-does-not-vote": {
     what: "a leader and a learner with the same wrong data are both halted by the two other voters",
     options: { stores: 4, store: manual },
