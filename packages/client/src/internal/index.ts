@@ -8,7 +8,6 @@ export {
   contextSlowsPromises,
   directReads,
   forServers,
-  fromScheduler,
   frozenReadsOf,
   type HasDirectReads,
   hasRestoreMark,

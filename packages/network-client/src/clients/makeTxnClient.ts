@@ -27,7 +27,7 @@ import { lookUpNow } from "../txn/Lookup.ts"
 import { makeCollector } from "../txn/makeCollector.ts"
 import { Nesting } from "../txn/Nesting.ts"
 import { OpenTransaction } from "../txn/OpenTransaction.ts"
-import { fromScheduler, GivenTimestamp, MomentTimestamp, ofThisMoment, ReadTimestamp } from "../txn/ReadTimestamp.ts"
+import { GivenTimestamp, MomentTimestamp, ofThisMoment, ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { RecordedReads, readSetOf } from "../txn/RecordedReads.ts"
 import { Reruns } from "../txn/Reruns.ts"
 import {
@@ -74,7 +74,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const clearLocks = makeClearLocks(parts)
   const commit = makeCommit(parts, clearLocks)
   const history = new HistoryStart(routing)
-  const checkGiven = makeCheckGiven(parts, history)
+  const checkGiven = makeCheckGiven(routing, history)
   const watch = yield* makeWatch(parts, clearLocks, history)
   let collecting: TxnParts | undefined
   /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
@@ -217,7 +217,6 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       const deadlineMs = () => runner.nowMs() + timeoutOf(options, settings.timeoutMs)
       const { fromReplicas: isReplicaRead = false } = options
       const timestamp = givenTimestampOf(options.timestamp)
-      if (timestamp !== undefined && fromScheduler in options && timestamp > parts.pastTs) parts.pastTs = timestamp
       const ts =
         timestamp === undefined
           ? new (ofThisMoment in options ? MomentTimestamp : ReadTimestamp)(parts, deadlineMs)
@@ -244,9 +243,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           }),
         scan: (range = {}) => reads.scan(range),
         hold: (key) => {
-          // If the check fails, the first read repeats it and gets the error.
-          const needsCheck = timestamp !== undefined && (ts.held === undefined || timestamp > parts.pastTs)
-          if (needsCheck) routing.fork(Effect.ignore(ts.take))
+          // The hold begins after the check. If that fails, the first read repeats it and gets the error.
+          if (timestamp !== undefined && ts.held === undefined) routing.fork(Effect.ignore(ts.take))
           return reads.hold(key === undefined || key.length === 0 ? undefined : toKey(key))
         },
         // V8 adds each property after a computed one by a slow call.

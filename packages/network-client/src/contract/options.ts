@@ -91,8 +91,8 @@ export interface TransactionOptions {
 
 export interface SnapshotOptions {
   /**
-   * Reads the data as of this timestamp. Default: now. With a timestamp in the future, the snapshot shows the commits up to its
-   * first read, and rows that expire before the timestamp are absent. A TiKV cluster refuses such a timestamp.
+   * Reads the data as of this timestamp. Default: now. Pass a timestamp that the database has returned. A timestamp in the
+   * future is not a fixed state, because each read also sees the newest commits, and it makes commits slower until it is reached.
    */
   readonly timestamp?: bigint
   /**

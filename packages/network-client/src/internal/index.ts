@@ -48,7 +48,7 @@ export { onePhaseBytesMax, onePhaseKeysMax } from "../txn/largeOnePhase.ts"
 export { OnFailure } from "../txn/makeCollector.ts"
 export { frozenReadsOf, presumeAbsenceIn, stopPresumingIn, writtenIn } from "../txn/OpenTransaction.ts"
 export { ReadSet, readSetBounds } from "../txn/ReadSet.ts"
-export { fromScheduler, ofThisMoment } from "../txn/ReadTimestamp.ts"
+export { ofThisMoment } from "../txn/ReadTimestamp.ts"
 export { recording } from "../txn/RecordedReads.ts"
 export {
   callingTransaction,

@@ -10,7 +10,7 @@ import { KvError } from "../contract/KvError.ts"
 import { isUnimplemented } from "../pd/PdClient.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
-/** A read at a given timestamp must work without the scheduler. So a cluster is asked only this often, and waited for only briefly. */
+/** A read at a given timestamp needs no scheduler otherwise. So a cluster is asked only this often, and waited for only briefly. */
 const freshMs = 1_000
 const refreshMsMax = 250
 const unsupportedMs = 60_000

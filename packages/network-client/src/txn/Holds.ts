@@ -6,7 +6,7 @@ import { ChurnSet, codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
 import { Effect, Latch } from "effect"
 import { isReefKv } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { getCommand, plainRead } from "./commands.ts"
+import { getCommand, givenRead } from "./commands.ts"
 import { getAtPeer } from "./getAtPeer.ts"
 import type { KeptVersions } from "./KeptVersions.ts"
 
@@ -101,7 +101,7 @@ export class Holds {
         discard: true
       })
     }
-    return Effect.matchEffect(runner.run(getCommand(codec, key, plainRead(ts)), answerMsMax), {
+    return Effect.matchEffect(runner.run(getCommand(codec, key, givenRead(ts)), answerMsMax), {
       onFailure: atAllPeers,
       onSuccess: ({ reply }) => Effect.sync(() => this.onAnswer(ts, codeOfText(reply.value.error?.abort ?? "")))
     })

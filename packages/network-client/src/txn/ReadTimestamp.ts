@@ -2,11 +2,10 @@
  * The timestamp of a snapshot or of a transaction. It is taken when it is first needed; of several calls at the same time, the
  * first answer counts.
  */
-import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { isReefKv } from "../contract/Servers.ts"
-import { isPastByClock, isTimestamp } from "./checkGiven.ts"
+import { isTimestamp } from "./checkGiven.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 export class ReadTimestamp {
@@ -50,7 +49,6 @@ export class ReadTimestamp {
     if (this.ts === undefined) {
       this.ts = ts
       this.setMs = this.parts.routing.runner.nowMs()
-      if (ts > this.parts.pastTs && ts !== TIMESTAMP_MAX) this.parts.pastTs = ts
     }
     return this.ts
   }
@@ -94,16 +92,13 @@ export class MomentTimestamp extends ReadTimestamp {
   }
 }
 
-/** Marks the options of a snapshot whose `timestamp` the scheduler has allocated, but not for this client. */
-export const fromScheduler = Symbol("from the scheduler")
-
-/** A timestamp that a program has passed in. No read begins before `check` has returned the timestamp to read at. */
+/** A timestamp that a program has passed in. No read uses it before `check` has succeeded. */
 export class GivenTimestamp extends ReadTimestamp {
   override readonly mayComeFromStore = false
   private readonly given: bigint
-  private readonly check: () => Effect.Effect<bigint, KvError>
+  private readonly check: () => Effect.Effect<void, KvError>
 
-  constructor(parts: TxnParts, deadlineMs: () => number, given: bigint, check: () => Effect.Effect<bigint, KvError>) {
+  constructor(parts: TxnParts, deadlineMs: () => number, given: bigint, check: () => Effect.Effect<void, KvError>) {
     super(parts, deadlineMs)
     this.given = given
     this.check = check
@@ -111,14 +106,12 @@ export class GivenTimestamp extends ReadTimestamp {
 
   override get take(): Effect.Effect<bigint, KvError> {
     return Effect.suspend(() =>
-      this.known === undefined ? Effect.map(this.check(), (ts) => this.set(ts)) : Effect.succeed(this.known)
+      this.known === undefined ? Effect.map(this.check(), () => this.set(this.given)) : Effect.succeed(this.given)
     )
   }
-  /** A hold is a read. Before the check, only our stores may get one, and only in the past. */
+  /** A hold is a read, which only our stores may get before the check. */
   override get held(): bigint | undefined {
-    const { given, known, parts } = this
-    if (known !== undefined || !isReefKv(parts.routing) || !isTimestamp(given)) return known
-    return given <= parts.pastTs || isPastByClock(parts, given) ? given : undefined
+    return isReefKv(this.parts.routing) && isTimestamp(this.given) ? this.given : this.known
   }
   /** Its age is not known. */
   override get knownSinceMs(): number {

@@ -30,8 +30,6 @@ export class TxnParts {
   readonly finishing = new Map<bigint, Deferred.Deferred<boolean>>()
   /** Runs work that no call waits for. Closing the client waits for it, but not long. */
   readonly finish: (effect: Effect.Effect<void>) => void
-  /** The highest timestamp that this client knows to be in the past. A read at or below it needs no check by the scheduler. */
-  pastTs = 0n
   private readonly random: (typeof Random.Random)["Service"]
 
   constructor(

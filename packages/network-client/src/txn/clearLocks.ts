@@ -71,11 +71,13 @@ export const makeClearLocks = (parts: TxnParts): ClearLocks => {
     if (known !== undefined) return { type: "ended", commitTs: known }
     // For the store, every lock has expired at the highest timestamp.
     const currentTs = isForced ? TIMESTAMP_MAX : yield* parts.timestamp(deadlineMs)
+    // A reader in the future must not force the transaction to commit there.
+    const callerStartTs = readerTs > currentTs && readerTs !== TIMESTAMP_MAX ? currentTs : readerTs
     const isPessimistic = !isPrewritten(lock)
     let forceSyncCommit = false
     for (;;) {
       const ask = checkTxnStatusCommand(codec, lock, {
-        callerStartTs: readerTs,
+        callerStartTs,
         currentTs,
         // Until the lock expires, the request that locks the primary key may still be on its way.
         rollbackIfNotExist: isExpired(lock.lockVersion, lock.lockTtl, currentTs),

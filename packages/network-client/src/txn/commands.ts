@@ -1,6 +1,6 @@
 /** The transactional commands for one region. All of them can be sent again: a store recognizes what it has done before. */
 import { composeTimestamp, EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
-import { CHECK_SOURCE, RERUN_SOURCE, RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import { CHECK_SOURCE, GIVEN_SOURCE, RERUN_SOURCE, RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { encodeKeys, type KeyItem, type Range, requestBounds } from "../contract/keys.ts"
 import { type BatchCommand, batchCommand, type Command, type RegionReply } from "../routing/Command.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
@@ -97,7 +97,7 @@ export interface ReadPoint {
   readonly committed: ReadonlySet<bigint>
   readonly ignored: ReadonlySet<bigint>
   readonly isReplicaRead: boolean
-  /** The timestamp is older than the call, so a replica may have all data up to it. */
+  /** The timestamp was passed in. Usually it is older than the call, so a replica may have all data up to it. See GIVEN_SOURCE. */
   readonly isStale: boolean
   /** A leader of TiKV without a lease refuses a stale read too. So only the first attempt asks for one. */
   readonly isStaleOnce?: boolean
@@ -114,19 +114,23 @@ export const plainRead = (ts: bigint): ReadPoint => ({
   isStale: false
 })
 
+/** As `plainRead`, for a timestamp that may not be from the scheduler. */
+export const givenRead = (ts: bigint): ReadPoint => ({ ...plainRead(ts), isStale: true })
+
 const kindOf = ({ isReplicaRead }: ReadPoint): Kind => ({ write: false, isReplicaRead })
 export const reading = (
   { context }: Pick<CachedRegion, "context">,
   { committed, ignored, isCheck, isReplicaRead, isStale, isStaleOnce }: ReadPoint
 ): kvrpcpb.Context => {
   const staleRead = isReplicaRead && isStale && (!isStaleOnce || context.replicaRead)
-  return ignored.size === 0 && committed.size === 0 && !staleRead
+  return ignored.size === 0 && committed.size === 0 && !isStale
     ? context
     : {
         ...context,
         resolvedLocks: [...ignored],
         committedLocks: [...committed],
         staleRead,
+        ...(isStale && { requestSource: GIVEN_SOURCE }),
         ...(isCheck && { requestSource: CHECK_SOURCE })
       }
 }

@@ -4,7 +4,7 @@ import { Effect, Result } from "effect"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { StoreConnection, Stores } from "../store/Stores.ts"
-import { getRequest, plainRead } from "./commands.ts"
+import { getRequest, givenRead } from "./commands.ts"
 
 const answerMsMax = 500
 
@@ -23,7 +23,7 @@ export const getAtPeer = (
   peer: metapb.Peer
 ): Effect.Effect<kvrpcpb.GetResponse | undefined> => {
   const context = { ...cached.context, regionId: isRoundedId(id) ? exactRegionId(id) : id, regionEpoch, peer }
-  const request = getRequest(codec, key, plainRead(ts), { ...cached, context })
+  const request = getRequest(codec, key, givenRead(ts), { ...cached, context })
   return connectionTo(stores, peer.storeId).pipe(
     Effect.flatMap(
       (connection) => connection?.call(services.Tikv.methods.KvGet, request, answerMsMax) ?? Effect.undefined

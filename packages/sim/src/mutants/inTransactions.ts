@@ -104,6 +104,20 @@ export const inTransactions: MutantsByName = {
     from: "max(memory.maxTs, max(txn.startTs, request.forUpdateTs))",
     to: "max(txn.startTs, request.forUpdateTs)"
   },
+  "replica-hides-given-timestamp": {
+    what: "a follower does not tell its leader that the timestamp of a read may be in the future",
+    workload: "scenario/txn/read-in-the-future",
+    in: "encodeReadContext",
+    from: "isGiven ? -sequence : sequence",
+    to: "sequence"
+  },
+  "commit-pushed-into-the-future": {
+    what: "a reader in the future forces a transaction whose lock it meets to commit after it",
+    workload: "scenario/txn/lock-met-in-the-future",
+    in: "makeClearLocks",
+    from: "? currentTs : readerTs",
+    to: "? readerTs : readerTs"
+  },
   "commit-under-way-unseen": {
     what: "a read does not wait for a commit below its timestamp that is proposed and not applied",
     workload: "bank",

@@ -1,6 +1,6 @@
 /**
  * Commit timestamps that this store calculates, for async commit and commits in one phase. Other commits get theirs from the
- * scheduler, after every read that is under way. A calculated one needs three rules to be as good:
+ * scheduler, after every read that is under way. A calculated one needs four rules to be as good:
  *
  * 1. It is above the timestamp of every read that was served: `TxnMemory.maxTs`.
  * 2. From its calculation until its write is applied, reads of the same keys wait, because the view does not have it yet.
@@ -8,6 +8,9 @@
  * 3. A new leader does not know which reads the leader before it has served. It asks the scheduler for a timestamp: theirs were
  *    lower. Until the answer arrives, transactions of the region commit in two phases. The same holds after a merge: another
  *    store may have led the source.
+ * 4. It is not in the future, where later readers would miss the commit. Rule 1 would put it there after a read in the future. So
+ *    the client marks each read whose timestamp a program has passed in, and transactions that are not newer than such a read
+ *    commit in two phases: `TxnMemory.givenTs`.
  *
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
@@ -24,8 +27,8 @@ import type { KeyNames } from "./KeyLatches.ts"
 export type TakeTimestamp = Effect.Effect<bigint, unknown>
 
 /**
- * How far a calculated timestamp may be ahead of this store's clock. A client can read at any timestamp. After a read at one of
- * next year, commits above it would stay invisible until then, so transactions commit in two phases instead.
+ * How far a calculated timestamp may be ahead of this store's clock. A client that does not follow rule 4 can read at any timestamp.
+ * After a read at one of next year, commits above it would stay invisible until then, so transactions commit in two phases instead.
  */
 const aheadMsMax = 60_000
 /** How far the clock of an earlier leader may have been ahead of the scheduler's, as for `expiryMarginSeconds`. */
@@ -171,7 +174,8 @@ export class CommitTimestamps implements RegionObserver {
     }
   }
 
-  readonly onReplicaRead = (regionId: RegionId, ts: bigint, askAgain: () => void): boolean => {
+  readonly onReplicaRead = (regionId: RegionId, ts: bigint, askAgain: () => void, isGiven = false): boolean => {
+    if (isGiven) this.memory.onGivenRead(ts)
     this.memory.onRead(ts)
     const commit = this.blocking(regionId, { ts, keys: [], ranges: wholeRegion })
     commit?.waiting.push(askAgain)

@@ -36,6 +36,7 @@ import {
 } from "@reefkv/core"
 import type { EngineService, RaftLogService, ReadView } from "@reefkv/engine"
 import { EMPTY, epochOf, type errorpb, isRoundedId, type metapb, type RegionId, TIMESTAMP_MAX } from "@reefkv/wire"
+import { GIVEN_SOURCE } from "@reefkv/wire/internal"
 import type { Reservation } from "@reefkv/wire/internal/replies"
 import { Effect, Exit } from "effect"
 import { BlockReads } from "../backup/BlockReads.ts"
@@ -274,6 +275,8 @@ export class Runner {
       return
     }
     if (plan.type !== "walk" || !plan.isBackground) this.requests++
+    const isGiven = request.context?.requestSource === GIVEN_SOURCE
+    if (isGiven && request.version !== undefined) this.txnMemory.onGivenRead(request.version)
     if (plan.type === "lease") {
       done(this.leaseReads.run(plan.reply) ?? plan.declined)
       return
@@ -299,7 +302,7 @@ export class Runner {
         const { keys, readTs } = plan
         const at = readTs === undefined ? undefined : { ts: readTs, keys, ranges: [] }
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
-        this.reads.readAt({ header, keys, replicaRead, readTs, isLocal }, at, refuse, ({ region, view }) => {
+        this.reads.readAt({ header, keys, replicaRead, readTs, isGiven, isLocal }, at, refuse, ({ region, view }) => {
           this.router.onKeysRead(region.id, keys.length, keys)
           done(this.lateRefusal(command, request, readTs) ?? plan.reply(view))
         })
@@ -309,7 +312,7 @@ export class Runner {
         const { readTs } = plan
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
         const checked = (reply: Response) => done(this.lateRefusal(command, request, readTs) ?? reply)
-        const read = { header, keys: [], replicaRead, readTs, isLocal }
+        const read = { header, keys: [], replicaRead, readTs, isGiven, isLocal }
         if (plan.backup === undefined) this.reads.walk(read, plan, refuse, checked)
         else this.blockReads.run({ request: read, plan, backup: plan.backup, refuse, done: checked })
         return

@@ -12,6 +12,8 @@ export class TxnMemory {
    * would change what the read has already returned.
    */
   maxTs = 0n
+  /** The highest timestamp of a read that may be in the future. A commit timestamp must not be calculated from it. */
+  givenTs = 0n
   /** Reads below them are refused: versions that only they can see may be deleted already. */
   safePoints: SafePoints
   readonly noSafePoints: SafePoints
@@ -34,6 +36,11 @@ export class TxnMemory {
   /** A client reads `key` at `ts`, or keys beside it. That holds the cluster's safe point, unless the key has another one. */
   onUse(ts: bigint, key: Uint8Array | undefined): void {
     if (ts < this.oldestUse && this.safePoints.scopeOf(key) === KEYSPACE_ID_NONE) this.oldestUse = ts
+  }
+
+  /** Call it before `onRead`, if the timestamp may not be from the scheduler. */
+  onGivenRead(ts: bigint): void {
+    if (ts > this.maxTs && ts > this.givenTs && ts !== TIMESTAMP_MAX) this.givenTs = ts
   }
 
   onRead(ts: bigint): void {

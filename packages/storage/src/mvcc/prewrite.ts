@@ -87,7 +87,10 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   const isRetry =
     (request.context?.isRetryRequest ?? false) || (isPessimistic && memory.isCommitted(request.startVersion))
   const { maxCommitTs } = request
-  const commitTsMax = maxCommitTs === 0n || maxCommitTs > options.commitTsMax ? options.commitTsMax : maxCommitTs
+  const allowedTs = maxCommitTs === 0n || maxCommitTs > options.commitTsMax ? options.commitTsMax : maxCommitTs
+  // A read is known to be in the past only if the request has a later timestamp. See rule 4 in CommitTimestamps.ts.
+  const isReadAhead = memory.givenTs >= max(request.minCommitTs, max(txn.startTs, request.forUpdateTs) + 1n)
+  const commitTsMax = isReadAhead ? 0n : allowedTs
   // Also without a `commitTsMax`: a repeated request must learn what the first one has calculated.
   let calculates = request.useAsyncCommit || request.tryOnePc
   const locks: Array<NewLock> = []

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { composeTimestamp } from "@reefkv/wire"
+import { GIVEN_SOURCE } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { CommitTimestamps } from "../../src/command/CommitTimestamps.ts"
 import { TxnMemory } from "../../src/mvcc/TxnMemory.ts"
@@ -48,6 +49,31 @@ describe("a commit in one phase", () => {
     expect({ errors, onePcCommitTs }).toEqual({ errors: [], onePcCommitTs: 0n })
     expect((await world.commit(now, now + 1, ["k"])).error).toBeUndefined()
     expect(await world.get("k", now + 1)).toBe("new")
+    await world.close()
+  })
+})
+
+describe("after a read at a timestamp that a program has passed in", () => {
+  const givenIn = (world) => ({ context: { ...world.context(), requestSource: GIVEN_SOURCE } })
+
+  test.each([
+    [499, 500, 501n],
+    [500, 500, 501n],
+    [501, 500, 0n]
+  ])("of %d, a transaction that started at %d gets the commit timestamp %p", async (readTs, startTs, commitTs) => {
+    const world = await makeTxnWorld()
+    await world.get("k", readTs, givenIn(world))
+    expect((await world.prewrite(startTs, { k: "new" }, onePhase)).onePcCommitTs).toBe(commitTs)
+    await world.close()
+  })
+
+  test("a transaction still commits in one phase if the scheduler is known to have passed that timestamp", async () => {
+    const world = await makeTxnWorld()
+    await world.get("k", 900)
+    await world.get("k", 800, givenIn(world))
+    expect((await world.prewrite(500, { k: "new" }, onePhase)).onePcCommitTs).toBe(901n)
+    await world.get("k", 1_000, givenIn(world))
+    expect((await world.prewrite(600, { l: "new" }, { ...onePhase, minCommitTs: 1_001n })).onePcCommitTs).toBe(1_001n)
     await world.close()
   })
 })

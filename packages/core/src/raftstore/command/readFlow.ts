@@ -47,7 +47,8 @@ export const askReadIndex = (store: StoreState, peer: Peer): void => {
     return
   }
   const sequence = ++store.readSequence
-  if (!raft.readIndex(encodeReadContext(peer.id, store.services.incarnation, sequence, reads.waitingTs))) {
+  const context = encodeReadContext(peer.id, store.services.incarnation, sequence, reads.waitingTs, reads.hasGivenTs)
+  if (!raft.readIndex(context)) {
     reads.refuseWaiting(
       {
         _tag: "ReadIndexNotReady",

@@ -43,9 +43,9 @@ export interface RegionObserver {
   readonly onRegion?: (regionId: RegionId, region: metapb.Region | undefined) => void
   /**
    * Another replica asks this store's peer, the leader, for a read index, to read at timestamp `ts`. False: not yet. Then
-   * `askAgain` must be called once, later.
+   * `askAgain` must be called once, later. `isGiven`: `ts` may not be from the scheduler.
    */
-  readonly onReplicaRead?: (regionId: RegionId, ts: bigint, askAgain: () => void) => boolean
+  readonly onReplicaRead?: (regionId: RegionId, ts: bigint, askAgain: () => void, isGiven?: boolean) => boolean
   /** Versions below these safe points were deleted from this store's data, or are about to be. At once for the known ones. */
   readonly onSafePoints?: (points: ReadonlyArray<SafePoint>) => void
   /** The store sends a snapshot of this region. The result covers its range deletions, which leave no trace in the data. */

@@ -108,6 +108,8 @@ export interface ReadRequest {
   readonly isAfterWrites?: boolean | undefined
   /** The timestamp of a transactional read. The leader's observers get it when a follower serves the read. */
   readonly readTs?: bigint | undefined
+  /** `readTs` may not be from the scheduler. The leader's observers learn that too. */
+  readonly isGiven?: boolean | undefined
 }
 /**
  * `view` contains at least all writes that were acknowledged before the read request arrived. It is `Engine.latest`, which

@@ -4,7 +4,7 @@ import { MessageType } from "../../raft/index.ts"
 import { fromEraft } from "../codec/messageCodec.ts"
 import { readRegionState } from "../disk/records.ts"
 import type { Peer } from "../state/Peer.ts"
-import { readTsOf } from "../state/reads.ts"
+import { isGivenIn, readTsOf } from "../state/reads.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { lostEntries, markDamaged } from "./damage.ts"
 import { onAppendConfirmed } from "./heartbeats.ts"
@@ -61,10 +61,11 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
     return undefined
   }
   if (raft.type === MessageType.readIndex && peer.isLeader) {
-    const ts = readTsOf(raft.entries[0]?.data)
+    const context = raft.entries[0]?.data
+    const ts = readTsOf(context)
     const run = () => void onRaftMessage(store, message)
     const askAgain = () => void store.mailbox.put({ type: "result", run })
-    if (ts !== 0n && !store.regions.allowsReplicaRead(peer.regionId, ts, askAgain)) return undefined
+    if (ts !== 0n && !store.regions.allowsReplicaRead(peer.regionId, ts, askAgain, isGivenIn(context))) return undefined
   }
   if (raft.type === MessageType.heartbeat && raft.term >= peer.raft.term && raft.commit > peer.raft.lastIndex) {
     markDamaged(store, peer, lostEntries(raft.commit, peer.raft.lastIndex))

@@ -123,8 +123,8 @@ export class Regions {
   }
 
   /** False if an observer delays the read; it calls `askAgain` later. */
-  allowsReplicaRead(regionId: RegionId, ts: bigint, askAgain: () => void): boolean {
-    return this.observers.every((observer) => observer.onReplicaRead?.(regionId, ts, askAgain) ?? true)
+  allowsReplicaRead(regionId: RegionId, ts: bigint, askAgain: () => void, isGiven = false): boolean {
+    return this.observers.every((observer) => observer.onReplicaRead?.(regionId, ts, askAgain, isGiven) ?? true)
   }
 
   /** Call it before the peer is changed or removed, because the peer has the old range. */

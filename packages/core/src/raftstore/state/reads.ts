@@ -68,6 +68,11 @@ export class ReadQueue {
     return highest
   }
 
+  /** True if the timestamp of a waiting read may not be from the scheduler. */
+  get hasGivenTs(): boolean {
+    return this.waiting.some(({ request }) => request.isGiven)
+  }
+
   /** True if one of the waiting reads must see all writes that arrived before it. */
   get isAfterWrites(): boolean {
     return this.waiting.some(({ request }) => request.isAfterWrites)
@@ -196,23 +201,33 @@ const contextBytes = 28
 /**
  * The context of a read index request, with which the leader identifies it. It must be unique in the region: peer id, a random
  * number of this start of the store, and a sequence number. The last field is the highest timestamp of the reads, 0n for none.
+ * `isGiven` is the sign of the sequence number, because older leaders ignore the timestamp in a context of another length.
  */
-export const encodeReadContext = (peerId: PeerId, incarnation: number, sequence: number, readTs = 0n): Uint8Array => {
+export const encodeReadContext = (
+  peerId: PeerId,
+  incarnation: number,
+  sequence: number,
+  readTs = 0n,
+  isGiven = false
+): Uint8Array => {
   const bytes = new Uint8Array(contextBytes)
   const view = new DataView(bytes.buffer)
   view.setFloat64(0, peerId)
   view.setUint32(8, incarnation)
-  view.setFloat64(12, sequence)
+  view.setFloat64(12, isGiven ? -sequence : sequence)
   view.setBigUint64(20, readTs)
   return bytes
 }
 /** The timestamp in a read index request of any peer; 0n for none. */
 export const readTsOf = (bytes: Uint8Array | undefined): bigint =>
   bytes?.length === contextBytes ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(20) : 0n
+/** True if that timestamp may not be from the scheduler. */
+export const isGivenIn = (bytes: Uint8Array | undefined): boolean =>
+  bytes?.length === contextBytes && new DataView(bytes.buffer, bytes.byteOffset).getFloat64(12) < 0
 /** Returns the sequence, or undefined if the request is of another peer, or of this one before a restart. */
 export const decodeReadContext = (bytes: Uint8Array, peerId: PeerId, incarnation: number): number | undefined => {
   if (bytes.length !== contextBytes) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   if (view.getFloat64(0) !== peerId || view.getUint32(8) !== incarnation) return undefined
-  return view.getFloat64(12)
+  return Math.abs(view.getFloat64(12))
 }

@@ -1,6 +1,5 @@
 /** Deletes rows and counters that have expired. They are not returned any more, but still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
-import { fromScheduler } from "@reefkv/client/internal"
 import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
 import type { Background } from "../../common/Background.ts"
 import type { PeekTime } from "../../common/Clock.ts"
@@ -73,9 +72,7 @@ export const deleteAtIntervals = async (
   const mayHaveDue = async (between: ExpiryList["between"], fromMs: number): Promise<boolean> => {
     const time = peekTime?.()
     if (time === undefined) return true
-    // Without the mark the client would check the timestamp against a new one, and an idle store would write to its disk.
-    const options = { timestamp: time.timestamp, [fromScheduler]: true }
-    const due = store.snapshot(options).scan({ ...between(fromMs, time.nowMs), limit: 1 })
+    const due = store.snapshot({ timestamp: time.timestamp }).scan({ ...between(fromMs, time.nowMs), limit: 1 })
     return (await due.toArray()).length > 0
   }
   const run = async (isEnded: () => boolean): Promise<void> => {

@@ -1,5 +1,6 @@
 /** What transactions promise when clients stop and leaders and regions change in the middle. */
 import type { KvError, Transaction } from "@reefkv/client/parts"
+import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
@@ -259,6 +260,44 @@ export const transactions: Scenarios = {
         const read = t.openSnapshot("k", { timestamp, fromReplicas: true })
         s.assert(t.end("a stale read", read("k")) === "", "a replica that lags has served a stale read")
       }
+    }
+  },
+  "txn/read-in-the-future": {
+    what: "a read in the future, at the leader or at another replica, hides no later commit",
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.splitOverStores("m")
+      for (let i = 0; i < 8; i++) {
+        const key = `k${i}`
+        const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp) + composeTimestamp(1_000, 0)
+        // Each of them reads from a random replica.
+        t.do("a read", (client) => client.snapshot({ timestamp, fromReplicas: i > 0 }).get(key))
+        t.do("a write", (client) => client.transaction(writeAll([key])))
+        s.assert(t.read(key).join() === "new", "an acknowledged commit is invisible")
+        s.forMs(1_100)
+      }
+    }
+  },
+  "txn/lock-met-in-the-future": {
+    what: "a read in the future that meets a lock does not move that transaction's commit there",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const [left] = t.splitOverStores("m")
+      const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp) + composeTimestamp(30_000, 0)
+      // After this read the transaction commits in two phases.
+      t.do("a read", (client) => client.snapshot({ timestamp }).batchGet(["a", "z"]))
+      let isCommitting = false
+      s.hand(({ label, to }) => {
+        if (to !== left.host || !label.endsWith("KvCommit")) return "pass"
+        isCommitting = true
+        return "lose"
+      })
+      const writer = t.begin("a write of two keys", (client) => client.transaction(writeAll(["a", "z"])))
+      s.until("both keys are locked", () => isCommitting)
+      t.do("a read of the lock", (client) => client.snapshot({ timestamp }).get("z"))
+      s.hand(undefined)
+      t.end("the write", writer)
+      s.assert(t.read("a", "z").join() === "new,new", "an acknowledged commit is invisible")
     }
   },
   "found/batch-get-of-a-lock": {
