@@ -10,7 +10,7 @@ import { exactly, testTimeoutMs, withoutThreads } from "../runTests.ts"
 import { buildTestExecutable } from "../testExecutable.ts"
 import { root } from "../tiers.ts"
 import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
-import { withCurrentPhrases } from "./phrases.ts"
+import { withCurrentOutput, withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
 import { relinked } from "./relink.ts"
 import { fingerprint, publicTests, type ReleasedTest, runsToday } from "./select.ts"
@@ -47,6 +47,7 @@ const run = async (
   for (const file of new Set(tests.flatMap(({ sources }) => sources))) {
     const path = join(folder, file)
     if (file.endsWith(".ts")) writeFileSync(path, await relinked(file, withCurrentPhrases(readFileSync(path, "utf8"))))
+    else if (file.endsWith(".md")) writeFileSync(path, withCurrentOutput(readFileSync(path, "utf8")))
   }
   const report = join(folder, "released.xml")
   const flags = ["--only-failures", `--timeout=${timeoutMs}`, "--reporter=junit", `--reporter-outfile=${report}`]

@@ -87,3 +87,6 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
 /** Returns the source of a test with the current wording. Its lines keep their numbers. */
 export const withCurrentPhrases = (source: string): string =>
   phrases.reduce((text, [released, current]) => text.replaceAll(released, current), source)
+
+/** Tests also compare messages with the sample output in a page of the release's manual. */
+export const withCurrentOutput = (page: string): string => page.replace(/^```text\n.*?^```$/gms, withCurrentPhrases)
