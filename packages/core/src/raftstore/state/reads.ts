@@ -9,7 +9,7 @@
  * the leader. Each read is answered exactly once: with the data, or with an error if its deadline passed, if region, epoch or
  * leader changed, or if the peer was destroyed.
  */
-import type { PeerId } from "@reefkv/wire"
+import { type PeerId, TIMESTAMP_MAX } from "@reefkv/wire"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { Answer, ReadDone, ReadRequest } from "../contract/Router.ts"
 import type { AnswerBox } from "./proposals.ts"
@@ -59,13 +59,18 @@ export class ReadQueue {
     if (read.deadlineMs < this.earliestDeadlineMs) this.earliestDeadlineMs = read.deadlineMs
   }
 
-  /** The highest timestamp among the waiting reads; 0n if none has one. */
+  /**
+   * The highest timestamp among the waiting reads; 0n if none has one. `TIMESTAMP_MAX` counts only if no read has another one. It
+   * means "the newest version", so the leader would not keep its commits above the other reads.
+   */
   get waitingTs(): bigint {
     let highest = 0n
+    let wantsNewest = false
     for (const { request } of this.waiting) {
-      if (request.readTs !== undefined && request.readTs > highest) highest = request.readTs
+      if (request.readTs === TIMESTAMP_MAX) wantsNewest = true
+      else if (request.readTs !== undefined && request.readTs > highest) highest = request.readTs
     }
-    return highest
+    return highest === 0n && wantsNewest ? TIMESTAMP_MAX : highest
   }
 
   /** True if the timestamp of a waiting read may not be from the scheduler. */

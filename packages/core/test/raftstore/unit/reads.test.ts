@@ -1,8 +1,15 @@
 /** The reads that wait at one peer for a read index or for its entry. */
 import { describe, expect, test } from "bun:test"
+import { TIMESTAMP_MAX } from "@reefkv/wire"
 import type { ReadRequest } from "../../../src/raftstore/contract/Router.ts"
 import { AnswerBox } from "../../../src/raftstore/state/proposals.ts"
-import { decodeReadContext, encodeReadContext, ReadQueue } from "../../../src/raftstore/state/reads.ts"
+import {
+  decodeReadContext,
+  encodeReadContext,
+  isGivenIn,
+  ReadQueue,
+  readTsOf
+} from "../../../src/raftstore/state/reads.ts"
 
 const fixture = () => {
   const queue = new ReadQueue()
@@ -116,5 +123,29 @@ describe("reads that wait", () => {
     expect(decodeReadContext(context, 43, 0xdead_beef)).toBeUndefined()
     expect(decodeReadContext(context, 42, 1)).toBeUndefined()
     expect(decodeReadContext(context.slice(1), 42, 0xdead_beef)).toBeUndefined()
+  })
+})
+
+describe("what a follower tells its leader about its reads", () => {
+  const queueOf = (...requests) => {
+    const queue = new ReadQueue()
+    for (const request of requests) queue.add({ request, deadlineMs: 1, answer: () => {} })
+    return queue
+  }
+
+  test("a read of the newest version does not hide the timestamps of the other reads", () => {
+    expect(queueOf({ readTs: 7n }, { readTs: TIMESTAMP_MAX }, { readTs: 5n }).waitingTs).toBe(7n)
+    expect(queueOf({}, { readTs: TIMESTAMP_MAX }).waitingTs).toBe(TIMESTAMP_MAX)
+    expect(queueOf({}).waitingTs).toBe(0n)
+  })
+
+  test("one timestamp that a program has passed in marks the whole request", () => {
+    expect(queueOf({ readTs: 5n }, { readTs: 7n, isGiven: true }).hasGivenTs).toBe(true)
+    expect(queueOf({ readTs: 5n }).hasGivenTs).toBe(false)
+  })
+
+  test.each([false, true])("the context keeps its other fields if the mark is %p", (isGiven) => {
+    const context = encodeReadContext(42, 1, 3, 7n, isGiven)
+    expect([decodeReadContext(context, 42, 1), readTsOf(context), isGivenIn(context)]).toEqual([3, 7n, isGiven])
   })
 })
