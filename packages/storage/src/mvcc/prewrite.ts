@@ -81,6 +81,10 @@ export interface Checked {
   readonly request: Pick<kvrpcpb.PrewriteRequest, "assertionLevel" | "forUpdateTs" | "primaryLock">
 }
 
+/** True if the request has a timestamp from the scheduler that shows `ts` to be in the past. See rule 4 in CommitTimestamps.ts. */
+const isNewerThan = ({ forUpdateTs, minCommitTs, reads, startVersion }: kvrpcpb.PrewriteRequest, ts: bigint): boolean =>
+  ts <= startVersion || ts < minCommitTs || ts <= forUpdateTs || ts <= (reads?.checkTs ?? 0n)
+
 export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options: PrewriteOptions): Prewritten => {
   const { memory } = options
   const isPessimistic = request.forUpdateTs !== 0n
@@ -88,9 +92,7 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
     (request.context?.isRetryRequest ?? false) || (isPessimistic && memory.isCommitted(request.startVersion))
   const { maxCommitTs } = request
   const allowedTs = maxCommitTs === 0n || maxCommitTs > options.commitTsMax ? options.commitTsMax : maxCommitTs
-  // A read is known to be in the past only if the request has a later timestamp. See rule 4 in CommitTimestamps.ts.
-  const isReadAhead = memory.givenTs >= max(request.minCommitTs, max(txn.startTs, request.forUpdateTs) + 1n)
-  const commitTsMax = isReadAhead ? 0n : allowedTs
+  const commitTsMax = isNewerThan(request, memory.givenTs) ? allowedTs : 0n
   // Also without a `commitTsMax`: a repeated request must learn what the first one has calculated.
   let calculates = request.useAsyncCommit || request.tryOnePc
   const locks: Array<NewLock> = []

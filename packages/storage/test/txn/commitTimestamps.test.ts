@@ -1,9 +1,10 @@
 import { describe, expect, test } from "bun:test"
-import { composeTimestamp } from "@reefkv/wire"
+import { composeTimestamp, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { GIVEN_SOURCE } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { CommitTimestamps } from "../../src/command/CommitTimestamps.ts"
 import { TxnMemory } from "../../src/mvcc/TxnMemory.ts"
+import { kvRead } from "../../src/txn/read.ts"
 import { makeTxnWorld } from "../support/txns.ts"
 import { bytes } from "../support/world.ts"
 
@@ -64,6 +65,40 @@ describe("after a read at a timestamp that a program has passed in", () => {
     const world = await makeTxnWorld()
     await world.get("k", readTs, givenIn(world))
     expect((await world.prewrite(startTs, { k: "new" }, onePhase)).onePcCommitTs).toBe(commitTs)
+    await world.close()
+  })
+
+  test("a pessimistic transaction commits in one phase only if it has locked after that timestamp", async () => {
+    const world = await makeTxnWorld()
+    await world.get("k", 900, givenIn(world))
+    const commitTsOf = async (key, forUpdateTs) =>
+      (await world.prewrite(500, { [key]: "new" }, { ...onePhase, forUpdateTs })).onePcCommitTs
+    expect([await commitTsOf("k", 899n), await commitTsOf("l", 900n)]).toEqual([0n, 901n])
+    await world.close()
+  })
+
+  test("a serializable transaction commits in one phase only if it checks its reads after that timestamp", async () => {
+    const world = await makeTxnWorld()
+    await world.get("k", 900, givenIn(world))
+    const commitTsOf = async (key, checkTs) => {
+      const reads = kvrpcpb.CheckedReads.create({ keys: [bytes("read")], readTs: 500n, checkTs })
+      return (await world.prewrite(500, { [key]: "new" }, { reads })).onePcCommitTs
+    }
+    expect([await commitTsOf("k", 899n), await commitTsOf("l", 900n)]).toEqual([0n, 901n])
+    await world.close()
+  })
+
+  test("a read of the newest version does not count", async () => {
+    const world = await makeTxnWorld()
+    await world.get("k", 0, { ...givenIn(world), version: TIMESTAMP_MAX })
+    expect((await world.prewrite(500, { k: "new" }, onePhase)).onePcCommitTs).toBe(501n)
+    await world.close()
+  })
+
+  test("KvRead counts like the other reads", async () => {
+    const world = await makeTxnWorld()
+    await world.call(kvRead, kvrpcpb.ReadRequest.create({ ...givenIn(world), keys: [bytes("k")], version: 900n }))
+    expect((await world.prewrite(500, { k: "new" }, onePhase)).onePcCommitTs).toBe(0n)
     await world.close()
   })
 

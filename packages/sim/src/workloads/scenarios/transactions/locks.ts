@@ -1,7 +1,7 @@
 /** What transactions promise when clients stop and leaders and regions change in the middle. */
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import { composeTimestamp } from "@reefkv/wire"
-import { Effect, Result } from "effect"
+import { Effect, Result, Stream } from "effect"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 import { Transacting, textOfValue, writeAll } from "./transacting.ts"
@@ -267,15 +267,19 @@ export const transactions: Scenarios = {
     plot: (s) => {
       const t = new Transacting(s)
       t.splitOverStores("m")
-      for (let i = 0; i < 8; i++) {
+      for (let i = 0; i < 12; i++) {
         const key = `k${i}`
-        const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp) + composeTimestamp(1_000, 0)
+        const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp) + composeTimestamp(300, 0)
         // Each of them reads from a random replica.
-        t.do("a read", (client) => client.snapshot({ timestamp, fromReplicas: i > 0 }).get(key))
+        t.do("a read", (client) => {
+          const future = client.snapshot({ timestamp, fromReplicas: i > 1 })
+          return i % 2 === 0 ? Effect.asVoid(future.get(key)) : Stream.runDrain(future.scan({ prefix: key }))
+        })
         t.do("a write", (client) => client.transaction(writeAll([key])))
         s.assert(t.read(key).join() === "new", "an acknowledged commit is invisible")
-        s.forMs(1_100)
+        s.forMs(400)
       }
+      s.assert(s.sumOf("readsByReplica") > 0, "no follower has served a read")
     }
   },
   "txn/lock-met-in-the-future": {
