@@ -1,13 +1,14 @@
 /** A few of the damage trials, with a fixed seed. `bun run hunt` runs all of them. */
+import { Database } from "bun:sqlite"
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { readFileSync } from "node:fs"
+import { mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { directoryBytes } from "@reefkv/process/testing"
 import { tryAlone } from "./alone.ts"
 import { lostWrites, misplacedPages, someOf } from "./damages.ts"
 import { scratch } from "./support.ts"
 import { makeSamples } from "./trials.ts"
-import { judge } from "./verdict.ts"
+import { hasOtherRows, judge } from "./verdict.ts"
 
 const [rows, seed] = [60, 1]
 const waits = { reportMs: 60_000, quietMs: 0 }
@@ -46,6 +47,22 @@ test("lost and misplaced page writes are reported, and reach no backup", async (
     outcomes.push(outcome)
   }
   expect(outcomes).toContain("reported")
+})
+
+test.each([
+  ["cf_raw_write", "0", false],
+  ["cf_raw_write", "1", true],
+  ["cf_write", "0", true]
+])("a new row in %s of a store with %s raw rows must be reported: %p", (table, rawRows, isChange) => {
+  using files = scratch()
+  for (const directory of [files.source, files.target]) {
+    mkdirSync(directory, { recursive: true })
+    using db = new Database(join(directory, "data.db"))
+    for (const name of ["cf_raw", "cf_raw_write", "cf_write"]) db.run(`CREATE TABLE ${name} (key BLOB)`)
+    db.run(`INSERT INTO cf_raw SELECT x'01' LIMIT ${rawRows}`)
+    if (directory === files.target) db.run(`INSERT INTO ${table} VALUES (x'02')`)
+  }
+  expect(hasOtherRows("data.db", files.source, files.target)).toBe(isChange)
 })
 
 test.each([

@@ -52,7 +52,7 @@ export const judgeControl = (verdict: Verdict): Verdict =>
   verdict.outcome === "correct" ? verdict : { ...verdict, faults: [...verdict.faults, "a false alarm"] }
 
 /** The rows of the engine's and the log's tables as SQLite reads them, or undefined if it finds the file corrupt. */
-const rowsIn = (path: string): ReadonlyArray<unknown> | undefined => {
+const rowsIn = (path: string): ReadonlyMap<string, ReadonlyArray<unknown>> | undefined => {
   // SQLite would create files beside the original.
   using files = scratch()
   copyFileSync(path, files.source)
@@ -61,15 +61,26 @@ const rowsIn = (path: string): ReadonlyArray<unknown> | undefined => {
     // A misplaced page of store_info adds rows whose keys are text. They sort before every blob, where no read of the engine looks.
     const ofEngine = "WHERE typeof(key) = 'blob'"
     const names = "SELECT name FROM sqlite_schema WHERE type = 'table' AND (name GLOB 'cf_*' OR name GLOB 'raft_[ge]*')"
-    return db
-      .query<{ name: string }, []>(names)
-      .all()
-      .map(({ name }) => db.query(`SELECT * FROM ${name} ${name.startsWith("cf_") ? ofEngine : ""}`).values())
+    const rowsOf = (name: string) =>
+      db.query(`SELECT * FROM ${name} ${name.startsWith("cf_") ? ofEngine : ""}`).values()
+    return new Map(
+      db
+        .query<{ name: string }, []>(names)
+        .all()
+        .map(({ name }) => [name, rowsOf(name)])
+    )
   } catch (error) {
     if (error instanceof Error && /malformed|corrupt|not a database/.test(error.message)) return undefined
     throw error
   }
 }
 
-export const hasOtherRows = (file: string, intact: string, damaged: string): boolean =>
-  !isDeepStrictEqual(rowsIn(join(intact, file)), rowsIn(join(damaged, file)))
+export const hasOtherRows = (file: string, intact: string, damaged: string): boolean => {
+  const [before, after] = [rowsIn(join(intact, file))!, rowsIn(join(damaged, file))]
+  // Only a store of API version dual ever reads the raw families. Each sample has raw keys, which such a store keeps there.
+  const isRead = (table: string) => !table.startsWith("cf_raw") || before.get("cf_raw")!.length > 0
+  return (
+    after === undefined ||
+    [...before].some(([table, rows]) => isRead(table) && !isDeepStrictEqual(rows, after.get(table)))
+  )
+}
