@@ -10,9 +10,13 @@ import {
   rowSum,
   type WriteOp
 } from "@reefkv/engine"
+import { damagedRange } from "@reefkv/engine/internal"
+import { successor } from "@reefkv/engine/tree"
 import Database from "better-sqlite3"
 import { Effect, type Scope } from "effect"
 import { prepareLogFiles } from "./connection.ts"
+import { RangeChecker } from "./digest/RangeChecker.ts"
+import { type FamilyRange, firstKey } from "./digest/RangeDigest.ts"
 import { getRow, getValue } from "./generated/statements.ts"
 import { absentFiles, journalPath, sides } from "./journal/JournalFiles.ts"
 import type { RecordFormat } from "./journal/RecordFormat.ts"
@@ -24,6 +28,7 @@ import { checkDirectory, checkFiles, journalMemTables, journalRecords, keepLogFi
 import { dataRole, type FileInfo, type FileRole, filePath, raftRole } from "./storeFile.ts"
 import { format } from "./table/Journal.ts"
 import { readOps } from "./table/opsCodec.ts"
+import { writerStatements } from "./writerStatements.ts"
 
 const rolesOf = { store: [raftRole, dataRole], engine: [dataRole], raftLog: [raftRole] }
 /** Rows have checksums since this version. */
@@ -102,10 +107,12 @@ const peekInto = (db: Database.Database, path: string, info: FileInfo): Peek => 
       .flatMap(({ batches }) => batches.flatMap(readOps))
     return ops
   }
+  const absences: Array<FamilyRange> = []
   const inFile = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
     const hasSums = info.version >= sumsVersion
     const row = prepareRows<readonly [Uint8Array, number?]>(db, hasSums ? getRow(cf) : getValue(cf)).get(key)
     if (row !== undefined && hasSums && row[1] !== rowSum(key, row[0])) throw damagedRow(cf, key, path)
+    if (row === undefined) absences.push({ cf, start: key, end: successor(key) })
     return row?.[0]
   }
   const get = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
@@ -116,7 +123,13 @@ const peekInto = (db: Database.Database, path: string, info: FileInfo): Peek => 
   return {
     get: (cf, key) => reading(() => get(cf, key)),
     getConstant: (cf, key) => reading(() => inFile(cf, key) ?? get(cf, key)),
-    isEmpty: () => info.empty && reading(journal).length === 0
+    isEmpty: () => info.empty && reading(journal).length === 0,
+    confirmAbsences: () => {
+      const checker = new RangeChecker(db, writerStatements())
+      const [found] = reading(() => absences.flatMap((range) => checker.mismatchesIn(range)))
+      if (found === undefined) return
+      throw damagedRange(found.cf, { start: found.start, end: found.end ?? firstKey }, found.cause, path)
+    }
   }
 }
 

@@ -11,6 +11,11 @@ export interface Peek {
   /** As `get`, for a record that never changes. That can be much cheaper after a crash. */
   readonly getConstant: (cf: ColumnFamily, key: Uint8Array) => Uint8Array | undefined
   readonly isEmpty: () => boolean
+  /**
+   * Throws `corrupt` if a record that was not found may have been lost to damage. Call it before a directory is refused for lacking
+   * a record, so that the error names the right cause.
+   */
+  readonly confirmAbsences?: () => void
 }
 
 /** The Peek of a directory that does not exist or has no data yet. */

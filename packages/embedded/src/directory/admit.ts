@@ -1,5 +1,6 @@
 /** Decides whether a directory can be opened, and how, before any of its files is changed. */
 import { peekIdent } from "@reefkv/core"
+import { readEngine } from "@reefkv/core/internal"
 import type { EngineError } from "@reefkv/engine"
 import type { KvError } from "@reefkv/network-client/internal"
 import { admitScheduler, type SchedulerError } from "@reefkv/scheduler"
@@ -24,6 +25,7 @@ export const admit = Effect.fnUntraced(function* (
   }
   const { bootstrapped, clusterId } = yield* admitScheduler(peeks.scheduler)
   if (ident === undefined) {
+    yield* readEngine(() => peeks.store.confirmAbsences?.())
     if (bootstrapped) return yield* refuse(`the data of its folder "store" is missing; ${putBack}`)
     if (peeks.store.isEmpty()) return "V2"
     return yield* refuse('its folder "store" holds data that no store wrote; choose another directory')

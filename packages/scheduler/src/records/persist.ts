@@ -288,9 +288,11 @@ export const peekRecords = (
       }
       const clusterId = randomIdIn("cluster-id", getText("cluster-id"))
       const config = getText("config")
+      const foreign = clusterId === undefined && !peek.isEmpty()
+      if (foreign) peek.confirmAbsences?.()
       return {
         clusterId,
-        foreign: clusterId === undefined && !peek.isEmpty(),
+        foreign,
         bootstrapped: getText("bootstrapped") === "1",
         config: config === undefined ? undefined : JSON.parse(config)
       }

@@ -20,6 +20,7 @@ export const admitStore = Effect.fnUntraced(function* (
 ): Effect.fn.Return<void, EngineError | SchedulerError | BootstrapError> {
   const known = yield* peekIdent(peek)
   if (known === undefined && (yield* readEngine(peek.isEmpty))) return
+  if (known === undefined) yield* readEngine(() => peek.confirmAbsences?.())
   yield* checkIdent(known, peek.isEmpty, scheduler, apiVersion)
   // The scheduler refuses a store that was removed, a second process of a store, and the address of a running store.
   if (known !== undefined && (yield* retryUnavailable(scheduler.isBootstrapped))) {
