@@ -339,7 +339,7 @@ export class Dispatcher implements CallOwner {
   onDue(call: Call, nowMs: number): void {
     if (call.settled) return
     if (nowMs < call.deadlineMs) this.checkAttempt(call, nowMs)
-    else this.fail(call, "deadline", endAtDeadline(call, this.options.locator))
+    else this.fail(call, "deadline", endAtDeadline(call, this.options.locator, this.options.stores.isEmbedded === true))
   }
 
   /** The attempt has had no answer for a while. It continues if its store is only slow. */

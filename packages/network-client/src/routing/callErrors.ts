@@ -41,7 +41,7 @@ export const failureOf = (
 }
 
 /** Withdraws the last attempt of a call whose time is over, and returns a text that says what the call was waiting for. */
-export const endAtDeadline = (call: Call, locator: Locator): string => {
+export const endAtDeadline = (call: Call, locator: Locator, isEmbedded: boolean): string => {
   const isQueued = call.ticket !== undefined
   // The store has never answered on this lane. Unary calls have a fiber instead of a lane.
   const isSilent = call.fiber !== undefined || (isQueued && call.lane?.heard === 0)
@@ -53,7 +53,9 @@ export const endAtDeadline = (call: Call, locator: Locator): string => {
   const unreached = [...(call.unreached?.values() ?? [])]
   const last = call.trouble === "" || unreached.includes(call.trouble) ? "" : `; last: ${call.trouble}`
   const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
-  const stores = unreached.length === 0 ? "" : `: ${unreachableStores(unreached)}`
+  // An embedded store has no address that its user could correct.
+  const stores =
+    unreached.length === 0 ? "" : `: ${isEmbedded ? "the store did not answer" : unreachableStores(unreached)}`
   return `timed out after ${timeoutText(Math.round(call.timeoutMs))} (${tried}${last})${stores}`
 }
 

@@ -7,7 +7,7 @@ import { TestClock } from "effect/testing"
 import { makeNetworkClient } from "../../src/clients/networkClient.ts"
 import { storeProblem } from "../../src/contract/unreachable.ts"
 import { pdClientOver } from "../../src/pd/PdClient.ts"
-import { neverSent } from "../../src/routing/callErrors.ts"
+import { endAtDeadline, neverSent } from "../../src/routing/callErrors.ts"
 import { clockOfSleeps, turn } from "../clock.ts"
 import { type FakeStore, makeFakeCluster, startPd } from "../FakeCluster.ts"
 
@@ -156,3 +156,9 @@ test("proxies of the environment get no connection", () =>
       expect(proxy.sockets).toEqual([])
     })
   ))
+
+test("the timeout of an embedded store gives no advice about addresses", () => {
+  const unreached = new Map([[1, "store 1 at in process does not answer"]])
+  const call = { unreached, region: {}, trouble: "", attempts: 1, timeoutMs: 5_000, abandonAttempt: () => true }
+  expect(endAtDeadline(call, undefined, true)).toBe("timed out after 5 s (1 attempt): the store did not answer")
+})
