@@ -18,7 +18,7 @@ export const inHealth: MutantsByName = {
   },
   "lost-probes-not-counted": {
     what: "a gap in the numbers of the probes does not count as loss",
-    workload: "health",
+    workload: "scenario/lossy-store-is-named",
     in: "Link.onProbe",
     from: "this.losses.add(1)",
     to: "this.losses.add(0)"

@@ -99,6 +99,20 @@ export const halfBroken: Scenarios = {
     }
   },
 
+  "lossy-store-is-named": {
+    what: "the status names a store that loses a third of its probes, although its replicas keep up",
+    options,
+    plot: (s, { followers: [lossy] }) => {
+      begin(s)
+      const lost = s.wires.lose(({ probe }, from) => from === lossy && probe !== undefined && probe.sequence % 3 === 0)
+      untilStatus(s, lineOf("bad-network", lossy), 10_000)
+      const [problem] = s.scheduler("the problems", (service) => service.problems)
+      s.assert(problem!.text.includes("% of the messages are lost"), `the status says: ${problem!.text}`)
+      lost.end()
+      untilStatus(s, "", 20_000)
+    }
+  },
+
   "lagging-store-is-named": {
     what: "a store that answers probes, but receives no entries, is not well",
     options,
