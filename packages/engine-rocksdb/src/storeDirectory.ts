@@ -32,6 +32,7 @@ import {
 } from "@reefkv/engine"
 import type { Binding } from "./binding.ts"
 import { removeDurableBatch } from "./durableBatch.ts"
+import { useEarlierManifest } from "./earlierManifest.ts"
 import { kind } from "./kind.ts"
 import { toEngineError } from "./rocksdbError.ts"
 
@@ -55,9 +56,15 @@ export interface OpenedDirectory {
 /** `folders` are the parts that the caller opens. Throws EngineError. */
 export const openDirectory = (binding: Binding, directory: string, folders: ReadonlyArray<Folder>): OpenedDirectory => {
   let lock = 0
+  /** A look into the directory, or an open that is refused, leaves it as it was. */
+  let undoRepair: (() => void) | undefined
   const release = () => {
-    if (lock !== 0) binding.fileLockRelease(lock)
-    lock = 0
+    try {
+      undoRepair?.()
+    } finally {
+      if (lock !== 0) binding.fileLockRelease(lock)
+      lock = 0
+    }
   }
   try {
     refuseForeignLinks(
@@ -79,15 +86,20 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
       })
     }
     const isComplete = readDirectoryMarker(directory) !== undefined
-    if (isComplete) checkParts(directory, folders)
-    else {
+    if (isComplete) {
+      checkParts(directory, folders)
+      undoRepair = useEarlierManifest(join(directory, dataFolder))
+    } else {
       for (const folder of folders) ensureFolder(join(directory, folder))
       discardUnfinishedCreation(join(directory, dataFolder))
       // RocksDB must write to this file at each start. Its other files it only reads, replaces or deletes.
       ensureFile(join(directory, dataFolder, "LOCK"))
     }
     return {
-      complete: () => (isComplete ? undefined : complete(directory, folders)),
+      complete: () => {
+        undoRepair = undefined
+        if (!isComplete) complete(directory, folders)
+      },
       adoptFiles: () => adoptFiles(join(directory, dataFolder), (name) => name !== "LOCK"),
       release
     }

@@ -1,0 +1,32 @@
+/**
+ * RocksDB creates a new MANIFEST and points CURRENT at it before it syncs their folder. So a power loss can keep the new CURRENT and
+ * lose the name of the new MANIFEST. The earlier MANIFEST then still exists, and is valid: RocksDB deletes it, and the files that only
+ * it lists, after that sync.
+ */
+import { readdirSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { writeWholeFile } from "@reefkv/disk/internal"
+
+const numbersOf = (names: ReadonlyArray<string>, pattern: RegExp): ReadonlyArray<number> =>
+  names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)
+
+/**
+ * Points CURRENT at the earlier MANIFEST after such a power loss, and returns a function that undoes that. If a table is newer than the
+ * missing MANIFEST, that was in use and has been deleted. Then nothing is changed, because RocksDB would delete the table.
+ */
+export const useEarlierManifest = (folder: string): (() => void) | undefined => {
+  const path = join(folder, "CURRENT")
+  const current = readFileSync(path, "latin1")
+  const [wanted] = numbersOf([current], /^MANIFEST-(\d+)\n$/)
+  if (wanted === undefined) return undefined
+  const names = readdirSync(folder)
+  const earlier = Math.max(0, ...numbersOf(names, /^MANIFEST-(\d+)$/))
+  const hasNewerTable = numbersOf(names, /^(\d+)\.(?:sst|blob)$/).some((number) => number > wanted)
+  if (earlier === 0 || earlier >= wanted || hasNewerTable) return undefined
+  const repaired = `MANIFEST-${String(earlier).padStart(6, "0")}\n`
+  writeWholeFile(path, repaired)
+  return () => {
+    // An open for writing has replaced it with a valid one.
+    if (readFileSync(path, "latin1") === repaired) writeWholeFile(path, current)
+  }
+}
