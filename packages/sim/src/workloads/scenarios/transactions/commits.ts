@@ -6,7 +6,7 @@
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { Effect, Result } from "effect"
 import type { Scenarios } from "../calm.ts"
-import type { Steps } from "../steps.ts"
+import { bytesOf, type Steps } from "../steps.ts"
 import { Transacting, writeAll } from "./transacting.ts"
 
 /** The client commits a transaction with two such keys in two phases. */
@@ -290,7 +290,8 @@ export const commits: Scenarios = {
       )
       s.until("its prewrite is held", () => s.cluster.network.holding === 3)
       // After this read the store calculates the start timestamp of the late transaction as commit timestamp of the other one.
-      t.do("a read before it", (client) => client.snapshot({ timestamp: startTs - 1n }).get("z"))
+      // A snapshot would mark its read, and the other one would commit in two phases.
+      t.do("a read before it", (client) => client.commitTsAt!(bytesOf("z"), startTs - 1n))
       isHeld.prewrites = false
       s.cluster.network.release(({ from }) => from === other.host)
       s.until("the commits are held", () => s.cluster.network.holding === 3)
