@@ -3,6 +3,9 @@ import { ok, rejects } from "node:assert"
 import type { Acked, Check, Scenario, Scenarios, Step } from "./Scenario.ts"
 import { items, itemsOf, noise, type Shop, type ShopOptions, withShop } from "./Shop.ts"
 
+/** One thread opens a dozen states, so a call of a check may wait for the journal replays of all the others. */
+const checkTimeoutMs = 120_000
+
 /** The memtables fill within a few hundred transactions. */
 const tight: ShopOptions = { memory: "128MiB", rowBytes: 8_000 }
 
@@ -15,7 +18,7 @@ export const serve =
 export const holds =
   (options: ShopOptions = {}, more?: (shop: Shop, acked: Acked) => Promise<void>): Check =>
   ({ root }, acked) =>
-    withShop({ ...options, directory: `${root}/db` }, async (shop) => {
+    withShop({ ...options, directory: `${root}/db`, timeoutMs: checkTimeoutMs }, async (shop) => {
       await shop.verify(acked)
       await more?.(shop, acked)
       await shop.order(0)
