@@ -19,6 +19,9 @@ const Found = Schema.Struct({
 export type Found = typeof Found.Type
 const readFound = Schema.decodeUnknownSync(Schema.fromJsonString(Found))
 
+/** The result is the last line, because a mutant can make the product log a warning before it. */
+export const foundIn = (output: string): Found => readFound(output.trimEnd().split("\n").at(-1))
+
 /** Longest failure text in the table. */
 const saysMax = 90
 
@@ -50,7 +53,7 @@ const huntOne = async (name: string): Promise<Found> => {
   const [out, err] = await Promise.all([new Response(child.stdout).text(), new Response(child.stderr).text()])
   const code = await child.exited
   if (code !== 0) throw new Error(`the hunt for ${name} ended with ${code}:\n${err}`)
-  return readFound(out)
+  return foundIn(out)
 }
 
 const short = (says: string): string => {
