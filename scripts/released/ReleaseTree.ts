@@ -1,5 +1,14 @@
 /** A temporary workspace with the tests, examples and manual of a release, from git. All else in it is a link to today's files. */
-import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync } from "node:fs"
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { root, type Tier } from "../tiers.ts"
@@ -44,6 +53,10 @@ export const releaseTree = async (commit: string): Promise<ReleaseTree> => {
   await archive.extract(folder)
   for (const path of wiring) rmSync(join(folder, path), { force: true })
   const files = new Set(new Bun.Glob("**").scanSync(folder))
+  // A test may run `bun install` here. Through the links, `prepare` would then build in the checkout and rewrite its tracked files.
+  const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
+  const scripts = { ...manifest.scripts, prepare: undefined }
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ ...manifest, scripts }, null, 2))
   const todays = [".", "packages", "packages/reefkv", "scripts"].flatMap((parent) =>
     readdirSync(join(root, parent)).map((name) => join(parent, name))
   )
