@@ -17,6 +17,7 @@
 import { RowCursor } from "@reefkv/engine/internal"
 import type { Binding } from "./binding.ts"
 import { checkManifest } from "./checkManifest.ts"
+import { closeDatabase } from "./closeDatabase.ts"
 import { backgroundThreads, writeBuffersMax } from "./options.ts"
 import { toEngineError } from "./rocksdbError.ts"
 import { Slab } from "./Slab.ts"
@@ -95,6 +96,7 @@ const wordSize = 2 ** 32
 export class Rows {
   readonly path: string
   private readonly binding: Binding
+  private readonly openHandle: () => Database
   private readonly db: Database
   private readonly native: Native
   private readonly Iterator: NativeIteratorClass
@@ -119,10 +121,8 @@ export class Rows {
     this.binding = binding
     this.path = path
     this.readOnly = readOnly
-    try {
-      checkManifest(path)
-      binding.RocksDatabase.config({ blockCacheSize: cacheBytes })
-      this.db = binding.RocksDatabase.open(path, {
+    this.openHandle = () =>
+      binding.RocksDatabase.open(path, {
         encoding: "binary",
         keyEncoding: "binary",
         readOnly,
@@ -136,6 +136,10 @@ export class Rows {
         parallelismThreads: backgroundThreads,
         infoLogLevel: 2
       })
+    try {
+      checkManifest(path)
+      binding.RocksDatabase.config({ blockCacheSize: cacheBytes })
+      this.db = this.openHandle()
       this.native = this.db.store.db
       const probe = this.db.getRange()[Symbol.iterator]()
       // The class of native iterators is not exported, and the exported one creates four objects for each row.
@@ -382,7 +386,8 @@ export class Rows {
   /** Writes the memtables to files and closes the files. */
   close(): void {
     this.dropReader()
-    this.db.close()
+    if (this.readOnly) this.db.close()
+    else closeDatabase(this.binding, this.path, this.db, this.openHandle)
   }
 }
 
