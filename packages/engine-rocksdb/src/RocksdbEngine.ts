@@ -98,6 +98,8 @@ class RocksdbEngineState {
   private readonly reclaimer: Reclaimer
   /** Held by a step of the reclaimer, and by the close. */
   private readonly mutex = Semaphore.makeUnsafe(1)
+  /** Held by a checkpoint, and by the close of the files. The binding does not close RocksDB while it copies. */
+  private readonly copying = Semaphore.makeUnsafe(1)
   /** The latest state of RocksDB, without our memtables. */
   private state: State
   /** The number of the last batch that RocksDB has. */
@@ -330,7 +332,7 @@ class RocksdbEngineState {
         fail(cause)
       }
     })
-    return this.afterCommits(copy)
+    return this.copying.withPermit(this.afterCommits(Effect.uninterruptible(copy)))
   }
 
   private stats() {
@@ -362,7 +364,7 @@ class RocksdbEngineState {
           })
         )
       })
-    )
+    ).pipe((close) => this.copying.withPermit(close))
     const removeJournal = Effect.try({
       try: () => this.journal.remove(),
       catch: (cause) => toEngineError(cause, "closing", this.rows.path)

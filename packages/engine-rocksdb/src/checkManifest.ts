@@ -3,8 +3,9 @@
  * the record headers are read first. Their format is in RocksDB's db/log_format.h, and RocksDB checks everything else.
  */
 import { existsSync, readFileSync } from "node:fs"
-import { join } from "node:path"
+import { basename, dirname, join } from "node:path"
 import { damagedFile } from "@reefkv/engine"
+import { missingFile } from "./rocksdbError.ts"
 
 const blockBytes = 32_768
 /** A checksum, two bytes of length, and the type. */
@@ -15,7 +16,9 @@ const recycledTypes = new Set([5, 6, 7, 8, 11, 131])
 export const checkManifest = (folder: string): void => {
   const current = join(folder, "CURRENT")
   const name = existsSync(current) ? /^MANIFEST-\d+/.exec(readFileSync(current, "latin1"))?.[0] : undefined
-  if (name === undefined || !existsSync(join(folder, name))) return
+  if (name === undefined) return
+  // RocksDB would report that the database does not exist.
+  if (!existsSync(join(folder, name))) throw missingFile(dirname(folder), `${basename(folder)}/${name}`)
   const bytes = readFileSync(join(folder, name))
   for (let block = 0; block < bytes.length; block += blockBytes) {
     const end = Math.min(bytes.length, block + blockBytes)

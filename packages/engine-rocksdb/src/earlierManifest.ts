@@ -3,7 +3,7 @@
  * lose the name of the new MANIFEST. The earlier MANIFEST then still exists, and is valid: RocksDB deletes it, and the files that only
  * it lists, after that sync.
  */
-import { readdirSync, readFileSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { writeWholeFile } from "@reefkv/disk/internal"
 
@@ -11,18 +11,20 @@ const numbersOf = (names: ReadonlyArray<string>, pattern: RegExp): ReadonlyArray
   names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)
 
 /**
- * Points CURRENT at the earlier MANIFEST after such a power loss, and returns a function that undoes that. If a table is newer than the
- * missing MANIFEST, that was in use and has been deleted. Then nothing is changed, because RocksDB would delete the table.
+ * Points CURRENT at the earlier MANIFEST after such a power loss, and returns a function that undoes that. RocksDB writes tables and
+ * its OPTIONS file only after the sync. So if one of these is newer than the missing MANIFEST, that was in use and has been deleted. Then
+ * nothing is changed, because RocksDB would open with older data and delete the newer tables.
  */
 export const useEarlierManifest = (folder: string): (() => void) | undefined => {
   const path = join(folder, "CURRENT")
-  const current = readFileSync(path, "latin1")
+  const current = existsSync(path) ? readFileSync(path, "latin1") : ""
   const [wanted] = numbersOf([current], /^MANIFEST-(\d+)\n$/)
   if (wanted === undefined) return undefined
   const names = readdirSync(folder)
   const earlier = Math.max(0, ...numbersOf(names, /^MANIFEST-(\d+)$/))
-  const hasNewerTable = numbersOf(names, /^(\d+)\.(?:sst|blob)$/).some((number) => number > wanted)
-  if (earlier === 0 || earlier >= wanted || hasNewerTable) return undefined
+  const writtenAfterSync = [...numbersOf(names, /^(\d+)\.(?:sst|blob)$/), ...numbersOf(names, /^OPTIONS-(\d+)$/)]
+  const wasInUse = writtenAfterSync.some((number) => number > wanted)
+  if (earlier === 0 || earlier >= wanted || wasInUse) return undefined
   const repaired = `MANIFEST-${String(earlier).padStart(6, "0")}\n`
   writeWholeFile(path, repaired)
   return () => {

@@ -5,6 +5,7 @@ import { hasJournalMark } from "@reefkv/engine/internal"
 import { batchesAfter, type Finding, type Remains } from "@reefkv/engine-sqlite/internal/salvage"
 import type { Binding } from "./binding.ts"
 import { readDurableBatch } from "./durableBatch.ts"
+import { useEarlierManifest } from "./earlierManifest.ts"
 import { defaults } from "./options.ts"
 import { readLastBatch } from "./RocksdbJournal.ts"
 import { Rows } from "./Rows.ts"
@@ -62,9 +63,18 @@ function* readFamily(rows: Rows, tombstones: Tombstones | undefined, cf: ColumnF
   } while (start !== noBound)
 }
 
+const openRows = (binding: Binding, path: string): Rows => {
+  const undoRepair = useEarlierManifest(path)
+  try {
+    return new Rows(binding, { path, cacheBytes, writeBufferBytes: defaults.writeBufferBytes, readOnly: true })
+  } finally {
+    undoRepair?.()
+  }
+}
+
 export const rocksdbRemains = (binding: Binding, directory: string): Remains => {
   const path = join(directory, dataFolder)
-  const rows = new Rows(binding, { path, cacheBytes, writeBufferBytes: defaults.writeBufferBytes, readOnly: true })
+  const rows = openRows(binding, path)
   try {
     const tombstones = unlessDamaged(() => readTombstones(rows))
     const lastBatch = unlessDamaged(() => readLastBatch(rows))

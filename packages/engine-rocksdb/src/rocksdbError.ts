@@ -3,6 +3,7 @@
  * message, for example "Get failed: Corruption: block checksum mismatch".
  */
 
+import { join } from "node:path"
 import { isSyncError } from "@reefkv/disk"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
 
@@ -31,6 +32,14 @@ export const isDefect = (cause: unknown): boolean =>
 /** True for a failed sync of ours, or of RocksDB, which names the system call. */
 export const isSyncFailure = ({ cause, message }: EngineError): boolean =>
   isSyncError(cause) || /While f(data)?sync|F_FULLFSYNC|FlushFileBuffers/i.test(message)
+
+/** `name` is the file's path within the store's directory. */
+export const missingFile = (directory: string, name: string): EngineError =>
+  new EngineError({
+    reason: "corrupt",
+    message: `${name} is missing from the store; put it back, or ${rejoinAdvice}`,
+    path: join(directory, name)
+  })
 
 /** `what` names the operation, for the message. Throws a defect again. */
 export const toEngineError = (cause: unknown, what: string, path: string): EngineError => {

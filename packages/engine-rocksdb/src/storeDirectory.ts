@@ -23,18 +23,12 @@ import {
   syncDirectory,
   writeWholeFile
 } from "@reefkv/disk/internal"
-import {
-  checkDirectoryMarker,
-  EngineError,
-  readDirectoryMarker,
-  rejoinAdvice,
-  writeDirectoryMarker
-} from "@reefkv/engine"
+import { checkDirectoryMarker, EngineError, readDirectoryMarker, writeDirectoryMarker } from "@reefkv/engine"
 import type { Binding } from "./binding.ts"
 import { removeDurableBatch } from "./durableBatch.ts"
 import { useEarlierManifest } from "./earlierManifest.ts"
 import { kind } from "./kind.ts"
-import { toEngineError } from "./rocksdbError.ts"
+import { missingFile, toEngineError } from "./rocksdbError.ts"
 
 export const dataFolder = "data"
 export const raftFolder = "raft"
@@ -128,13 +122,8 @@ const pairFile = (directory: string, folder: Folder): string => join(directory, 
 
 const checkParts = (directory: string, folders: ReadonlyArray<Folder>): void => {
   for (const folder of folders) {
-    const path = join(directory, folder, firstFile[folder])
-    if (existsSync(path)) continue
-    throw new EngineError({
-      reason: "corrupt",
-      message: `${folder}/${firstFile[folder]} is missing from the store; put it back, or ${rejoinAdvice}`,
-      path
-    })
+    const name = `${folder}/${firstFile[folder]}`
+    if (!existsSync(join(directory, name))) throw missingFile(directory, name)
   }
   const ids = folders.map((folder) => {
     const path = pairFile(directory, folder)

@@ -1,12 +1,13 @@
 /** The binding leaves RocksDB open if one of its threads holds a reference while the last handle is closed. */
-import { expect, test } from "bun:test"
+import { expect, mock, spyOn, test } from "bun:test"
 import { cpSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
+import { closeDatabase } from "../src/closeDatabase.ts"
 import { loadBinding, openRocksdbEngine } from "../src/index.ts"
-import { temporaryDirectory } from "./temporary.ts"
+import { newPath, temporaryDirectory } from "./temporary.ts"
 
 /** The first `closes` closes leave RocksDB open without a handle. A hidden handle stands for the thread's reference. */
 const withBusyThread = (binding, closes) => {
@@ -49,3 +50,35 @@ test.each([0, 1, 3])("files that replace a closed store are read, after %d close
     })
   )
 )
+
+test("a close waits for a running checkpoint, and then closes RocksDB", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const binding = yield* loadBinding()
+      const [directory, copy] = [yield* temporaryDirectory, yield* newPath]
+      const engine = openRocksdbEngine(binding, { directory, syncThread: false })
+      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(2)), { sync: true })
+      const copying = Effect.runFork(engine.checkpoint(copy))
+      yield* engine.close
+      expect(binding.registryStatus().map(({ path }) => path)).not.toContain(join(directory, "data"))
+      yield* Fiber.join(copying)
+      const copied = openRocksdbEngine(binding, { directory: copy })
+      yield* Effect.addFinalizer(() => copied.close)
+      expect(copied.latest.get("default", bytes(1))).toEqual(bytes(2))
+    })
+  ))
+
+/** A binding in which the database at `path` stays open without a handle. */
+const leftOpenAt = (path: string) => ({ registryStatus: () => [{ path, closables: 0 }] })
+const handle = { close: () => undefined }
+
+test("a close does not wait for another store that is open without a handle", () => {
+  const attach = mock(() => handle)
+  closeDatabase(leftOpenAt("other/data"), "own/data", handle, attach)
+  expect(attach).not.toHaveBeenCalled()
+})
+
+test("a close fails if a thread never releases RocksDB", () => {
+  using _wait = spyOn(Atomics, "wait").mockReturnValue("timed-out")
+  expect(() => closeDatabase(leftOpenAt("data"), "data", handle, () => handle)).toThrow("still in use")
+})

@@ -1,12 +1,14 @@
 /** A power loss has kept a new CURRENT, but not the name of the MANIFEST that it points at. */
 import { expect, test } from "bun:test"
-import { readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
-import { Effect, Exit } from "effect"
-import { makeRocksdbStore } from "../src/index.ts"
+import { Effect } from "effect"
+import { useEarlierManifest } from "../src/earlierManifest.ts"
+import { loadBinding, makeRocksdbStore } from "../src/index.ts"
 import { peekRocksdb } from "../src/peek.ts"
+import { rocksdbRemains } from "../src/remains.ts"
 import { newPath } from "./temporary.ts"
 
 const withoutManifest = Effect.gen(function* () {
@@ -36,13 +38,74 @@ test("a look changes nothing, and the store opens from the earlier MANIFEST", ()
     })
   ))
 
-test("a store with a table that is newer than the missing MANIFEST is refused, and keeps that table", () =>
+const newerFiles = ["000051.sst", "000051.blob", "OPTIONS-000052"]
+
+test.each(newerFiles)("a store with %s, which is newer than the missing MANIFEST, is refused unchanged", (name) =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* withoutManifest
-      writeFileSync(join(directory, "data/000051.sst"), "rows")
+      writeFileSync(join(directory, "data", name), "rows")
       const before = filesIn(directory)
-      expect(Exit.isFailure(yield* Effect.exit(valueIn(directory)))).toBe(true)
+      expect(yield* Effect.flip(valueIn(directory))).toMatchObject({
+        reason: "corrupt",
+        message: expect.stringContaining("data/MANIFEST-000050 is missing")
+      })
       expect(filesIn(directory)).toEqual(before)
+    })
+  )
+)
+
+test("a copy with an outdated MANIFEST does not open from it when the one in use is deleted", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [directory, mirror] = [yield* newPath, yield* newPath]
+      for (const value of [1, 2, 3]) {
+        const batch = new WriteBatch().put("default", bytes(1), bytes(value))
+        // The last start writes no table.
+        const write = ({ engine }) => (value === 3 ? Effect.void : engine.write(batch, { sync: true }))
+        yield* Effect.scoped(Effect.flatMap(makeRocksdbStore({ directory }), write))
+        if (value !== 2) cpSync(directory, mirror, { recursive: true })
+      }
+      rmSync(join(mirror, "data", readFileSync(join(mirror, "data/CURRENT"), "latin1").trim()))
+      // Release 0.6 does not write this file.
+      rmSync(join(mirror, "data.durable"))
+      const before = filesIn(mirror)
+      expect((yield* Effect.flip(valueIn(mirror))).reason).toBe("corrupt")
+      expect(filesIn(mirror)).toEqual(before)
+    })
+  ))
+
+test("a salvage reads from the earlier MANIFEST, and changes nothing", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* withoutManifest
+      const before = filesIn(directory)
+      const remains = rocksdbRemains(yield* loadBinding(), directory)
+      const rows = Array.from(remains.read("default"), ({ value }) => [...value])
+      remains.close()
+      expect(rows).toEqual([[2]])
+      expect(filesIn(directory)).toEqual(before)
+    })
+  ))
+
+test("CURRENT is not changed if there is a later MANIFEST than the missing one", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* withoutManifest
+      writeFileSync(join(directory, "data/MANIFEST-000051"), "")
+      const before = filesIn(directory)
+      useEarlierManifest(join(directory, "data"))
+      expect(filesIn(directory)).toEqual(before)
+    })
+  ))
+
+test("undoing the repair keeps a CURRENT that RocksDB has written since", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const folder = join(yield* withoutManifest, "data")
+      const undo = useEarlierManifest(folder)!
+      writeFileSync(join(folder, "CURRENT"), "MANIFEST-000060\n")
+      undo()
+      expect(readFileSync(join(folder, "CURRENT"), "latin1")).toBe("MANIFEST-000060\n")
     })
   ))
