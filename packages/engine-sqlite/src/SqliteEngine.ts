@@ -315,7 +315,12 @@ class SqliteEngineState {
       },
       lostFile: () => (this.file.isLost() ? this.path : undefined),
       reclaim: this.exclusively(() =>
-        this.closed ? Effect.succeed("idle") : Effect.andThen(this.mark.start, () => this.reclaim())
+        this.closed
+          ? Effect.succeed("idle")
+          : this.mark.start.pipe(
+              Effect.andThen(() => this.reclaim()),
+              Effect.tap(this.mark.repeatCheckpoint)
+            )
       ),
       syncFailure: () => this.journal.failed ?? (isSyncFailure(this.fileFailure?.cause) ? this.fileFailure : undefined),
       close: Effect.suspend(() => this.close())

@@ -25,7 +25,10 @@ export interface WorkerFile {
 }
 
 export type Work =
-  /** Copies the write-ahead log into the file. With `syncsFirst` its commits are durable also if a reader prevents that. */
+  /**
+   * Copies the write-ahead log into the file. If a reader prevents that, the answer `hasMore`. With `syncsFirst` the commits are durable
+   * even then.
+   */
   | {
       readonly type: "checkpoint"
       readonly syncsFirst?: boolean
@@ -113,6 +116,7 @@ export class FileServant {
       if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
       if (request.type === "copyNext") return { type: "done", hasMore: !this.copyNext(request.deleted ?? []) }
       if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests(request.stepRanges) }
+      if (request.type === "checkpoint") return { type: "done", hasMore: this.checkpoint(request) }
       if (request.type === "mark") return { type: "done", hasMore: this.mark(request.record) }
       this.perform(request)
       return { type: "done" }
@@ -162,6 +166,14 @@ export class FileServant {
     if (mismatches.length === 0) return
     this.found.push(...mismatches)
     throw new Error(`rows in ${range.cf} do not match their digest, so the file is not rewritten`)
+  }
+
+  private checkpoint({ restartsWal, syncsFirst, truncates }: Extract<Work, { readonly type: "checkpoint" }>): boolean {
+    if (syncsFirst === true) this.wal.sync()
+    const isHeldBack = !checkpointFully(this.db)
+    if (truncates === true) truncateLog(this.db)
+    if (restartsWal === true) restartWal(this.db)
+    return isHeldBack
   }
 
   private mark(record: number): boolean {
@@ -242,14 +254,8 @@ export class FileServant {
     return this.memtables
   }
 
-  private perform(request: Exclude<WorkerRequest, { readonly type: "clear" | "mark" }>): void {
+  private perform(request: Exclude<WorkerRequest, { readonly type: "checkpoint" | "clear" | "mark" }>): void {
     switch (request.type) {
-      case "checkpoint":
-        if (request.syncsFirst === true) this.wal.sync()
-        this.db.pragma("wal_checkpoint(PASSIVE)")
-        if (request.truncates === true) truncateLog(this.db)
-        if (request.restartsWal === true) restartWal(this.db)
-        return
       case "copy":
         this.db.prepare(this.statements().copyFile).run(request.to)
         return

@@ -51,9 +51,15 @@ export class JournalMark {
     this.marked = 0
   }
 
+  /** Returns true if a checkpoint was due, which is then the caller's job. */
+  handOverCheckpoint(): boolean {
+    const wasDue = this.needsCheckpoint
+    this.needsCheckpoint = false
+    return wasDue
+  }
+
   /** Reads the mark, which another connection may have written. */
   refresh(): void {
-    this.needsCheckpoint = false
     try {
       this.marked = readInfo(this.file.connection()).progress.neededRecord
     } catch (cause) {

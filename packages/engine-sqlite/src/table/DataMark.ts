@@ -30,6 +30,8 @@ export class DataMark {
   private sent = 0
   private isDeferred: boolean
   private isStarted = false
+  /** A reader has kept the mark in the write-ahead log, and the worker has to repeat the checkpoint. */
+  private isHeldBack = false
 
   constructor(options: DataMarkOptions) {
     const { file, memtables, path } = options
@@ -66,6 +68,15 @@ export class DataMark {
     return Effect.try({ try: () => this.update(), catch: this.options.toError })
   })
 
+  /** Repeats a checkpoint of the mark that a snapshot or a viewer has held back. Call it regularly after `start`. */
+  readonly repeatCheckpoint: Effect.Effect<void, EngineError> = Effect.try({
+    try: () => {
+      this.update()
+      if (this.isHeldBack && !this.options.file().worker.busy) this.checkpoint()
+    },
+    catch: (cause) => this.options.toError(cause)
+  })
+
   /** A draft that has replaced the file can have an older mark. Throws if a sync fails. */
   onNewFile(): void {
     this.mark.forget()
@@ -80,6 +91,7 @@ export class DataMark {
       if (this.sent < durable.firstOfFile) this.send()
     } else if (options.mayBlock || !this.isStarted) mark.update(durable)
     else {
+      if (mark.handOverCheckpoint()) this.isHeldBack = true
       mark.refresh()
       if (mark.isDue(durable)) this.send()
     }
@@ -90,14 +102,21 @@ export class DataMark {
     this.request({ type: "mark", record: this.sent })
   }
 
+  private checkpoint(): void {
+    if (!this.options.mayWrite()) return
+    this.isHeldBack = false
+    // A read on this thread before the mark was committed keeps its transaction open, which holds back the checkpoint.
+    this.options.file().endRead()
+    this.request({ type: "checkpoint" })
+  }
+
   private request(work: Work): void {
     this.options.file().worker.request(work, (answer) => {
       const failure = failureOf(answer)
       if (isSyncFailure(failure)) this.options.toError(failure)
-      if (answer.type !== "done" || answer.hasMore !== true || !this.options.mayWrite()) return
-      // A read on this thread before the mark was committed keeps its transaction open, which holds back the checkpoint.
-      this.options.file().endRead()
-      this.request({ type: "checkpoint" })
+      if (answer.type !== "done" || answer.hasMore !== true) return
+      this.isHeldBack = true
+      if (work.type === "mark") this.checkpoint()
     })
   }
 }

@@ -236,3 +236,37 @@ test("a mark that the worker writes reaches data.db although a read began before
       expect(yield* opening(yield* copyOf(directory, allButDb), "data")).toBe("corrupt")
     })
   ))
+
+test.each([
+  ["a server", { blockingSyncs: false }, true],
+  ["a server that is still starting", { blockingSyncs: false }, false],
+  ["a program", { blockingSyncs: true }, true]
+])("a mark that a snapshot holds back in %s reaches data.db after its release", (_, options, isStarted) =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* makeSqliteEngine({ directory, syncThread: true, ...options })
+      if (isStarted) yield* engine.reclaim
+      const request = FileWorker.prototype.request
+      const answers: Array<Promise<unknown>> = []
+      spyOn(FileWorker.prototype, "request").mockImplementation(function (work, done) {
+        answers.push(new Promise((resolve) => request.call(this, work, (answer) => resolve(done(answer)))))
+      })
+      const untilIdle = Effect.promise(async () => {
+        while (answers.length > 0) await answers.shift()
+      })
+      const openingCopy = Effect.flatMap(copyOf(directory, allButDb), (copy) => opening(copy, "data"))
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          yield* engine.snapshot
+          yield* parts.data.write(engine, 1)
+          yield* untilIdle
+          yield* Effect.andThen(engine.reclaim, untilIdle)
+          expect(yield* openingCopy).not.toBe("corrupt")
+        })
+      )
+      yield* Effect.andThen(engine.reclaim, untilIdle)
+      expect(yield* openingCopy).toBe("corrupt")
+    })
+  )
+)
