@@ -52,11 +52,15 @@ export const memberHttp = (
   const { view } = member
   const changes = routesHandler(memberRoutes(member, (request) => dispatch(request, true)))
 
-  const onReplaced = (address: string) => (listener: () => void) => {
-    const fiber = run(untilReplaced(member, address))
-    fiber.addObserver((exit) => Exit.isSuccess(exit) && listener())
-    return () => fiber.interruptUnsafe()
-  }
+  /** A change cannot be repeated, and may itself have moved the leadership. So the former leader gets time to answer it. */
+  const onReplaced =
+    (address: string, { method }: HttpRequest) =>
+    (listener: () => void) => {
+      const replaced = untilReplaced(member, address)
+      const fiber = run(method === "GET" ? replaced : Effect.andThen(replaced, Effect.sleep(LEADER_WAIT_MS)))
+      fiber.addObserver((exit) => Exit.isSuccess(exit) && listener())
+      return () => fiber.interruptUnsafe()
+    }
 
   const dispatch = Effect.fnUntraced(function* (
     request: HttpRequest,
@@ -86,7 +90,9 @@ export const memberHttp = (
           }
         }
       }
-      const result = yield* Effect.result(forwardHttp(options.tls, destination, request, onReplaced(destination)))
+      const result = yield* Effect.result(
+        forwardHttp(options.tls, destination, request, onReplaced(destination, request))
+      )
       if (Result.isSuccess(result)) return result.success
       const { isUnsent, message } = result.failure
       const waitedMs = Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6
