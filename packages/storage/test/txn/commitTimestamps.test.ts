@@ -68,6 +68,15 @@ describe("after a read at a timestamp that a program has passed in", () => {
     await world.close()
   })
 
+  test("a transaction commits in one phase only if its minimum commit timestamp is above that timestamp", async () => {
+    const world = await makeTxnWorld()
+    await world.get("k", 900, givenIn(world))
+    const commitTsOf = async (key, minCommitTs) =>
+      (await world.prewrite(500, { [key]: "new" }, { ...onePhase, minCommitTs })).onePcCommitTs
+    expect([await commitTsOf("k", 900n), await commitTsOf("l", 901n)]).toEqual([0n, 901n])
+    await world.close()
+  })
+
   test("a pessimistic transaction commits in one phase only if it has locked after that timestamp", async () => {
     const world = await makeTxnWorld()
     await world.get("k", 900, givenIn(world))
