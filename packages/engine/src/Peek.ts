@@ -12,8 +12,8 @@ export interface Peek {
   readonly getConstant: (cf: ColumnFamily, key: Uint8Array) => Uint8Array | undefined
   readonly isEmpty: () => boolean
   /**
-   * Throws `corrupt` if a record that was not found may have been lost to damage. Call it before a directory is refused for lacking
-   * a record, so that the error names the right cause.
+   * Throws `corrupt` if a record that was not found may have been lost to damage. Call it before a directory that lacks a
+   * record is refused or taken for a new one.
    */
   readonly confirmAbsences?: () => void
 }

@@ -232,6 +232,8 @@ const openError = (
         : error.message
   // A locked directory may become available later; the other errors last until the user changes something.
   const reason = error._tag === "EngineError" && error.reason === "locked" ? "unavailable" : "refused"
-  const code = error._tag === "EngineError" ? codeOfEngine(error) : undefined
+  // The scheduler wraps the errors of its engine.
+  const source = error._tag === "SchedulerError" && error.cause instanceof EngineError ? error.cause : error
+  const code = source._tag === "EngineError" ? codeOfEngine(source) : undefined
   return new KvError({ reason, code, message: `cannot open ${where}: ${why}`, cause: error })
 }

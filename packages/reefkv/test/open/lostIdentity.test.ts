@@ -5,7 +5,10 @@ import { join } from "node:path"
 import { directoryBytes, makeWorkplace } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { admitStore } from "../../../core/src/index.ts"
+import { WriteBatch } from "../../../engine/src/index.ts"
+import { makeSqliteEngine } from "../../../engine-sqlite/src/index.ts"
 import { peekSqlite } from "../../../engine-sqlite/src/peek.ts"
+import { admitScheduler } from "../../../scheduler/src/index.ts"
 import { open } from "../../src/index.ts"
 
 const damage = "the disk has lost or damaged a write"
@@ -24,8 +27,33 @@ test.each([
   const directory = join(workplace.directory, "data")
   await makeWithout(directory, folder, table, key)
   const before = directoryBytes(directory)
-  await expect(open(directory)).rejects.toThrow(damage)
+  await expect(open(directory)).rejects.toMatchObject({ code: "damaged", message: expect.stringContaining(damage) })
   expect(directoryBytes(directory)).toEqual(before)
+})
+
+const admissions = {
+  store: (peek) => admitStore(peek, {}, {}, "V2"),
+  scheduler: admitScheduler
+}
+
+test.each(["store", "scheduler"])("a %s that has lost all of its rows does not start as a new one", async (folder) => {
+  await using workplace = makeWorkplace()
+  const directory = join(workplace.directory, "data")
+  await (await open(directory)).close()
+  {
+    using file = new Database(join(directory, folder, "data.db"))
+    for (const cf of ["default", "lock", "raft", "write"]) file.run(`DELETE FROM cf_${cf}`)
+  }
+  const admit = Effect.flatMap(peekSqlite(join(directory, folder), "engine"), admissions[folder])
+  expect((await Effect.runPromise(Effect.flip(Effect.scoped(admit)))).message).toContain(damage)
+})
+
+test.each(["store", "scheduler"])("a %s whose file never had a row starts as a new one", async (folder) => {
+  await using workplace = makeWorkplace()
+  const directory = join(workplace.directory, "data")
+  await Effect.runPromise(Effect.scoped(makeSqliteEngine({ directory })))
+  const admit = Effect.flatMap(peekSqlite(directory, "engine"), admissions[folder])
+  expect(await Effect.runPromise(Effect.isSuccess(Effect.scoped(admit)))).toBe(true)
 })
 
 test("a store of a cluster that has lost it", async () => {
@@ -34,4 +62,24 @@ test("a store of a cluster that has lost it", async () => {
   await makeWithout(directory, "store", "cf_raft", "store/ident")
   const admit = Effect.flatMap(peekSqlite(join(directory, "store"), "store"), (peek) => admitStore(peek, {}, {}, "V2"))
   expect((await Effect.runPromise(Effect.flip(Effect.scoped(admit)))).message).toContain(damage)
+})
+
+test("damage that is far from a missing record is not given as its cause", async () => {
+  await using workplace = makeWorkplace()
+  const directory = join(workplace.directory, "data")
+  const batch = new WriteBatch()
+  for (let i = 10_000; i < 15_000; i++) batch.put("default", Buffer.from(`k${i}`), new Uint8Array(100))
+  const fill = Effect.flatMap(makeSqliteEngine({ directory }), (engine) => engine.write(batch, { sync: true }))
+  await Effect.runPromise(Effect.scoped(fill))
+  {
+    using file = new Database(join(directory, "data.db"))
+    expect(file.run("DELETE FROM cf_default WHERE key = ?", [Buffer.from("k14999")]).changes).toBe(1)
+  }
+  const confirmAbsence = (key: string) =>
+    Effect.map(peekSqlite(directory, "engine"), (peek) => {
+      expect(peek.get("default", Buffer.from(key))).toBeUndefined()
+      peek.confirmAbsences?.()
+    }).pipe(Effect.scoped, Effect.runPromise)
+  await confirmAbsence("a")
+  await expect(confirmAbsence("k14999")).rejects.toThrow(damage)
 })

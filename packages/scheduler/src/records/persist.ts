@@ -288,11 +288,10 @@ export const peekRecords = (
       }
       const clusterId = randomIdIn("cluster-id", getText("cluster-id"))
       const config = getText("config")
-      const foreign = clusterId === undefined && !peek.isEmpty()
-      if (foreign) peek.confirmAbsences?.()
+      if (clusterId === undefined) peek.confirmAbsences?.()
       return {
         clusterId,
-        foreign,
+        foreign: clusterId === undefined && !peek.isEmpty(),
         bootstrapped: getText("bootstrapped") === "1",
         config: config === undefined ? undefined : JSON.parse(config)
       }

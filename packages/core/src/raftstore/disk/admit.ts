@@ -19,8 +19,10 @@ export const admitStore = Effect.fnUntraced(function* (
   apiVersion: ApiVersion
 ): Effect.fn.Return<void, EngineError | SchedulerError | BootstrapError> {
   const known = yield* peekIdent(peek)
-  if (known === undefined && (yield* readEngine(peek.isEmpty))) return
-  if (known === undefined) yield* readEngine(() => peek.confirmAbsences?.())
+  if (known === undefined) {
+    yield* readEngine(() => peek.confirmAbsences?.())
+    if (yield* readEngine(peek.isEmpty)) return
+  }
   yield* checkIdent(known, peek.isEmpty, scheduler, apiVersion)
   // The scheduler refuses a store that was removed, a second process of a store, and the address of a running store.
   if (known !== undefined && (yield* retryUnavailable(scheduler.isBootstrapped))) {
