@@ -1,6 +1,6 @@
 /**
  * The binding closes RocksDB only if the last handle holds the last reference to it. A thread that reports the end of a flush holds one
- * for a moment, and nobody closes RocksDB after it. RocksDB would then keep its lock, and the next open of the same path in this process
+ * for a moment, and the binding does not try again after that. RocksDB would then keep its lock, and the next open of the same path in this process
  * would get the old state, whatever the files contain by then. Source: the binding's `DBRegistry::PurgeIfUnreferenced`.
  */
 import { EngineError } from "@reefkv/engine"

@@ -53,7 +53,8 @@ export class WriteAheadLog {
 
 /** Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has kept a part of it from being copied. */
 export const checkpointFully = (db: Database): boolean => {
-  const result = db.prepare<[], [busy: number, frames: number, copied: number]>("PRAGMA wal_checkpoint(PASSIVE)")
-  const [busy, frames, copied] = result.raw().get()!
-  return busy === 0 && copied === frames
+  const [{ busy, checkpointed, log }] = db.pragma("wal_checkpoint(PASSIVE)") as [
+    Record<"busy" | "checkpointed" | "log", number>
+  ]
+  return busy === 0 && checkpointed === log
 }

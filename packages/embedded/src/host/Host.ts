@@ -233,7 +233,8 @@ const openError = (
   // A locked directory may become available later; the other errors last until the user changes something.
   const reason = error._tag === "EngineError" && error.reason === "locked" ? "unavailable" : "refused"
   // The scheduler wraps the errors of its engine.
-  const source = error._tag === "SchedulerError" && error.cause instanceof EngineError ? error.cause : error
+  const source =
+    error._tag === "SchedulerError" && "cause" in error && error.cause instanceof EngineError ? error.cause : error
   const code = source._tag === "EngineError" ? codeOfEngine(source) : undefined
   return new KvError({ reason, code, message: `cannot open ${where}: ${why}`, cause: error })
 }
