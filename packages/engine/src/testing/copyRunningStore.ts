@@ -1,5 +1,5 @@
 /** Copies the files of an open store as a crash at one moment leaves them. */
-import { readdirSync, statSync } from "node:fs"
+import { readdirSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
 
 /** Threads of the engine may change files during a copy. Then it is made again, at most this often. */
@@ -19,7 +19,7 @@ export const copyRunningStore = (from: string, to: string): void => {
     const before = namesAndSizes(from)
     const { exitCode } = Bun.spawnSync(["cp", "-r", from, to], { stderr: "ignore" })
     if (exitCode === 0 && namesAndSizes(from) === before) return
-    Bun.spawnSync(["rm", "-rf", to])
+    rmSync(to, { recursive: true, force: true })
   }
   throw new Error(`the files in ${from} change all the time`)
 }
