@@ -72,13 +72,16 @@ const buildClients = (): Promise<number> => {
   return child.exited
 }
 
+/** With Bun's default of 20, the concurrent tests of a file leave each other too little of two cores to meet their timeouts. */
+const concurrentTestsMax = 8
+
 /**
  * At most two files with clusters run at a time, because the timers of clusters need cores that are free. A third lane uses the time
  * that they spend waiting.
  */
 const runLanes = async (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
   const run = (some: ReadonlyArray<string>, options: RunOptions = {}): Promise<Report> =>
-    runTests([...ofTier, ...exactly(some)], { env, ...options })
+    runTests([`--max-concurrency=${concurrentTestsMax}`, ...ofTier, ...exactly(some)], { env, ...options })
   const files = filesOf("system")
   const apart = canHaveOwnNetwork() ? files.filter(isOffline) : []
   const built = hasClients ? buildClients() : Promise.resolve()

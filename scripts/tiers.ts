@@ -17,9 +17,9 @@ const patient: ReadonlyArray<string> = [
   "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.test.ts",
   "packages/engine-rocksdb/test/crash.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.test.ts",
-  "packages/reefkv/test/{interrupted/short,package/fromGit,tikv/collections,tikv/jobs}.system.test.ts",
+  "packages/reefkv/test/{interrupted/short,package/fromGit,tikv/jobs}.system.test.ts",
   "packages/reefkv/test/{judge/short,simulation/simulate*}.test.ts",
-  "packages/sim/test/{disk/disk,mutants/mutants,workloads/scenarios}.test.ts",
+  "packages/sim/test/{mutants/mutants,workloads/scenarios}.test.ts",
   "packages/storage/test/recorded.test.ts",
   "scripts/{released,typeErrors}.system.test.ts"
 ]
@@ -40,7 +40,8 @@ const offline: ReadonlyArray<string> = [
   "packages/reefkv/test/releases/nodes.system.test.ts",
   "packages/reefkv/test/{cli/directoryTools,convert/convert,open/onlyCopy,restore/commands}.system.test.ts",
   "packages/reefkv/test/salvage/salvage.system.test.ts",
-  "packages/reefkv/test/backup/{handover,holder,keysAndKeep,tikv,writers}.system.test.ts"
+  "packages/reefkv/test/backup/{handover,holder,keysAndKeep,tikv,writers}.system.test.ts",
+  "packages/sim/test/disk/disk.test.ts"
 ]
 
 const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
@@ -57,7 +58,8 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/ctl/test/{prompt/prompt,recovery/unsafe,shell}.test.ts",
     "packages/process/test/{frozen,fullDisk,lostScheduler,monitoring,security/rights,security/tls,strangers}.test.ts",
     "packages/process/test/{tracing,upgrade}.test.ts",
-    "packages/reefkv/test/{cli/start,guide/readme,guide/secureGuide,package/executable,package/package}.test.ts"
+    "packages/reefkv/test/{cli/start,guide/readme,guide/secureGuide,package/executable,package/package}.test.ts",
+    "packages/sim/test/disk/disk.test.ts"
   ],
   hunt: [
     "apps/playground/test/{gone,stops,transfers}.test.ts",
@@ -77,7 +79,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/kubernetes/{apiServer,deployment.system}.test.ts",
     "packages/reefkv/test/mistakes/{allForms,mistakes.system}.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
-    "packages/reefkv/test/releases/toGroup.test.ts",
+    "packages/reefkv/test/{releases/toGroup,tikv/collections.system}.test.ts",
     "packages/sim/test/{applications/applications.system,determinism,workloads/generic}.test.ts",
     "packages/sim/test/{workloads/halfBrokenNode,workloads/health}.test.ts",
     "packages/sim/test/{disk/mirror,workloads/random,workloads/seeds,workloads/transactions}.test.ts"
@@ -100,6 +102,7 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     "memory: loads, splits, reads back",
     "sqlite: loads, splits, reads back",
     "memory --processes: loads, splits, reads back",
+    "sqlite --processes: loads, splits, reads back",
     "--load none: starts and stops",
     "--processes: SIGTERM stops it, a second start finds the data",
     '"The cluster is up" with 2 stores',
@@ -112,15 +115,28 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     "the store rejects writes, serves reads, logs it, and accepts writes again"
   ],
   "apps/tab/test/lab.test.ts": ["does to the cluster (seed 2)", "does to the cluster (seed 3)"],
+  "chaos/test/power.test.ts": ["control/sqlite-off loses", "control/sqlite-full loses"],
+  "packages/process/test/node/nodes.system.test.ts": ["nodes go on at new addresses and at each other's"],
+  "packages/reefkv/test/backup/writers.system.test.ts": ["a directory that founds a cluster continues its archive"],
   "packages/reefkv/test/convert/convert.system.test.ts": [
     "a node starts on the new engine with its ids",
     "after a failure at any step only one side opens",
     "a killed database of the first release keeps both of its stores"
   ],
+  "packages/reefkv/test/life/life.system.test.ts": [2, 3, 4, 5].map((seed) => `the life of seed ${seed} from`),
+  "packages/reefkv/test/package/executable.test.ts": ["compose-separate.yaml describes a cluster that serves"],
   "packages/reefkv/test/package/fromGit.system.test.ts": [
-    "Bun runs no script of a dependency, so the first import builds"
+    "Bun runs no script of a dependency, so the first import builds",
+    "npm builds the package while it installs it"
   ],
-  "packages/reefkv/test/life/life.system.test.ts": ["the life of seed 4 from", "the life of seed 5 from"],
+  // The test with vitest compares the same hashes on Node.
+  "packages/reefkv/test/package/package.test.ts": ["simulate has the hashes of Bun in node:test on v2"],
+  // The same releases are opened after a kill, which also needs their journals.
+  "packages/reefkv/test/releases/cluster.system.test.ts": [
+    "/cluster-sqlite-stopped has all keys",
+    "/cluster-rocksdb-stopped has all keys"
+  ],
+  "packages/reefkv/test/releases/nodes.system.test.ts": ["/nodes-stopped has all keys"],
   "packages/sim/test/disk/disk.test.ts": ["its replicas are replaced (seed 9)"],
   "packages/sim/test/mutants/mutants.test.ts": ["the search finds mutants and prints the failure"]
 }
