@@ -49,6 +49,8 @@ const takesSeed = (file: string): boolean =>
   /fast-check|REEFKV_SEED/.test(readFileSync(join(root, file), "utf8"))
 const runFiles = (files: ReadonlyArray<string>, env: Readonly<Record<string, string>>): Promise<Report> =>
   runTests(["--parallel", "--only-failures", ...exactly(files)], { env })
+/** It installs other runtimes and test runners only if `CI` is set. */
+const packageTest = "packages/reefkv/test/package/package.test.ts"
 const jobs = ["--jobs", String(availableParallelism())]
 
 console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
@@ -57,9 +59,10 @@ const plantedBugs = runScript(["sim", "mutants", ...jobs], constants.priority.PR
 finish([
   await runFiles(testFiles().filter(takesSeed), { REEFKV_SEED: seed }),
   await runFiles(
-    [...filesOf("hunt"), ...Object.keys(huntVariants)].filter((file) => !takesSeed(file)),
+    [...filesOf("hunt"), ...Object.keys(huntVariants)].filter((file) => !takesSeed(file) && file !== packageTest),
     {}
   ),
+  await runFiles([packageTest], { CI: "true" }),
   await run("conformance"),
   await run("test:released", "--system"),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),

@@ -17,7 +17,7 @@ const patient: ReadonlyArray<string> = [
   "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.test.ts",
   "packages/engine-rocksdb/test/crash.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.test.ts",
-  "packages/reefkv/test/{interrupted/short,package/fromGit,tikv/jobs}.system.test.ts",
+  "packages/reefkv/test/{interrupted/short,package/fromGit}.system.test.ts",
   "packages/reefkv/test/{judge/short,simulation/simulate*}.test.ts",
   "packages/sim/test/{mutants/mutants,workloads/scenarios}.test.ts",
   "packages/storage/test/recorded.test.ts",
@@ -49,7 +49,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     ...patient,
     "**/*.system.test.ts",
     "apps/{dashboard,tab}/test/page.test.ts",
-    "apps/playground/test/{growth,kill,playground,restart,upgrade}.test.ts",
+    "apps/playground/test/{growth,kill,playground,restart}.test.ts",
     "apps/{scheduler,store}/test/*.test.ts",
     "chaos/test/*.test.ts",
     "examples/test/*.test.ts",
@@ -62,10 +62,10 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/sim/test/disk/disk.test.ts"
   ],
   hunt: [
-    "apps/playground/test/{gone,stops,transfers}.test.ts",
+    "apps/playground/test/{gone,stops,transfers,upgrade}.test.ts",
     "bench/test/{tiny.system,ycsb}.test.ts",
     "chaos/test/{chaos,moreFailedStops}.test.ts",
-    "examples/test/{conduit,guestbook}.test.ts",
+    "examples/test/{conduit,guestbook,jobs.simulated}.test.ts",
     "packages/client/test/tikv/variants.test.ts",
     "packages/core/test/raft/gateway.test.ts",
     "packages/process/test/board.test.ts",
@@ -77,9 +77,10 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/guide/guides.test.ts",
     "packages/reefkv/test/{interrupted,judge,kubernetes,tikv}/long.test.ts",
     "packages/reefkv/test/kubernetes/{apiServer,deployment.system}.test.ts",
-    "packages/reefkv/test/mistakes/{allForms,mistakes.system}.test.ts",
+    "packages/reefkv/test/mistakes/{allForms,guide.system,mistakes.system}.test.ts",
     "packages/reefkv/test/platforms/platforms.test.ts",
-    "packages/reefkv/test/{releases/toGroup,tikv/collections.system}.test.ts",
+    "packages/reefkv/test/releases/{toGroup,toNodes.system}.test.ts",
+    "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
     "packages/sim/test/{applications/applications.system,determinism,workloads/generic}.test.ts",
     "packages/sim/test/{workloads/halfBrokenNode,workloads/health}.test.ts",
     "packages/sim/test/{disk/mirror,workloads/random,workloads/seeds,workloads/transactions}.test.ts"
@@ -96,6 +97,7 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
   "apps/playground/test/kill.test.ts": [
     "of a follower's store: no election follows",
     "of every process at once, on rocksdb",
+    "stopped: it catches up by a snapshot and serves the writes it missed",
     "frozen: it catches up by a snapshot and serves the writes it missed"
   ],
   "apps/playground/test/playground.test.ts": [
@@ -115,29 +117,50 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     "the store rejects writes, serves reads, logs it, and accepts writes again"
   ],
   "apps/tab/test/lab.test.ts": ["does to the cluster (seed 2)", "does to the cluster (seed 3)"],
+  "apps/tab/test/page.test.ts": ["a seed has the hash of the command line"],
   "chaos/test/power.test.ts": ["control/sqlite-off loses", "control/sqlite-full loses"],
+  "packages/ctl/test/commands/removeStore.test.ts": ["a store that has lost its disk is replaced at the same address"],
+  "packages/database/test/collections/bulk/copyFrom.test.ts": ["refuses more rows than it can hold, and gets none"],
+  "packages/format/test/foldCase.test.ts": ["Node gives the same bytes, also in a Turkish locale"],
   "packages/process/test/node/nodes.system.test.ts": ["nodes go on at new addresses and at each other's"],
-  "packages/reefkv/test/backup/writers.system.test.ts": ["a directory that founds a cluster continues its archive"],
+  "packages/reefkv/test/backup/tikv.system.test.ts": ["a continuous backup of TiKV holds old versions"],
+  "packages/reefkv/test/cli/nodeStart.system.test.ts": ["a node that restarts alone names the peers that it lacks"],
+  "packages/reefkv/test/backup/writers.system.test.ts": [
+    "a directory that founds a cluster continues its archive",
+    "the next owner of a directory continues the backup, and one without"
+  ],
   "packages/reefkv/test/convert/convert.system.test.ts": [
     "a node starts on the new engine with its ids",
     "after a failure at any step only one side opens",
     "a killed database of the first release keeps both of its stores"
   ],
-  "packages/reefkv/test/life/life.system.test.ts": [2, 3, 4, 5].map((seed) => `the life of seed ${seed} from`),
+  "packages/reefkv/test/judge/short.test.ts": [
+    "seed 2 gets SQLite's answers with 12 rows",
+    "seed 1 gets SQLite's answers with 140 rows"
+  ],
+  "packages/reefkv/test/life/life.system.test.ts": [1, 2, 3, 4, 5].map((seed) => `the life of seed ${seed} from`),
   "packages/reefkv/test/package/executable.test.ts": ["compose-separate.yaml describes a cluster that serves"],
   "packages/reefkv/test/package/fromGit.system.test.ts": [
     "Bun runs no script of a dependency, so the first import builds",
     "npm builds the package while it installs it"
   ],
-  // The test with vitest compares the same hashes on Node.
-  "packages/reefkv/test/package/package.test.ts": ["simulate has the hashes of Bun in node:test on v2"],
+  "packages/reefkv/test/package/package.test.ts": [
+    // The test with vitest compares the same hashes on Node.
+    "simulate has the hashes of Bun in node:test on",
+    "the tests of schema libraries pass on the package",
+    "jest: fake timers and jsdom",
+    "with the permissions that the guide names, a store closes after large writes"
+  ],
   // The same releases are opened after a kill, which also needs their journals.
   "packages/reefkv/test/releases/cluster.system.test.ts": [
     "/cluster-sqlite-stopped has all keys",
     "/cluster-rocksdb-stopped has all keys"
   ],
   "packages/reefkv/test/releases/nodes.system.test.ts": ["/nodes-stopped has all keys"],
-  "packages/sim/test/disk/disk.test.ts": ["its replicas are replaced (seed 9)"],
+  "packages/sim/test/disk/disk.test.ts": [
+    "its replicas are replaced (seed 9)",
+    "bytes that a run corrupts are corrupted in SQLite's files too"
+  ],
   "packages/sim/test/mutants/mutants.test.ts": ["the search finds mutants and prints the failure"]
 }
 
