@@ -228,6 +228,8 @@ const firstWrite = Effect.fnUntraced(function* (terminal: Terminal) {
 
 const loadAndReport = Effect.fnUntraced(function* (data: DataSet, replicas: number, terminal: Terminal) {
   const client = yield* RawClient
+  // A replica that misses the first splits needs a snapshot of every region.
+  yield* awaitReplicas(client, replicas)
   terminal.line(`loading ${data.pairs.length} keys of ${data.name}`)
   for (const note of data.notes ?? []) terminal.line(`note: ${note}`)
   const loaded = yield* load(client, data, terminal)

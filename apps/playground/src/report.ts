@@ -7,6 +7,8 @@ import type { LoadResult, ReadBackResult } from "./load.ts"
 
 /** How long to wait for the scheduler to place all replicas; after that the report shows the current state. */
 const settleTimeoutMs = 30_000
+/** After a load each change of a region restarts that timeout, up to this limit. */
+const settleMsMax = 180_000
 const settlePollMs = 200
 
 export interface Placement {
@@ -44,13 +46,15 @@ const shapeOf = (regions: ReadonlyArray<RegionDescription>): string =>
 
 /** Waits until no region splits and no replica is moved, or until the timeout. */
 export const settle = Effect.fnUntraced(function* (client: RawClientService, replicas: number) {
-  const giveUpMs = (yield* Clock.currentTimeMillis) + settleTimeoutMs
+  const startMs = yield* Clock.currentTimeMillis
+  let giveUpMs = startMs + settleTimeoutMs
   let shape = ""
   let stableSinceMs = 0
   for (;;) {
     const regions = yield* client.regions()
     const nowMs = yield* Clock.currentTimeMillis
     const present = shapeOf(regions)
+    if (present !== shape) giveUpMs = Math.min(nowMs + settleTimeoutMs, startMs + settleMsMax)
     if (present !== shape || !isSettled(regions, replicas)) stableSinceMs = nowMs
     shape = present
     const settled = nowMs - stableSinceMs >= stableMs
