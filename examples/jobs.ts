@@ -4,7 +4,7 @@
  *    bun run jobs          in memory
  *    bun run jobs data     in files: stop it at any moment, start it again, and it resumes its work
  *
- * Ctrl-C stops it. test/jobs.simulated.test.ts runs `sendInvoice` and `collectPayments` on a cluster with faults.
+ * Ctrl-C stops it. test/jobs.simulated.system.test.ts runs `sendInvoice` and `collectPayments` under faults.
  */
 import { type Consumer, collection, type Database, open, queue, unchecked } from "reefkv"
 

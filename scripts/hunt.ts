@@ -45,12 +45,12 @@ const run = (...args: ReadonlyArray<string>): Promise<Report> => runScript(args)
 
 /** Tests of `simulate` must not get the variable: it would leave them one seed of the many that they ask for. */
 const takesSeed = (file: string): boolean =>
-  !/\/(package|simulate\w*)\.test\.ts$/.test(file) &&
+  !/\/(package|simulate\w*)\.system\.test\.ts$/.test(file) &&
   /fast-check|REEFKV_SEED/.test(readFileSync(join(root, file), "utf8"))
 const runFiles = (files: ReadonlyArray<string>, env: Readonly<Record<string, string>>): Promise<Report> =>
   runTests(["--parallel", "--only-failures", ...exactly(files)], { env })
 /** It installs other runtimes and test runners only if `CI` is set. */
-const packageTest = "packages/reefkv/test/package/package.test.ts"
+const packageTest = "packages/reefkv/test/package/package.system.test.ts"
 const jobs = ["--jobs", String(availableParallelism())]
 
 console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)

@@ -141,8 +141,8 @@ test("a moved test counts as unchanged while its paths lead to the same files an
     expect(await movedRuns(tree, moved, "../../../reefkv/test/rows.ts", "rows.pop()\n")).toBe(false)
     expect(await movedRuns(tree, moved, "../rows.ts")).toBe(false)
     // Only the hunt runs a file at this path.
-    expect(await movedRuns(tree, "packages/reefkv/test/judge/long.test.ts", "../rows.ts")).toBe(false)
-    expect(await movedRuns(tree, "packages/reefkv/test/judge/short.test.ts", "../rows.ts")).toBe(true)
+    expect(await movedRuns(tree, "packages/reefkv/test/judge/long.hunt.test.ts", "../rows.ts")).toBe(false)
+    expect(await movedRuns(tree, "packages/reefkv/test/judge/short.system.test.ts", "../rows.ts")).toBe(true)
   } finally {
     rmSync(folder, { recursive: true })
   }

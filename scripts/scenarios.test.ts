@@ -17,7 +17,9 @@ const filesIn = (row: string): Array<string> => row.match(/(?<=`)[\w-]+(\/[\w-]+
 
 const pathOf = (file: string): string | undefined => {
   const [owner = "", ...rest] = file.split("/")
-  const candidates = [`packages/${owner}/test`, `apps/${owner}/test`].map((at) => `${at}/${rest.join("/")}.test.ts`)
+  const candidates = [`packages/${owner}/test`, `apps/${owner}/test`].flatMap((at) =>
+    ["", ".system", ".hunt"].map((tier) => `${at}/${rest.join("/")}${tier}.test.ts`)
+  )
   // A suite that several tests run is no test file itself.
   const suites = ["src", "test"].map((at) => `packages/${owner}/${at}/${rest.join("/")}.ts`)
   return [...candidates, ...suites].find((path) => existsSync(join(root, path)))

@@ -12,6 +12,8 @@ test("every test file of the project is in a tier", () => {
 test("a new file is quick unless its name says otherwise", () => {
   expect(tierOf("packages/core/test/new.test.ts")).toBe("quick")
   expect(tierOf("packages/core/test/deep/new.system.test.ts")).toBe("system")
+  expect(tierOf("packages/core/test/deep/new.hunt.test.ts")).toBe("hunt")
+  expect(tierOf("packages/core/test/system/hunt.test.ts")).toBe("quick")
 })
 
 test("the variants for the hunt are in files of the other tiers, and the pattern leaves out exactly their names", () => {

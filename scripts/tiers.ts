@@ -1,4 +1,4 @@
-/** Which command runs which test file. A file that no pattern names is in the tier `quick`. */
+/** Which command runs which test file, and in which lane. The suffix of a file decides its tier. */
 import { join } from "node:path"
 
 /** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds, and what takes too long. */
@@ -14,13 +14,13 @@ const waiting: ReadonlyArray<string> = [
  * that the others spend waiting. There a process can get less than a tenth of a core.
  */
 const patient: ReadonlyArray<string> = [
-  "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.test.ts",
-  "packages/engine-rocksdb/test/crash.test.ts",
-  "packages/engine-sqlite/test/{crash,log/logJournal}.test.ts",
+  "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
+  "packages/engine-rocksdb/test/crash.system.test.ts",
+  "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",
   "packages/reefkv/test/{interrupted/short,package/fromGit}.system.test.ts",
-  "packages/reefkv/test/{judge/short,simulation/simulate*}.test.ts",
-  "packages/sim/test/{mutants/mutants,workloads/scenarios}.test.ts",
-  "packages/storage/test/recorded.test.ts",
+  "packages/reefkv/test/{judge/short,simulation/simulate*}.system.test.ts",
+  "packages/sim/test/{mutants/mutants,workloads/scenarios}.system.test.ts",
+  "packages/storage/test/recorded.system.test.ts",
   "scripts/{released,typeErrors}.system.test.ts"
 ]
 
@@ -44,63 +44,20 @@ const offline: ReadonlyArray<string> = [
   "packages/sim/test/disk/disk.test.ts"
 ]
 
-const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
-  system: [
-    ...patient,
-    "**/*.system.test.ts",
-    "apps/{dashboard,tab}/test/page.test.ts",
-    "apps/playground/test/{growth,kill,playground,restart}.test.ts",
-    "apps/{scheduler,store}/test/*.test.ts",
-    "chaos/test/*.test.ts",
-    "examples/test/*.test.ts",
-    "packages/client/test/realCluster.test.ts",
-    "packages/ctl/test/{backup/backup,commands/consistencyCheck,commands/removeStore,commands/status,ctl}.test.ts",
-    "packages/ctl/test/{prompt/prompt,recovery/unsafe,shell}.test.ts",
-    "packages/process/test/{frozen,fullDisk,lostScheduler,monitoring,security/rights,security/tls,strangers}.test.ts",
-    "packages/process/test/{tracing,upgrade}.test.ts",
-    "packages/reefkv/test/{cli/start,guide/readme,guide/secureGuide,package/executable,package/package}.test.ts",
-    "packages/sim/test/disk/disk.test.ts"
-  ],
-  hunt: [
-    "apps/playground/test/{gone,stops,transfers,upgrade}.test.ts",
-    "bench/test/{tiny.system,ycsb}.test.ts",
-    "chaos/test/{chaos,moreFailedStops}.test.ts",
-    "examples/test/{conduit,guestbook,jobs.simulated}.test.ts",
-    "packages/client/test/tikv/variants.test.ts",
-    "packages/core/test/raft/gateway.test.ts",
-    "packages/process/test/board.test.ts",
-    "packages/reefkv/test/{cli/scaleDown,contention,convert/underLoad,hermitage/regions,salvage/trials}.system.test.ts",
-    "packages/reefkv/test/backup/{guide,moveGuide}.system.test.ts",
-    "packages/reefkv/test/backup/{durableDeploys,guideCluster,outages,secured,twentyDeploys}.test.ts",
-    "packages/reefkv/test/betterAuth/suites.system.test.ts",
-    "packages/reefkv/test/frameworks/{builds,deploy,recipes}.test.ts",
-    "packages/reefkv/test/guide/guides.test.ts",
-    "packages/reefkv/test/{interrupted,judge,kubernetes,tikv}/long.test.ts",
-    "packages/reefkv/test/kubernetes/{apiServer,deployment.system}.test.ts",
-    "packages/reefkv/test/mistakes/{allForms,guide.system,mistakes.system}.test.ts",
-    "packages/reefkv/test/platforms/platforms.test.ts",
-    "packages/reefkv/test/releases/{toGroup,toNodes.system}.test.ts",
-    "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
-    "packages/sim/test/{applications/applications.system,determinism,workloads/generic}.test.ts",
-    "packages/sim/test/{workloads/halfBrokenNode,workloads/health}.test.ts",
-    "packages/sim/test/{disk/mirror,workloads/random,workloads/seeds,workloads/transactions}.test.ts"
-  ]
-}
-
 /**
  * Slow variants in files of the other tiers, each given by a part of its name. Only `hunt` runs them. The names are matched in all
  * files, so a part must not occur in another test's name.
  */
 export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
   "apps/playground/test/dataset.test.ts": ["the cities have the properties of the package's own list"],
-  "apps/playground/test/growth.test.ts": ["the second store is killed as soon as"],
-  "apps/playground/test/kill.test.ts": [
+  "apps/playground/test/growth.system.test.ts": ["the second store is killed as soon as"],
+  "apps/playground/test/kill.system.test.ts": [
     "of a follower's store: no election follows",
     "of every process at once, on rocksdb",
     "stopped: it catches up by a snapshot and serves the writes it missed",
     "frozen: it catches up by a snapshot and serves the writes it missed"
   ],
-  "apps/playground/test/playground.test.ts": [
+  "apps/playground/test/playground.system.test.ts": [
     "memory: loads, splits, reads back",
     "sqlite: loads, splits, reads back",
     "memory --processes: loads, splits, reads back",
@@ -110,16 +67,18 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     '"The cluster is up" with 2 stores',
     'a store whose engine fails shows its error, also with --quiet ["--processes"]'
   ],
-  "apps/playground/test/restart.test.ts": [
+  "apps/playground/test/restart.system.test.ts": [
     "the scheduler: stores and clients reconnect",
     "no write is acknowledged and no outdated value is returned; with one store restarted",
     "the store does not start, with an error text that says what to do",
     "the store rejects writes, serves reads, logs it, and accepts writes again"
   ],
   "apps/tab/test/lab.test.ts": ["does to the cluster (seed 2)", "does to the cluster (seed 3)"],
-  "apps/tab/test/page.test.ts": ["a seed has the hash of the command line"],
-  "chaos/test/power.test.ts": ["control/sqlite-off loses", "control/sqlite-full loses"],
-  "packages/ctl/test/commands/removeStore.test.ts": ["a store that has lost its disk is replaced at the same address"],
+  "apps/tab/test/page.system.test.ts": ["a seed has the hash of the command line"],
+  "chaos/test/power.system.test.ts": ["control/sqlite-off loses", "control/sqlite-full loses"],
+  "packages/ctl/test/commands/removeStore.system.test.ts": [
+    "a store that has lost its disk is replaced at the same address"
+  ],
   "packages/database/test/collections/bulk/copyFrom.test.ts": ["refuses more rows than it can hold, and gets none"],
   "packages/format/test/foldCase.test.ts": ["Node gives the same bytes, also in a Turkish locale"],
   "packages/process/test/node/nodes.system.test.ts": ["nodes go on at new addresses and at each other's"],
@@ -134,17 +93,17 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     "after a failure at any step only one side opens",
     "a killed database of the first release keeps both of its stores"
   ],
-  "packages/reefkv/test/judge/short.test.ts": [
+  "packages/reefkv/test/judge/short.system.test.ts": [
     "seed 2 gets SQLite's answers with 12 rows",
     "seed 1 gets SQLite's answers with 140 rows"
   ],
   "packages/reefkv/test/life/life.system.test.ts": [1, 2, 3, 4, 5].map((seed) => `the life of seed ${seed} from`),
-  "packages/reefkv/test/package/executable.test.ts": ["compose-separate.yaml describes a cluster that serves"],
+  "packages/reefkv/test/package/executable.system.test.ts": ["compose-separate.yaml describes a cluster that serves"],
   "packages/reefkv/test/package/fromGit.system.test.ts": [
     "Bun runs no script of a dependency, so the first import builds",
     "npm builds the package while it installs it"
   ],
-  "packages/reefkv/test/package/package.test.ts": [
+  "packages/reefkv/test/package/package.system.test.ts": [
     // The test with vitest compares the same hashes on Node.
     "simulate has the hashes of Bun in node:test on",
     "the tests of schema libraries pass on the package",
@@ -157,11 +116,11 @@ export const huntVariants: Readonly<Record<string, ReadonlyArray<string>>> = {
     "/cluster-rocksdb-stopped has all keys"
   ],
   "packages/reefkv/test/releases/nodes.system.test.ts": ["/nodes-stopped has all keys"],
-  "packages/sim/test/disk/disk.test.ts": [
+  "packages/sim/test/disk/disk.system.test.ts": [
     "its replicas are replaced (seed 9)",
     "bytes that a run corrupts are corrupted in SQLite's files too"
   ],
-  "packages/sim/test/mutants/mutants.test.ts": ["the search finds mutants and prints the failure"]
+  "packages/sim/test/mutants/mutants.system.test.ts": ["the search finds mutants and prints the failure"]
 }
 
 export const isHuntVariant = (file: string, name: string): boolean =>
@@ -185,7 +144,7 @@ export const isPatient = (file: string): boolean => isIn(patient, file)
 export const isOffline = (file: string): boolean => isIn(offline, file) && !isPatient(file)
 
 export const tierOf = (file: string): Tier =>
-  isIn(patterns.hunt, file) ? "hunt" : isIn(patterns.system, file) ? "system" : "quick"
+  /\.hunt\.test\.tsx?$/.test(file) ? "hunt" : /\.system\.test\.tsx?$/.test(file) ? "system" : "quick"
 
 /** Paths from the root, with `/` between their parts, sorted. */
 export const testFiles = (): ReadonlyArray<string> =>

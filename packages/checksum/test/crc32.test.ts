@@ -1,4 +1,4 @@
-/** Node 22 alone needs the care taken here; `packages/reefkv/test/package/package.test.ts` shows it there, in a store. */
+/** Node 22 alone needs the care taken here; `packages/reefkv/test/package/package.system.test.ts` shows it there, in a store. */
 import { expect, test } from "bun:test"
 import Database from "better-sqlite3"
 import { crc32 as crc32InBrowsers, crc32In as crc32InByTable } from "../src/browser.ts"

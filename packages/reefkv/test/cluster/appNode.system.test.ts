@@ -1,4 +1,4 @@
-/** Nodes inside this process, each in its thread. examples/test/guestbook.test.ts kills such processes. */
+/** Nodes inside this process, each in its thread. examples/test/guestbook.system.test.ts kills such processes. */
 import { expect, test } from "bun:test"
 import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"

@@ -1,4 +1,4 @@
-/** A patch decodes with a changed copy of an Effect schema. package.test.ts runs these tests on the built package too. */
+/** A patch decodes with a changed copy of an Effect schema. package.system.test.ts runs these tests on the built package too. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import * as own from "effect"
 import * as later from "effect42"

@@ -1,4 +1,4 @@
-/** The clients of deploy.test.ts, with a load balancer in front of the servers, and a model of what the servers have acknowledged. */
+/** The clients of deploy.hunt.test.ts, with a load balancer in front of the servers, and a model of what the servers have acknowledged. */
 import { expect } from "bun:test"
 import { call, type Server } from "./Workshop.ts"
 

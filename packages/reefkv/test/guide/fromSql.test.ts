@@ -1,4 +1,4 @@
-/** Runs both cells of each table row in docs/guide/from-sql.md on the same data. readme.test.ts runs the page's programs. */
+/** Runs both cells of each table row in docs/guide/from-sql.md on the same data. readme.system.test.ts runs the page's programs. */
 import { Database } from "bun:sqlite"
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"

@@ -1,4 +1,4 @@
-/** Reads docs/guide/operate.md, and the pages that it links to, on a machine of its own; guides.test.ts starts it there. */
+/** Reads docs/guide/operate.md, and the pages that it links to, on a machine of its own; guides.system.test.ts starts it there. */
 import { afterEach, beforeAll, expect, test } from "bun:test"
 import { readdirSync, rmSync } from "node:fs"
 import { Reader, repository } from "./Reader.ts"

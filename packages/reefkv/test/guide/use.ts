@@ -1,4 +1,4 @@
-/** Reads docs/guide/use.md on a machine of its own, with the package in ~/shop; guides.test.ts starts it there. */
+/** Reads docs/guide/use.md on a machine of its own, with the package in ~/shop; guides.system.test.ts starts it there. */
 import { expect, test } from "bun:test"
 import { mkdirSync, symlinkSync } from "node:fs"
 import { homedir } from "node:os"

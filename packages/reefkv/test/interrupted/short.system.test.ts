@@ -1,4 +1,4 @@
-/** A few seeds of interruptCalls.ts. long.test.ts has more. */
+/** A few seeds of interruptCalls.ts. long.hunt.test.ts has more. */
 import { test } from "bun:test"
 import { interruptDatabase, interruptTransactions } from "./interruptCalls.ts"
 

@@ -1,4 +1,4 @@
-/** The fields on which apiServer.test.ts depends, which runs only in the hunt. */
+/** The fields on which apiServer.hunt.test.ts depends, which runs only in the hunt. */
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"

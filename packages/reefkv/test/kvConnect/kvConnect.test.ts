@@ -1,4 +1,4 @@
-/** The server for KV Connect, used by the client that Deno publishes for other runtimes. package.test.ts uses Deno itself. */
+/** The server for KV Connect, used by the client that Deno publishes for other runtimes. package.system.test.ts uses Deno itself. */
 import { afterAll, describe, expect, spyOn, test } from "bun:test"
 import { type Kv, type KvService, KvU64, makeLimitedV8Serializer, openKv } from "@deno/kv"
 import { denokv } from "@reefkv/wire"

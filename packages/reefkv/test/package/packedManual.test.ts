@@ -1,4 +1,4 @@
-/** The manual as the tarball has it. package.test.ts checks its links again in the built package. */
+/** The manual as the tarball has it. package.system.test.ts checks its links again in the built package. */
 import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"

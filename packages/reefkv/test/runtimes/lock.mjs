@@ -1,6 +1,6 @@
 /**
  * A program that copies the directory of its open store, and prints what others find in it then. It sees their
- * additions only if it still has its lock. `package.test.ts` runs it.
+ * additions only if it still has its lock. `package.system.test.ts` runs it.
  *
  *    lock.mjs DIRECTORY COMMAND...   the command starts this program on the same runtime
  *    lock.mjs DIRECTORY              tries to open the store, and does not close it

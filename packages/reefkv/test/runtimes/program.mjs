@@ -1,5 +1,5 @@
 /**
- * A program of a user: `package.test.ts` runs it with the installed package, several times on one directory.
+ * A program of a user: `package.system.test.ts` runs it with the installed package, several times on one directory.
  *
  *    create    writes, and closes the database
  *    write     writes, and runs until it is killed

@@ -1,4 +1,4 @@
-/** Run by `package.test.ts` with the address of a scheduler. With `write` it first stores more than a small region holds. */
+/** Run by `package.system.test.ts` with the address of a scheduler. With `write` it first stores more than a small region holds. */
 import { connect } from "reefkv"
 
 const [mode, address] = process.argv.slice(2)

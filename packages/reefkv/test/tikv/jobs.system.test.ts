@@ -1,4 +1,4 @@
-/** The tests of locks, queues and jobs on virtual time, through the strict front. long.test.ts has the slower ones. */
+/** The tests of locks, queues and jobs on virtual time, through the strict front. long.hunt.test.ts has the slower ones. */
 import { testOnTikv } from "./target.ts"
 
 testOnTikv([

@@ -1,6 +1,6 @@
 /**
  * The chapter "Rolling upgrade" of docs/guide/upgrade.md: its commands are run as they stand there, for each process of a cluster that clients use
- * all the time. packages/process/test/upgrade.test.ts opens the data of earlier releases.
+ * all the time. packages/process/test/upgrade.system.test.ts opens the data of earlier releases.
  */
 import { expect, test } from "bun:test"
 import { chmodSync, readFileSync, writeFileSync } from "node:fs"

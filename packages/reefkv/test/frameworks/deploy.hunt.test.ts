@@ -1,6 +1,6 @@
 /**
  * A Next.js application (`deployed/`) is deployed and rolled back under load, on one directory. `hunt` runs it; alone it is
- * `bun test packages/reefkv/test/frameworks/deploy.test.ts`.
+ * `bun test packages/reefkv/test/frameworks/deploy.hunt.test.ts`.
  *
  *    version 1 ─▶ 1, while 2 is built ─▶ 1 and 2 ─▶ 2 ─▶ 2 and 1 ─▶ 1
  *

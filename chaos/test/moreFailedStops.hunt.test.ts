@@ -1,4 +1,4 @@
-/** As failedStop.test.ts, for the other ways to run a store. It starts several servers, so it belongs to `hunt`. */
+/** As failedStop.system.test.ts, for the other ways to run a store. It starts several servers, so it belongs to `hunt`. */
 import { expect } from "bun:test"
 import { join } from "node:path"
 import { freeAddresses, makeWorkplace } from "@reefkv/process/testing"

@@ -1,6 +1,6 @@
 /**
  * Runs the commands and programs of docs/guide as they stand there: guide/house.sh gives them a machine of their own, with the
- * addresses and folders that the guides use. The chapter "Upgrade" is tested in apps/playground/test/upgrade.test.ts, and the
+ * addresses and folders that the guides use. The chapter "Upgrade" is tested in apps/playground/test/upgrade.system.test.ts, and the
  * guide for Go, Java and Rust by `bun run conformance guide`.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"

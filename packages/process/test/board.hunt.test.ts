@@ -1,6 +1,6 @@
 /**
  * The panels of `deploy/monitoring/grafana.json` in a real Prometheus, which scrapes a cluster that works: each query must return
- * data, in the unit that the panel shows. monitoring.test.ts compares the names without a Prometheus.
+ * data, in the unit that the panel shows. monitoring.system.test.ts compares the names without a Prometheus.
  */
 import { expect, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"

@@ -12,7 +12,7 @@ const drawn = ["mix", "mix", "small", "lifecycle", "raw", "ttl", "health", "back
 )
 const others = rng.shuffle(workloads.filter((one) => !drawn.includes(one))).slice(0, 10)
 
-console.log(`random set ${base}: REEFKV_SIM_SEED=${base} bun test packages/sim/test/workloads/random.test.ts`)
+console.log(`random set ${base}: REEFKV_SIM_SEED=${base} bun test packages/sim/test/workloads/random.hunt.test.ts`)
 
 for (const [i, workload] of [...drawn, ...others].entries()) {
   const seed = base + i
