@@ -1,18 +1,18 @@
 /**
- * Only this module and effectSchema.ts read the internals of zod, valibot, arktype and Effect. Standard Schema has nothing but
- * `validate`, which lists no fields, and which may be slow or have effects.
+ * Only this module, statedOutputs.ts and effectSchema.ts read the internals of zod, valibot, arktype and Effect.
+ * Standard Schema has nothing but `validate`, which lists no fields, and which may be slow or have effects.
  */
 import { Effect, Exit, Option } from "effect"
 import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
 import { runEffect } from "./runEffect.ts"
 
 /** An object of a library. Its properties are checked as they are read. */
-type Node = Readonly<Record<string, unknown>>
+export type Node = Readonly<Record<string, unknown>>
 
-const nodeAt = (value: unknown, ...path: ReadonlyArray<string>): Node =>
+export const nodeAt = (value: unknown, ...path: ReadonlyArray<string>): Node =>
   path.reduce<Node>((node, name) => Object(node[name]), Object(value))
-const listOf = (nodes: unknown): ReadonlyArray<Node> => (Array.isArray(nodes) ? nodes : [])
-const called = (getter: unknown): unknown => (typeof getter === "function" ? getter() : getter)
+export const listOf = (nodes: unknown): ReadonlyArray<Node> => (Array.isArray(nodes) ? nodes : [])
+export const called = (getter: unknown): unknown => (typeof getter === "function" ? getter() : getter)
 
 interface Reader {
   readonly of: (node: unknown) => LazyPart
@@ -49,7 +49,7 @@ const wrapper = (kind: string, wrapped: LazyPart): Part => {
   return { ...around([wrapped], optionalKinds.includes(kind) ? [...nulls, undefined] : nulls), output: "input" }
 }
 
-const zodKindOf = (node: unknown): string =>
+export const zodKindOf = (node: unknown): string =>
   String(
     nodeAt(node, "_zod", "def")["type"] ?? String(nodeAt(node, "_def")["typeName"]).slice("Zod".length)
   ).toLowerCase()
@@ -160,7 +160,14 @@ const valibotStructure = (kind: string, node: Node): Part => {
 }
 
 /** These actions leave their own output as it is. */
-const settledActions = new Set<unknown>(["brand", "flavor", "readonly", "trim", "to_lower_case", "to_upper_case"])
+export const settledActions = new Set<unknown>([
+  "brand",
+  "flavor",
+  "readonly",
+  "trim",
+  "to_lower_case",
+  "to_upper_case"
+])
 
 /** Source: valibot.dev/api, the properties of each schema. */
 const valibot: Reader = readerWith((node) => {
@@ -227,7 +234,7 @@ const decodedAbsence = (links: ReadonlyArray<Node>): unknown => {
   return runEffect(decoding, (exit) => (Exit.isSuccess(exit) ? exit.value : undefined))
 }
 
-const linksOf = (node: unknown): ReadonlyArray<Node> => listOf(nodeAt(node)["encoding"])
+export const linksOf = (node: unknown): ReadonlyArray<Node> => listOf(nodeAt(node)["encoding"])
 
 const effectStructure = (node: Node): Part => {
   const unwrapped = (nodes: unknown) => effect.all(listOf(nodes).map((one) => ("_tag" in one ? one : one["type"])))

@@ -1,0 +1,28 @@
+/** The basic types that a field can have in the output of a schema. */
+import { eachElement } from "@reefkv/format/internal"
+import type { Schema } from "./Part.ts"
+import { type BasicType, type Output, statedOutputsOf } from "./statedOutputs.ts"
+
+const outputsBelow = (output: Output, step: string): ReadonlyArray<Output> => {
+  if (output.type === "object") return (output.fields.get(step) ?? output.rest)()
+  if (!("rest" in output)) return [{ type: output.type === "unknown" ? "unknown" : "undefined" }]
+  if (step !== eachElement) return [{ type: "unknown" }]
+  return [...(output.items ?? []), output.rest].flatMap((element) => element())
+}
+
+/**
+ * Undefined unless the schema states the types. `path` has the names of fields, and `eachElement` for the elements of
+ * an array or a set. The types include "undefined" if the field or one of its parents may be absent.
+ */
+export const basicTypesAt = (schema: Schema, path: ReadonlyArray<string>): ReadonlySet<BasicType> | undefined => {
+  const outputs = path.reduce(
+    (parents, step) => parents.flatMap((parent) => outputsBelow(parent, step)),
+    statedOutputsOf(schema)()
+  )
+  const types = new Set<BasicType>()
+  for (const { type } of outputs) {
+    if (type === "unknown") return undefined
+    if (type !== "default") types.add(type)
+  }
+  return types
+}

@@ -1,0 +1,341 @@
+/**
+ * Reads the output type that a schema states, without running a refinement or a transform. The result may allow more
+ * than the schema does, but never less: whatever is not understood here is "unknown".
+ */
+import { called, linksOf, listOf, type Node, nodeAt, settledActions, zodKindOf } from "./libraries.ts"
+import { memoized, type Schema } from "./Part.ts"
+
+type ScalarType = "string" | "number" | "NaN" | "bigint" | "boolean" | "date" | "invalid date" | "null" | "undefined"
+
+/** Most schemas of numbers and dates refuse NaN and an invalid Date, so these are types of their own. */
+export type BasicType = ScalarType | "object" | "array" | "map" | "set"
+
+/** The alternatives for one value. They are read when they are needed, because a recursive schema has no end. */
+export type Outputs = () => ReadonlyArray<Output>
+
+export type Output =
+  | { readonly type: "unknown" }
+  | { readonly type: ScalarType; readonly literal?: unknown }
+  /** An absent value gets a default. `make` is set if the library does not check that default. */
+  | { readonly type: "default"; readonly make?: () => unknown }
+  | ObjectOutput
+  /** `items` are the first elements of a tuple, and `rest` describes all other elements. */
+  | { readonly type: "array" | "map" | "set"; readonly items?: ReadonlyArray<Outputs>; readonly rest: Outputs }
+
+export interface ObjectOutput {
+  readonly type: "object"
+  /** The outputs of an optional field include "undefined". */
+  readonly fields: ReadonlyMap<string, Outputs>
+  /** The values of all other fields. */
+  readonly rest: Outputs
+  /** Arrays, dates and all other objects count too. */
+  readonly isAnyObject?: boolean
+}
+
+/** Undefined for a function or a symbol. */
+export const basicTypeOf = (value: unknown): BasicType | undefined => {
+  const type = typeof value
+  if (type === "function" || type === "symbol") return undefined
+  if (type !== "object") return Number.isNaN(value) ? "NaN" : type
+  if (value === null) return "null"
+  if (value instanceof Date) return Number.isNaN(value.getTime()) ? "invalid date" : "date"
+  return Array.isArray(value) ? "array" : value instanceof Map ? "map" : value instanceof Set ? "set" : "object"
+}
+
+const unknown: ReadonlyArray<Output> = [{ type: "unknown" }]
+const anything: Outputs = () => unknown
+const scalars = (...types: ReadonlyArray<ScalarType>): ReadonlyArray<Output> => types.map((type) => ({ type }))
+
+const scalarsByName = new Map<unknown, ReadonlyArray<Output>>([
+  ...(["string", "number", "bigint", "boolean", "date", "null", "undefined"] as const).map(
+    (type) => [type, scalars(type)] as const
+  ),
+  ["nan", scalars("NaN")],
+  ["template_literal", scalars("string")],
+  ["templateliteral", scalars("string")]
+])
+const named = (name: unknown): ReadonlyArray<Output> => scalarsByName.get(name) ?? unknown
+
+const literals = (values: Iterable<unknown>): ReadonlyArray<Output> =>
+  Array.from(values, (literal): Output => {
+    const type = basicTypeOf(literal)
+    const isScalar = type !== undefined && (literal === null || typeof literal !== "object")
+    return isScalar ? { type: type as ScalarType, literal } : { type: "unknown" }
+  })
+
+const without = (outputs: Outputs, ...types: ReadonlyArray<string>): ReadonlyArray<Output> =>
+  outputs().filter(({ type }) => !types.includes(type))
+
+const optional =
+  (outputs: Outputs): Outputs =>
+  () => [...outputs(), { type: "undefined" }]
+
+const objectOf = (fields: Iterable<readonly [unknown, Outputs]>, rest: Outputs = anything): ObjectOutput => ({
+  type: "object",
+  fields: new Map([...fields].filter((field): field is [string, Outputs] => typeof field[0] === "string")),
+  rest
+})
+
+/** Only an intersection of objects is understood. */
+const intersectionOf = (sides: ReadonlyArray<Outputs>): ReadonlyArray<Output> => {
+  const all = sides.flatMap((side) => side())
+  const objects = all.filter((one) => one.type === "object")
+  if (all.length !== sides.length || objects.length !== sides.length) return unknown
+  return [objectOf(objects.flatMap(({ fields }) => [...fields]))]
+}
+
+/** The most wrappers, unions and lazy schemas around one value. A union that contains itself would have no end. */
+const nestingMax = 64
+let nesting = 0
+
+const readerWith = (read: (node: Node) => ReadonlyArray<Output>): ((node: unknown) => Outputs) => {
+  const outputsAt = memoized((node: Node): Outputs => {
+    let outputs: ReadonlyArray<Output> | undefined
+    return () => {
+      if (outputs !== undefined || nesting >= nestingMax) return outputs ?? unknown
+      outputs = unknown
+      nesting += 1
+      try {
+        outputs = read(node)
+      } finally {
+        nesting -= 1
+      }
+      return outputs
+    }
+  })
+  return (node) => (node === undefined || node === null ? anything : outputsAt(nodeAt(node)))
+}
+
+/** Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
+const zod: (node: unknown) => Outputs = readerWith((node) => {
+  const def = nodeAt(nodeAt(node, "_zod")["def"] ?? node["_def"])
+  const kind = zodKindOf(node)
+  const inner = zod(def["innerType"])
+  switch (kind) {
+    case "object": {
+      const shape = Object.entries(nodeAt(called(def["shape"])))
+      const fields = shape.map(([name, field]) => {
+        const isOptional = nodeAt(field, "_zod")["optout"] === "optional"
+        return [name, isOptional ? optional(zod(field)) : zod(field)] as const
+      })
+      return [objectOf(fields, zod(def["catchall"]))]
+    }
+    case "record":
+      return [objectOf([], def["mode"] === "loose" ? anything : zod(def["valueType"]))]
+    case "array":
+      return [{ type: kind, rest: zod(def["element"] ?? def["type"]) }]
+    case "tuple":
+      return [{ type: "array", items: listOf(def["items"]).map(zod), rest: zod(def["rest"]) }]
+    case "map":
+    case "set":
+      return [{ type: kind, rest: zod(def["valueType"]) }]
+    case "union":
+    case "discriminatedunion":
+      return listOf(def["options"]).flatMap((option) => zod(option)())
+    case "intersection":
+      return intersectionOf([zod(def["left"]), zod(def["right"])])
+    case "enum":
+    case "nativeenum":
+    case "literal":
+      return literals(Object.values(def["entries"] ?? def["values"] ?? [def["value"]]))
+    case "optional":
+      return optional(inner)()
+    case "nullable":
+      return [...inner(), { type: "null" }]
+    case "nonoptional":
+      return without(inner, "undefined")
+    case "default":
+      return [...without(inner, "undefined"), { type: "default", make: () => called(def["defaultValue"]) }]
+    case "prefault":
+      return [...inner(), { type: "default" }]
+    case "readonly":
+      return inner()
+    case "branded":
+      return zod(def["type"])()
+    case "lazy":
+      return zod(called(def["getter"]))()
+    case "pipe":
+    case "pipeline":
+      return zod(def["out"])()
+    case "effects":
+      return nodeAt(def, "effect")["type"] === "transform" ? unknown : zod(def["schema"])()
+    default:
+      return named(kind)
+  }
+})
+
+/** Source: valibot.dev/api, the properties of each schema. */
+const valibot: (node: unknown) => Outputs = readerWith((node) => {
+  if ("fallback" in node) return unknown
+  const last = listOf(node["pipe"]).findLast(
+    ({ kind, type }) => kind === "schema" || (kind === "transformation" && !settledActions.has(type))
+  )
+  if (last?.["kind"] === "schema") return valibot(last)()
+  // `to_number`, `to_date` and the like state their type. Other transformations do not.
+  if (last !== undefined) return named(/^to_(\w+)$/.exec(String(last["type"]))?.[1])
+  if (node["entries"] !== undefined) {
+    const fields = Object.entries(nodeAt(node, "entries")).map(([name, field]) => {
+      // The pipe of an optional field does not run if the field is absent.
+      const { default: given, type } = nodeAt(field)
+      const isOptional = given === undefined && ["optional", "exact_optional", "nullish"].includes(String(type))
+      return [name, isOptional ? optional(valibot(field)) : valibot(field)] as const
+    })
+    return [objectOf(fields, valibot(node["rest"]))]
+  }
+  if (node["items"] !== undefined) {
+    return [{ type: "array", items: listOf(node["items"]).map(valibot), rest: valibot(node["rest"]) }]
+  }
+  const { type } = node
+  const wrapped = valibot(node["wrapped"])
+  const absent: Output = { type: node["default"] === undefined ? "undefined" : "default" }
+  switch (type) {
+    case "record":
+      return [objectOf([], valibot(node["value"]))]
+    case "array":
+    case "map":
+    case "set":
+      return [{ type, rest: valibot(node["item"] ?? node["value"]) }]
+    case "union":
+    case "variant":
+      return listOf(node["options"]).flatMap((option) => valibot(option)())
+    case "intersect":
+      return intersectionOf(listOf(node["options"]).map(valibot))
+    case "picklist":
+    case "enum":
+    case "literal":
+      return literals(listOf(node["options"] ?? [node["literal"]]))
+    case "optional":
+    case "exact_optional":
+    case "undefinedable":
+      return [...wrapped(), absent]
+    case "nullable":
+      return [...wrapped(), { type: "null" }]
+    case "nullish":
+      return [...wrapped(), { type: "null" }, absent]
+    case "non_optional":
+      return without(wrapped, "undefined")
+    case "non_nullable":
+      return without(wrapped, "null")
+    case "non_nullish":
+      return without(wrapped, "null", "undefined")
+    case "lazy":
+      // A getter with a parameter chooses a schema by the input, and an asynchronous one returns no schema at once.
+      return nodeAt(node, "getter")["length"] === 0 && !node["async"] ? valibot(called(node["getter"]))() : unknown
+    default:
+      return named(type)
+  }
+})
+
+const arktypeStructure = ({ index, optional: optionals, required, sequence }: Node): Output => {
+  if (sequence !== undefined) {
+    const { defaultables, optionals, postfix, prefix, variadic } = nodeAt(sequence, "inner")
+    const rest = (defaultables ?? optionals ?? postfix) === undefined ? arktype(variadic) : anything
+    return { type: "array", items: listOf(prefix).map(arktype), rest }
+  }
+  const fields = [...listOf(required), ...listOf(optionals)].map((field): readonly [unknown, Outputs] => {
+    const inner = nodeAt(field, "inner")
+    const outputs = arktype(inner["value"])
+    if ("default" in inner) return [inner["key"], () => [...outputs(), { type: "default" }]]
+    return [inner["key"], field["kind"] === "optional" ? optional(outputs) : outputs]
+  })
+  const ofAllKeys = listOf(index).find((one) => nodeAt(one, "signature")["expression"] === "string")
+  return { ...objectOf(fields, arktype(ofAllKeys?.["value"])), isAnyObject: true }
+}
+
+/** Source: `@ark/schema`, the `kind` and `inner` of its nodes. */
+const arktype: (node: unknown) => Outputs = readerWith((node) => {
+  const inner = nodeAt(node, "inner")
+  switch (node["kind"]) {
+    case "union":
+      return listOf(inner["branches"]).flatMap((branch) => arktype(branch)())
+    case "unit":
+      return literals([inner["unit"]])
+    case "domain":
+      return inner["numberAllowsNaN"] ? scalars("number", "NaN") : named(inner["domain"])
+    case "proto":
+      if (inner["proto"] === Array) return [{ type: "array", rest: anything }]
+      if (inner["proto"] !== Date) return unknown
+      return inner["dateAllowsInvalid"] ? scalars("date", "invalid date") : scalars("date")
+    case "alias":
+      return arktype(node["resolution"])()
+    case "morph":
+      // The last step is a node, or else a function of the program, which has no `kind`.
+      return arktype(inner["declaredOut"] ?? listOf(inner["morphs"]).at(-1))()
+    case "intersection":
+      if (inner["structure"] === undefined) return arktype(inner["domain"] ?? inner["proto"])()
+      return [arktypeStructure(nodeAt(inner, "structure", "inner"))]
+    default:
+      return unknown
+  }
+})
+
+/** Effect's `Number` allows NaN, unless it has one of these built-in checks. */
+const checksWithoutNaN = new Set<unknown>(["effect/schema/isFinite", "effect/schema/isInt"])
+
+const refusesNaN = (checks: unknown): boolean =>
+  listOf(checks).some(
+    (check) => checksWithoutNaN.has(nodeAt(check, "annotations", "representation")["id"]) || refusesNaN(check["checks"])
+  )
+
+/** Source: Effect's `SchemaAST`, where a node describes the decoded value. Effect 3 has the second names. */
+const effect: (node: unknown) => Outputs = readerWith((node) => {
+  // Middleware can replace an error by a fallback.
+  if (linksOf(node).some((link) => nodeAt(link, "transformation")["_tag"] === "Middleware")) return unknown
+  const memberOf = (member: Node): Outputs => {
+    const type = "_tag" in member ? member : member["type"]
+    return member["isOptional"] || nodeAt(type, "context")["isOptional"] ? optional(effect(type)) : effect(type)
+  }
+  switch (node["_tag"]) {
+    case "Objects":
+    case "TypeLiteral": {
+      const [fields, indexes] = [listOf(node["propertySignatures"]), listOf(node["indexSignatures"])]
+      // An empty struct takes every value but null and undefined.
+      if (fields.length + indexes.length === 0) return unknown
+      const { parameter, type } = nodeAt(indexes.length === 1 ? indexes[0] : undefined)
+      const { _tag, checks } = nodeAt(parameter)
+      const rest = String(_tag).startsWith("String") && checks === undefined ? effect(type) : anything
+      const entries = fields.map((field) => [field["name"], memberOf(field)] as const)
+      return [objectOf(entries, rest)]
+    }
+    case "Arrays":
+    case "TupleType": {
+      const [rest, ...trailing] = listOf(node["rest"]).map(memberOf)
+      const items = listOf(node["elements"]).map(memberOf)
+      return [{ type: "array", items, rest: rest === undefined || trailing.length > 0 ? anything : rest }]
+    }
+    case "Union":
+      return listOf(node["types"]).flatMap((member) => effect(member)())
+    case "Literal":
+      return literals([node["literal"]])
+    case "Enum":
+    case "Enums":
+      return literals(listOf(node["enums"]).map((pair) => pair["1"]))
+    case "Suspend":
+      return effect(called(node["thunk"] ?? node["f"]))()
+    case "Refinement":
+      return effect(node["from"])()
+    case "Transformation":
+      return effect(node["to"])()
+    case "Number":
+    case "NumberKeyword":
+      return refusesNaN(node["checks"]) ? scalars("number") : scalars("number", "NaN")
+    case "Declaration": {
+      const { expected, representation } = nodeAt(node, "annotations")
+      if (nodeAt(representation)["id"] === "effect/schema/Date") return scalars("date")
+      const type = expected === "ReadonlyMap" ? "map" : expected === "ReadonlySet" ? "set" : undefined
+      return type === undefined ? unknown : [{ type, rest: effect(listOf(node["typeParameters"]).at(-1)) }]
+    }
+    default:
+      return named(String(node["_tag"]).replace("Keyword", "").toLowerCase())
+  }
+})
+
+/** The output of `unchecked` and of other libraries is unknown. */
+export const statedOutputsOf = (schema: Schema): Outputs => {
+  const { ast, internal } = nodeAt(schema)
+  const { vendor } = schema["~standard"]
+  if (vendor === "zod") return zod(schema)
+  if (vendor === "valibot") return valibot(schema)
+  if (vendor === "arktype") return arktype(internal)
+  return vendor === "effect" ? effect(ast) : anything
+}
