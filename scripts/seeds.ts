@@ -1,0 +1,111 @@
+/** Reads the tests' sources to find which tests `REEFKV_SEED` reaches, and which have a constant seed. */
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { root, testFiles } from "./tiers.ts"
+
+/** The text of each file, by its path from the root. */
+export type Sources = ReadonlyMap<string, string>
+
+/** The tests of the product, their support files, and the suites that packages share. */
+export const testSources = (): Sources =>
+  new Map(
+    ["{packages,apps}/*/test/**", "{bench,chaos,examples}/test/**", "packages/*/src/testing"]
+      .flatMap((folder) => [...new Bun.Glob(`${folder}/*.{ts,tsx}`).scanSync(root)])
+      .map((file) => file.replaceAll("\\", "/"))
+      .filter((file) => !file.includes("/node_modules/"))
+      .map((file) => [file, readFileSync(join(root, file), "utf8")])
+  )
+
+const isTest = (file: string): boolean => /\.test\.tsx?$/.test(file)
+
+const drawsCases =
+  /\bfc\.(assert|check|sample)\(|\b(seedOr|seedRange)\(|\bnewSeed\b|REEFKV_SEED("\]| \?\?|.*\} = process)/
+
+/** For `simulate` the variable means "only this seed", but its tests need the many seeds that they ask for. */
+const ofSimulate = /^packages\/reefkv\/test\/simulation\//
+
+const importedNames = (text: string): ReadonlyArray<string> =>
+  Array.from(text.matchAll(/^import \{([^}]*)\} from/gm), ([, list]) => list!.match(/\w+/g) ?? []).flat()
+
+/**
+ * The exports of support files that draw random cases, themselves or through other declarations. Whole modules would be too
+ * coarse: most tests of engines import a helper from the module of a suite that they do not run.
+ */
+const seededExports = (supports: ReadonlyArray<string>): ReadonlySet<string> => {
+  const exported = new Set<string>()
+  for (let known = -1; known < exported.size; ) {
+    known = exported.size
+    for (const text of supports) {
+      const seeded = new Set(importedNames(text).filter((name) => exported.has(name)))
+      if (seeded.size === 0 && !drawsCases.test(text)) continue
+      const declarations = `\n${text}`.split(/\n(?=(?:export )?(?:const|let|class|(?:async )?function\*?) \w)/).slice(1)
+      for (let local = -1; local < seeded.size; ) {
+        local = seeded.size
+        for (const code of declarations) {
+          if (!drawsCases.test(code) && !code.match(/\w+/g)!.some((word) => seeded.has(word))) continue
+          const name = /(?:const|let|class|function\*?) (\w+)/.exec(code)![1]!
+          seeded.add(name)
+          if (code.startsWith("export ")) exported.add(name)
+        }
+      }
+    }
+  }
+  return exported
+}
+
+export const seededAmong = (sources: Sources): ReadonlyArray<string> => {
+  const exported = seededExports([...sources].filter(([file]) => !isTest(file)).map(([, text]) => text))
+  return [...sources]
+    .filter(([file]) => isTest(file) && !ofSimulate.test(file))
+    .filter(([, text]) => drawsCases.test(text) || importedNames(text).some((name) => exported.has(name)))
+    .map(([file]) => file)
+}
+
+/** The test files whose cases depend on `REEFKV_SEED`, as paths from the root, sorted. */
+export const seededFiles = (): ReadonlyArray<string> => {
+  const seeded = new Set(seededAmong(testSources()))
+  return testFiles().filter((file) => seeded.has(file))
+}
+
+/** In the options of a property, a seed takes precedence over the one that seed.ts sets. */
+const seedOption = /[{,]\s*seed\s*[:,}]/g
+
+const literalSeed = new RegExp(
+  [
+    String.raw`\b(?:const|let) (?:seed|SEED|\w+Seed) (?:=|of) \[?\d`,
+    String.raw`\b(?:makeRng|new Rng|randomOf|randomFrom|seeded\w*)\(["\d]`,
+    String.raw`\.each\(\[\d[\d, ]*\]\)\(\s*"[^"]*",\s*(?:async )?\(seed\b`,
+    String.raw`\blet state = \d[\d_]*\n(?:.*\n){0,2}.*\bstate = \((?:Math\.imul\(state|state \*)`
+  ].join("|"),
+  "g"
+)
+
+/** A seed that must stay, such as that of a regression test, has a comment that begins so, on one of the two lines above it. */
+const excuse = /\/[/*]+ Fixed seed: \w/
+
+/** Tests that may have literal seeds, though not in the options of a property. */
+export const withLiteralSeeds: ReadonlyArray<string> = [
+  // Samples of searches that the hunt runs with new seeds. The seeds are chosen to reach certain states.
+  "packages/sim/test/{disk,workloads}/*",
+  "packages/reefkv/test/{interrupted,judge,salvage}/*",
+  // The seed is what these test.
+  "packages/reefkv/test/simulation/*",
+  // Statistics, which leave their tolerance with some seeds.
+  "bench/test/{workloads,zipfian}.test.ts",
+  "packages/database/test/queues/taking.test.ts"
+]
+
+const linesOf = (text: string, pattern: RegExp): ReadonlyArray<number> => {
+  const lines = text.split("\n")
+  return Array.from(text.matchAll(pattern), (match) => match.index + match[0].search(/\w/))
+    .map((at) => text.slice(0, at).split("\n").length)
+    .filter((line) => !lines.slice(Math.max(0, line - 3), line).some((above) => excuse.test(above)))
+}
+
+/** The places, as `file:line`, that give random cases a seed which `REEFKV_SEED` cannot change. */
+export const constantSeeds = (sources: Sources, exempt = withLiteralSeeds): ReadonlyArray<string> =>
+  [...sources].flatMap(([file, text]) => {
+    const ofProperties = text.includes('"fast-check"') ? linesOf(text, seedOption) : []
+    const literals = exempt.some((pattern) => new Bun.Glob(pattern).match(file)) ? [] : linesOf(text, literalSeed)
+    return Array.from(new Set([...literals, ...ofProperties]), (line) => `${file}:${line}`)
+  })
