@@ -53,6 +53,11 @@ export interface ScanOptions {
   readonly reverse: boolean
   readonly keyOnly: boolean
   readonly limit: number
+  /**
+   * Above 1, only the first of every `sampleStep` live keys is returned or counted. Locked keys are all reported, and
+   * take no place in the sample. Source: tikv `Scanner::scan` in `src/storage/txn/store.rs`.
+   */
+  readonly sampleStep?: number
   /** Undefined: all keys are. */
   readonly isShown?: ((key: Uint8Array) => boolean) | undefined
   /** Keys are counted here, up to its own limit. The pairs are only the errors. */
@@ -89,8 +94,11 @@ export class ScanWalk implements Walk {
   private readonly range: KeyRange
   /** A count that needs nothing but the number of live keys. */
   private readonly plainCount: KeyCount | undefined
-  /** No key is hidden from the client, and no newer version is an error. */
+  /** No key is hidden from the client or left out of a sample, and no newer version is an error. */
   private readonly isPlain: boolean
+  private readonly sampleStep: number
+  /** The live keys that were found, in the sample or not. */
+  private liveKeys = 0
   /** The last row of the key whose versions are being read, if `hasCurrent`. */
   private readonly current = new RowCursor()
   private hasCurrent = false
@@ -118,7 +126,8 @@ export class ScanWalk implements Walk {
     this.rows = (options.count?.limit ?? options.limit) + seekRows
     this.over = options.limit === 0 && options.count === undefined
     this.locks = new LockCursor(range, read, options.reverse)
-    this.isPlain = options.isShown === undefined && !read.onlyNewest
+    this.sampleStep = Math.max(options.sampleStep ?? 1, 1)
+    this.isPlain = options.isShown === undefined && !read.onlyNewest && this.sampleStep === 1
     const count = this.isPlain ? options.count : undefined
     this.plainCount = count
     const countBlock = count && ((block: Block, view: ReadView) => this.countBlock(count, block, view))
@@ -148,7 +157,7 @@ export class ScanWalk implements Walk {
     // The first step has the latest state, whose locks are in memory.
     this.locks.preload(reader)
     const left = options.count?.left ?? options.limit - this.reply.count
-    const wanted = Math.min(left, entries, lookupsMax)
+    const wanted = Math.min(left * this.sampleStep, entries, lookupsMax)
     // A count cannot add a block while keys before it wait.
     let seen = blocks.advance(view, this.plainCount === undefined ? wanted : 1, entries)
     if (blocks.keys.length > 0) seen += this.lookUp(reader, blocks.keys.splice(0, wanted).map(bytesOfName))
@@ -299,8 +308,13 @@ export class ScanWalk implements Walk {
     return this.orAddError(() => {
       if (this.read.onlyNewest)
         checkNotNewer(this.read, key, { commitTs: timestampOf(change.key()), write: decodeWrite(change.value()) })
-      return !isPutAt(change) || this.addPut(reader.view, change)
+      return !isPutAt(change) || this.skipsLiveKey() || this.addPut(reader.view, change)
     })
+  }
+
+  /** Call it once for each live key. True if the key is not in the sample. */
+  private skipsLiveKey(): boolean {
+    return this.liveKeys++ % this.sampleStep !== 0
   }
 
   private addPut(view: ReadView, put: RowCursor): boolean {
@@ -328,7 +342,8 @@ export class ScanWalk implements Walk {
     if (isShown?.(key.user) === false) return true
     const goesOn = this.orAddError(() => {
       checkCommitted(key, lock, this.read)
-      return lock.type !== "put" || this.add(key, keyOnly || count !== undefined ? EMPTY : reader.valueOf(key, lock))
+      if (lock.type !== "put" || this.skipsLiveKey()) return true
+      return this.add(key, keyOnly || count !== undefined ? EMPTY : reader.valueOf(key, lock))
     })
     this.rowsRead += rowsPerLock
     if (!goesOn || count === undefined || this.rowsRead < countRowsMax) return goesOn

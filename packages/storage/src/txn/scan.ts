@@ -45,7 +45,7 @@ export const planScan = (
   reply: ReplyPairs
 ): Plan<kvrpcpb.ScanResponse> => {
   const { config } = env
-  const { context, countLimit, endKey, keyOnly, limit, reverse, showsReadable, startKey, version } = request
+  const { context, countLimit, endKey, keyOnly, limit, reverse, sampleStep, showsReadable, startKey, version } = request
   const refuse = (error: kvrpcpb.KeyError) =>
     ({ type: "answer", reply: ScanResponse.create(failedPairs(error)) }) as const
   // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
@@ -70,7 +70,7 @@ export const planScan = (
       reverse,
       walk: (range, { id }) => {
         const { onSummarized } = config
-        const options = { keyOnly, limit, reverse, isShown: filters.get(request), count, onSummarized }
+        const options = { keyOnly, limit, reverse, sampleStep, isShown: filters.get(request), count, onSummarized }
         return new ScanWalk(read, range, options, reply, env.summary.forScan(id))
       },
       reply: () => withEncodedList(ScanResponse.create({ counted: count?.reply, showsReadable }), "pairs", reply.list())
