@@ -7,6 +7,12 @@ import { txnCommand } from "./txnCommand.ts"
 
 const { Action, CheckSecondaryLocksResponse, CheckTxnStatusResponse } = kvrpcpb
 
+/**
+ * client-java sends Long.MAX_VALUE as the current time to expire a lock whose TTL is 0. Taken for a read, it would keep
+ * the store from calculating commit timestamps until its restart.
+ */
+const javaMaxTs = 2n ** 63n - 1n
+
 const actions = {
   rolledBack: Action.NoAction,
   expired: Action.TTLExpireRollback,
@@ -40,7 +46,8 @@ export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcp
   regionError: (regionError) => CheckTxnStatusResponse.create({ regionError }),
   failed: (error) => CheckTxnStatusResponse.create({ error }),
   run: (txn, request, { txnMemory }) => {
-    for (const ts of [request.lockTs, request.currentTs, request.callerStartTs]) txnMemory.onRead(ts)
+    for (const ts of [request.lockTs, request.callerStartTs]) txnMemory.onRead(ts)
+    if (request.currentTs !== javaMaxTs) txnMemory.onRead(request.currentTs)
     const status = checkTxnStatus(txn, request)
     if (status.type === "committed") txnMemory.onCommitted(txn.startTs)
     return replyOf(status)

@@ -115,3 +115,13 @@ test("region errors name transactional keys and bounds in their stored form", as
   expect(regionError?.keyNotInRegion).toMatchObject({ key: encodeMemcomparable(bytes("z")), endKey: middle })
   await w.close()
 })
+
+test("client-java's Long.MAX_VALUE expires a lock, and does not count as a read in the future", async () => {
+  const w = await makeTxnWorld()
+  await w.prewrite(10, { k: "v" }, { lockTtl: 0 })
+  const check = { context: w.context(), primaryKey: bytes("k"), lockTs: 10n, currentTs: 2n ** 63n - 1n }
+  const { action } = await w.call(kvCheckTxnStatus, CheckTxnStatusRequest.create(check))
+  expect(action).toBe(kvrpcpb.Action.TTLExpireRollback)
+  expect((await w.prewrite(100, { k: "v" }, { tryOnePc: true })).onePcCommitTs).toBe(101n)
+  await w.close()
+})
