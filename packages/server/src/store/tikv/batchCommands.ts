@@ -33,6 +33,7 @@ import { waitersText } from "@reefkv/wire/internal/replies"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
 import { ForwardedCommands } from "./forwarding/ForwardedCommands.ts"
+import { batchReplyForGo, libraryOf } from "./misreadReplies.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
 /** While the store is slow, its clients are told so at this interval. Source: tikv `health-feedback-interval`. */
@@ -86,6 +87,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
   private isHalfClosed = false
   private lastAcceptedId = 0
   private readonly wantsNotice: boolean
+  private readonly isGoClient: boolean
   /** What the client knows about this store's health. */
   private feedbackScore = 1
   private feedbackSentMs = 0
@@ -101,6 +103,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.flow = flow
     this.call = call
     this.wantsNotice = call.metadata(drainHeader) !== undefined
+    this.isGoClient = libraryOf(call) === "grpc-go"
     const target = calls.forwardTargetOf(call)
     if (typeof target === "string") this.fail(target, GrpcCode.unavailable)
     else if (target !== undefined) {
@@ -248,7 +251,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     const bytes = replyBytes(reply.value)
     if (reply.case === "getHealthFeedback") this.isFeedbackAsked = true
     this.readyIds.push(id)
-    this.ready.push({ cmd: reply })
+    this.ready.push({ cmd: this.isGoClient ? batchReplyForGo(reply) : reply })
     this.readyBytes.push(bytes)
     this.readyBytesTotal += bytes
     this.call.replies?.hold(bytes)

@@ -7,6 +7,7 @@ import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
 import { forwardedRead } from "@reefkv/grpc/internal"
 import { type Command, type CommandRequest, everyCommand } from "@reefkv/storage"
 import { denialOf } from "./keyAccess.ts"
+import { replyForClient } from "./misreadReplies.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
 export const unaryCommands = (calls: TikvCalls): ReadonlyArray<Binding> =>
@@ -20,7 +21,8 @@ const unaryCommand = <Request extends CommandRequest, Response>(
   const { times } = calls
   const { clients, clocks, storage, traces } = calls.parts
   const kind = times.kindOf(command.method.name)
-  return unary(command.method, (request, reply, call) => {
+  return unary(command.method, (request, plainReply, call) => {
+    const reply = replyForClient(command.method.name, call, plainReply)
     kind.calls++
     const arrivedMs = times.arrived()
     const refusal = calls.clusterRefusal(request.context)
