@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import type { Report } from "./report.ts"
 import { exactly, finish, lowerPriority, runTests } from "./runTests.ts"
-import { filesOf, huntVariants, root, testFiles } from "./tiers.ts"
+import { filesOf, root, testFiles } from "./tiers.ts"
 
 const refuse = (problem: string): never => {
   console.error(`${problem}\nusage: bun run hunt [--minutes M] [--seed N]`)
@@ -59,7 +59,7 @@ const plantedBugs = runScript(["sim", "mutants", ...jobs], constants.priority.PR
 finish([
   await runFiles(testFiles().filter(takesSeed), { REEFKV_SEED: seed }),
   await runFiles(
-    [...filesOf("hunt"), ...Object.keys(huntVariants)].filter((file) => !takesSeed(file) && file !== packageTest),
+    filesOf("hunt").filter((file) => !takesSeed(file) && file !== packageTest),
     {}
   ),
   await runFiles([packageTest], { CI: "true" }),

@@ -3,10 +3,12 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseCases, parseReport, type Report, slowestFiles } from "./report.ts"
-import { isHuntVariant, root } from "./tiers.ts"
+import { root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
 export const testTimeoutMs = 120_000
+/** With Bun's default of 20, the concurrent tests of a file leave each other too little of two cores to meet their timeouts. */
+export const concurrentTestsMax = 8
 const slowestShown = 40
 /** On Linux such a process gets a third of the time of a normal one. */
 const lowPriority = 5
@@ -15,14 +17,20 @@ export const lowerPriority = (pid: number, to = lowPriority): void => setPriorit
 
 /**
  * All cores run tests, so the runtime's own threads only take time from them. Without its last tier of compilation and its
- * parallel collector, the simulator's tests need about a fifth less CPU. Clusters of processes run with the defaults.
+ * parallel collector, the simulator's tests need about a fifth less CPU. The allocator keeps freed memory for the next
+ * test, which saves time in the kernel. Clusters of processes run with the defaults.
  */
-export const withoutThreads = { BUN_JSC_useFTLJIT: "0", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" }
+export const withoutThreads = {
+  BUN_JSC_useFTLJIT: "0",
+  BUN_JSC_useConcurrentGC: "0",
+  BUN_JSC_numberOfGCMarkers: "1",
+  MIMALLOC_PURGE_DELAY: "-1"
+}
 
 /** Without `./` Bun takes a path for a filter, which other files may match too. */
 export const exactly = (files: ReadonlyArray<string>): ReadonlyArray<string> => files.map((file) => `./${file}`)
 
-const inOwnNetwork = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+export const inOwnNetwork = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 
 /** It needs Linux, the rights of root, and iproute2. */
 export const canHaveOwnNetwork = (): boolean =>
@@ -72,7 +80,7 @@ export const runTests = async (
   }
   // `--only-failures` hides these names, and a test that is always skipped would go unnoticed.
   for (const test of parseCases(xml)) {
-    if (test.isSkipped && !isHuntVariant(test.file, test.name)) console.log(`skipped: ${test.file}: ${test.name}`)
+    if (test.isSkipped) console.log(`skipped: ${test.file}: ${test.name}`)
   }
   const report = parseReport(xml)
   // A crash, or an error between tests, must not look like a success.

@@ -11,6 +11,7 @@ import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import {
   canHaveOwnNetwork,
+  concurrentTestsMax,
   exactly,
   finish,
   lowerPriority,
@@ -19,7 +20,7 @@ import {
   withoutThreads
 } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isOffline, isPatient, isWaiting, root, withoutHuntVariants } from "./tiers.ts"
+import { filesOf, isOffline, isPatient, isWaiting, root } from "./tiers.ts"
 
 type Env = Readonly<Record<string, string>>
 
@@ -51,7 +52,7 @@ const runConformance = async (env: Env = {}): Promise<Report> => {
 /** A worker keeps its modules from file to file: loading them again for each would take longer than most tests. */
 const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.json"]
 
-const ofTier = ["--only-failures", `--test-name-pattern=${withoutHuntVariants}`]
+const ofTier = ["--only-failures"]
 
 const runQuick = (): Promise<ReadonlyArray<Report>> => {
   const run = (flags: ReadonlyArray<string>, files: ReadonlyArray<string>) =>
@@ -71,9 +72,6 @@ const buildClients = (): Promise<number> => {
   lowerPriority(child.pid, buildPriority)
   return child.exited
 }
-
-/** With Bun's default of 20, the concurrent tests of a file leave each other too little of two cores to meet their timeouts. */
-const concurrentTestsMax = 8
 
 /**
  * At most two files with clusters run at a time, because the timers of clusters need cores that are free. A third lane uses the time

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { filesOf, huntVariants, root, testFiles, tierOf, withoutHuntVariants } from "./tiers.ts"
+import { filesOf, root, testFiles, tierOf } from "./tiers.ts"
 
 test("every test file of the project is in a tier", () => {
   const everywhere = [
@@ -14,13 +14,4 @@ test("a new file is quick unless its name says otherwise", () => {
   expect(tierOf("packages/core/test/deep/new.system.test.ts")).toBe("system")
   expect(tierOf("packages/core/test/deep/new.hunt.test.ts")).toBe("hunt")
   expect(tierOf("packages/core/test/system/hunt.test.ts")).toBe("quick")
-})
-
-test("the variants for the hunt are in files of the other tiers, and the pattern leaves out exactly their names", () => {
-  const pattern = new RegExp(withoutHuntVariants)
-  expect([...filesOf("quick"), ...filesOf("system")]).toEqual(expect.arrayContaining(Object.keys(huntVariants)))
-  for (const part of Object.values(huntVariants).flat()) {
-    expect(`a group ${part} and more`).not.toMatch(pattern)
-    expect(part.slice(1)).toMatch(pattern)
-  }
 })

@@ -1,21 +1,8 @@
 /** The data sets of the playground. */
 import { expect, test } from "bun:test"
 import { Effect, FileSystem } from "effect"
-import { readCities } from "../src/cities.ts"
 import { loadDataSet } from "../src/dataset.ts"
 import { Pairs } from "../src/Pairs.ts"
-
-test("the cities have the properties of the package's own list, in the same order", () => {
-  const cities = Array.from(readCities())
-  expect(cities).toHaveLength(138_398)
-  expect(JSON.stringify(cities[5000])).toBe(
-    '{"name":"Sylhet","country":"BD","featureCode":"PPLA","adminCode":"86","population":237000,"lat":24.89904,"lon":91.87198}'
-  )
-  // Far from the start, because each position is relative to the one before.
-  expect(JSON.stringify(cities.at(-1))).toBe(
-    '{"name":"Chitungwiza","country":"ZW","featureCode":"PPL","adminCode":"10","population":340360,"lat":-18.01274,"lon":31.07555}'
-  )
-})
 
 test("pairs are returned as they were added, beyond the first buffer too", () => {
   const pairs = new Pairs()

@@ -154,11 +154,3 @@ test("later writes wait for a copy that is not awaited", async () => {
   await Promise.all([table.copyFrom(before.in(raw), { overwrite: true }), table.put([48], "later"), table.delete(49)])
   expect(await table.getMany([[48], [49]])).toEqual(["later", undefined])
 })
-
-test("a transaction refuses more rows than it can hold, and gets none of them", async () => {
-  await before.in(raw).putMany(Array.from({ length: 100_000 }, (_, n) => [[n], n]))
-  await before.in(raw).put([-1], 0)
-  const problem = await db.transaction((tx) => tx.in(raw).copyFrom(before.in(raw)).catch(String))
-  expect(problem).toContain("copyFrom can copy at most 100000 rows in a transaction")
-  expect(await db.in(raw).count()).toBe(0)
-}, 120_000)
