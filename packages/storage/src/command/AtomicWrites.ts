@@ -7,6 +7,10 @@
  * the key would have read the value before it. So the latch is held until the outcome is known, and the reply comes as late
  * as that. A store that stops or loses leadership answers all its proposals.
  *
+ * A commit whose timestamp needs the scheduler's confirmation first waits without its latches, so that a silent scheduler
+ * holds up no other request. Then it runs again, and a newer read may have raised its timestamp. With steady reads that
+ * would never end, so the second run keeps its latches and its timestamp for one more answer.
+ *
  * Writes without latches can still come between the read and the write of an atomic command. An exclusive sweep must not lose
  * them: it reads after those that this store has received, and later ones wait for its latches.
  */
@@ -23,11 +27,12 @@ import { compareBytes, type errorpb, type KeyRange, mapKey, regionError } from "
 import { Effect, Exit } from "effect"
 import { VersionBounds } from "../mvcc/VersionBounds.ts"
 import { type Fork, storeStopping } from "../region/SlicedReads.ts"
-import type { AtomicPlan, SweepPlan } from "./Command.ts"
+import type { AtomicPlan, SweepPlan, UnconfirmedCommit } from "./Command.ts"
 import type { CommitTimestamps } from "./CommitTimestamps.ts"
 import { KeyLatches } from "./KeyLatches.ts"
 import { type LockWaits, lockWaitMsMax } from "./LockWaits.ts"
 import type { Reads, Refuse } from "./Reads.ts"
+import { latchedWaitMsMax, type SchedulerWaits, schedulerWaitMsMax } from "./SchedulerWaits.ts"
 
 const NO_DEADLINE_MS = Number.MAX_SAFE_INTEGER
 
@@ -36,11 +41,15 @@ export interface AtomicWritesParts {
   readonly reads: Reads
   readonly commits: CommitTimestamps
   readonly lockWaits: LockWaits
+  readonly schedulerWaits: SchedulerWaits
   readonly fork: Fork
   readonly monotonicMs: () => number
   /** How many commands may wait for the latch of one key. Further commands get ServerIsBusy. */
   readonly latchWaitersMax: number
 }
+
+type LatchedPlan<Response> = Pick<AtomicPlan<Response>, "keys" | "run" | "isAllowedOnFullDisk"> &
+  Pick<SweepPlan<Response>, "isExclusive">
 
 export class AtomicWrites {
   private readonly parts: AtomicWritesParts
@@ -73,10 +82,10 @@ export class AtomicWrites {
   /** Latches the keys, reads them, and writes what the plan makes of them. */
   run<Response>(
     header: RequestHeader,
-    plan: Pick<AtomicPlan<Response>, "keys" | "run" | "isAllowedOnFullDisk"> & Pick<SweepPlan<Response>, "isExclusive">,
+    plan: LatchedPlan<Response>,
     refuse: Refuse,
     done: (response: Response) => void,
-    /** Set when the request has waited for a lock before: all its waits together have one end. */
+    /** Set when the request has waited for a lock or for the scheduler before: all its waits together have one end. */
     waitEndsMs?: number
   ): void {
     const { isAllowedOnFullDisk, isExclusive, keys, run } = plan
@@ -91,7 +100,7 @@ export class AtomicWrites {
       const latest: ReadRequest = { header, keys, replicaRead: false, isAfterWrites: isExclusive }
       this.parts.reads.read(latest, releaseAndRefuse, ({ term, view }) => {
         const bounds = this.versionBounds.above(this.parts.commits.floorOf(header.regionId))
-        const { commitsAfterTs, reply, wait, writes } = run(view, bounds)
+        const { commitsAfterTs, reply, unconfirmed, wait, writes } = run(view, bounds)
         if (writes.length === 0) {
           release()
           if (wait === undefined) done(reply)
@@ -110,30 +119,69 @@ export class AtomicWrites {
           }
           return
         }
-        this.versionBounds.onWrites(writes)
+        if (unconfirmed !== undefined && (waitEndsMs === undefined || !this.parts.commits.isReady(header.regionId))) {
+          release()
+          this.awaitScheduler(header, plan, unconfirmed, refuse, done, waitEndsMs)
+          return
+        }
         const commit =
           commitsAfterTs === undefined ? undefined : this.parts.commits.begin(header.regionId, names, commitsAfterTs)
-        this.parts.router.write(
-          { header: { ...header, term, deadlineMs: NO_DEADLINE_MS }, commands: writes, isAllowedOnFullDisk },
-          (result) => {
-            if (commit !== undefined) this.parts.commits.end(commit)
-            // Before the latches are free. Otherwise a request that has arrived during this write would overtake those that wait.
-            if (result._tag === "Written") this.parts.lockWaits.onWritten(writes)
-            release()
-            if (result._tag === "Written") done(reply)
-            else {
-              refuse(toErrorpb(result))
-              // The write may still be applied, and then no call says so.
-              this.parts.lockWaits.releaseRegion(header.regionId)
+        const propose = (): void => {
+          this.versionBounds.onWrites(writes)
+          this.parts.router.write(
+            { header: { ...header, term, deadlineMs: NO_DEADLINE_MS }, commands: writes, isAllowedOnFullDisk },
+            (result) => {
+              if (commit !== undefined) this.parts.commits.end(commit)
+              // Before the latches are free. Otherwise a request that has arrived during this write would overtake those that wait.
+              if (result._tag === "Written") this.parts.lockWaits.onWritten(writes)
+              release()
+              if (result._tag === "Written") done(reply)
+              else {
+                refuse(toErrorpb(result))
+                // The write may still be applied, and then no call says so.
+                this.parts.lockWaits.releaseRegion(header.regionId)
+              }
             }
+          )
+        }
+        if (unconfirmed === undefined || waitEndsMs === undefined) {
+          propose()
+          return
+        }
+        const endsMs = Math.min(waitEndsMs, this.parts.monotonicMs() + latchedWaitMsMax)
+        this.parts.schedulerWaits.add(header.regionId, unconfirmed.ts, endsMs, ({ type }) => {
+          if (type === "reached") {
+            propose()
+            return
           }
-        )
+          if (commit !== undefined) this.parts.commits.end(commit)
+          release()
+          this.awaitScheduler(header, plan, unconfirmed, refuse, done, waitEndsMs)
+        })
       })
     }
     const isAccepted = this.latches.acquire(names, latched, { hasWaited: waitEndsMs !== undefined })
     if (!isAccepted) {
       refuse(regionError.serverIsBusy(`${this.parts.latchWaitersMax} atomic commands wait for one key`))
     }
+  }
+
+  /** Waits without latches until the scheduler has reached the timestamp, and then runs the plan again. */
+  private awaitScheduler<Response>(
+    header: RequestHeader,
+    plan: LatchedPlan<Response>,
+    { onFuture, ts }: UnconfirmedCommit<Response>,
+    refuse: Refuse,
+    done: (response: Response) => void,
+    waitEndsMs: number | undefined
+  ): void {
+    const { monotonicMs, schedulerWaits } = this.parts
+    const endsMs = waitEndsMs ?? Math.min(header.deadlineMs || NO_DEADLINE_MS, monotonicMs() + schedulerWaitMsMax)
+    schedulerWaits.add(header.regionId, ts, endsMs, (result) => {
+      if (result.type === "reached") this.run(header, plan, refuse, done, endsMs)
+      else if (result.type === "future") done(onFuture(result.aheadMs))
+      else refuse(result.error)
+    })
   }
 
   /** Plain writes of these keys wait until the returned function is called. */

@@ -159,8 +159,16 @@ export interface Outcome<Response> {
   readonly reply: Response
   /** The writes commit, or can commit, at a timestamp that this store calculated. It is above this one. */
   readonly commitsAfterTs?: bigint | undefined
+  readonly unconfirmed?: UnconfirmedCommit<Response> | undefined
   /** Wait for this lock, then run the plan again. `reply` is sent if the lock stays. No writes. */
   readonly wait?: LockWait<Response>
+}
+
+/** The writes must not be proposed before the scheduler has reached `ts`: rule 5 in CommitTimestamps.ts. */
+export interface UnconfirmedCommit<Response> {
+  readonly ts: bigint
+  /** The reply if `ts` is too far in the future to wait for it. */
+  readonly onFuture: (aheadMs: number) => Response
 }
 
 export interface LockWait<Response> {

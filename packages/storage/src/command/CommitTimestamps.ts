@@ -1,6 +1,6 @@
 /**
  * Commit timestamps that this store calculates, for async commit and commits in one phase. Other commits get theirs from the
- * scheduler, after every read that is under way. A calculated one needs four rules to be as good:
+ * scheduler, after every read that is under way. A calculated one needs these rules to be as good:
  *
  * 1. It is above the timestamp of every read that was served: `TxnMemory.maxTs`.
  * 2. From its calculation until its write is applied, reads of the same keys wait, because the view does not have it yet.
@@ -11,6 +11,9 @@
  * 4. It is not in the future, where later readers would miss the commit. Rule 1 would put it there after a read in the future. So
  *    the client marks each read whose timestamp a program has passed in, and transactions that are not newer than such a read
  *    commit in two phases: `TxnMemory.givenTs`.
+ * 5. A client that cannot fall back to two phases (`hasNoFallback` in txn/prewrite.ts) always gets a calculated timestamp or
+ *    an error. Where rule 3 or 4 demands the fallback, its writes are held back until the scheduler has reached that
+ *    timestamp: `AtomicWrites.run` and SchedulerWaits.ts.
  *
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
@@ -70,6 +73,8 @@ export class CommitTimestamps implements RegionObserver {
   /** Led regions that need a timestamp, and those for which it was requested. */
   private unasked = new Set<RegionId>()
   private asked: Set<RegionId> | undefined
+  /** The callers of `nextTimestamp` for which no timestamp was requested yet. */
+  private unaskedCallers = new Set<(ts: bigint) => void>()
   private readonly underWay = new Map<RegionId, ChurnSet<CommitUnderWay>>()
 
   constructor(
@@ -90,6 +95,21 @@ export class CommitTimestamps implements RegionObserver {
   get unready(): number {
     return this.unasked.size + (this.asked?.size ?? 0)
   }
+
+  /** True if this store leads the region, and rule 3 is fulfilled. */
+  isReady(regionId: RegionId): boolean {
+    return this.ready.has(regionId)
+  }
+
+  /** A timestamp that is requested after this call. When it arrives, the regions that were unready at the call are ready. */
+  readonly nextTimestamp: Effect.Effect<bigint> = Effect.callback((resume) => {
+    const callers = this.unaskedCallers
+    const caller = (ts: bigint): void => resume(Effect.succeed(ts))
+    callers.add(caller)
+    if (this.asked === undefined) this.ask()
+    return Effect.sync(() => void callers.delete(caller))
+  })
+
   /** The highest commit timestamp that can be calculated now; 0n if none can. */
   max(regionId: RegionId): bigint {
     return this.ready.has(regionId) ? composeTimestamp(this.nowSeconds() * 1_000 + aheadMsMax, 0) : 0n
@@ -189,18 +209,21 @@ export class CommitTimestamps implements RegionObserver {
     this.asked?.delete(regionId)
   }
 
-  /** One request serves all regions that wait for it. Those that come later need a later one. */
+  /** One request serves all regions and callers that wait for it. Those that come later need a later one. */
   private ask(): void {
     const regions = this.unasked
     this.unasked = new Set()
     this.asked = regions
+    const callers = this.unaskedCallers
+    this.unaskedCallers = new Set()
     const answered = (exit: Exit.Exit<bigint, unknown>) =>
       Effect.sync(() => {
         this.asked = undefined
         if (!Exit.isSuccess(exit)) return
-        this.memory.onRead(exit.value)
+        this.memory.onSchedulerTs(exit.value)
         for (const regionId of regions) this.ready.set(regionId, exit.value + this.floorMargin)
-        if (this.unasked.size > 0) this.ask()
+        if (this.unasked.size > 0 || this.unaskedCallers.size > 0) this.ask()
+        for (const caller of callers) caller(exit.value)
       })
     const request = Effect.andThen(Effect.yieldNow, Effect.retry(this.takeTimestamp, retries))
     this.fork(request.pipe(Effect.onExit(answered), Effect.ignore))

@@ -8,7 +8,8 @@
  *   walk     ─▶ router allows the read ─▶ first slice at once, the rest in later event-loop ticks ─▶ reply
  *   write    ─▶ one proposal ─▶ reply when it is applied
  *   atomic   ─▶ latches ─▶ read ─▶ run ─▶ one proposal in the term of the read ─▶ release ─▶ reply
- *                                      └▶ a transaction's lock is in the way ─▶ release, wait ─▶ latches …
+ *                                      ├▶ a transaction's lock is in the way ─▶ release, wait ─▶ latches …
+ *                                      └▶ the commit timestamp may be in the future ─▶ release, wait ─▶ latches …
  *   sweep    ─▶ read, find keys ─▶ as atomic ─▶ find more keys … ─▶ reply
  *   admin    ─▶ router ─▶ reply
  *   store    ─▶ an Effect over regions of this store ─▶ reply
@@ -58,6 +59,7 @@ import { LeaseReads } from "./LeaseReads.ts"
 import { type DeadlockDetector, LockWaits } from "./LockWaits.ts"
 import { Reads } from "./Reads.ts"
 import { type OnExpired, type ReadRegion, ResolvedTimestamps } from "./ResolvedTimestamps.ts"
+import { SchedulerWaits } from "./SchedulerWaits.ts"
 import { type StepShape, type TransactionStepSink, TransactionSteps } from "./TransactionSteps.ts"
 
 export interface RunnerParts {
@@ -197,6 +199,7 @@ export class Runner {
       reads: this.reads,
       commits,
       lockWaits,
+      schedulerWaits: new SchedulerWaits({ commits, txnMemory, fork, monotonicMs }),
       fork,
       monotonicMs,
       latchWaitersMax

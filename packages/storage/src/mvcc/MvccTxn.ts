@@ -27,6 +27,8 @@ export class MvccTxn {
   private shared: Map<MvccKey, SharedLocks> | undefined
   /** The writes hold a commit timestamp that was calculated here, and not taken from the scheduler. */
   isCommitTsCalculated = false
+  /** The calculated timestamp follows this one, which may be in the future. See `Outcome.unconfirmed`. */
+  unconfirmedTs: bigint | undefined
 
   /** `writes` can be shared by the transactions of one request. */
   constructor(reader: MvccReader, startTs: bigint, writes: Array<WriteCommand> = [], bounds?: RegionBounds) {

@@ -14,6 +14,8 @@ export class TxnMemory {
   maxTs = 0n
   /** The highest timestamp of a read that may be in the future. A commit timestamp must not be calculated from it. */
   givenTs = 0n
+  /** The highest timestamp that CommitTimestamps has got from the scheduler. No read up to it is in the future. */
+  schedulerTs = 0n
   /** Reads below them are refused: versions that only they can see may be deleted already. */
   safePoints: SafePoints
   readonly noSafePoints: SafePoints
@@ -41,6 +43,11 @@ export class TxnMemory {
   /** Call it before `onRead`, if the timestamp may not be from the scheduler. */
   onGivenRead(ts: bigint): void {
     if (ts > this.maxTs && ts > this.givenTs && ts !== TIMESTAMP_MAX) this.givenTs = ts
+  }
+
+  onSchedulerTs(ts: bigint): void {
+    if (ts > this.schedulerTs) this.schedulerTs = ts
+    this.onRead(ts)
   }
 
   onRead(ts: bigint): void {

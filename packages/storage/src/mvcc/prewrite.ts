@@ -10,7 +10,7 @@
  * A request can arrive more than once, also after the transaction has committed. Source: tikv
  * `src/storage/txn/{actions,commands}/prewrite.rs`.
  */
-import { equalBytes, kvrpcpb } from "@reefkv/wire"
+import { equalBytes, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { freeKeys } from "./freeKeys.ts"
 import {
   aborted,
@@ -39,8 +39,10 @@ const {
 
 export interface PrewriteOptions {
   readonly memory: TxnMemory
-  /** The highest commit timestamp that can be calculated. With 0n every transaction commits in two phases; clients accept this. */
+  /** The highest commit timestamp that can be calculated. With 0n the transaction falls back to two phases. */
   readonly commitTsMax: bigint
+  /** The client cannot fall back. A timestamp above `commitTsMax` is calculated too, and sets `MvccTxn.unconfirmedTs`. */
+  readonly hasNoFallback?: boolean
   /** The key of each mutation, if the caller has converted them already. */
   readonly keys?: ReadonlyArray<MvccKey>
 }
@@ -62,6 +64,11 @@ interface NewLock extends KeyResult {
 }
 
 interface Request extends PrewriteOptions {
+  /**
+   * client-rust lists a key with CheckNotExists among the secondaries of an async commit, and may choose it as the
+   * primary key. Without a lock on that key, the commit that it has acknowledged would be rolled back.
+   */
+  readonly locksCheckedKeys: boolean
   calculatesCommitTs: boolean
   /** The lowest commit timestamp that can be calculated, unless a pessimistic lock demands a higher one. */
   readonly calculatedTs: bigint
@@ -86,13 +93,14 @@ const isNewerThan = ({ forUpdateTs, minCommitTs, reads, startVersion }: kvrpcpb.
   ts <= startVersion || ts < minCommitTs || ts <= forUpdateTs || ts <= (reads?.checkTs ?? 0n)
 
 export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options: PrewriteOptions): Prewritten => {
-  const { memory } = options
+  const { hasNoFallback = false, memory } = options
   const isPessimistic = request.forUpdateTs !== 0n
   const isRetry =
     (request.context?.isRetryRequest ?? false) || (isPessimistic && memory.isCommitted(request.startVersion))
   const { maxCommitTs } = request
   const allowedTs = maxCommitTs === 0n || maxCommitTs > options.commitTsMax ? options.commitTsMax : maxCommitTs
-  const commitTsMax = isNewerThan(request, memory.givenTs) ? allowedTs : 0n
+  const areReadsPast = isNewerThan(request, memory.givenTs) || (hasNoFallback && memory.givenTs <= memory.schedulerTs)
+  const confirmedTsMax = areReadsPast ? allowedTs : 0n
   // Also without a `commitTsMax`: a repeated request must learn what the first one has calculated.
   let calculates = request.useAsyncCommit || request.tryOnePc
   const locks: Array<NewLock> = []
@@ -113,7 +121,8 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   const keys = options.keys ?? mutations.map(({ key }) => mvccKey(key))
   const r: Request = {
     memory,
-    commitTsMax,
+    commitTsMax: hasNoFallback ? TIMESTAMP_MAX : confirmedTsMax,
+    locksCheckedKeys: hasNoFallback && !request.tryOnePc,
     txn,
     request,
     isRetry,
@@ -161,7 +170,10 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
     txn.writes.length = 0
     return { errors, minCommitTs: 0n, onePcCommitTs: 0n }
   }
+  if (hasNoFallback && !calculates)
+    return fail(aborted(`transaction ${txn.startTs} already has locks for a commit in two phases`))
   txn.isCommitTsCalculated = calculates
+  if (hasNoFallback && commitTs > confirmedTsMax) txn.unconfirmedTs = commitTs - 1n
   if (calculates && request.tryOnePc) {
     for (const { key, pessimistic, shortValue, type } of locks) {
       txn.putWrite(key, commitTs, { type, startTs: txn.startTs, shortValue })
@@ -182,8 +194,9 @@ const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index
   const action = isPessimistic
     ? (request.pessimisticActions[index] ?? Action.SKIP_PESSIMISTIC_CHECK)
     : Action.SKIP_PESSIMISTIC_CHECK
-  const type = lockTypeOf(mutation.op)
-  if (isPessimistic && type === undefined) throw aborted("a pessimistic transaction cannot prewrite CheckNotExists")
+  const type = lockTypeOf(mutation.op) ?? (r.locksCheckedKeys ? "lock" : undefined)
+  if (isPessimistic && mutation.op === Op.CheckNotExists)
+    throw aborted("a pessimistic transaction cannot prewrite CheckNotExists")
   if (mutation.op === Op.Insert || mutation.op === Op.CheckNotExists) memory.onRead(startTs)
 
   const existing = mutation.op === Op.SharedLock ? txn.lock(key) : exclusiveLock(txn, key)

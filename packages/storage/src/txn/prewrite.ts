@@ -11,6 +11,17 @@ const { PrewriteResponse } = kvrpcpb
 /** A request whose reads are not checked must only lock, also in the store to which it is forwarded. */
 const onlyLocking: Partial<kvrpcpb.PrewriteRequest> = { reads: undefined, tryOnePc: false, useAsyncCommit: false }
 
+/**
+ * True for a client that takes every successful reply for a commit at the returned timestamp, even if that is 0, or that
+ * fails then. client-rust does (`Committer::commit`), and sets neither limit. client-go and our client always set one,
+ * and continue in two phases after a 0.
+ */
+const hasNoFallback = (request: kvrpcpb.PrewriteRequest): boolean =>
+  (request.useAsyncCommit || request.tryOnePc) &&
+  request.minCommitTs === 0n &&
+  request.maxCommitTs === 0n &&
+  request.reads === undefined
+
 export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteResponse>({
   method: services.Tikv.methods.KvPrewrite,
   keysOf: ({ mutations }) => mutations.map(({ key }) => key),
@@ -45,6 +56,7 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
     const result = prewrite(txn, asked, {
       keys,
       memory,
+      hasNoFallback: hasNoFallback(request),
       commitTsMax: mayCommit ? env.commitTsMax(context?.regionId ?? 0) : 0n
     })
     checkStart(txn, memory, request.mutations)

@@ -32,6 +32,13 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
 
 const hasValue = ({ op }: kvrpcpb.Mutation): boolean => op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Insert
 
+const readInFuture = (aheadMs: number): kvrpcpb.KeyError =>
+  kvrpcpb.KeyError.create({
+    abort:
+      `this store has served a read at a timestamp that is ${aheadMs} ms in the future, so an async or one-phase ` +
+      "commit would be invisible until then. This request wrote nothing. Retry after that time, or commit in two phases"
+  })
+
 export const txnCommand = <Request extends CommandRequest, Response extends TxnResponse>(
   command: TxnCommand<Request, Response>
 ): Command<Request, Response> => ({
@@ -65,7 +72,14 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
         return orKeyError<Outcome<Response>>(
           () => {
             const reply = command.run(txn, request, env, mvccKeys)
-            return { reply, writes: txn.writes, commitsAfterTs: txn.isCommitTsCalculated ? txn.startTs : undefined }
+            const { isCommitTsCalculated, startTs, unconfirmedTs: ts, writes } = txn
+            return {
+              reply,
+              writes,
+              commitsAfterTs: isCommitTsCalculated ? startTs : undefined,
+              unconfirmed:
+                ts === undefined ? undefined : { ts, onFuture: (aheadMs) => command.failed(readInFuture(aheadMs)) }
+            }
           },
           (error) => ({ reply: command.failed(error), writes: [] })
         )

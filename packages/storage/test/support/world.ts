@@ -53,7 +53,8 @@ export const makeWorld = async (
     raftLog,
     raftEntryMaxBytes = 8 << 20,
     steps,
-    timers
+    timers,
+    timestamp
   }: {
     readonly digests?: Digests
     readonly raftLog?: Pick<RaftLogService, "mismatches">
@@ -61,6 +62,8 @@ export const makeWorld = async (
     readonly raftEntryMaxBytes?: number
     readonly timers?: Clock.Clock
     readonly steps?: TransactionStepSink
+    /** Asks the scheduler. Default: `clock.timestamp`, at once. */
+    readonly timestamp?: Effect.Effect<bigint, unknown>
   } = {}
 ): Promise<World> => {
   const disk = new MemoryDisk()
@@ -83,7 +86,7 @@ export const makeWorld = async (
       timestampNow: () => clock.timestamp || undefined,
       ...(steps === undefined ? {} : { steps }),
       scheduler: {
-        timestamp: Effect.sync(() => clock.timestamp),
+        timestamp: timestamp ?? Effect.sync(() => clock.timestamp),
         gcSafePoint: Effect.sync(() => clock.gcSafePoint)
       }
     }).pipe(

@@ -8,7 +8,8 @@ import { kvRead } from "../../src/txn/read.ts"
 import { makeTxnWorld } from "../support/txns.ts"
 import { bytes } from "../support/world.ts"
 
-const onePhase = { tryOnePc: true }
+/** From a client that can fall back to two phases. The others are in noFallback.test.ts. */
+const onePhase = { tryOnePc: true, minCommitTs: 1n }
 /** The clock of the test store shows second 1000. Calculated timestamps may be up to a minute ahead of it. */
 const now = Number(composeTimestamp(1_000_000, 0))
 
