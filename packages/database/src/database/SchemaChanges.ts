@@ -34,7 +34,8 @@ export interface SchemaChanges {
   /**
    * Compares the indexes and expiry entries of the collection with its rows, as the definition reads them. With `repair`,
    * it corrects the entries, and stores each row with the values of its defaults and migrations. Storing a row is a
-   * write by the definition, so it also stores new migrations.
+   * write by the definition, so it also stores new migrations. A row in which the migrations leave a required field
+   * missing or with the wrong basic type is not stored, and is reported as `invalid`.
    */
   checkIndexes<K extends Key, I, O, F extends IndexFields>(
     collection: Collection<K, I, O, F>,

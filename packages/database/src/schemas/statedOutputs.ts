@@ -2,6 +2,7 @@
  * Reads the output type that a schema states, without running a refinement or a transform. The result may allow more
  * than the schema does, but never less: whatever is not understood here is "unknown".
  */
+import { kindOf } from "@reefkv/format/internal"
 import { called, linksOf, listOf, type Node, nodeAt, settledActions, zodKindOf } from "./libraries.ts"
 import { memoized, type Schema } from "./Part.ts"
 
@@ -38,8 +39,9 @@ export const basicTypeOf = (value: unknown): BasicType | undefined => {
   if (type === "function" || type === "symbol") return undefined
   if (type !== "object") return Number.isNaN(value) ? "NaN" : type
   if (value === null) return "null"
-  if (value instanceof Date) return Number.isNaN(value.getTime()) ? "invalid date" : "date"
-  return Array.isArray(value) ? "array" : value instanceof Map ? "map" : value instanceof Set ? "set" : "object"
+  const kind = kindOf(value as object)
+  if (kind === "Date") return Number.isNaN(Number(value)) ? "invalid date" : "date"
+  return kind === "Array" ? "array" : kind === "Map" ? "map" : kind === "Set" ? "set" : "object"
 }
 
 const unknown: ReadonlyArray<Output> = [{ type: "unknown" }]
@@ -69,6 +71,10 @@ const without = (outputs: Outputs, ...types: ReadonlyArray<string>): ReadonlyArr
 const optional =
   (outputs: Outputs): Outputs =>
   () => [...outputs(), { type: "undefined" }]
+
+/** The default of an input counts for the output of a later step too. */
+const withDefaultOf = (input: Outputs, outputs: ReadonlyArray<Output>): ReadonlyArray<Output> =>
+  input().some(({ type }) => type === "default") ? [...outputs, { type: "default" }] : outputs
 
 const objectOf = (fields: Iterable<readonly [unknown, Outputs]>, rest: Outputs = anything): ObjectOutput => ({
   type: "object",
@@ -156,9 +162,10 @@ const zod: (node: unknown) => Outputs = readerWith((node) => {
       return zod(called(def["getter"]))()
     case "pipe":
     case "pipeline":
-      return zod(def["out"])()
+      return withDefaultOf(zod(def["in"]), zod(def["out"])())
     case "effects":
-      return nodeAt(def, "effect")["type"] === "transform" ? unknown : zod(def["schema"])()
+      if (nodeAt(def, "effect")["type"] !== "transform") return zod(def["schema"])()
+      return withDefaultOf(zod(def["schema"]), unknown)
     default:
       return named(kind)
   }
@@ -170,9 +177,11 @@ const valibot: (node: unknown) => Outputs = readerWith((node) => {
   const last = listOf(node["pipe"]).findLast(
     ({ kind, type }) => kind === "schema" || (kind === "transformation" && !settledActions.has(type))
   )
-  if (last?.["kind"] === "schema") return valibot(last)()
   // `to_number`, `to_date` and the like state their type. Other transformations do not.
-  if (last !== undefined) return named(/^to_(\w+)$/.exec(String(last["type"]))?.[1])
+  if (last !== undefined) {
+    const outputs = last["kind"] === "schema" ? valibot(last)() : named(/^to_(\w+)$/.exec(String(last["type"]))?.[1])
+    return withDefaultOf(valibot(listOf(node["pipe"])[0]), outputs)
+  }
   if (node["entries"] !== undefined) {
     const fields = Object.entries(nodeAt(node, "entries")).map(([name, field]) => {
       // The pipe of an optional field does not run if the field is absent.
@@ -283,7 +292,10 @@ const effect: (node: unknown) => Outputs = readerWith((node) => {
   if (linksOf(node).some((link) => nodeAt(link, "transformation")["_tag"] === "Middleware")) return unknown
   const memberOf = (member: Node): Outputs => {
     const type = "_tag" in member ? member : member["type"]
-    return member["isOptional"] || nodeAt(type, "context")["isOptional"] ? optional(effect(type)) : effect(type)
+    if (member["isOptional"] || nodeAt(type, "context")["isOptional"]) return optional(effect(type))
+    // A required field whose encoded form is optional has a default.
+    const hasDefault = linksOf(type).some((link) => nodeAt(link, "to", "context")["isOptional"])
+    return hasDefault ? () => [...effect(type)(), { type: "default" }] : effect(type)
   }
   switch (node["_tag"]) {
     case "Objects":

@@ -6,7 +6,8 @@ export interface IndexFault {
   /**
    * `missing`: searches do not find the row. `stale`: an entry belongs to no value of a row. `duplicate`: another row has the
    * same unique value. `missing-expiry`: the row would never be deleted after its TTL. `generated`: the row lacks a field whose
-   * default differs at each read. `invalid`: the row cannot be read, or its value cannot be indexed.
+   * default differs at each read. `invalid`: the row cannot be read, its value cannot be indexed, or its migrations
+   * leave a required field missing or with the wrong basic type.
    */
   readonly type: "missing" | "stale" | "duplicate" | "missing-expiry" | "generated" | "invalid"
   /** The key of the row. */

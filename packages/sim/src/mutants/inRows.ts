@@ -94,7 +94,7 @@ export const inRows: MutantsByName = {
     what: "an upgrade does not rewrite the rows that the index of a renamed field needs",
     workload: "migrations",
     in: "refreshRows",
-    from: "await reindexRow(txn, shapes, definition, packed, row)",
+    from: "await reindexRow(txn, shapes, definition, packed, row, { stale })",
     to: "[]"
   },
   "downgrade-unannounced": {

@@ -41,6 +41,7 @@ import { backfill } from "./backfill.ts"
 import { forEachRow } from "./forEachRow.ts"
 import { IndexDryRun } from "./IndexDryRun.ts"
 import type { Indexer } from "./Indexer.ts"
+import { migratedRow, refuseBroken } from "./migratedRow.ts"
 import { onRowRewritten } from "./RewrittenRows.ts"
 import { settleDefaults } from "./reindex.ts"
 import { removeIndexes } from "./removeIndexes.ts"
@@ -117,7 +118,7 @@ const removeMark = (store: ByteStore, collection: string, isOver: (shape: Stored
     shape.upgradingFrom !== undefined && isOver(shape) ? { upgradingFrom: undefined } : undefined
   )
 
-/** Refuses a row that fails in `up`, or whose new form does not fit an index, while the older program is still let in. */
+/** Refuses a row that fails in `up`, or whose new form is broken or does not fit an index, before any change. */
 const tryNewForm = async (
   { signal, store }: ShapeWork,
   definition: AnyCollection,
@@ -134,7 +135,11 @@ const tryNewForm = async (
   // Writes keep the indexes of the older program too, so the new form must fit them.
   const declared = (await needsOf(definition)).map(({ field }) => field)
   const foreign = targetOf(collection, shape).indexes.filter(({ field }) => !declared.includes(declaredNameOf(field)))
-  const formOf = async (packed: Uint8Array, row: Row) => valueToStore(definition, row, join(rowsOf(collection), packed))
+  const formOf = async (packed: Uint8Array, row: Row) => {
+    const { broken, value } = await migratedRow(definition, packed, row)
+    refuseBroken(definition, packed, broken)
+    return value
+  }
   const trial = new IndexDryRun(definition, formOf)
   await forEachRow(store, collection, signal, async (txn, packed, row) => {
     const value = await formOf(packed, row)

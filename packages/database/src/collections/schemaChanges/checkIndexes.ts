@@ -23,12 +23,13 @@ import { areSameEntries, entriesOf } from "../definitions/indexEntries.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { type AnyCollection, needsOf, searchedIn } from "../shapes/fitShape.ts"
 import { readShape, type StoredShape } from "../shapes/storedShape.ts"
+import { migratedRow, refuseBroken } from "./migratedRow.ts"
 import { reindexRow } from "./reindexRow.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 
 type Finding = Pick<IndexFault, "field" | "type">
 
-/** Undefined if the row is stored as it is read. */
+/** Undefined if the row is stored as it is read. Throws CollectionError if its migration fails or is broken. */
 const findingsIn = async (
   txn: KvTransaction,
   definition: AnyCollection,
@@ -39,7 +40,8 @@ const findingsIn = async (
   const { migrations, name: collection } = definition
   const key = join(rowsOf(collection), packed)
   const added: Added = []
-  const value = await valueToStore(definition, row, key, added, true)
+  const { broken, value } = await migratedRow(definition, packed, row, added, true)
+  refuseBroken(definition, packed, broken)
   if (added.length === 0 && row.version === migrations.length) return undefined
   const again = await valueToStore(definition, row, key, undefined, true)
   const path =
@@ -80,7 +82,7 @@ export const verifyIndexes = async (
       const findings = await findingsIn(txn, definition, shape, packed, row)
       if (findings === undefined) return []
       // A value that was the same twice can still differ tomorrow, so a repair stores all of them.
-      if (repair) await reindexRow(txn, shapes, definition, packed, row, true)
+      if (repair) await reindexRow(txn, shapes, definition, packed, row, { isRepair: true })
       return findings.map((finding) => ({ ...finding, key: unpackKey(packed, keyTypes), isRepaired: repair }))
     } catch (error) {
       if (!(error instanceof CollectionError) || error.reason === "other-shape") throw error

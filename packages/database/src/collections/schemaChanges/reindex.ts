@@ -6,7 +6,7 @@ import { gapsOf, type Range, restOf, tuplesWith } from "@reefkv/format/internal"
 import { refuseWhileRestoring } from "../../common/isRestoring.ts"
 import { pageBytesMax } from "../../common/PageSize.ts"
 import { findRow } from "../rows/writeRow.ts"
-import { type AnyCollection, defaultsAt, demandsOf, dueIn, isFreshIn } from "../shapes/fitShape.ts"
+import { type AnyCollection, defaultsAt, demandsOf, dueIn, isFreshIn, type Need } from "../shapes/fitShape.ts"
 import { defaultedIn, mayHaveUnlisted, needsSchema } from "../shapes/indexDefaults.ts"
 import { changeShape, readShape, updateShape, writtenVersionOf } from "../shapes/storedShape.ts"
 import { forEachRow } from "./forEachRow.ts"
@@ -19,17 +19,18 @@ const pageGapsMax = 32
 /** Returns the defaulted fields that some row has gained, or undefined if there is no row to learn from. */
 const refreshRows = async (
   { shapes, signal, store }: ShapeWork,
-  definition: AnyCollection
+  definition: AnyCollection,
+  stale: ReadonlyArray<Need> = []
 ): Promise<ReadonlySet<string> | undefined> => {
   let filled: Set<string> | undefined
   await forEachRow(store, definition.name, signal, async (txn, packed, row) => {
     filled ??= new Set()
-    for (const field of await reindexRow(txn, shapes, definition, packed, row)) filled.add(field)
+    for (const field of await reindexRow(txn, shapes, definition, packed, row, { stale })) filled.add(field)
   })
   return filled
 }
 
-/** Rejects with CollectionError if a migration fails, or its result does not fit an index. */
+/** Rejects with CollectionError if a migration fails, or its result is broken or does not fit an index. */
 export const reindex = async (work: ShapeWork, definition: AnyCollection): Promise<void> => {
   const { store } = work
   const { name: collection } = definition
@@ -47,7 +48,7 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection): Promi
     }
     // Afterwards no program commits a row of an older version, or one whose gaps it does not list.
     await outlastLease(work)
-    const filled = await refreshRows(work, definition)
+    const filled = await refreshRows(work, definition, stale)
     const defaulted = shape.defaulted?.map((one) => {
       const own = defaults.find(({ field }) => field === one.field)
       if (own === undefined) return one

@@ -1,17 +1,24 @@
 /** Stores a row as a definition reads it, if an index, a generated default or a repair needs that. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { decodeValue, join, lacksField, type Row, rowsOf, unpackKey } from "@reefkv/format/internal"
+import { decodeValue, lacksField, type Row, unpackKey } from "@reefkv/format/internal"
 import { isEqual } from "../../schemas/compare.ts"
 import { olderForm } from "../../schemas/olderForm.ts"
 import { encoded } from "../../schemas/validated.ts"
 import { withAbsent } from "../../schemas/withDefaults.ts"
 import { areSameEntries, entriesOf } from "../definitions/indexEntries.ts"
-import { valueToStore } from "../rows/readValue.ts"
 import { gapKeyOf, gapsIn } from "../rows/writeGaps.ts"
 import { writeRow } from "../rows/writeRow.ts"
+import type { Need } from "../shapes/fitShape.ts"
 import { valuesOf } from "../shapes/indexDefaults.ts"
 import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
+import { affectsIndex, migratedRow, refuseBroken } from "./migratedRow.ts"
 import { onRowRewritten } from "./RewrittenRows.ts"
+
+interface Purpose {
+  readonly isRepair?: boolean
+  /** The indexes that count as complete when all rows have been visited. */
+  readonly stale?: ReadonlyArray<Need>
+}
 
 /** Returns the defaulted fields that the schema has given a value. Throws CollectionError, and then writes nothing. */
 export const reindexRow = async (
@@ -20,14 +27,19 @@ export const reindexRow = async (
   definition: AnyCollection,
   packed: Uint8Array,
   row: Row,
-  isRepair = false
+  { isRepair = false, stale = [] }: Purpose = {}
 ): Promise<ReadonlyArray<string>> => {
   const { keyTypes, migrations, name: collection } = definition
   const { limit, target, version } = await shapes.forWrite(definition)
   const details = { collection, key: unpackKey(packed, keyTypes) }
-  const key = join(rowsOf(collection), packed)
   const stored = decodeValue(row.encoded)
-  let value = await valueToStore(definition, row, key, undefined, isRepair)
+  const { broken, value: newest } = await migratedRow(definition, packed, row, undefined, isRepair)
+  // NaN or a missing field has no entry, so the row may need no write. The index would lack it after a correction.
+  const indexed = broken.filter((one) =>
+    stale.some((need) => need.migrations > row.version && affectsIndex(one, need.field))
+  )
+  refuseBroken(definition, packed, indexed)
+  let value = newest
   if (version < migrations.length) {
     value = await olderForm(definition, value, version, details)
     // The row may hold what only the older program uses, so it only gains the defaults.
@@ -42,6 +54,8 @@ export const reindexRow = async (
   )
   const isRepaired = isRepair && (row.version !== version || !isEqual(stored, value))
   if (isRepaired || !isSame || filled.length > 0) {
+    // A row that keeps its version only gains defaults.
+    if (row.version !== version) refuseBroken(definition, packed, broken)
     txn.limitCommit(limit)
     await writeRow(txn, target, packed, row, { ...row, encoded: encoded(value, details, definition.limits), version })
     onRowRewritten(txn, collection)

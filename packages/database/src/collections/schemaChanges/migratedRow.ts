@@ -1,0 +1,72 @@
+/**
+ * Checks the result of a row's migrations before ReefKV itself stores it. The stored row is the only copy of the
+ * original, so a corrected migration would come too late afterwards.
+ */
+import {
+  decodeValue,
+  eachElement,
+  join,
+  type Row,
+  rowsOf,
+  shownPath,
+  stepsOf,
+  unpackKey
+} from "@reefkv/format/internal"
+import { CollectionError } from "../../common/errors.ts"
+import { differenceOf } from "../../schemas/olderForm.ts"
+import { type TypeMismatch, typeMismatchesIn } from "../../schemas/typeMismatches.ts"
+import { migrated } from "../../schemas/upgraded.ts"
+import { type Added, withDefaults } from "../../schemas/withDefaults.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { fieldsOf } from "../definitions/indexEntries.ts"
+import { valueToStore } from "../rows/readValue.ts"
+
+export interface MigratedRow {
+  /** The value as a read returns it. */
+  readonly value: unknown
+  /** Empty if the migrations have not changed the row, because an invalid row is then not their fault. */
+  readonly broken: ReadonlyArray<TypeMismatch>
+}
+
+/** `added` and `computes` are those of `valueToStore`. */
+export const migratedRow = async (
+  definition: AnyCollection,
+  packed: Uint8Array,
+  row: Row,
+  added?: Added,
+  computes = false
+): Promise<MigratedRow> => {
+  const { keyTypes, migrations, name: collection, schema } = definition
+  if (row.version >= migrations.length) {
+    return { value: await valueToStore(definition, row, join(rowsOf(collection), packed), added, computes), broken: [] }
+  }
+  const details = () => ({ collection, key: unpackKey(packed, keyTypes) })
+  const result = migrated(migrations, decodeValue(row.encoded), row.version, migrations.length, details)
+  // The row is decoded again, because a migration may change its argument.
+  const isChanged = differenceOf(decodeValue(row.encoded), result) !== undefined
+  const value = await withDefaults(schema, result, added, true)
+  return { value, broken: isChanged ? typeMismatchesIn(schema, value) : [] }
+}
+
+/** Throws CollectionError for the first of the fields, if there is one. */
+export const refuseBroken = (
+  { keyTypes, name: collection }: AnyCollection,
+  packed: Uint8Array,
+  [first]: MigratedRow["broken"]
+): void => {
+  if (first === undefined) return
+  const { expected, found = "a function or a symbol", path } = first
+  const field = shownPath(path)
+  const fault = found === "undefined" ? "is missing" : `must be ${expected.join(" or ")}, got ${found}`
+  const problem = `after the migrations, ${field || "the value"} ${fault}. The stored row is unchanged. Correct the migration or the row`
+  const details = { collection, key: unpackKey(packed, keyTypes) }
+  throw new CollectionError("invalid-value", problem, field === "" ? details : { ...details, field })
+}
+
+/** Whether the broken field is a field of the index, or contains one, or is a part of one. */
+export const affectsIndex = ({ path }: TypeMismatch, index: string): boolean =>
+  fieldsOf(index).some(
+    (field) =>
+      path[0] === field ||
+      stepsOf(field)?.every((step, i) => i >= path.length || step === eachElement || step === String(path[i]))
+  )

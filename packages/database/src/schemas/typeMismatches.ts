@@ -1,0 +1,83 @@
+/**
+ * Finds the required fields of a value that are missing or have the wrong basic type, by the output type that the schema
+ * states. This is much less than a validation, on purpose: a stored value is output, which a schema need not accept as
+ * input, and programs work with rows that fail a refinement.
+ */
+import { expandsBeyond } from "@reefkv/format/internal"
+import type { Schema } from "./Part.ts"
+import { type BasicType, basicTypeOf, type Output, type Outputs, statedOutputsOf } from "./statedOutputs.ts"
+import type { Path } from "./validated.ts"
+
+export interface TypeMismatch {
+  readonly path: Path
+  readonly expected: ReadonlyArray<BasicType>
+  /** Undefined for a function or a symbol. */
+  readonly found: BasicType | undefined
+}
+
+/** A value that is too large to visit has none. It cannot be stored, which its encoding reports. */
+export const typeMismatchesIn = (schema: Schema, value: unknown): ReadonlyArray<TypeMismatch> =>
+  expandsBeyond(value) ? [] : mismatchesAt(statedOutputsOf(schema)(), value, [], new Set())
+
+const mismatchesAt = (
+  outputs: ReadonlyArray<Output>,
+  value: unknown,
+  path: Path,
+  parents: Set<unknown>
+): ReadonlyArray<TypeMismatch> => {
+  // The encoding reports a cycle.
+  if (parents.has(value) || outputs.some(({ type }) => type === "unknown")) return []
+  const found = basicTypeOf(value)
+  const isObject = typeof value === "object" && value !== null
+  const candidates = outputs.filter((one) => one.type === found || (isObject && "isAnyObject" in one))
+  if (candidates.length === 0) {
+    const expected = new Set(outputs.flatMap(({ type }) => (type === "default" || type === "unknown" ? [] : [type])))
+    const isOptional = expected.has("undefined")
+    if (isOptional || expected.size === 0 || outputs.some((one) => isDefaultOf(one, found))) return []
+    return [{ path, expected: [...expected], found }]
+  }
+  if (!isObject) return []
+  parents.add(value)
+  // One member of a union must fit. Otherwise the closest member is reported.
+  let fewest: ReadonlyArray<TypeMismatch> | undefined
+  for (const candidate of withMatchingTags(candidates, value)) {
+    const mismatches = partsOf(candidate, value).flatMap(([step, inner, part]) =>
+      mismatchesAt(inner(), part, [...path, step], parents)
+    )
+    if (fewest === undefined || mismatches.length < fewest.length) fewest = mismatches
+    if (fewest.length === 0) break
+  }
+  parents.delete(value)
+  return fewest ?? []
+}
+
+/** Zod does not check a default, so `z.number().default(NaN)` has NaN as an output. */
+const isDefaultOf = (output: Output, found: BasicType | undefined): boolean =>
+  output.type === "default" && (found === "undefined" || (output.make && basicTypeOf(output.make())) === found)
+
+/** The members of a union whose literal fields the value has, or all members if there is no such member. */
+const withMatchingTags = (members: ReadonlyArray<Output>, value: object): ReadonlyArray<Output> => {
+  if (members.length === 1) return members
+  const isOtherTag = ([name, outputs]: readonly [string, Outputs]): boolean =>
+    outputs().every((one) => "literal" in one && one.literal !== Reflect.get(value, name))
+  const matching = members.filter((member) => member.type !== "object" || ![...member.fields].some(isOtherTag))
+  return matching.length > 0 ? matching : members
+}
+
+type Child = readonly [step: unknown, outputs: Outputs, part: unknown]
+
+const partsOf = (output: Output, value: object): ReadonlyArray<Child> => {
+  if (!("rest" in output)) return []
+  if (output.type === "object") {
+    const { fields, rest } = output
+    // No key of a record is required.
+    const others = Object.entries(value).filter(([name, part]) => part !== undefined && !fields.has(name))
+    return [
+      ...Array.from(fields, ([name, outputs]): Child => [name, outputs, Reflect.get(value, name)]),
+      ...others.map(([name, part]): Child => [name, rest, part])
+    ]
+  }
+  const { items = [], rest, type } = output
+  if (type === "map") return Array.from(value as Map<unknown, unknown>, ([key, part]): Child => [key, rest, part])
+  return Array.from(value as Iterable<unknown>, (part, i): Child => [i, items[i] ?? rest, part])
+}
