@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
-import { parseCases, parseReport, type Report, slowestFiles } from "./report.ts"
+import { parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
 import { root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
@@ -42,11 +42,13 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>
   /** Leaves the cores to other tests when these need them. */
   readonly isLowPriority?: boolean
+  /** Receives the result of each test after the run. */
+  readonly onCase?: (test: TestCase) => void
 }
 
 export const runTests = async (
   args: ReadonlyArray<string>,
-  { env, hasOwnNetwork, isLowPriority }: RunOptions = {}
+  { env, hasOwnNetwork, isLowPriority, onCase }: RunOptions = {}
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
@@ -80,6 +82,7 @@ export const runTests = async (
   }
   // `--only-failures` hides these names, and a test that is always skipped would go unnoticed.
   for (const test of parseCases(xml)) {
+    onCase?.(test)
     if (test.isSkipped) console.log(`skipped: ${test.file}: ${test.name}`)
   }
   const report = parseReport(xml)

@@ -1,12 +1,14 @@
 /**
  * `bun run test`: the checks, and the tests of the tier `quick` on all cores (tiers.ts). `bun run test:system`: the tier
  * `system`. Other arguments are passed on to `bun test` (a folder, a name), which then runs what they select, of any tier.
+ * `--changed` runs only the quick tests that the changes since their last recorded run can affect.
  * `--conformance` adds the real clients that build quickly. The last line counts tests.
  */
 
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import type { RunFiles } from "./changed/runChanged.ts"
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import {
@@ -54,12 +56,29 @@ const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.jso
 
 const ofTier = ["--only-failures"]
 
-const runQuick = (): Promise<ReadonlyArray<Report>> => {
-  const run = (flags: ReadonlyArray<string>, files: ReadonlyArray<string>) =>
-    runTests([...flags, ...ofTier, ...exactly(files)], { env: withoutThreads })
-  const files = filesOf("quick")
+/** Loaded on demand, because it brings a parser that the plain command does not need. */
+const changed = () => import("./changed/runChanged.ts")
+
+const runQuickFiles: RunFiles = (files, moreFlags, options) => {
+  const run = (flags: ReadonlyArray<string>, some: ReadonlyArray<string>): ReadonlyArray<Promise<Report>> => {
+    const env = { ...withoutThreads, ...options.env }
+    // Without files, `bun test` would run all.
+    return some.length === 0
+      ? []
+      : [runTests([...flags, ...moreFlags, ...ofTier, ...exactly(some)], { ...options, env })]
+  }
   const busy = files.filter((file) => !isWaiting(file))
-  return Promise.all([runChecks(), run(inParallel, busy), run([], files.filter(isWaiting))])
+  return Promise.all([...run(inParallel, busy), ...run([], files.filter(isWaiting))])
+}
+
+const runQuick = async (isChangedOnly: boolean): Promise<ReadonlyArray<Report>> => {
+  const files = filesOf("quick")
+  const checked = runChecks()
+  const reports = isChangedOnly
+    ? await (await changed()).runChanged(root, files, runQuickFiles)
+    : await runQuickFiles(files, [], {})
+  if (!isChangedOnly && reports.some(({ failed }) => failed > 0)) (await changed()).recordFailures(root, reports)
+  return [await checked, ...reports]
 }
 
 /** Fills the compilers' caches. The run of the clients builds again, and reports a build that fails. */
@@ -102,8 +121,14 @@ const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean):
 }
 
 const args = process.argv.slice(2)
-const selection = args.filter((argument) => argument !== "--conformance" && argument !== "--system")
+const selection = args.filter((argument) => !["--changed", "--conformance", "--system"].includes(argument))
 const hasClients = args.includes("--conformance")
+if (args.includes("--changed") && (selection.length > 0 || args.includes("--system"))) {
+  console.error("--changed chooses among all quick tests. It cannot be combined with --system, files or filters.")
+  process.exit(2)
+}
+// CI always runs everything.
+const isChangedOnly = args.includes("--changed") && !process.env["CI"]
 if (args.includes("--system")) finish(await runSystem(selection, hasClients))
-const reports = selection.length > 0 ? [await runTests(selection)] : await runQuick()
+const reports = selection.length > 0 ? [await runTests(selection)] : await runQuick(isChangedOnly)
 finish(hasClients ? [...reports, await runConformance()] : reports)
