@@ -27,6 +27,7 @@ import {
   StoreEvents,
   StoreHandle,
   Transport,
+  type TransportService,
   type WriteCommand
 } from "../../../src/index.ts"
 import type { StoreState } from "../../../src/raftstore/state/StoreState.ts"
@@ -60,6 +61,8 @@ export interface OneStoreOptions {
   readonly engine?: (engine: EngineService) => EngineService
   readonly raftLog?: (raftLog: RaftLogService) => RaftLogService
   readonly scheduler?: (client: SchedulerClientService) => SchedulerClientService
+  /** For threeStores.ts. Without it, messages to other stores end in `sent`. */
+  readonly transport?: TransportService
 }
 export interface OneStore {
   readonly router: RouterService
@@ -140,7 +143,10 @@ export const startOneStore = Effect.fnUntraced(function* (
     Layer.succeed(Engine, engine),
     Layer.succeed(RaftLog, raftLog),
     Layer.succeed(SchedulerClient, options.scheduler?.(client) ?? client),
-    Layer.succeed(Transport, { send: (_to, messages) => void sent.push(...messages), sendSnapshot: () => Effect.void }),
+    Layer.succeed(
+      Transport,
+      options.transport ?? { send: (_to, messages) => void sent.push(...messages), sendSnapshot: () => Effect.void }
+    ),
     layerRouter(config).pipe(Layer.provide(Layer.succeed(StoreEvents, { listening: () => true, emit })))
   )
   const scope = yield* Scope.fork(yield* Effect.scope)
