@@ -1,11 +1,12 @@
 /**
- * Loaded before every test (bunfig.toml). A property without a seed of its own gets this one, so that a commit passes or fails
- * whenever it is tested. `bun run hunt` sets a new one.
+ * Loaded before every test (bunfig.toml). All properties get this seed, so that a commit passes or fails whenever it is
+ * tested. `bun run hunt` sets a new one.
  */
 import { devNull } from "node:os"
 import fc from "fast-check"
+import { seedOr } from "./testSeed.ts"
 
-fc.configureGlobal({ seed: Number(process.env["REEFKV_SEED"] ?? 20261226) })
+fc.configureGlobal({ seed: seedOr(20261226) })
 
 // Without credentials, the AWS SDK would ask the metadata service of the machine, or use the profile or role of the developer.
 for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name]

@@ -9,6 +9,7 @@ import { Proxy } from "../src/Proxy.ts"
 const withEcho = async (
   use: (link: Link, open: () => Promise<Client>, server: Server, direct: () => Promise<Client>) => Promise<void>
 ) => {
+  // Fixed seed: it only varies the delays.
   const link = new Link("test", "echo", new Rng("proxy"))
   const inside = new Set<Socket>()
   const server = createServer((socket) => {

@@ -1,8 +1,10 @@
 /** The cluster of the page without a browser. */
+
 import { expect, setDefaultTimeout, test } from "bun:test"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { Rng } from "@reefkv/sim/rng"
+import { seedRange } from "../../../scripts/testSeed.ts"
 import { linkOf, linkTargetOf } from "../src/page/state/link.ts"
 import { type Tour, type TourStep, tours } from "../src/page/tours/tours.ts"
 import { perform } from "../src/world/commands/index.ts"
@@ -81,7 +83,7 @@ test("a store whose disk lies is found out, and its replica replaced", () => {
   expect(types.lastIndexOf("SnapshotApplied")).toBeGreaterThan(types.indexOf("PeerDamaged"))
 })
 
-test.each([1, 2, 3])("no rule breaks, whatever a person does to the cluster (seed %i)", (seed) => {
+test.each(seedRange(3))("no rule breaks, whatever a person does to the cluster (seed %i)", (seed) => {
   const rng = new Rng(`person ${seed}`)
   const lab = repeat({ seed, stores: 3, deeds: [{ atMs: 1_000, command: "load 200" }] }, 1_500, 500)
   const toStores = ["kill", "start", "start", "cut", "join", "slow", "fast", "freeze", "thaw", "rot", "drain", "keep"]

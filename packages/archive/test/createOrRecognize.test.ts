@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { Effect, Random } from "effect"
+import { seedRange } from "../../../scripts/testSeed.ts"
 import { withKeys } from "../src/encryption/withKeys.ts"
 import { createOrRecognize, makeMemoryArchive } from "../src/internal/index.ts"
 import { answer, lost, refusal, scriptedS3 } from "./scriptedS3.ts"
@@ -19,7 +20,7 @@ describe.each([
   })
 
   test("an upload that is repeated after lost answers recognizes its object", () => {
-    for (let seed = 0; seed < 30; seed++) {
+    for (const seed of seedRange(30)) {
       const archive = keyed(makeMemoryArchive({ lostAnswerRate: 0.5 }), key)
       expect(Effect.runSync(Random.withSeed(Effect.eventually(create(archive, "text")), seed))).toBe("own")
     }

@@ -1,8 +1,10 @@
 /** Work that must not grow with the size of a transaction, counted in requests and entries. */
+
 import { describe, expect, spyOn, test } from "bun:test"
 import { errorpb } from "@reefkv/wire"
 import { Effect, Exit, FiberSet, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { clientsOfPart, type StorePart } from "../../embedded/src/inProcess/StorePart.ts"
 import { toText } from "../../network-client/src/contract/Bytes.ts"
 import type { BatchedRequest, Lane } from "../../network-client/src/store/BatchLane.ts"
@@ -103,7 +105,7 @@ describe("limited scans in a transaction", () => {
 
   test("agree with a plain map", () =>
     inTransaction(60, async (txn) => {
-      let seed = 1
+      let seed = seedOr(1)
       const random = (below: number) => {
         seed = (seed * 48_271) % 2_147_483_647
         return seed % below

@@ -2,6 +2,7 @@
  * Damaged and missing files. A store is written and closed, its files are changed, and it is opened again. Every read returns
  * what was written or fails with "corrupt".
  */
+
 import { expect, test } from "bun:test"
 import { createHash } from "node:crypto"
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
@@ -10,6 +11,7 @@ import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { bytes, everything, runScoped } from "@reefkv/engine/testing"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Cause, Effect, Exit } from "effect"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { makeRocksdbEngine, makeRocksdbStore } from "../src/index.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
@@ -77,7 +79,7 @@ const readAll = (engine: EngineService): number => {
 
 /** For a longer search: `REEFKV_FLIPS=2000 REEFKV_SEED=7 bun test …`. */
 const flips = Number(process.env["REEFKV_FLIPS"] ?? 60)
-const seed = Number(process.env["REEFKV_SEED"] ?? 20261222)
+const seed = seedOr(20261222)
 
 test(
   `any byte of the data may change: each answer is right or "corrupt" (${flips} flips, seed ${seed})`,

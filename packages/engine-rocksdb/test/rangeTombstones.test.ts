@@ -123,7 +123,7 @@ test("scans jump over dead rows to the rows that were put since, in both directi
     })
   ))
 
-test("random batches with many range deletes and restarts agree with a sorted array (seed 20261222)", async () => {
+test("random batches with many range deletes and restarts agree with a sorted array", async () => {
   const range = fc
     .tuple(keyArbitrary, keyArbitrary, fc.constantFrom(...columnFamilies))
     .map(([start, end, cf]) =>
@@ -166,6 +166,6 @@ test("random batches with many range deletes and restarts agree with a sorted ar
         })
       )
     ),
-    { seed: 20261222, numRuns: 60 }
+    { numRuns: 60 }
   )
 }, 120_000)

@@ -198,7 +198,7 @@ test("a scan starts behind the deleted rows that an earlier one has passed, and 
     })
   ))
 
-test("scans that keep every gap agree with a sorted array (seed 1)", async () => {
+test("scans that keep every gap agree with a sorted array", async () => {
   const range = fc.record({ start: keyArbitrary, end: keyArbitrary, reverse: fc.boolean() })
   const step = fc.record({ ops: batchArbitrary, ranges: fc.array(range, { minLength: 4 }) })
   await fc.assert(
@@ -222,6 +222,6 @@ test("scans that keep every gap agree with a sorted array (seed 1)", async () =>
         })
       )
     ),
-    { seed: 1, numRuns: 8 }
+    { numRuns: 8 }
   )
 })

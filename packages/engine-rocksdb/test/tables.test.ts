@@ -76,7 +76,7 @@ test("tables that take several turns agree with a sorted array, also in snapshot
         })
       )
     ),
-    { seed: 20261226, numRuns: 12 }
+    { numRuns: 12 }
   )
 })
 

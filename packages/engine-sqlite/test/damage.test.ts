@@ -2,6 +2,7 @@
  * Corrupt data. A store is written and closed, bytes of its files are changed, and it is opened again. Every read returns
  * what was written or fails with "corrupt", with the key or group if only that is lost.
  */
+
 import { expect, test } from "bun:test"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -9,6 +10,7 @@ import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { everything, failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit } from "effect"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { makeSqliteStore } from "../src/index.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
@@ -213,7 +215,7 @@ const seeded = (seed: number): ((below: number) => number) => {
 
 /** For a longer search: `REEFKV_FLIPS=5000 REEFKV_SEED=7 bun test …`. */
 const flips = Number(process.env["REEFKV_FLIPS"] ?? 60)
-const seed = Number(process.env["REEFKV_SEED"] ?? 20261123)
+const seed = seedOr(20261123)
 
 test("files of format version 1, without checksums, get them when they are opened", () =>
   runScoped(

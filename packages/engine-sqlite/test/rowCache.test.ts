@@ -7,8 +7,6 @@ import fc from "fast-check"
 import { makeSqliteEngine } from "../src/index.ts"
 import { newPath } from "./temporary.ts"
 
-const seed = 20261223
-
 // Few keys, so that most of what is written was read before.
 const keys = [[], [0], [0, 0], [1], [1, 0], [1, 255], [2], [2, 0, 0], [255]].map((bytes) => Uint8Array.from(bytes))
 const key = fc.constantFrom(...keys)
@@ -30,7 +28,7 @@ const firstOf = (view: ReadView, family: ColumnFamily, range: KeyRange): string 
   return found
 }
 
-test(`gets and first rows after random writes agree with a sorted array (seed ${seed})`, async () => {
+test("gets and first rows after random writes agree with a sorted array", async () => {
   // A cache of 1 kB is often full, and one of 1 MB never.
   const cacheBytes = fc.constantFrom(1_000, 1_000_000)
   await fc.assert(
@@ -57,6 +55,6 @@ test(`gets and first rows after random writes agree with a sorted array (seed ${
         })
       )
     ),
-    { seed, numRuns: 25 }
+    { numRuns: 25 }
   )
 })

@@ -5,7 +5,7 @@ import fc from "fast-check"
 import { decodePlain, notPlain, plainBytesMax } from "../src/decodePlain.ts"
 import { decodeValue, encodeExactly } from "../src/values.ts"
 
-const fixed = { seed: 27, numRuns: 2_000 }
+const fixed = { numRuns: 2_000 }
 const library = new Decoder({ useRecords: false, mapsAsObjects: true, copyBuffers: true })
 const encoded = (value) => new Uint8Array(encodeExactly(value))
 // For `toStrictEqual` an invalid date differs from itself.

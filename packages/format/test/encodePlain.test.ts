@@ -15,7 +15,7 @@ const leaves = [
 ]
 
 test("plain values get the bytes of the library, and keep them while others are encoded", () => {
-  const values = fc.sample(fc.anything({ values: leaves, maxDepth: 3 }), { numRuns: 2_000, seed: 1 })
+  const values = fc.sample(fc.anything({ values: leaves, maxDepth: 3 }), { numRuns: 2_000 })
   const plain = values.map((value) => ({ value, bytes: encodePlain(value) })).filter(({ bytes }) => bytes !== undefined)
   expect(plain.length).toBeGreaterThan(800)
   for (const { bytes, value } of plain) expect(bytes).toEqual(encodeValue(new Copier().copy(value)))

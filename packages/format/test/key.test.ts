@@ -50,7 +50,7 @@ test("short keys have the bytes that the library gives them", () => {
       expect(bytes).toEqual(packAny(key))
       expect(unpackShort(Uint8Array.of(7, ...bytes), 1)).toEqual(unpackAny(bytes, []))
     }),
-    { numRuns: 1_200, seed: 20261223 }
+    { numRuns: 1_200 }
   )
   expect(packed).toBeGreaterThan(500)
 })

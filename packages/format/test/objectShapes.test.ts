@@ -103,7 +103,7 @@ test("rows of compiled shapes, also truncated or damaged, decode as in the libra
         expect(printed(value)).toBe(printed(library.decode(bytes)))
       }
     }),
-    { seed: 70, numRuns: 120 }
+    { numRuns: 120 }
   )
   expect(damagedAndDecoded).toBeGreaterThan(300)
 })

@@ -6,7 +6,7 @@ import { encodePlain } from "../src/encodePlain.ts"
 import { encodeValue } from "../src/values.ts"
 
 test("a plain date gets the bytes of the library", () => {
-  const dates = [...fc.sample(fc.date(), { numRuns: 1_000, seed: 1 }), new Date(-1), new Date(1_000), new Date(-1_000)]
+  const dates = [...fc.sample(fc.date(), { numRuns: 1_000 }), new Date(-1), new Date(1_000), new Date(-1_000)]
   const plain = dates.filter((date) => encodePlain(date) !== undefined)
   expect(plain.length).toBeGreaterThan(400)
   for (const date of plain) expect(encodePlain(date)).toEqual(encodeValue(new Copier().copy(date)))

@@ -3,6 +3,7 @@
  * clients that stop reading or disconnect. All processes must keep running, serve other clients, release the resources
  * of the bad ones, and print no stack trace.
  */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { connect, type Socket } from "node:net"
 import type { GrpcChannel } from "@reefkv/grpc"
@@ -16,6 +17,7 @@ import {
 } from "@reefkv/process/testing"
 import { encode, kvrpcpb, pdpb, services, tikvpb } from "@reefkv/wire"
 import { Effect } from "effect"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import {
   emptySettings,
   frame,
@@ -76,9 +78,9 @@ const expectAliveWith = async (visits: ReadonlyArray<Promise<Disposable>>): Prom
   await expectAlive()
 }
 
-const noise = (seed: number, length: number): Buffer => {
+const noise = (variant: number, length: number): Buffer => {
   const found = Buffer.alloc(length)
-  let state = seed
+  let state = seedOr(0) + variant
   for (let i = 0; i < length; i++) {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
     found[i] = state >>> 24

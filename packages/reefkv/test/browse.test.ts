@@ -58,7 +58,7 @@ describe("keys", () => {
       fc.boolean(),
       fc.uint8Array()
     )
-    const keys = fc.sample(fc.array(part, { minLength: 1, maxLength: 3 }), { seed: 1, numRuns: 48 })
+    const keys = fc.sample(fc.array(part, { minLength: 1, maxLength: 3 }), { numRuns: 48 })
     for (const [at, key] of [...keys, ["é".repeat(1_500)]].entries()) await db.add(key, BigInt(at + 1))
     const page = await run(rows("(counters)"))
     expect(page.rows.length).toBeGreaterThan(40)

@@ -159,7 +159,7 @@ test("property: over steps and stops, each date that a writer saw leads to its t
       expect(dateOf({ spans }, BigInt(ms) << 18n)).toBe(dateMs)
     }
   })
-  fc.assert(holds, { seed: 59 })
+  fc.assert(holds)
 })
 
 test("retention needs running time or later bases besides the database's time", () => {

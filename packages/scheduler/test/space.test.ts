@@ -1,6 +1,8 @@
 /** Replicas leave disks that are low on space, and do not move back and forth. */
+
 import { describe, expect, test } from "bun:test"
 import { metapb, type pdpb } from "@reefkv/wire"
+import { seedRange } from "../../../scripts/testSeed.ts"
 import { balanceRegion } from "../src/balancers/balanceRegion.ts"
 import { evictLeader } from "../src/balancers/evictLeader.ts"
 import { reliefOf } from "../src/balancers/freeSpace.ts"
@@ -159,7 +161,7 @@ describe("with random regions and disks", () => {
 
   test("the moves end with all disks below the limit, fill no target, and none is undone", () => {
     let freeing = 0
-    for (let seed = 1; seed <= 25; seed++) {
+    for (const seed of seedRange(25)) {
       const random = generator(1_000 + seed)
       const small = (): Disk => {
         const capacity = Math.round(4 + 16 * random()) * gib
@@ -186,7 +188,7 @@ describe("with random regions and disks", () => {
   })
 
   test("with ample space the sizes of the disks change no move", () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (const seed of seedRange(5)) {
       const mixed = [20, 50, 50, 400, 4_000].map((size) => ({ capacity: size * gib, otherBytes: size * gib * 0.25 }))
       const { moves } = balanceOn(seed, mixed)
       expect(moves.length).toBeGreaterThan(0)

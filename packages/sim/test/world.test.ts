@@ -1,7 +1,9 @@
 /** The simulated world: order of events, incarnations of hosts, pauses, the guard, the event budget. */
+
 import { describe, expect, test } from "bun:test"
 import { guarded, Host, Trace, World } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"
+import { seedRange } from "../../../scripts/testSeed.ts"
 
 const makeWorld = (seed = 1, preemption = 0, budget = 100_000): World =>
   new World({ seed, trace: new Trace(), preemption, budget })
@@ -54,7 +56,7 @@ describe("hosts", () => {
   })
 
   test("a sleep that is interrupted when it is due does not take the timer of a later one", () => {
-    for (let seed = 1; seed <= 200; seed++) {
+    for (const seed of seedRange(200)) {
       const world = makeWorld(seed, 0.3)
       const host = new Host(world, "h")
       let woken = 0

@@ -5,7 +5,6 @@ import fc from "fast-check"
 import { rawCompareAndSwap, rawDelete, rawDeleteRange, rawPut, rawScan } from "../src/index.ts"
 import { bytes, makeWorld, text } from "./support/world.ts"
 
-const seed = 20_261_117
 const prefix = keyspacePrefix("raw", 3)
 
 type Op =
@@ -54,7 +53,7 @@ const op: fc.Arbitrary<Op> = fc.oneof(
 )
 
 for (const apiVersion of ["V1TTL", "V2"] satisfies ReadonlyArray<ApiVersion>) {
-  test(`${apiVersion}: seed ${seed}`, async () => {
+  test(apiVersion, async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(op, { maxLength: 40 }), async (ops) => {
         const w = await makeWorld({ apiVersion, scanSliceEntries: 2 })
@@ -134,7 +133,7 @@ for (const apiVersion of ["V1TTL", "V2"] satisfies ReadonlyArray<ApiVersion>) {
         }
         await w.close()
       }),
-      { seed, numRuns: 150 }
+      { numRuns: 150 }
     )
   })
 }

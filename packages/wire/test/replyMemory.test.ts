@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { seedRange } from "../../../scripts/testSeed.ts"
 import { planFor, replyBytesOf, usualPlan } from "../src/internal/memory.ts"
 import {
   CLIENT_WAITERS_MAX,
@@ -230,7 +231,7 @@ test("a forwarded reply leaves the overflow to the replies of this server", () =
   ).toBe(true)
 })
 
-test.each([1, 2, 3, 4, 5])(
+test.each(seedRange(5))(
   "with random clients the budget holds, readers are served, and nothing is left (seed %d)",
   (seed) => {
     const { ask, client, isIdle, memory, pass } = makeWorld()

@@ -35,7 +35,7 @@ test("a rounded region has memcomparable bounds and the transactional keys of th
       expect([hasRoundBounds(rounded), exactRegionId(rounded.id)]).toEqual([true, 7])
       expect(isRoundedId(rounded.id)).toBe(!hasRoundBounds(region))
     }),
-    { seed: 1, numRuns: 5_000 }
+    { numRuns: 5_000 }
   )
   expect([...seen]).toEqual(expect.arrayContaining(["none false", "true true", "true false"]))
 })

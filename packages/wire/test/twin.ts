@@ -6,8 +6,6 @@ import fc from "fast-check"
 import protobuf from "protobufjs"
 import { fullName, isJsNumber, loadFiles, propertyName } from "../scripts/schema.ts"
 
-export const SEED = 20_260_807
-
 /** Every message of the .proto files by full name. */
 export const types: ReadonlyMap<string, protobuf.Type> = new Map(
   loadFiles()

@@ -133,7 +133,7 @@ for (const [name, start] of starts) {
           p.node.assertInvariants()
         }
       }),
-      { seed: 20240401, numRuns: 1500, includeErrorInReport: true }
+      { numRuns: 1500, includeErrorInReport: true }
     )
   })
 }

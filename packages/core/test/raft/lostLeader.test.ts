@@ -1,5 +1,7 @@
 /** Without a leader clients wait, so the time until the next one is chosen must have a bound. */
+
 import { expect, test } from "bun:test"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { Cluster } from "./support/Cluster.ts"
 import { waitAfterKill } from "./support/LostLeader.ts"
 
@@ -9,7 +11,7 @@ const boundMs = 1_500
 
 for (const load of ["busy", "idle"] as const) {
   test(`after a kill that the others notice, a ${load} group has a leader within ${boundMs} ms`, () => {
-    const waits = Array.from({ length: kills }, (_, seed) => waitAfterKill(seed, { voters: 3, load, isReported: true }))
+    const waits = seedRange(kills).map((seed) => waitAfterKill(seed, { voters: 3, load, isReported: true }))
     expect(Math.max(...waits)).toBeLessThan(boundMs)
   })
 }

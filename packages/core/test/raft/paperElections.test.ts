@@ -1,5 +1,7 @@
 /** Rules of the Raft paper about terms and elections (5.1, 5.2, 5.4.1), a test per rule. */
+
 import { describe, expect, test } from "bun:test"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { MessageType } from "../../src/raft/message.ts"
 import { RawNode } from "../../src/raft/rawNode.ts"
 import { paperConfig } from "./support/Cluster.ts"
@@ -140,7 +142,7 @@ describe("5.2: leader election", () => {
   for (const role of ["follower", "candidate"] as const) {
     const name = role === "follower" ? "FollowerElectionTimeoutRandomized2AA" : "CandidateElectionTimeoutRandomized2AA"
     test(`${name}: the timeout of a ${role} takes every value of its range`, () => {
-      const rng = makeRng(7)
+      const rng = makeRng(seedOr(7))
       const p = solo({ random: rng.next })
       const seen = new Set<number>()
       for (let round = 0; round < 50 * electionTicks; round++) {
@@ -162,7 +164,7 @@ describe("5.2: leader election", () => {
     const conflictName =
       role === "follower" ? "FollowersElectionTimeoutNonconflict2AA" : "CandidatesElectionTimeoutNonconflict2AA"
     test(`${conflictName}: of five ${role}s, two rarely time out together`, () => {
-      const rng = makeRng(11)
+      const rng = makeRng(seedOr(11))
       const rounds = 1000
       let conflicts = 0
       const nodes = ids(5).map(

@@ -1,4 +1,4 @@
-/** Optimised code compared with naive models: quorums, log, inflights, memberships. Seeds are fixed, printed on failure. */
+/** Optimised code compared with naive models: quorums, log, inflights, memberships. */
 import { describe, expect, test } from "bun:test"
 import fc from "fast-check"
 import { changeMembership } from "../../src/raft/confChange.ts"
@@ -11,8 +11,7 @@ import { Tracker } from "../../src/raft/tracker.ts"
 import { type ConfChangeV2, type ConfState, type Entry, entryBytes, leaveJoint } from "../../src/raft/types.ts"
 import { confStateOf, MemoryStorage } from "./support/MemoryStorage.ts"
 
-const seed = 20240301
-const params = { seed, numRuns: 500 }
+const params = { numRuns: 500 }
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 })
 const limits = { maxInflightMessages: 4, maxInflightBytes: 0 }
 

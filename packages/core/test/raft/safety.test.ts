@@ -3,10 +3,9 @@ import { describe, expect, test } from "bun:test"
 import fc from "fast-check"
 import { World, type WorldOptions } from "./support/World.ts"
 
-/** A longer search: `RAFT_SEED=7 RAFT_RUNS=2000 RAFT_STEPS=12000 bun test packages/core/test/raft/safety.test.ts`. */
+/** A longer search: `REEFKV_SEED=7 RAFT_RUNS=2000 RAFT_STEPS=12000 bun test packages/core/test/raft/safety.test.ts`. */
 const runs = Number(process.env["RAFT_RUNS"] ?? 20)
 const steps = Number(process.env["RAFT_STEPS"] ?? 4000)
-const seed = Number(process.env["RAFT_SEED"] ?? 20240229)
 const base: WorldOptions = {
   voters: 3,
   spares: 2,
@@ -40,7 +39,7 @@ describe("a randomly driven group", () => {
           if (!world.recovers()) throw new Error("no leader commits after everything healed")
           for (const [key, count] of Object.entries(world.seen)) totals[key] = (totals[key] ?? 0) + count
         }),
-        { numRuns: runs, seed, endOnFailure: true, includeErrorInReport: true }
+        { numRuns: runs, endOnFailure: true, includeErrorInReport: true }
       )
       // The runs must have exercised the interesting cases.
       if (process.env["RAFT_TOTALS"]) console.log(name, JSON.stringify(totals))

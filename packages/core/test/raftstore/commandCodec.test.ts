@@ -12,7 +12,7 @@ import {
 } from "../../src/raftstore/codec/commandCodec.ts"
 import { confChangeOf, decodeConfChange, encodeConfChange } from "../../src/raftstore/codec/confChangeCodec.ts"
 import type { WriteCommand } from "../../src/raftstore/contract/Router.ts"
-import { bytes, seeded } from "./support/values.ts"
+import { bytes } from "./support/values.ts"
 
 const families = ["default", "lock", "write"] as const
 const someId = fc.nat({ max: Number.MAX_SAFE_INTEGER })
@@ -89,7 +89,7 @@ describe("data entries", () => {
         const bound = commands.reduce((sum, command) => sum + commandBytes(command), 0)
         expect(entry.length).toBeLessThanOrEqual(bound + 80)
       }),
-      seeded(400)
+      { numRuns: 400 }
     )
   })
 
@@ -131,7 +131,7 @@ describe("data entries", () => {
           expect(error).toBeInstanceOf(CommandError)
         }
       }),
-      seeded(1000)
+      { numRuns: 1000 }
     )
   })
 

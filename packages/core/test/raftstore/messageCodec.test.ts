@@ -3,7 +3,7 @@ import { decode, encode, eraftpb, metapb, raft_serverpb } from "@reefkv/wire"
 import fc from "fast-check"
 import { type Message, MessageType, makeMessage } from "../../src/raft/index.ts"
 import { fromEraft, mayCreatePeer, toEraft, toRaftMessage } from "../../src/raftstore/codec/messageCodec.ts"
-import { bytes, seeded } from "./support/values.ts"
+import { bytes } from "./support/values.ts"
 
 const someNumber = fc.nat({ max: Number.MAX_SAFE_INTEGER })
 const someBytes = fc.uint8Array({ maxLength: 20 })
@@ -54,7 +54,7 @@ test("every field of a raft message crosses the wire", () => {
       expect(fromEraft(came.message)).toEqual(message)
       expect(came).toMatchObject({ regionId: 9, fromPeer: from, toPeer: to, regionEpoch: { confVer: 2, version: 3 } })
     }),
-    seeded(300)
+    { numRuns: 300 }
   )
 })
 

@@ -29,7 +29,7 @@ import {
   stagedRange
 } from "../../src/raftstore/disk/records.ts"
 import { runTest } from "./support/run.ts"
-import { bytes, regionOf, seeded, text } from "./support/values.ts"
+import { bytes, regionOf, text } from "./support/values.ts"
 
 describe("record keys", () => {
   test("can be read by a person and sort by region id", () => {
@@ -107,7 +107,7 @@ describe("decoding is total", () => {
           }
         }
       }),
-      seeded(500)
+      { numRuns: 500 }
     )
   })
 

@@ -150,7 +150,7 @@ test("no header, key or cell is a formula, and an import restores them", async (
   expect(await to.exported("texts")).toBe(await from.exported("texts"))
 
   const any = fc.string({ unit: fc.constantFrom(..."'=; \t\n\"a-") })
-  for (const one of fc.sample(any, { seed: 1, numRuns: 5_000 })) expect(unguarded(guarded(one))).toBe(one)
+  for (const one of fc.sample(any, { numRuns: 5_000 })) expect(unguarded(guarded(one))).toBe(one)
 })
 
 test("an apostrophe stays in a file that is no export", async () => {

@@ -20,7 +20,7 @@ test("every value, key and expiry comes back with the same bytes", async () => {
   const options = { withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true }
   const key = fc.constantFrom("a", "$date", "$object", "$row", "toJSON", "constructor", "")
   const values = [
-    ...fc.sample(fc.anything({ ...options, key, maxDepth: 3 }), { seed: 1, numRuns: 300 }).map((part) => ({ part })),
+    ...fc.sample(fc.anything({ ...options, key, maxDepth: 3 }), { numRuns: 300 }).map((part) => ({ part })),
     [undefined, Number.NaN, -0, -Infinity, 2 ** 64, 1e21, new Date(Number.NaN), new Date(-1e14), /a+/gi],
     [Buffer.from("ab"), new ArrayBuffer(3), new Map([["__proto__", 1]]), "\ufeff\u2028\u001b"],
     { $date: "soon" },

@@ -91,7 +91,7 @@ test("random values are read back or refused", () => {
     expect(Bun.deepEquals(decodeValue(bytes), value, true) || value).toBe(true)
   }
   const values = fc.anything({ ...kinds, stringUnit: "binary" })
-  fc.assert(fc.property(values, isKept), { seed: 1, numRuns: 500 })
+  fc.assert(fc.property(values, isKept), { numRuns: 500 })
 })
 
 test("values that the library has written by itself are read", () => {

@@ -538,5 +538,5 @@ test("RangeIndex finds the same ranges as a search through all of them", () => {
     }
   }
   const ranges = fc.array(fc.tuple(key, key, fc.boolean()), { maxLength: 60, size: "max" })
-  fc.assert(fc.property(ranges, fc.array(key), check), { seed: 1 })
+  fc.assert(fc.property(ranges, fc.array(key), check))
 })

@@ -1,10 +1,12 @@
 /** A healthy file always matches its digests. A false alarm would take a replica out of service. */
+
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { BulkLoad } from "../../src/BulkLoad.ts"
 import { DigestedRows } from "../../src/digest/DigestedRows.ts"
 import { writerStatements } from "../../src/writerStatements.ts"
@@ -39,8 +41,7 @@ const randomBatch = (random): WriteBatch => {
   return batch
 }
 
-const first = Number(process.env.REEFKV_SEED ?? 1)
-const seeds = Array.from({ length: Number(process.env.REEFKV_SEEDS ?? 4) }, (_, i) => first + i)
+const seeds = seedRange(Number(process.env.REEFKV_SEEDS ?? 4))
 
 test.each(seeds)("random writes, splits of regions, kills and rollbacks raise no alarm, seed %d", (seed) =>
   run(function* (root) {

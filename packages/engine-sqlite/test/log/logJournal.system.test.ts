@@ -52,7 +52,7 @@ for (const checkpointWorker of [true, false]) {
     ))
 }
 
-test("after a crash at any time the log has all appends (seed 20261224)", async () => {
+test("after a crash at any time the log has all appends", async () => {
   const step = fc.record({
     what: fc.constantFrom("append", "append", "append", "append", "compact", "reset", "destroy", "crash", "reopen"),
     group: fc.integer({ min: 1, max: 3 }),
@@ -127,7 +127,7 @@ test("after a crash at any time the log has all appends (seed 20261224)", async 
           })
         )
     ),
-    { seed: 20261224, numRuns: 60 }
+    { numRuns: 60 }
   )
 }, 120_000)
 

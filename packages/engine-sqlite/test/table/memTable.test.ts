@@ -14,7 +14,6 @@ import { Journal, readJournal } from "../../src/table/Journal.ts"
 import { NumberedMemTable } from "../../src/table/NumberedMemTable.ts"
 import { newPath } from "../temporary.ts"
 
-const seed = 20261225
 // Keys that differ in their padding or in the highest bit of a word, and enough others for many leaves.
 const key = fc.oneof(
   fc.array(fc.constantFrom(0, 0x7f, 0x80, 0xff), { maxLength: 9 }).map((list) => Uint8Array.from(list)),
@@ -49,7 +48,7 @@ const linesOf = (table: FamilyTable, range: CursorRange, afterEach = () => {}): 
   return lines
 }
 
-test(`a state of a table agrees with a sorted array, also while writes follow (seed ${seed})`, () => {
+test("a state of a table agrees with a sorted array, also while writes follow", () => {
   fc.assert(
     fc.property(batch, batch, key, key, fc.boolean(), (first, later, start, end, reverse) => {
       const table = new NumberedMemTable(1, false)
@@ -72,7 +71,7 @@ test(`a state of a table agrees with a sorted array, also while writes follow (s
       twin.apply(later)
       compare(table.families.default)
     }),
-    { seed, numRuns: 60 }
+    { numRuns: 60 }
   )
 })
 

@@ -16,7 +16,8 @@ import {
 } from "./PlainEngine.ts"
 
 const { keyBytesMax, valueBytesMax } = engineLimits
-const seed = 20261229
+/** Users always get this seed, so that their tests pass or fail whenever they run. */
+export const usersSeed = 20261229
 
 /** Returns a function that gives whole numbers below its argument. */
 const randomFrom =
@@ -231,7 +232,10 @@ const cases: Cases = {
       subject.check()
     }
     await Promise.all([subject.engine.sync(), meanwhile()])
-  },
+  }
+}
+
+const randomCases = (seed: number): Cases => ({
   [`random writes, reads and snapshots agree with a sorted array (seed ${seed})`]: (subject) => {
     const random = randomFrom(seed)
     const anyKey = (): Uint8Array =>
@@ -256,7 +260,7 @@ const cases: Cases = {
       })
     }
   }
-}
+})
 
 const crashCases: Cases = {
   "a write during a sync is durable after the next sync": async (subject, fixture) => {
@@ -294,12 +298,19 @@ const crashCases: Cases = {
 export const testEngine = (
   factory: DefinedEngine,
   runner: { readonly test: (name: string, body: () => Promise<void>) => unknown }
+): void => testEngineWithSeed(factory, runner, usersSeed)
+
+export const testEngineWithSeed = (
+  factory: DefinedEngine,
+  runner: Parameters<typeof testEngine>[1],
+  seed: number
 ): void => {
   if (!isDefinedEngine(factory) || typeof runner?.test !== "function")
     throw new TypeError(
       "testEngine takes the result of defineEngine, and { test } with the function of your test runner"
     )
-  for (const [name, body] of Object.entries(factory.durable ? { ...cases, ...crashCases } : cases)) {
+  const all: Cases = { ...cases, ...randomCases(seed), ...(factory.durable && crashCases) }
+  for (const [name, body] of Object.entries(all)) {
     runner.test(`engine ${factory.kind}: ${name}`, async () => {
       const fixture = new Fixture(factory)
       const errors: Array<unknown> = []

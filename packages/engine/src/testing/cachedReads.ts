@@ -9,7 +9,6 @@ import { WriteBatch, type WriteOp } from "../WriteBatch.ts"
 import { batchOf } from "./arbitraries.ts"
 import { hex, NaiveState } from "./NaiveState.ts"
 
-const seed = 20261224
 /** More than an engine keeps of one key, and of the locks. */
 const versionsMax = 24
 const locks = 9_000
@@ -73,7 +72,7 @@ export const cachedReads = (
   make: Effect.Effect<EngineService, EngineError, Scope.Scope>,
   numRuns: number
 ): void => {
-  test(`locks and versions after random writes agree with a sorted array (seed ${seed})`, async () => {
+  test("locks and versions after random writes agree with a sorted array", async () => {
     const step = fc.record({ ops: fc.array(change, { minLength: 1, maxLength: 8 }), reads: fc.array(read) })
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 20 }), (steps) =>
@@ -107,7 +106,7 @@ export const cachedReads = (
           })
         )
       ),
-      { seed, numRuns }
+      { numRuns }
     )
   })
 

@@ -41,8 +41,6 @@ export interface CrashHarness {
   readonly runs?: number
 }
 
-const seed = 20261104
-
 /** The largest n from `low` to `high` for which the first n batches result in `dump`; throws if there is none. */
 const prefixFound = (
   batches: ReadonlyArray<ReadonlyArray<WriteOp>>,
@@ -190,7 +188,7 @@ export const crashSuite = (name: string, harness: CrashHarness): void => {
         })
       ))
 
-    test(`after random batches, syncs and crashes the state is that of the first n batches (seed ${seed})`, async () => {
+    test("after random batches, syncs and crashes the state is that of the first n batches", async () => {
       const step = fc.record({ ops: batchArbitrary, sync: fc.nat(4).map((n) => n === 0) })
       await fc.assert(
         fc.asyncProperty(fc.array(step, { maxLength: 15 }), fc.double({ min: 0, max: 1, noNaN: true }), (steps, keep) =>
@@ -211,7 +209,7 @@ export const crashSuite = (name: string, harness: CrashHarness): void => {
             })
           )
         ),
-        { seed, numRuns: 40 * (harness.runs ?? 1) }
+        { numRuns: 40 * (harness.runs ?? 1) }
       )
     })
   })

@@ -28,8 +28,6 @@ export interface EngineHarness {
   readonly runs?: number
 }
 
-const seed = 20261102
-
 export const bytes = (...codes: Array<number>): Uint8Array => Uint8Array.from(codes)
 const key = (text: string): Uint8Array => new TextEncoder().encode(text)
 const noSync = { sync: false }
@@ -389,7 +387,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         expect(engine.stats().kind).toBe(engine.kind)
       }))
 
-    test(`random batches, reads and snapshots agree with a sorted array (seed ${seed})`, async () => {
+    test("random batches, reads and snapshots agree with a sorted array", async () => {
       const step = fc.record({ ops: batchArbitrary, scan: scanArbitrary, snapshot: fc.nat(5), read: keyArbitrary })
       await fc.assert(
         fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), rangeArbitrary, (steps, range) =>
@@ -424,7 +422,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
             })
           )
         ),
-        { seed, numRuns: numRuns(60) }
+        { numRuns: numRuns(60) }
       )
     })
 

@@ -15,7 +15,6 @@ export interface RaftLogHarness {
   readonly runs?: number
 }
 
-const seed = 20261103
 const noLimit = Number.MAX_SAFE_INTEGER
 
 /** Entries `first…last` of one term, each with data made from its index and term. */
@@ -242,7 +241,7 @@ export const raftLogConformance = (name: string, harness: RaftLogHarness): void 
         })
       ))
 
-    test(`random appends, conflicts, compactions and resets agree with an array (seed ${seed})`, async () => {
+    test("random appends, conflicts, compactions and resets agree with an array", async () => {
       const change = fc.record({
         what: fc.constantFrom("append", "append", "append", "compact", "reset", "destroy"),
         group: fc.integer({ min: 1, max: 3 }),
@@ -295,7 +294,7 @@ export const raftLogConformance = (name: string, harness: RaftLogHarness): void 
             })
           )
         ),
-        { seed, numRuns: 80 * (harness.runs ?? 1) }
+        { numRuns: 80 * (harness.runs ?? 1) }
       )
     })
   })

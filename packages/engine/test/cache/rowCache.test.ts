@@ -2,10 +2,9 @@ import { expect, test } from "bun:test"
 import fc from "fast-check"
 import { absent, RowCache } from "../../src/cache/RowCache.ts"
 
-const seed = 20261225
 const keyOf = (n: number): Uint8Array => new TextEncoder().encode(`user${n}`)
 
-test(`a row in the cache is the one that was added after the last write of its key (seed ${seed})`, () => {
+test("a row in the cache is the one that was added after the last write of its key", () => {
   const step = fc.record({
     what: fc.nat(100),
     cf: fc.constantFrom("default", "write"),
@@ -41,7 +40,7 @@ test(`a row in the cache is the one that was added after the last write of its k
         }
       }
     ),
-    { seed, numRuns: 60 }
+    { numRuns: 60 }
   )
   expect(hits).toBeGreaterThan(3_000)
 })

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { SortedWrites } from "../../src/table/SortedWrites.ts"
 import { Writes } from "../../src/table/Writes.ts"
 
 test("hasPrefix agrees with a search of all keys, also at the ends of leaves and within words", () => {
-  let seed = 1
+  let seed = seedOr(1)
   const below = (bound: number) => {
     seed = (Math.imul(seed, 1_103_515_245) + 12_345) >>> 0
     return (seed >>> 8) % bound

@@ -137,5 +137,5 @@ test("the latest state and each snapshot agree with a map, through flushes and f
       expect(found.map((value) => value && text(value))).toEqual(some.map((key) => expected.get(key)))
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 30 })
+  fc.assert(property, { numRuns: 30 })
 })

@@ -1,11 +1,13 @@
 /** The tests of `reefkv/engine/testing` accept a correct engine, and each planted fault fails the test that names its rule. */
+
 import { expect, test } from "bun:test"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import type { EngineChange, EngineReader } from "../../src/plain/PlainEngine.ts"
-import { testEngine } from "../../src/plain/testEngine.ts"
+import { testEngine, testEngineWithSeed, usersSeed } from "../../src/plain/testEngine.ts"
 import { successor } from "../../src/tree/index.ts"
 import { type FileFaults, mapEngine, type Replace } from "../mapEngine.ts"
 
-testEngine(mapEngine(), { test })
+testEngineWithSeed(mapEngine(), { test }, seedOr(usersSeed))
 
 const changing =
   (change: (one: EngineChange) => EngineChange): Replace =>

@@ -4,8 +4,6 @@ import fc from "fast-check"
 import { compareBytes } from "../../src/tree/node.ts"
 import { Tree } from "../../src/tree/Tree.ts"
 
-const seed = 20261101
-
 type Entry = readonly [Uint8Array, Uint8Array]
 class Twin {
   entries: Array<Entry> = []
@@ -119,7 +117,7 @@ test("random changes, scans, ranks and sums agree with a sorted array; clones do
         expect(tree.get(Uint8Array.of(7, 7, 7, 7))).toBeUndefined()
       }
     ),
-    { seed, numRuns: 300 }
+    { numRuns: 300 }
   )
 })
 

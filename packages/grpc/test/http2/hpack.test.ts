@@ -103,7 +103,7 @@ const huffman = (text: Buffer): Buffer => {
   return Buffer.from((bits.match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)))
 }
 
-test("every byte has its Huffman code (seed 20261123)", () => {
+test("every byte has its Huffman code", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       const text = Buffer.from(bytes)
@@ -112,7 +112,7 @@ test("every byte has its Huffman code (seed 20261123)", () => {
       const block = Buffer.concat([Buffer.from([0x04, 0x80 | coded.length]), coded])
       expect(new HpackDecoder().decode(block, listMax)).toEqual([[":path", text.toString("latin1")]])
     }),
-    { seed: 20_261_123, numRuns: 300 }
+    { numRuns: 300 }
   )
   const all = Buffer.from(Array.from({ length: 256 }, (_, i) => i))
   for (const byte of all) {
@@ -122,13 +122,13 @@ test("every byte has its Huffman code (seed 20261123)", () => {
   }
 })
 
-test("encoded headers decode to the same, also with long values (seed 20261123)", () => {
+test("encoded headers decode to the same, also with long values", () => {
   const text = (maxLength: number) => fc.uint8Array({ maxLength }).map((bytes) => Buffer.from(bytes).toString("latin1"))
   fc.assert(
     fc.property(fc.array(fc.tuple(text(200), text(3_000)), { maxLength: 8 }), (headers) => {
       expect(new HpackDecoder().decode(headerBlock(headers), listMax)).toEqual(headers)
     }),
-    { seed: 20_261_123, numRuns: 100 }
+    { numRuns: 100 }
   )
   expect(new HpackDecoder().decode(headerBlock([[":status", "200"]]), listMax)).toEqual([[":status", "200"]])
 })
@@ -163,7 +163,7 @@ describe("rejected", () => {
     expect(() => decoder.decode(Buffer.alloc(100, 0xbe), listMax)).toThrow(HpackError)
   })
 
-  test("any bytes decode to headers or throw an HpackError (seed 20261123)", () => {
+  test("any bytes decode to headers or throw an HpackError", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 4 }), (blocks) => {
         const decoder = new HpackDecoder()
@@ -173,7 +173,7 @@ describe("rejected", () => {
           expect(error).toBeInstanceOf(HpackError)
         }
       }),
-      { seed: 20_261_123, numRuns: 2_000 }
+      { numRuns: 2_000 }
     )
   })
 })

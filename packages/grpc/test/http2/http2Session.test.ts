@@ -444,7 +444,7 @@ describe("the connection", () => {
     expect(one.notes).toEqual(["1 request 4", "1 over"])
   })
 
-  test("the result does not depend on how the bytes are divided (seed 20261123)", async () => {
+  test("the result does not depend on how the bytes are divided", async () => {
     const conversation = Buffer.concat([
       hello,
       request(1),
@@ -474,11 +474,11 @@ describe("the connection", () => {
         expect(one.notes).toEqual(whole.notes)
         expect(one.content).toEqual(whole.content)
       }),
-      { seed: 20_261_123, numRuns: 60 }
+      { numRuns: 60 }
     )
   })
 
-  test("after any frames every stream gets `over` (seed 20261123)", async () => {
+  test("after any frames every stream gets `over`", async () => {
     const anyFrame = fc
       .record({
         type: fc.integer({ min: 0, max: 11 }),
@@ -499,7 +499,7 @@ describe("the connection", () => {
         const requests = one.notes.filter((note) => note.includes("request")).length
         expect(one.notes.filter((note) => note.endsWith("over")).length).toBe(requests)
       }),
-      { seed: 20_261_123, numRuns: 300 }
+      { numRuns: 300 }
     )
   })
 })
@@ -508,7 +508,7 @@ describe("MessageReader", () => {
   const encoded = (messages: ReadonlyArray<Uint8Array>): Buffer =>
     Buffer.concat(messages.flatMap((message) => [Buffer.from([0]), uint32(message.length), Buffer.from(message)]))
 
-  test("messages divided anywhere arrive complete and in order, each in its own memory (seed 20261123)", () => {
+  test("messages divided anywhere arrive complete and in order, each in its own memory", () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 6 }),
@@ -529,7 +529,7 @@ describe("MessageReader", () => {
           expect(reader.isEmpty).toBe(true)
         }
       ),
-      { seed: 20_261_123, numRuns: 500 }
+      { numRuns: 500 }
     )
   })
 

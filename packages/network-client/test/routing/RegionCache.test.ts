@@ -5,8 +5,6 @@ import fc from "fast-check"
 import { type CachedRegion, RegionCache } from "../../src/routing/RegionCache.ts"
 import { bytes } from "../FakeCluster.ts"
 
-const SEED = 20_261_123
-
 const makeCache = (regionsMax = 1_000): RegionCache =>
   new RegionCache({
     codec: makeKeyCodec("V1", "raw"),
@@ -217,6 +215,6 @@ test("the cache agrees with a naive implementation", () => {
         }
       }
     }),
-    { seed: SEED, numRuns: 300 }
+    { numRuns: 300 }
   )
 })

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test"
 import { concatBytes, makeKeyCodec } from "@reefkv/wire"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { sharedKeysMax } from "../../src/txn/MutationBlocks.ts"
 import { WriteBuffer } from "../../src/txn/WriteBuffer.ts"
 
@@ -62,7 +63,7 @@ test("overwriting a key takes no room in a block", () => {
 
 test.each(["V1", "V2"] as const)("the buffer agrees with a map, and has the keys of requests of API %s", (api) => {
   const codec = makeKeyCodec(api, "txn", api === "V2" ? 7 : undefined)
-  let seed = 1
+  let seed = seedOr(1)
   const below = (bound: number) => {
     seed = (Math.imul(seed, 1_103_515_245) + 12_345) >>> 0
     return (seed >>> 8) % bound

@@ -4,7 +4,6 @@ import fc from "fast-check"
 import { ChangeOrder, type ChangeRow, type Span } from "../../src/watch/ChangeOrder.ts"
 import { bytes } from "../FakeCluster.ts"
 
-const SEED = 20_261_222
 const whole = { start: new Uint8Array(), end: new Uint8Array() }
 const letters = "abcdefgh"
 /** All letters at one timestamp, each with the longest value. */
@@ -133,5 +132,5 @@ test("every change once and in order, in bounded memory, whatever is resolved, r
     expect(taken.map(shown)).toEqual(sorted.map(shown))
     expect(order.size).toBe(0)
   })
-  fc.assert(property, { seed: SEED, numRuns: 500 })
+  fc.assert(property, { numRuns: 500 })
 })

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { balanceLeader, leaderThreshold } from "../../src/balancers/balanceLeader.ts"
 import { balanceRegion } from "../../src/balancers/balanceRegion.ts"
 import { evictLeader } from "../../src/balancers/evictLeader.ts"
@@ -303,7 +304,7 @@ describe("scatter", () => {
 })
 
 test("property: random clusters reach a balanced state in which no checker or scheduler makes a plan", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seedRange(20)) {
     let state = seed * 7_919
     const world = new DecisionWorld().stores(1, 2, 3, 4, 5)
     world.nextDouble = () => {

@@ -92,7 +92,7 @@ test("the three balancers together come to rest, from any start", () => {
         expect(round).toBeLessThan(60)
       }
     }),
-    { seed: 25, numRuns: 200 }
+    { numRuns: 200 }
   )
 })
 

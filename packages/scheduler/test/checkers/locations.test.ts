@@ -124,7 +124,7 @@ describe("placing", () => {
           expect(problemsOf(world).join()).not.toContain("majority with one zone")
         }
       ),
-      { seed: 25, numRuns: 150 }
+      { numRuns: 150 }
     )
   })
 })

@@ -7,8 +7,7 @@ import { IdSet, Regions, regionCountOf } from "../../src/cluster/Regions.ts"
 import { keyBeforeEnd, RegionTree } from "../../src/cluster/RegionTree.ts"
 import { bytes, heartbeatOf, makePeer, makeRegion, none } from "../support.ts"
 
-const seed = 20_260_807
-const check = <T>(property: fc.IProperty<T>, numRuns = 300): void => fc.assert(property, { seed, numRuns })
+const check = <T>(property: fc.IProperty<T>, numRuns = 300): void => fc.assert(property, { numRuns })
 
 const info = (id: number, start: string, end: string, version = 1): RegionInfo =>
   unreportedRegion(makeRegion(id, start, end, { version }))

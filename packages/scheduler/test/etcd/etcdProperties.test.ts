@@ -10,7 +10,6 @@ import type { EtcdService } from "../../src/index.ts"
 import { answerText, EtcdModel, eventTexts, keyText, type ModelOp, requestOp } from "../etcdModel.ts"
 import { bytes, MemoryDisk, run, startScheduler } from "../support.ts"
 
-const seed = 20261217
 const key = fc.constantFrom("a", "a/1", "a/2", "b", "c")
 const end = fc.constantFrom("", "", "a0", "c", "\0")
 const op: fc.Arbitrary<ModelOp> = fc.oneof(
@@ -55,7 +54,7 @@ const command = fc.oneof(
 const zero = Uint8Array.of(0)
 const leaseSeven = etcdserverpb.LeaseGrantRequest.create({ id: 7n, ttl: 60n })
 
-test(`random commands give the answers of a naive model, seed ${seed}`, async () => {
+test("random commands give the answers of a naive model", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(command, { minLength: 5, maxLength: 40 }), (commands) =>
       run(
@@ -149,6 +148,6 @@ test(`random commands give the answers of a naive model, seed ${seed}`, async ()
         })
       )
     ),
-    { seed, numRuns: 100 }
+    { numRuns: 100 }
   )
 }, 120_000)

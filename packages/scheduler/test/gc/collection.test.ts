@@ -242,6 +242,6 @@ test("property: the lowest timestamp of ranges is that of the key whose highest 
         expect(all.lowest).toEqual({ start: keyOf(model.indexOf(lowest)), ts: BigInt(lowest) })
       }
     }),
-    { seed: 1, numRuns: 300 }
+    { numRuns: 300 }
   )
 })

@@ -67,7 +67,6 @@ test("property: never more than the burst, the rate, and one period ahead; never
         // The last requests may have had only a share.
         expect(granted).toBeGreaterThanOrEqual(Math.min(burst, comesIn) * (1 - 1e-9))
       }
-    ),
-    { seed: 20261218 }
+    )
   )
 })

@@ -269,7 +269,7 @@ describe("steps from targets", () => {
           ).toEqual([...roles].sort())
         }
       ),
-      { seed: 4_711, numRuns: 500 }
+      { numRuns: 500 }
     )
   })
 })

@@ -159,7 +159,7 @@ describe("BatchScanRegions", () => {
           if (found._tag === "Found") expect(found.regions.map((region) => region.meta.id)).toEqual(expected)
         }
       ),
-      { seed: 77, numRuns: 500 }
+      { numRuns: 500 }
     )
   })
 })

@@ -69,7 +69,7 @@ const storiesOf = (...errors: Array<number>) =>
     ),
     { maxLength: 20, size: "max" }
   )
-const runs = { seed: 59, numRuns: 100 }
+const runs = { numRuns: 100 }
 
 test("property: after any steps and restarts the time rises, dates are the clock's, and a step counts only beyond the clock offset", () =>
   fc.assert(

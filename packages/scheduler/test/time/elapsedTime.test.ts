@@ -99,7 +99,7 @@ describe("the time of timestamps", () => {
           })
         )
       ),
-      { seed: 22, numRuns: 60 }
+      { numRuns: 60 }
     )
   })
 

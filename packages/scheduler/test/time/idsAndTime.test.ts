@@ -8,7 +8,6 @@ import { makeCommandLog } from "../../src/records/persist.ts"
 import { logicalEnd, makeTso, type Tso } from "../../src/time/Tso.ts"
 import { clockAt, MemoryDisk, refusalOf, run, startScheduler } from "../support.ts"
 
-const seed = 31_337
 const quiet = { haltScheduling: true }
 const tsOf = (timestamp: { readonly physical: number; readonly logical: number }): bigint =>
   (BigInt(timestamp.physical) << 18n) | BigInt(timestamp.logical)
@@ -79,7 +78,7 @@ describe("ids", () => {
             })
           )
       ),
-      { seed, numRuns: 100 }
+      { numRuns: 100 }
     ))
 
   test("ids that were not allocated here are skipped", () =>
@@ -262,7 +261,7 @@ describe("timestamps", () => {
           })
         )
       ),
-      { seed, numRuns: 150 }
+      { numRuns: 150 }
     )
   })
 })

@@ -128,7 +128,7 @@ describe("protocolOf", () => {
         }
         if (bytes.length > 16) expect(decided).not.toBe("undecided")
       }),
-      { seed: 20261, numRuns: 500 }
+      { numRuns: 500 }
     )
   })
 })

@@ -6,7 +6,6 @@ import fc from "fast-check"
 import { bytes, makeStore, openBatch, run, text } from "../support/store.ts"
 
 const { methods } = services.Tikv
-const seed = 20_261_118
 
 type Command = NonNullable<tikvpb.BatchCommandsRequest_Request["cmd"]>
 const commands = (context: kvrpcpb.Context) => ({
@@ -152,7 +151,7 @@ describe("BatchCommands", () => {
       })
     ))
 
-  test(`ids, one reply each, whatever the grouping and the order of answers: seed ${seed}`, () =>
+  test("ids, one reply each, whatever the grouping and the order of answers", () =>
     run(
       Effect.gen(function* () {
         const { channel, context, router } = yield* makeStore()
@@ -210,7 +209,7 @@ describe("BatchCommands", () => {
                 })
               )
             ),
-            { seed, numRuns: 40 }
+            { numRuns: 40 }
           )
         )
       })

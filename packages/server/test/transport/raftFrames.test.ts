@@ -25,7 +25,7 @@ describe("framesOf", () => {
           }
         }
       ),
-      { seed: 20262, numRuns: 300 }
+      { numRuns: 300 }
     )
   })
 

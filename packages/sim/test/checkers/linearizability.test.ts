@@ -88,7 +88,7 @@ test("agrees with a search through all orders", () => {
       if (!expected) wrong++
       expect(checkHistory(entries)).toBe(expected ? "linearizable" : "not linearizable")
     }),
-    { seed: 7, numRuns: 3_000 }
+    { numRuns: 3_000 }
   )
   // Both results must occur, otherwise the comparison proves little.
   expect(wrong).toBeGreaterThan(300)

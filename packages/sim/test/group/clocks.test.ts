@@ -1,5 +1,7 @@
 /** One wrong clock in a group of schedulers changes no TTL or lease: the timestamps advance by elapsed time, whichever member leads. */
+
 import { describe, expect, test } from "bun:test"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { Group } from "./Group.ts"
 
 const hour = 3_600_000
@@ -78,7 +80,7 @@ describe.each([2 * hour, -2 * hour, 20_000])("a clock that is wrong by %d ms", (
   })
 
   test("does not count after all members have restarted", () => {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (const seed of seedRange(4)) {
       const group = started(seed)
       expectRightTime(group)
       for (const name of three) group.kill(name)
@@ -110,14 +112,14 @@ test.each([[three], [["a", "b"]]])(
 
 test("a member that is elected before its greetings are answered asks for the time first", () => {
   let ledFirst = 0
-  for (let seed = 1; seed <= 8; seed++) {
+  for (const [at, seed] of seedRange(8).entries()) {
     const group = started(seed)
     lead(group, "c")
     expectRightTime(group)
     for (const name of three) group.kill(name)
     group.at("c").host.wallSkewMs = 2 * hour
     group.start("c", three)
-    group.wait(5_000 + 70 * seed)
+    group.wait(5_000 + 70 * (at + 1))
     // Its voter answers no greeting until it has voted.
     group.start("a", three)
     group.until("a runs", () => group.at("a").member !== undefined)

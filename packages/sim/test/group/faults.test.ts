@@ -1,8 +1,10 @@
 /** A group of schedulers under kills, pauses, partitions, wipes, moves and transfers, with clients that ask any member. */
+
 import { expect, test } from "bun:test"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { Group, inTerm } from "./Group.ts"
 import { bootstrap, bytes, get, put, range, textOf, timestamp } from "./requests.ts"
 
@@ -160,13 +162,13 @@ const run = (seed: number) => {
   expect(group.snapshots).toBeGreaterThan(0)
 }
 
-for (let seed = 1; seed <= seeds; seed++) {
+for (const seed of seedRange(seeds)) {
   test(`timestamps, ids, safe points and revisions rise, and a watch has no gap: seed ${seed}`, () => run(seed))
 }
 
 test("a paused leader gives no timestamp below one of its successor, although its window lasts", () => {
   const names = ["a", "b", "c"]
-  for (let seed = 1; seed <= 2; seed++) {
+  for (const seed of seedRange(2)) {
     const group = new Group(seed, { tsoWindowMsMax: 3_000 })
     for (const name of names) group.start(name, names)
     const old = group.awaitLeader()

@@ -1,9 +1,11 @@
 /** How a group of schedulers is founded, grows, shrinks and comes back, and which starts it refuses. */
+
 import { expect, test } from "bun:test"
 import { Engine, EngineError } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { makeScheduler } from "@reefkv/scheduler"
 import { Effect, Exit } from "effect"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { Group, inTerm } from "./Group.ts"
 import { bootstrap, get, put, timestamp } from "./requests.ts"
 
@@ -53,7 +55,7 @@ test("no group is founded until all initial members answer", () => {
 })
 
 test("a new group has a leader without an election timeout", () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (const seed of seedRange(5)) {
     const group = new Group(seed)
     const startedMs = group.world.nowMs
     for (const name of abc) group.start(name, abc)
@@ -63,7 +65,7 @@ test("a new group has a leader without an election timeout", () => {
 })
 
 test("a kill or a wipe at any moment of the founding leaves one cluster", () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (const seed of seedRange(12)) {
     const group = new Group(seed)
     for (const name of abc) group.start(name, abc)
     group.wait(group.rng.between(0, 330))

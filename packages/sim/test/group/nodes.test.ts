@@ -1,7 +1,9 @@
 /** Nodes leave, and the seats follow their zones. The stores are records only, and have no replicas. */
+
 import { expect, test } from "bun:test"
 import { metapb, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { Group } from "./Group.ts"
 import { bootstrap, get, put } from "./requests.ts"
 
@@ -92,12 +94,12 @@ test("a standby takes the seat of a node that leaves, so three vote at each step
 })
 
 test("a removal goes on after a kill of the leader at any moment", () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  for (const [at, seed] of seedRange(4).entries()) {
     const { group } = cluster(seed, "abc")
     const name = "abc"[seed % 3]
     begin(group, name)
     const peers = () => group.leader()?.member.router().region(1).region.peers ?? []
-    if (seed > 2) group.until("the joint state", () => peers().some(({ role }) => role > 1))
+    if (at >= 2) group.until("the joint state", () => peers().some(({ role }) => role > 1))
     else group.wait(group.rng.between(0, 2_500))
     const leader = group.awaitLeader().name
     group.kill(leader)

@@ -1,5 +1,7 @@
 /** Nodes keep their group complete: later ones are standbys, and take the seats of members that are gone. */
+
 import { expect, test } from "bun:test"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { Group } from "./Group.ts"
 import { get, put } from "./requests.ts"
 
@@ -126,7 +128,7 @@ test("without a majority no seat is given away", () => {
 })
 
 test("a replacement has three voters at each step, and a restart of any node at any step does not end it", () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (const [at, seed] of seedRange(8).entries()) {
     const group = withStandbys(seed, ["d"])
     group.kill("a")
     const peers = () => group.at("b").member?.router()?.region(1)?.region.peers ?? []
@@ -135,7 +137,7 @@ test("a replacement has three voters at each step, and a restart of any node at 
       expect(peers().filter(({ role }) => role !== 1).length).toBeGreaterThanOrEqual(3)
       return steps[seed % 2]!()
     })
-    const name = seed > 4 ? "d" : group.awaitLeader().name
+    const name = at >= 4 ? "d" : group.awaitLeader().name
     group.kill(name)
     group.start(name, name === "d" ? ["a"] : abc)
     group.awaitMembers(["b", "c", "d"])

@@ -1,7 +1,9 @@
 /** The transactions of the workload `serializable` on an embedded store, which answers reads within the call. */
+
 import { expect, test } from "bun:test"
 import { Rng } from "@reefkv/sim-world/internal"
 import { Effect, Result } from "effect"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { findAnomaly } from "../../src/checkers/isolation.ts"
 import { Lists } from "../../src/workloads/Lists.ts"
@@ -34,7 +36,7 @@ const historyOf = async (seed: number, isolation) => {
   return lists.history()
 }
 
-for (const seed of [1, 2, 3, 4]) {
+for (const seed of seedRange(4)) {
   test(`serializable transactions of an embedded store have no circle, seed ${seed}`, async () => {
     const history = await historyOf(seed, "serializable")
     expect(findAnomaly(history, "serializable")).toBeUndefined()

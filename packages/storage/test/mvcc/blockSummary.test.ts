@@ -1,9 +1,11 @@
 /** Answers from blocks equal those of a plain scan, and cost what they return. */
+
 import { expect, test } from "bun:test"
 import type { WriteCommand } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
 import { appendTimestamp, compareBytes, EMPTY, encodeMemcomparable, mapKey, timestampOf } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { KeyCount } from "../../src/mvcc/KeyCount.ts"
 import { encodeLock } from "../../src/mvcc/LockRecord.ts"
 import { ReplyPairs } from "../../src/mvcc/ReplyPairs.ts"
@@ -151,7 +153,7 @@ test("a raw key without a timestamp in the write family leaves the blocks alone"
   expect(region.summary.bytes).toBe(before)
 })
 
-test.each(times(12, (i) => i + 1))("each answer from blocks is that of a plain scan (seed %d)", (seed) => {
+test.each(seedRange(12))("each answer from blocks is that of a plain scan (seed %d)", (seed) => {
   let state = seed * 7919
   const below = (n: number) => {
     state = (state * 48271) % 2147483647

@@ -1,6 +1,8 @@
 /** A large prewrite checks its inserts together, and gives the answers that single checks give. */
+
 import { expect, spyOn, test } from "bun:test"
 import { decode, encode, kvrpcpb, WireError } from "@reefkv/wire"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { checkedTogetherMin } from "../../src/mvcc/freeKeys.ts"
 import { MvccReader } from "../../src/mvcc/MvccReader.ts"
 import { kvPrewrite } from "../../src/txn/prewrite.ts"
@@ -59,7 +61,7 @@ test("new keys need no search of their own, but an assertion is still checked", 
 
 test("a prewrite with changed or missing bytes is refused by the decoder or answered by the store", async () => {
   const w = await makeTxnWorld()
-  let seed = 1
+  let seed = seedOr(1)
   const below = (bound: number) => {
     seed = (Math.imul(seed, 1_103_515_245) + 12_345) >>> 0
     return (seed >>> 8) % bound

@@ -62,7 +62,7 @@ test("pages give the versions that seeks give, for keys in any order, absent and
       expect(readAll(readerOfKeys(view, keys), keys, ts)).toEqual(readAll(new MvccReader(view), keys, ts))
     }
   )
-  fc.assert(property, { seed: 27, numRuns: 100 })
+  fc.assert(property, { numRuns: 100 })
 })
 
 const costOf = (step) => {

@@ -1,5 +1,7 @@
 /** Scans seek past versions and jump over deleted keys, and return the same as if they had read them. */
+
 import { expect, spyOn, test } from "bun:test"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { ReplyPairs } from "../../src/mvcc/ReplyPairs.ts"
 import { readOf } from "../../src/mvcc/read.ts"
 import { ScanWalk } from "../../src/mvcc/ScanWalk.ts"
@@ -119,14 +121,14 @@ for (const reverse of [false, true]) {
   })
 }
 
-for (const seed of [1, 2, 3]) {
+for (const [at, seed] of seedRange(3).entries()) {
   test(`scans of any range, direction and timestamp agree with a model, while writes go on (seed ${seed})`, async () => {
     let state = seed * 7919
     const below = (n: number) => {
       state = (state * 48271) % 2147483647
       return state % n
     }
-    const world = await makeTxnWorld({ scanSliceEntries: [3, 50, 512][seed - 1]! })
+    const world = await makeTxnWorld({ scanSliceEntries: [3, 50, 512][at]! })
     const states = [new Map<string, string>()]
     const running: Array<Promise<void>> = []
     for (let round = 1; round <= 150; round++) {

@@ -125,7 +125,7 @@ test("a page has the pairs of a plain model, and takes exactly their bytes from 
       expect(scan(bytes).pairs).toEqual(pairs)
       if (bytes > 0) expect(scan(bytes - 1).refusal?.refused).toContain("ask for fewer pairs")
     }),
-    { seed: 70, numRuns: 60 }
+    { numRuns: 60 }
   )
 })
 
@@ -152,6 +152,6 @@ test("shortValueStart accepts the same records as decodeWrite", () => {
       }
       expect(outcomeOf(atCursor)).toBe(outcomeOf(() => decodeWrite(record).shortValue))
     }),
-    { seed: 70, numRuns: 1_000 }
+    { numRuns: 1_000 }
   )
 })

@@ -7,7 +7,6 @@ import { kvScan } from "../../src/txn/scan.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
 import { bytes, text } from "../support/world.ts"
 
-const seed = 20261229
 const keyOf = (i: number) => `k${100_000 + i}`
 const keysOf = (count: number) => Array.from({ length: count }, (_, i) => keyOf(i))
 
@@ -30,7 +29,7 @@ const count = async (world: TxnWorld, ts: number, part: Partial<kvrpcpb.ScanRequ
   return { count: counted.count, last: counted.isCut ? text(counted.lastKey) : undefined, locked }
 }
 
-test(`a count agrees with a scan at each timestamp, in both directions and with a limit (seed ${seed})`, async () => {
+test("a count agrees with a scan at each timestamp, in both directions and with a limit", async () => {
   const keys = fc.uniqueArray(fc.nat(12).map(keyOf), { minLength: 1 })
   const step = fc.record({ keys, kind: fc.constantFrom("put", "put", "delete", "rollback") })
   const property = fc.asyncProperty(fc.array(step, { maxLength: 40, size: "max" }), fc.nat(13), async (steps, less) => {
@@ -48,7 +47,7 @@ test(`a count agrees with a scan at each timestamp, in both directions and with 
       }
     }
   })
-  await fc.assert(property, { seed, numRuns: 30 })
+  await fc.assert(property, { numRuns: 30 })
 })
 
 test("a count reads no long value, and a scan reads many with one call", async () => {

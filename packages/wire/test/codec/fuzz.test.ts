@@ -4,7 +4,7 @@ import fc from "fast-check"
 import { type Codec, decode, encode } from "../../src/codec/Codec.ts"
 import { WireError } from "../../src/codec/WireError.ts"
 import { codecs } from "../../src/generated/registry.ts"
-import { arbitraryOf, normalOfOurs, SEED, types } from "../twin.ts"
+import { arbitraryOf, normalOfOurs, types } from "../twin.ts"
 
 type AnyCodec = Codec<{ [property: string]: unknown }>
 
@@ -45,25 +45,24 @@ const fieldLike = fc
   )
   .map((fields) => Uint8Array.from(fields.flatMap(([number, wire, body]) => [((number << 3) | wire) & 0x7f, ...body])))
 
-test(`random bytes, seed ${SEED}`, () => {
+test("random bytes", () => {
   fc.assert(fc.property(anyCodec, fc.oneof(fc.uint8Array({ maxLength: 64 }), fieldLike), checkTotal), {
-    seed: SEED,
     numRuns: 6000
   })
 })
 
-test(`valid messages, truncated at every length, seed ${SEED}`, () => {
+test("valid messages, truncated at every length", () => {
   for (const codec of all) {
     const type = types.get(codec.name)
     if (type === undefined) throw new Error(codec.name)
-    const [message] = fc.sample(arbitraryOf(type), { seed: SEED, numRuns: 1 })
+    const [message] = fc.sample(arbitraryOf(type), { numRuns: 1 })
     const bytes = encode(codec, message as { [property: string]: unknown })
     const step = Math.max(1, Math.floor(bytes.length / 40))
     for (let length = 0; length < bytes.length; length += step) checkTotal(codec, bytes.subarray(0, length))
   }
 })
 
-test(`valid messages with bytes changed, seed ${SEED}`, () => {
+test("valid messages with bytes changed", () => {
   const mutated = anyCodec.chain((codec) => {
     const type = types.get(codec.name)
     if (type === undefined) throw new Error(codec.name)
@@ -80,7 +79,7 @@ test(`valid messages with bytes changed, seed ${SEED}`, () => {
       for (const [at, value] of changes) bytes[at % bytes.length] = value
       checkTotal(codec, bytes)
     }),
-    { seed: SEED, numRuns: 1500 }
+    { numRuns: 1500 }
   )
 })
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test"
 import fc from "fast-check"
 import { type Codec, decode, encode } from "../../src/codec/Codec.ts"
 import { codecs } from "../../src/generated/registry.ts"
-import { arbitraryOf, decodeByTwin, encodeByTwin, hasMaps, normalOfOurs, SEED, types } from "../twin.ts"
+import { arbitraryOf, decodeByTwin, encodeByTwin, hasMaps, normalOfOurs, types } from "../twin.ts"
 
 const RUNS = 12
 
@@ -11,7 +11,7 @@ test("the registry has exactly the messages of the .proto files", () => {
   expect(codecs.map((codec) => codec.name).sort()).toEqual([...types.keys()].sort())
 })
 
-describe(`round trip, seed ${SEED}`, () => {
+describe("round trip", () => {
   for (const codec of codecs as readonly Codec<{ [property: string]: unknown }>[]) {
     const type = types.get(codec.name)
     if (type === undefined) throw new Error(`${codec.name} is in no .proto file`)
@@ -30,7 +30,7 @@ describe(`round trip, seed ${SEED}`, () => {
           else expect(bytes.length).toBe(twinBytes.length)
           expect(normalOfOurs(type, decode(codec, twinBytes))).toEqual(normal)
         }),
-        { seed: SEED, numRuns: RUNS }
+        { numRuns: RUNS }
       )
     })
 

@@ -44,8 +44,7 @@ import {
   WireError
 } from "../../src/index.ts"
 
-const SEED = 20_260_807
-const options = { seed: SEED, numRuns: 500 }
+const options = { numRuns: 500 }
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values)
 const unhex = (value: string): Uint8Array => Uint8Array.from(Buffer.from(value.replaceAll(" ", ""), "hex"))
@@ -75,7 +74,7 @@ describe("memcomparable", () => {
     })
   }
 
-  test(`encoded keys have the order of the originals, seed ${SEED}`, () => {
+  test("encoded keys have the order of the originals", () => {
     fc.assert(
       fc.property(key, key, (a, b) => {
         expect(sign(compareBytes(encodeMemcomparable(a), encodeMemcomparable(b)))).toBe(sign(compareBytes(a, b)))
@@ -84,7 +83,7 @@ describe("memcomparable", () => {
     )
   })
 
-  test(`round trip, length, and no encoded key is a prefix of another, seed ${SEED}`, () => {
+  test("round trip, length, and no encoded key is a prefix of another", () => {
     fc.assert(
       fc.property(key, key, (a, b) => {
         const encoded = encodeMemcomparable(a)
@@ -100,7 +99,7 @@ describe("memcomparable", () => {
     )
   })
 
-  test(`random bytes decode or throw WireError, and what decodes encodes to the same bytes, seed ${SEED}`, () => {
+  test("random bytes decode or throw WireError, and what decodes encodes to the same bytes", () => {
     const groupLike = fc
       .array(fc.tuple(fc.uint8Array({ minLength: 8, maxLength: 8 }), fc.constantFrom(0xff, 0xfe, 0xf7, 0xf6)), {
         maxLength: 3
@@ -115,7 +114,7 @@ describe("memcomparable", () => {
           expect(isMemcomparable(input)).toBe(false)
         }
       }),
-      { seed: SEED, numRuns: 2000 }
+      { numRuns: 2000 }
     )
   })
 
@@ -139,7 +138,7 @@ describe("timestamps", () => {
     expect(hex(appendTimestamp(text("k"), 2n ** 64n - 1n))).toBe("6B0000000000000000")
   })
 
-  test(`versions of a key sort newest first, and keys do not mix, seed ${SEED}`, () => {
+  test("versions of a key sort newest first, and keys do not mix", () => {
     fc.assert(
       fc.property(key, timestamp, key, timestamp, (a, aTs, b, bTs) => {
         const [x, y] = [encodeVersionedKey(a, aTs), encodeVersionedKey(b, bTs)]
@@ -163,7 +162,7 @@ describe("timestamps", () => {
 })
 
 describe("byte strings", () => {
-  test(`order and ends, seed ${SEED}`, () => {
+  test("order and ends", () => {
     fc.assert(
       fc.property(key, key, (a, b) => {
         const naive = [...a].map((byte) => String.fromCharCode(byte)).join("")
@@ -193,7 +192,7 @@ describe("byte strings", () => {
     expect([...prefix]).toEqual([1, 2])
   })
 
-  test(`ranges overlap if they have a key in common, seed ${SEED}`, () => {
+  test("ranges overlap if they have a key in common", () => {
     const digit = fc.constantFrom(...["", "a", "b", "c", "d"].map(text))
     fc.assert(
       fc.property(digit, digit, digit, digit, (aStart, aEnd, bStart, bEnd) => {
@@ -301,7 +300,7 @@ describe("raw values", () => {
     expect(hex(encodeRawValue("V2", text("v"), 258))).toBe("76000000000000010201")
   })
 
-  test(`round trip, seed ${SEED}`, () => {
+  test("round trip", () => {
     fc.assert(
       fc.property(fc.constantFrom<ApiVersion>("V1", "V1TTL", "V2"), key, fc.maxSafeNat(), (api, value, expiry) => {
         const expirySeconds = api === "V1" ? 0 : expiry

@@ -22,7 +22,7 @@ import {
 } from "../../src/internal/index.ts"
 
 const { KeyError, KvPair, RawBatchGetResponse, RawScanResponse, ReadResponse, ScanResponse } = kvrpcpb
-const runs = { seed: 70, numRuns: 100 }
+const runs = { numRuns: 100 }
 const bytes = (...codes: Array<number>) => Uint8Array.from(codes)
 const pairOf = (key: number, value: number) => KvPair.create({ key: bytes(7, key), value: bytes(value) })
 const outcomeOf = (call: () => unknown) => {

@@ -512,7 +512,10 @@ export class World {
 const seenOf = (node: RawNode) => {
   const { commit, confState, firstIndex, lastIndex, lastTerm, leaderId, readsElsewhere, role, term, vote } = node
   const { progress, randomizedElectionTicks } = node.status()
-  const members = [...progress.values()].map(({ isLearner, match, next, state }) => ({ isLearner, match, next, state }))
+  // The order of members has no meaning, and a resumed peer lists them in another one.
+  const members = [...progress]
+    .sort(([a], [b]) => a - b)
+    .map(([id, { isLearner, match, next, state }]) => ({ id, isLearner, match, next, state }))
   return {
     ...{ commit, confState, firstIndex, lastIndex, lastTerm, leaderId, readsElsewhere, role, term, vote },
     members,

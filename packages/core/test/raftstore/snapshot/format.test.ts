@@ -13,7 +13,7 @@ import {
   SnapshotFormatError,
   visitEntries
 } from "../../../src/raftstore/workers/snapshot/format.ts"
-import { bytes, regionOf, seeded } from "../support/values.ts"
+import { bytes, regionOf } from "../support/values.ts"
 
 const someBytes = fc.uint8Array({ maxLength: 30 })
 const someEntries = fc.array(fc.tuple(fc.nat({ max: 2 }), someBytes, someBytes), { minLength: 1, maxLength: 10 })
@@ -34,7 +34,7 @@ describe("chunks", () => {
         expect(chunk.seq).toBe(seq)
         expect(came).toEqual(entries)
       }),
-      seeded(200)
+      { numRuns: 200 }
     )
   })
 
@@ -49,7 +49,7 @@ describe("chunks", () => {
           expect(() => decodeChunk(broken)).toThrow(SnapshotFormatError)
         }
       }),
-      seeded(300)
+      { numRuns: 300 }
     )
   })
 

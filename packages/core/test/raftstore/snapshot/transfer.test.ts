@@ -19,7 +19,7 @@ import {
   stagedRegionIds
 } from "../../../src/raftstore/workers/snapshot/stage.ts"
 import { runTest } from "../support/run.ts"
-import { bytes, regionOf, seeded, text } from "../support/values.ts"
+import { bytes, regionOf, text } from "../support/values.ts"
 
 const families = ["default", "lock", "write"] as const
 const region = regionOf(7, "b", "y", [1, 2])
@@ -310,7 +310,7 @@ describe("clearRange", () => {
             })
           )
       ),
-      seeded(60)
+      { numRuns: 60 }
     ))
 
   test("in slices, when there is more than one", () =>

@@ -106,6 +106,6 @@ test("any sequence of changes keeps stores and ids unique, conf_ver rising and a
         expect(now.peers.some(({ role }) => role !== Learner && role !== DemotingVoter)).toBe(true)
       }
     }),
-    { seed: 20260725, numRuns: 300 }
+    { numRuns: 300 }
   )
 })

@@ -12,7 +12,7 @@ import {
   PeerStorage,
   startLog
 } from "../../../src/raftstore/state/PeerStorage.ts"
-import { regionOf, seeded } from "../support/values.ts"
+import { regionOf } from "../support/values.ts"
 
 const region = regionOf(7, "b", "y", [1, 2])
 const gate = { maySend: () => true }
@@ -183,7 +183,7 @@ describe("PeerStorage", () => {
           )
         }
       }),
-      seeded(200)
+      { numRuns: 200 }
     )
   })
 })

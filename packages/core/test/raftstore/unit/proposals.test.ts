@@ -205,7 +205,7 @@ describe("5.2 the queue of proposals", () => {
         for (const tags of Object.values(f.tags())) expect(tags.length).toBe(1)
         expect(f.queue.size).toBe(0)
       }),
-      { seed: 20260723, numRuns: 300 }
+      { numRuns: 300 }
     )
   })
 })

@@ -114,7 +114,7 @@ describe("5.2 the map of regions", () => {
         }
         expect(m.size).toBe(list.length)
       }),
-      { seed: 20260724, numRuns: 200 }
+      { numRuns: 200 }
     )
   })
 })

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import fc from "fast-check"
 import { chooseCompactIndex, compactLogs, type LogGcState } from "../../../src/raftstore/workers/logGc.ts"
 import { runTest } from "../support/run.ts"
-import { bytes, seeded } from "../support/values.ts"
+import { bytes } from "../support/values.ts"
 
 const limits = { logGcCountLimit: 100, logGcBytesLimit: 10_000, logGcThreshold: 10 }
 const state = (changed: Partial<LogGcState>): LogGcState => ({
@@ -58,7 +58,7 @@ describe("how far to compact", () => {
           expect(chosen).toBeLessThan(some.appliedIndex)
         }
       ),
-      seeded(500)
+      { numRuns: 500 }
     )
   })
 })

@@ -14,7 +14,7 @@ import {
   userKeyOf
 } from "../../../src/raftstore/workers/splitCheck.ts"
 import { runTest } from "../support/run.ts"
-import { bytes, seeded, text } from "../support/values.ts"
+import { bytes, text } from "../support/values.ts"
 
 type Family = "default" | "lock" | "write"
 type Data = ReadonlyArray<readonly [Family, Uint8Array, number]>
@@ -280,7 +280,7 @@ for (const mode of ["raw", "txn"] as const) {
           }
         }
       ),
-      seeded(150)
+      { numRuns: 150 }
     ))
 }
 

@@ -120,7 +120,7 @@ test("searches agree with a plain model, before and after the indexes are filled
   )
   const address = fc.option(fc.record({ city: fc.option(letter) }, { requiredKeys: [] }))
   const order = fc.record({ user: fc.constantFrom("ada", "bob"), address, tags }, { requiredKeys: [] })
-  const writes = fc.sample(fc.tuple(fc.nat(24), fc.option(order)), { seed: 1, numRuns: 120 })
+  const writes = fc.sample(fc.tuple(fc.nat(24), fc.option(order)), { numRuns: 120 })
   const model = new Map<number, Order>()
   const write = async (table, some: typeof writes) => {
     for (const [id, next] of some) {

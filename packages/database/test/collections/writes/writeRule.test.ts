@@ -103,7 +103,7 @@ const step = fc.record({
   }),
   before: fc.constantFrom("get", "list", "restart", "other process")
 })
-const programs = fc.sample(fc.array(step, { minLength: 40, maxLength: 40 }), { seed: 1, numRuns: 4 })
+const programs = fc.sample(fc.array(step, { minLength: 40, maxLength: 40 }), { numRuns: 4 })
 
 /** The outcome of each step, and all rows after it. */
 const historyOf = async (start: () => Process, program: (typeof programs)[number], isDisturbed: boolean) => {
