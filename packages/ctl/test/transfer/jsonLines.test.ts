@@ -17,7 +17,10 @@ const lines = (...values: ReadonlyArray<unknown>) => values.map((value) => JSON.
 test("every value, key and expiry comes back with the same bytes", async () => {
   await using from = await openFiles()
   await using to = await openFiles()
-  const options = { withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true }
+  // A collection refuses dates that are so far away that their milliseconds would be lost.
+  const date = fc.date({ min: new Date(-4e15), max: new Date(4e15) })
+  const leaves = [fc.boolean(), fc.maxSafeInteger(), fc.double(), fc.string(), fc.constantFrom(null, undefined), date]
+  const options = { values: leaves, withBigInt: true, withMap: true, withSet: true, withTypedArray: true }
   const key = fc.constantFrom("a", "$date", "$object", "$row", "toJSON", "constructor", "")
   const values = [
     ...fc.sample(fc.anything({ ...options, key, maxDepth: 3 }), { numRuns: 300 }).map((part) => ({ part })),

@@ -1,5 +1,6 @@
 /** Every kind of value is read back as it was, or refused with its path. */
 import { afterAll, expect, spyOn, test } from "bun:test"
+import { isDeepStrictEqual } from "node:util"
 import { runInNewContext } from "node:vm"
 import { decodeValue, encodeExactly } from "@reefkv/format"
 import { Encoder } from "cbor-x/encode"
@@ -88,7 +89,8 @@ test("random values are read back or refused", () => {
     } catch (error) {
       return expect(String(error)).toMatch(/__proto__|milliseconds/)
     }
-    expect(Bun.deepEquals(decodeValue(bytes), value, true) || value).toBe(true)
+    // For Bun.deepEquals two invalid dates differ.
+    expect(isDeepStrictEqual(decodeValue(bytes), value) || value).toBe(true)
   }
   const values = fc.anything({ ...kinds, stringUnit: "binary" })
   fc.assert(fc.property(values, isKept), { numRuns: 500 })
