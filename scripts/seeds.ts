@@ -88,6 +88,8 @@ export const withLiteralSeeds: ReadonlyArray<string> = [
   // Samples of searches that the hunt runs with new seeds. The seeds are chosen to reach certain states.
   "packages/sim/test/{disk,workloads}/*",
   "packages/reefkv/test/{interrupted,judge,salvage}/*",
+  // These seeds only give each store its own ids and timeouts. The test itself draws nothing.
+  "packages/core/test/raftstore/{store,support}/*",
   // The seed is what these test.
   "packages/reefkv/test/simulation/*",
   // Statistics, which leave their tolerance with some seeds.

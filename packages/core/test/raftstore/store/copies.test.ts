@@ -78,7 +78,6 @@ test("the only store of a cluster goes on from an older copy, and the scheduler 
   run(function* () {
     const { cluster, copy, disk, service, store } = yield* withOlderCopy
     yield* store.stop
-    // Fixed seed: it only tells one start from another.
     for (const seed of [2, 3]) yield* (yield* startOneStore({ cluster, disk, seed })).stop
     const restored = yield* startOneStore({ cluster, disk: copy, seed: 4 })
     yield* restored.admin("a", { type: "split", splitKeys: [bytes("m")] })
