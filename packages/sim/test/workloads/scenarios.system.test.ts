@@ -1,16 +1,19 @@
-/** Runs every scenario once, and in `bun run hunt` with two more seeds. By hand: `bun run sim --workload scenario/NAME --seeds 1..50`, or `weak/NAME`. */
+/** Runs every scenario once, and in `bun run hunt` with two new seeds. By hand: `bun run sim --workload scenario/NAME --seeds 1..50`, or `weak/NAME`. */
+
 import { expect, test } from "bun:test"
+import { inPart } from "../../../../scripts/hunt/part.ts"
+import { newSeed } from "../../../../scripts/testSeed.ts"
 import { runSeed } from "../../src/index.ts"
 import { scenarios } from "../../src/workloads/scenarios/index.ts"
 
-const { REEFKV_SEED } = process.env
-const seeds = REEFKV_SEED === undefined ? [1] : [1, 2, Number(REEFKV_SEED)]
+// Not the new seed itself, with which determinism.hunt.test.ts runs every scenario.
+const seeds = newSeed === undefined ? [1] : [newSeed + 1, newSeed + 2]
 
-for (const scenario of scenarios) {
+for (const scenario of inPart(scenarios)) {
   test(scenario.name, () => {
     for (const seed of seeds) {
       const { failure, counts } = runSeed(scenario, seed)
-      expect(failure).toBeUndefined()
+      expect(failure, `seed ${seed}`).toBeUndefined()
       expect(counts["undecided"]).toBe(0)
     }
   })

@@ -2,23 +2,9 @@
 import { expect, test } from "bun:test"
 import { runSeed } from "../../src/index.ts"
 import { workloadNamed } from "../../src/workloads/index.ts"
+import { fixedSeeds } from "./fixedSeeds.ts"
 
-const fixed: Readonly<Record<string, ReadonlyArray<number>>> = {
-  mix: [4, 8, 12, 13, 15, 16, 19, 20],
-  small: [1, 2, 3],
-  lifecycle: [1, 3, 20],
-  changes: [1, 2, 3, 4],
-  raw: [1, 2, 3, 4],
-  ttl: [1, 2, 3, 4],
-  watch: [3, 72],
-  backup: [11, 12],
-  swaps: [1, 2],
-  "narrow-links": [1],
-  group: [1, 4, 6],
-  snapshots: [1797504794001]
-}
-
-for (const [name, seeds] of Object.entries(fixed)) {
+for (const [name, seeds] of Object.entries(fixedSeeds)) {
   for (const seed of seeds) {
     test(`${name} seed ${seed}`, () => {
       const { failure, counts } = runSeed(workloadNamed(name)!, seed)

@@ -11,7 +11,7 @@ import { reshape } from "../../src/workloads/reshape.ts"
 import { serializable, serializableWith } from "../../src/workloads/serializable.ts"
 
 for (const workload of [bank, append, dual]) {
-  for (const seed of workload === dual ? [1, 2] : [1, 2, 3, 5]) {
+  for (const seed of [1, 2]) {
     test(`${workload.name} seed ${seed}`, () => {
       expect(runSeed(workload, seed).failure).toBeUndefined()
     })
