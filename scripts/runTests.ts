@@ -12,6 +12,8 @@ export const concurrentTestsMax = 8
 const slowestShown = 40
 /** On Linux such a process gets a third of the time of a normal one. */
 const lowPriority = 5
+/** Beside many busy processes that is less than a tenth of a core, so its tests get longer timeouts. */
+const lowPriorityTimeScale = 5
 
 export const lowerPriority = (pid: number, to = lowPriority): void => setPriority(pid, Math.max(getPriority(), to))
 
@@ -54,10 +56,11 @@ export const runTests = async (
   const file = Bun.file(join(folder, "report.xml"))
   const timings = join(folder, "timings.json")
   await writeFile(timings, JSON.stringify({ version: 1, files: {} }))
+  const slowdown = isLowPriority === true ? lowPriorityTimeScale : 1
   const flags = [
     `--timings=${timings}`,
     "--update-timings",
-    `--timeout=${testTimeoutMs}`,
+    `--timeout=${slowdown * testTimeoutMs}`,
     "--reporter=junit",
     `--reporter-outfile=${file.name}`
   ]
@@ -66,7 +69,12 @@ export const runTests = async (
     {
       cwd: root,
       // A process that a test starts without `env` gets these variables, not those that seed.ts sets.
-      env: { ...process.env, ...env, AWS_EC2_METADATA_DISABLED: "true" },
+      env: {
+        ...(slowdown > 1 && { TEST_TIME_SCALE: `${slowdown}` }),
+        ...process.env,
+        ...env,
+        AWS_EC2_METADATA_DISABLED: "true"
+      },
       stdout: "inherit",
       stderr: "inherit"
     }
@@ -76,7 +84,9 @@ export const runTests = async (
   const xml = (await file.exists()) ? await file.text() : ""
   const slowest = slowestFiles(await readFile(timings, "utf8"), slowestShown)
   await rm(folder, { recursive: true })
-  console.log(`\nThe slowest files of a run that ended after ${(performance.now() / 1000).toFixed(0)} s:`)
+  const cpuSeconds = (Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6).toFixed(0)
+  const endSeconds = (performance.now() / 1000).toFixed(0)
+  console.log(`\nThe slowest files of a run that ended after ${endSeconds} s, and used ${cpuSeconds} s of CPU time:`)
   for (const [name, seconds] of slowest) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`)
   }

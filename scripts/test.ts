@@ -10,6 +10,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { RunFiles } from "./changed/runChanged.ts"
 import { runChecks } from "./checks.ts"
+import { runLanes } from "./lanes.ts"
 import type { Report } from "./report.ts"
 import {
   canHaveOwnNetwork,
@@ -17,12 +18,11 @@ import {
   exactly,
   finish,
   lowerPriority,
-  type RunOptions,
   runTests,
   withoutThreads
 } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isOffline, isPatient, isWaiting, root } from "./tiers.ts"
+import { filesOf, isWaiting, root } from "./tiers.ts"
 
 type Env = Readonly<Record<string, string>>
 
@@ -92,23 +92,19 @@ const buildClients = (): Promise<number> => {
   return child.exited
 }
 
-/**
- * At most two files with clusters run at a time, because the timers of clusters need cores that are free. A third lane uses the time
- * that they spend waiting.
- */
-const runLanes = async (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
-  const run = (some: ReadonlyArray<string>, options: RunOptions = {}): Promise<Report> =>
-    runTests([`--max-concurrency=${concurrentTestsMax}`, ...ofTier, ...exactly(some)], { env, ...options })
-  const files = filesOf("system")
-  const apart = canHaveOwnNetwork() ? files.filter(isOffline) : []
+const runAllSystem = (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
   const built = hasClients ? buildClients() : Promise.resolve()
-  const online = run(files.filter((file) => !isPatient(file) && !apart.includes(file)))
-  return Promise.all([
-    online,
-    ...(apart.length > 0 ? [run(apart, { hasOwnNetwork: true })] : []),
-    run(files.filter(isPatient), { env: { ...env, ...withoutThreads }, isLowPriority: true }),
-    ...(hasClients ? [Promise.all([built, online]).then(() => runConformance(env))] : [])
-  ])
+  return runLanes({
+    files: filesOf("system"),
+    hasOwnNetworks: canHaveOwnNetwork(),
+    run: ({ files, isLowPriority, kind }) =>
+      runTests([`--max-concurrency=${concurrentTestsMax}`, ...ofTier, ...exactly(files)], {
+        env: { ...env, ...(kind === "patient" && withoutThreads) },
+        hasOwnNetwork: kind === "offline",
+        isLowPriority
+      }),
+    afterOnline: async () => (hasClients ? [await built.then(() => runConformance(env))] : [])
+  })
 }
 
 const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
@@ -117,7 +113,7 @@ const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean):
   const env = { ...(await buildTestExecutable()), TEST_TARBALL: join(scratch, "reefkv.tgz") }
   if (selection.length > 0)
     return [await runTests(selection, { env }), ...(hasClients ? [await runConformance(env)] : [])]
-  return runLanes(env, hasClients)
+  return runAllSystem(env, hasClients)
 }
 
 const args = process.argv.slice(2)

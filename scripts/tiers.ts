@@ -10,39 +10,47 @@ const waiting: ReadonlyArray<string> = [
 ]
 
 /**
- * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the time
- * that the others spend waiting. There a process can get less than a tenth of a core.
+ * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the
+ * time that the others spend waiting (lanes.ts). They start in this order, so the long ones come first.
  */
 const patient: ReadonlyArray<string> = [
-  "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
-  "packages/database/test/collections/bulk/copyFromLimit.system.test.ts",
+  "scripts/{released,typeErrors}.system.test.ts",
+  "packages/reefkv/test/package/fromGit.system.test.ts",
+  "packages/sim/test/**/*.system.test.ts",
+  "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
+  "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
+  "examples/test/*.simulated.system.test.ts",
+  "packages/reefkv/test/{contention,hermitage/regions}.system.test.ts",
   "packages/engine-rocksdb/test/crash.system.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",
-  "packages/reefkv/test/{interrupted/short,package/fromGit}.system.test.ts",
-  "packages/reefkv/test/{judge/short,simulation/simulate*}.system.test.ts",
-  "packages/sim/test/{mutants/mutants,workloads/scenarios}.system.test.ts",
-  "packages/storage/test/recorded.system.test.ts",
-  "scripts/{released,typeErrors}.system.test.ts"
+  "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
+  "packages/core/test/raft/gateway.system.test.ts",
+  "scripts/hunt.system.test.ts",
+  "packages/database/test/collections/bulk/copyFromLimit.system.test.ts",
+  "packages/storage/test/recorded.system.test.ts"
 ]
 
 /**
- * Tests of the tier `system` that install nothing, and so need no network but the loopback. Where the system allows it, they run in a
- * network namespace beside the others. In one namespace, a test could take the port of another test's process while that restarts.
- * This lane should take as long as the other one and the real clients together.
+ * Tests of the tier `system` that install nothing, and so need no network but the loopback. Where the system allows it,
+ * they run in network namespaces beside the others. In one namespace, a test could take the port of another test's
+ * process while that restarts. The other tests run one after another, so they should take less than half of the time.
  */
 const offline: ReadonlyArray<string> = [
   "apps/{playground,scheduler,store}/test/**",
-  "{bench,chaos}/test/**",
-  "packages/{archive,client,embedded,engine-sqlite,process,server}/test/**",
-  "packages/ctl/test/*",
-  "packages/ctl/test/{backup,commands,prompt,raft,recovery}/**",
-  "packages/reefkv/test/{kubernetes,life}/**",
-  "packages/reefkv/test/{cli/nodeStart,cluster/appNode,cluster/sharedNode,releases/cluster}.system.test.ts",
-  "packages/reefkv/test/releases/nodes.system.test.ts",
-  "packages/reefkv/test/{cli/directoryTools,convert/convert,open/onlyCopy,restore/commands}.system.test.ts",
-  "packages/reefkv/test/salvage/salvage.system.test.ts",
-  "packages/reefkv/test/backup/{handover,holder,keysAndKeep,tikv,writers}.system.test.ts",
-  "packages/sim/test/disk/disk.test.ts"
+  "{chaos,examples}/test/**",
+  "packages/{archive,client,ctl,embedded,engine-rocksdb,engine-sqlite,process,server}/test/**",
+  "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,restore}/**",
+  "packages/reefkv/test/cli/{directoryTools,nodeStart,nodeStores,nodes,scaleDown}.system.test.ts",
+  "packages/reefkv/test/{convert/underLoad,releases/cluster,releases/nodes}.system.test.ts",
+  "packages/reefkv/test/salvage/{salvage,trials}.system.test.ts"
+]
+
+/** Those tests of the hunt that download packages. It gives every other test a network of its own. */
+const installing: ReadonlyArray<string> = [
+  "bench/test/ycsb.hunt.test.ts",
+  "packages/process/test/board.hunt.test.ts",
+  "packages/reefkv/test/{betterAuth,frameworks,package,platforms}/*.{system,hunt}.test.ts",
+  "packages/reefkv/test/{kubernetes/apiServer,releases/toGroup}.hunt.test.ts"
 ]
 
 export const root = join(import.meta.dir, "..")
@@ -53,6 +61,10 @@ const isIn = (some: ReadonlyArray<string>, file: string): boolean =>
 export const isWaiting = (file: string): boolean => isIn(waiting, file)
 
 export const isPatient = (file: string): boolean => isIn(patient, file)
+
+export const patientRank = (file: string): number => patient.findIndex((pattern) => isIn([pattern], file))
+
+export const installs = (file: string): boolean => isIn(installing, file)
 
 export const isOffline = (file: string): boolean => isIn(offline, file) && !isPatient(file)
 
