@@ -1,75 +1,87 @@
 /**
- * `bun run hunt [--minutes M] [--seed N]`: searches for faults that the tests with fixed seeds cannot find. It runs the
- * properties and the simulator with new seeds, every workload twice to compare the runs, all planted bugs, lives of an application,
- * power losses and chaos. The simulator, the lives and chaos get M minutes each. A failure that it finds becomes a scenario, or a test with that seed.
+ * `bun run hunt`: runs the tests that CI leaves out, and searches with new seeds for faults that fixed seeds cannot find.
+ * The work is divided into jobs (hunt/jobs.ts). Each result is saved at once, so the next hunt continues this one.
  */
-import { readFileSync } from "node:fs"
-import { availableParallelism, constants } from "node:os"
+import { randomInt } from "node:crypto"
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { parseArgs } from "node:util"
-import type { Report } from "./report.ts"
-import { exactly, finish, lowerPriority, runTests } from "./runTests.ts"
-import { filesOf, root, testFiles } from "./tiers.ts"
+import type { Job, Result } from "./hunt/Job.ts"
+import { allJobs } from "./hunt/jobs.ts"
+import { chosenJobs, type Options, parseOptions, usage } from "./hunt/options.ts"
+import { failureLines, listLines, resultLine, summaryLines } from "./hunt/print.ts"
+import { readResults, saveResult } from "./hunt/record.ts"
+import { runJob } from "./hunt/runJob.ts"
+import { runJobs } from "./hunt/schedule.ts"
+import { canHaveOwnNetwork } from "./runTests.ts"
+import { buildTestExecutable } from "./testExecutable.ts"
+import { root } from "./tiers.ts"
 
-const refuse = (problem: string): never => {
-  console.error(`${problem}\nusage: bun run hunt [--minutes M] [--seed N]`)
-  process.exit(2)
+const print = (lines: ReadonlyArray<string>): void => console.log(lines.join("\n"))
+
+const currentCommit = (): string => {
+  const git = (...args: ReadonlyArray<string>): string =>
+    `${Bun.spawnSync(["git", "--no-optional-locks", ...args], { cwd: root }).stdout}`.trim()
+  return `${git("rev-parse", "--short", "HEAD") || "unknown"}${git("status", "--porcelain") === "" ? "" : "-dirty"}`
 }
 
-const readFlags = (): { readonly minutes: string; readonly seed: string } => {
-  const seed = { type: "string", default: String(Date.now() % 1_000_000_000) } as const
-  try {
-    return parseArgs({ options: { minutes: { type: "string", default: "10" }, seed } }).values
-  } catch (error) {
-    return refuse(error instanceof Error ? error.message : String(error))
+const interruption = new AbortController()
+
+/** Returns the exit code. */
+const hunt = async (jobs: ReadonlyArray<Job>, options: Options): Promise<number> => {
+  const { limitSeconds, recordFolder } = options
+  mkdirSync(recordFolder, { recursive: true })
+  const executable = process.env["TEST_EXECUTABLE"] === undefined ? await buildTestExecutable() : {}
+  // The jobs are in sessions of their own, which the terminal's signals do not reach.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => interruption.abort())
+  const scratch = mkdtempSync(join(tmpdir(), "reefkv-hunt-"))
+  process.once("exit", () => rmSync(scratch, { recursive: true }))
+  const env = { ...executable, TEST_TARBALL: join(scratch, "reefkv.tgz") }
+  const hasOwnNetworks = canHaveOwnNetwork()
+  const newSeed = options.seed ?? randomInt(1, 900_000_000)
+  console.log(`${jobs.length} jobs, seed ${newSeed}; the record is in ${recordFolder}`)
+
+  const run = async (job: Job, seed: number, secondsMax: number): Promise<Result> => {
+    console.log(`running ${job.name}`)
+    const setting = { recordFolder, commit: currentCommit(), env, hasOwnNetworks, interruption: interruption.signal }
+    const result = await runJob(job, seed, secondsMax, setting)
+    saveResult(recordFolder, result)
+    print([resultLine(result), ...(result.outcome === "failed" ? failureLines(result, recordFolder) : [])])
+    return result
   }
+  const startMs = performance.now()
+  const ended = await runJobs({
+    jobs,
+    limitSeconds,
+    // In one network, a job could take the port of another job's process while that restarts.
+    jobsAtOnce: hasOwnNetworks ? options.jobsAtOnce : 1,
+    chosenSeed: options.seed,
+    newSeed,
+    elapsedSeconds: () => (performance.now() - startMs) / 1_000,
+    isInterrupted: () => interruption.signal.aborted,
+    results: () => readResults(recordFolder),
+    run
+  })
+  print(["", ...summaryLines(jobs, ended, limitSeconds, recordFolder)])
+  return interruption.signal.aborted ? 130 : Number(ended.some(({ outcome }) => outcome === "failed"))
 }
 
-const { minutes, seed } = readFlags()
-if (!(Number(minutes) > 0)) refuse(`--minutes must be a positive number, got ${JSON.stringify(minutes)}`)
-if (!/^\d{1,9}$/.test(seed)) refuse(`--seed must have 1 to 9 digits, got ${JSON.stringify(seed)}`)
-
-/** Runs a script, which counts as one test. Its processes inherit the priority. */
-const runScript = async (args: ReadonlyArray<string>, priority?: number): Promise<Report> => {
-  const command = `bun run ${args.join(" ")}`
-  console.log(`\n== ${command}`)
-  const startedMs = performance.now()
-  const child = Bun.spawn([process.execPath, "run", "--silent", ...args], { cwd: root, stdout: "inherit" })
-  if (priority !== undefined) lowerPriority(child.pid, priority)
-  const code = await child.exited
-  console.log(`== ${command}: exit code ${code} after ${((performance.now() - startedMs) / 1000).toFixed(0)} s`)
-  return code === 0 ? { passed: 1, failed: 0, failures: [] } : { passed: 0, failed: 1, failures: [command] }
+const main = async (): Promise<number> => {
+  const options = parseOptions(process.argv.slice(2))
+  if (options.isHelp) {
+    print([usage])
+    return 0
+  }
+  const jobs = chosenJobs(allJobs(), options.words)
+  const results = readResults(options.recordFolder, (place) => console.error(`warning: ${place} is no result`))
+  if (!options.isList) return hunt(jobs, options)
+  print(listLines(jobs, results, options.limitSeconds, options.recordFolder))
+  return 0
 }
 
-const run = (...args: ReadonlyArray<string>): Promise<Report> => runScript(args)
-
-/** Tests of `simulate` must not get the variable: it would leave them one seed of the many that they ask for. */
-const takesSeed = (file: string): boolean =>
-  !/\/(package|simulate\w*)\.system\.test\.ts$/.test(file) &&
-  /fast-check|REEFKV_SEED/.test(readFileSync(join(root, file), "utf8"))
-const runFiles = (files: ReadonlyArray<string>, env: Readonly<Record<string, string>>): Promise<Report> =>
-  runTests(["--parallel", "--only-failures", ...exactly(files)], { env })
-/** It installs other runtimes and test runners only if `CI` is set. */
-const packageTest = "packages/reefkv/test/package/package.system.test.ts"
-const jobs = ["--jobs", String(availableParallelism())]
-
-console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
-// The search for planted bugs runs in virtual time, so it can use the cores while the other tests wait for real timers.
-const plantedBugs = runScript(["sim", "mutants", ...jobs], constants.priority.PRIORITY_LOW)
-finish([
-  await runFiles(testFiles().filter(takesSeed), { REEFKV_SEED: seed }),
-  await runFiles(
-    filesOf("hunt").filter((file) => !takesSeed(file) && file !== packageTest),
-    {}
-  ),
-  await runFiles([packageTest], { CI: "true" }),
-  await run("conformance"),
-  await run("test:released", "--system"),
-  await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
-  await run("packages/reefkv/test/life/main.ts", "--minutes", minutes, "--seed", seed),
-  await run("packages/reefkv/test/salvage/main.ts", "--seed", seed),
-  await run("chaos:power", "--seed", seed),
-  await run("chaos", "--minutes", minutes, "--seed", seed),
-  await run("chaos", "--nodes", "--minutes", minutes, "--seed", seed),
-  await plantedBugs
-])
+// Without `process.exit`, so that the jobs that still run after an error are ended first.
+process.exitCode = await main().catch((error: unknown) => {
+  console.error(`error: ${error instanceof Error ? error.message : error}\n\`bun run hunt --help\` lists the options.`)
+  interruption.abort()
+  return 2
+})

@@ -1,7 +1,10 @@
 /** The same seed gives the same run, also in another process. */
+
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { Trace } from "@reefkv/sim-world/internal"
+import { inPart } from "../../../scripts/hunt/part.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { runSeed } from "../src/index.ts"
 import { workloads } from "../src/workloads/index.ts"
 import { mix } from "../src/workloads/mix.ts"
@@ -23,15 +26,13 @@ test("a seed gives the same run after another one, which differs, and in another
   expect(inAnotherProcess(1)).toBe(`hash ${all.hash()}`)
 })
 
-/** All workloads in `bun run hunt`, which sets a seed; otherwise only some, and `mix` above. */
-const isTwice = (at: number): boolean =>
-  process.env["REEFKV_SEED"] !== undefined || (at > 0 && (at < 5 || at % 12 === 0))
+const seed = seedOr(1)
 
 // The year is too long to run twice. `gc/three-weeks-of-churn` has the same plot.
-for (const workload of workloads.filter(({ name }, at) => isTwice(at) && name !== "aging/year")) {
+for (const workload of inPart(workloads.filter(({ name }) => name !== "aging/year"))) {
   test(`${workload.name}: the same seed gives the same run`, () => {
-    const first = runSeed(workload, 1)
-    expect(runSeed(workload, 1)).toEqual(first)
+    const first = runSeed(workload, seed)
+    expect(runSeed(workload, seed)).toEqual(first)
     expect(first.failure).toBeUndefined()
   })
 }

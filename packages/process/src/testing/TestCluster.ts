@@ -40,7 +40,8 @@ export const makeWorkplace = (): Workplace => {
     },
     [Symbol.asyncDispose]: async () => {
       await Promise.all(started.map((process) => (process.isRunning() ? process.kill() : process.ended)))
-      rmSync(directory, { recursive: true, force: true })
+      // The hunt removes the directory itself, unless the test has failed.
+      if (process.env["TEST_KEEP_FILES"] === undefined) rmSync(directory, { recursive: true, force: true })
     }
   }
 }

@@ -1,18 +1,21 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
+import { inPart } from "../../../../scripts/hunt/part.ts"
 import { judge } from "./judge.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 const firstSeed = Number(process.env["REEFKV_SEED"] ?? 1)
 const timeoutMs = 1_800_000
 
-test.each([
+const sizes = [
   { rows: 12, seeds: 40, rounds: 3 },
   { rows: 140, seeds: 15, rounds: 2 },
   { rows: 700, seeds: 6, rounds: 1 },
   { rows: 2_100, seeds: 2, rounds: 1 },
   { rows: 8_300, seeds: 1, rounds: 1 }
-])(
+]
+
+test.each(inPart(sizes))(
   "random programs get SQLite's answers with $rows rows",
   async ({ rounds, rows, seeds }) => {
     for (let seed = firstSeed; seed < firstSeed + seeds; seed++) expect(await judge(seed, rows, rounds)).toBeUndefined()
@@ -20,7 +23,7 @@ test.each([
   timeoutMs
 )
 
-test.each([...plantedBugs])(
+test.each(inPart(plantedBugs))(
   "the judge finds that $name",
   async ({ name, rows }) => {
     const { stdout } = Bun.spawnSync([process.execPath, join(import.meta.dir, "findPlanted.ts"), name], {

@@ -1,4 +1,5 @@
 /** The manifests, played with each step after each other kind of step, and with a DNS that is seconds behind. */
+import { inPart } from "../../../../scripts/hunt/part.ts"
 import { type Step, testPlay } from "./played.ts"
 
 const steps: ReadonlyArray<Step> = [
@@ -21,5 +22,9 @@ const env = {
   REEFKV_SCHEDULE_MAX_MERGE_REGION_SIZE: "0"
 }
 
-testPlay({ manifest: "nodes", steps, dnsLagMs: 5_000, namesEachPod: true, env })
-testPlay({ manifest: "application", steps, dnsLagMs: 5_000 })
+const plays = [
+  { manifest: "nodes", steps, dnsLagMs: 5_000, namesEachPod: true, env },
+  { manifest: "application", steps, dnsLagMs: 5_000 }
+] as const
+
+for (const play of inPart(plays)) testPlay(play)

@@ -91,6 +91,6 @@ export const live = async ({ episodes, origin, seed }: LifeOptions, onStep = (_l
     throw new Error(parts.join("\n"))
   } finally {
     clearTimeout(timer)
-    rmSync(root, { recursive: true, force: true })
+    if (process.env["TEST_KEEP_FILES"] === undefined) rmSync(root, { recursive: true, force: true })
   }
 }

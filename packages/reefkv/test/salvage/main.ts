@@ -2,9 +2,11 @@
  * `bun packages/reefkv/test/salvage/main.ts [FLAGS]` runs the damage trials, and exits with 1 if one violates the invariant of
  * verdict.ts. docs/contributing.md describes the flags.
  */
+
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { freeAddresses } from "@reefkv/process/testing"
+import { inPart } from "../../../../scripts/hunt/part.ts"
 import { tryAlone } from "./alone.ts"
 import { damageAtRandom, lostWrites, misplacedPages, someOf } from "./damages.ts"
 import { scratch } from "./support.ts"
@@ -45,7 +47,7 @@ const table: Array<string> = []
 let failures = 0
 
 const runAll = async (group: string, trials: ReadonlyArray<Trial>, atOnce: number): Promise<void> => {
-  const left = trials.filter(({ title }) => title.includes(values.only))
+  const left = inPart(trials).filter(({ title }) => title.includes(values.only))
   if (left.length === 0) return
   const counts = { trials: left.length, error: 0, correct: 0, reported: 0, silent: 0, failed: 0 }
   const work = async () => {

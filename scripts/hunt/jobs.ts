@@ -1,0 +1,162 @@
+/** All jobs of the hunt. A long search is divided, so that each job takes a few minutes on one core. */
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { scenarioNames } from "../../chaos/src/power/scenarios/all.ts"
+import { languages } from "../../conformance/programs.ts"
+import { mutants } from "../../packages/sim/src/mutants/mutants.ts"
+import { runners } from "../../packages/sim/src/runners.ts"
+import { withoutThreads } from "../runTests.ts"
+import { seededFiles } from "../seeds.ts"
+import { installs, isPatient, root, type Tier, testFiles, tierOf } from "../tiers.ts"
+import type { Job } from "./Job.ts"
+
+/** The number of jobs for each test file that divides its tests with `inPart`. */
+export const partsOfFiles: Readonly<Record<string, number>> = {
+  "packages/reefkv/test/interrupted/long.hunt.test.ts": 4,
+  "packages/reefkv/test/judge/long.hunt.test.ts": 5,
+  "packages/reefkv/test/kubernetes/long.hunt.test.ts": 2,
+  "packages/reefkv/test/mistakes/allForms.hunt.test.ts": 8,
+  "packages/reefkv/test/tikv/long.hunt.test.ts": 2,
+  "packages/sim/test/determinism.hunt.test.ts": 8,
+  "packages/sim/test/workloads/scenarios.system.test.ts": 4
+}
+
+const numbers = (count: number): ReadonlyArray<number> => Array.from({ length: count }, (_, at) => at + 1)
+
+const inParts = (job: Job, count = 1): ReadonlyArray<Job> =>
+  count === 1
+    ? [job]
+    : numbers(count).map((part) => ({
+        ...job,
+        name: `${job.name}:${part}`,
+        env: (seed) => ({ ...job.env?.(seed), TEST_PART: `${part}/${count}` })
+      }))
+
+const secondsOfTier: Readonly<Record<Tier, number>> = { quick: 5, system: 50, hunt: 120 }
+const installSeconds = 300
+
+const testJob = (file: string, isSeeded: boolean): Job => ({
+  name: file,
+  kind: "test",
+  args: () => [`./${file}`],
+  env: (seed) => ({
+    ...((tierOf(file) === "quick" || isPatient(file)) && withoutThreads),
+    ...(isSeeded && { REEFKV_SEED: String(seed) })
+  }),
+  isSeeded,
+  isOnline: installs(file),
+  estimatedSeconds: installs(file) ? installSeconds : secondsOfTier[tierOf(file)]
+})
+
+const testJobs = (): ReadonlyArray<Job> => {
+  const seeded = new Set(seededFiles())
+  return [
+    ...testFiles()
+      .filter((file) => seeded.has(file) || tierOf(file) === "hunt")
+      .flatMap((file) => inParts(testJob(file, seeded.has(file)), partsOfFiles[file])),
+    // It installs other runtimes and test runners only if `CI` is set.
+    { ...testJob("packages/reefkv/test/package/package.system.test.ts", false), env: () => ({ CI: "true" }) }
+  ]
+}
+
+const search = (name: string, estimatedSeconds: number, args: Job["args"]): Job => ({
+  name,
+  kind: "script",
+  args,
+  isSeeded: true,
+  isOnline: false,
+  estimatedSeconds
+})
+
+const simulator = (name: string, estimatedSeconds: number, args: Job["args"]): Job => ({
+  ...search(name, estimatedSeconds, (seed) => ["packages/sim/src/main.ts", ...args(seed)]),
+  env: () => withoutThreads
+})
+
+/** A number of seeds, not a time, so that a repeated job reaches the seed that has failed. */
+const seedsPerWorkload = 12
+/** `generic` stands for 34 workloads, and `aging` simulates a year. */
+const fewerSeeds: Readonly<Record<string, number>> = { aging: 1, generic: 2 }
+
+/** The scenarios get their new seeds from scenarios.system.test.ts. */
+const workloadJobs = (): ReadonlyArray<Job> =>
+  [...new Set(runners.map(({ name }) => name.replace(/\/.*/, "")))]
+    .filter((name) => name !== "scenario" && name !== "weak")
+    .map((name) =>
+      simulator(`sim/${name}`, name in fewerSeeds ? 120 : 30, (seed) => {
+        const seeds = `${seed}..${seed + (fewerSeeds[name] ?? seedsPerWorkload)}`
+        return ["--workload", name, "--seeds", seeds, "--keep-going"]
+      })
+    )
+
+const plantedBugJobCount = 60
+
+/** Divided by a hash of the name, so that a new bug moves no other one to another job. */
+const plantedBugJobs = (): ReadonlyArray<Job> =>
+  [...Map.groupBy(mutants, ({ name }) => (Bun.hash.crc32(name) % plantedBugJobCount) + 1)]
+    .sort(([a], [b]) => a - b)
+    .map(([part, some]) => ({
+      ...simulator(`planted-bugs:${part}`, 20 * some.length, () => ["mutants", ...some.map(({ name }) => name)]),
+      isSeeded: false
+    }))
+
+/** Each kind of trial has a flag for its number. A job sets the flags of the other kinds to 0. */
+const damageKinds = [
+  { name: "lost-writes", flag: "--lost", parts: 3 },
+  { name: "misplaced-pages", flag: "--misplaced", parts: 3 },
+  { name: "random", flag: "--trials", parts: 4 },
+  { name: "three-nodes", flag: "--node-pages", parts: 3 }
+] as const
+
+const damageJobs = (): ReadonlyArray<Job> =>
+  damageKinds.flatMap((kind) => {
+    const flags = damageKinds.flatMap((other) => (other === kind ? [] : [other.flag, "0"]))
+    const args: Job["args"] = (seed) => ["packages/reefkv/test/salvage/main.ts", "--seed", `${seed}`, ...flags]
+    return inParts(search(`damage/${kind.name}`, 110, args), kind.parts)
+  })
+
+/** The seed also chooses the release from whose data a life starts. */
+const lifeJobs = (): ReadonlyArray<Job> =>
+  numbers(5).map((life) =>
+    search(`life:${life}`, 100, (seed) => ["packages/reefkv/test/life/main.ts", "--seed", `${seed + life - 1}`])
+  )
+
+const chaosFlags: Readonly<Record<string, ReadonlyArray<string>>> = {
+  stores: [],
+  nodes: ["--nodes"],
+  engines: ["--engines", "rocksdb,sqlite"]
+}
+
+const chaosJobs = (): ReadonlyArray<Job> => [
+  ...Object.entries(chaosFlags).map(([name, flags]) =>
+    search(`chaos/${name}`, 210, (seed) => ["chaos/src/main.ts", "--minutes", "3", "--seed", `${seed}`, ...flags])
+  ),
+  ...scenarioNames.map((name) =>
+    search(`power/${name}`, 90, (seed) => ["chaos/src/power/main.ts", "--seed", `${seed}`, name])
+  )
+]
+
+const online = (name: string, ...args: ReadonlyArray<string>): Job => ({
+  ...search(name, installSeconds, () => args),
+  isSeeded: false,
+  isOnline: true
+})
+
+const clientJobs = (): ReadonlyArray<Job> =>
+  Object.keys(languages).map((language) => ({
+    ...online(`conformance/${language}`, "conformance/run.ts", language),
+    skipMessage: /^skipped: \w+ is not installed/m
+  }))
+
+/** The tests of earlier releases cannot run against today's source. */
+const firstTestedRelease = "0.4.0"
+
+const releaseJobs = (): ReadonlyArray<Job> =>
+  Array.from(readFileSync(join(root, "CHANGELOG.md"), "utf8").matchAll(/^## (\d+\.\d+)\.0\b/gm), ([, name]) => name!)
+    .filter((name) => Bun.semver.order(`${name}.0`, firstTestedRelease) >= 0)
+    .map((name) => online(`released/${name}`, "scripts/released/main.ts", "--system", "--release", name))
+
+export const allJobs = (): ReadonlyArray<Job> =>
+  [testJobs, workloadJobs, plantedBugJobs, damageJobs, lifeJobs, chaosJobs, clientJobs, releaseJobs].flatMap((jobs) =>
+    jobs()
+  )
