@@ -1,7 +1,7 @@
 /** The hunt's jobs as real processes. */
 import { afterAll, describe, expect, test } from "bun:test"
 import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { getPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { awaitCondition } from "../packages/process/src/testing/awaitCondition.ts"
 import type { Job } from "./hunt/Job.ts"
@@ -107,7 +107,8 @@ describe.skipIf(process.platform !== "linux")("no process is left", () => {
 
   test("by Ctrl-C, and the record has the job as cut off", async () => {
     const record = join(folder, "interrupted")
-    const hunt = Bun.spawn([process.execPath, "scripts/hunt.ts", "--record", record, "--seed", "5", "sim/aging"], {
+    const args = ["--record", record, "--seed", "5", "sim/aging"]
+    const hunt = Bun.spawn(["nice", "-n", "1", process.execPath, "scripts/hunt.ts", ...args], {
       cwd: root,
       // The job needs none, so none is built.
       env: { TEST_EXECUTABLE: "", ...process.env }
@@ -116,6 +117,10 @@ describe.skipIf(process.platform !== "linux")("no process is left", () => {
     const isJob = (pid: string) =>
       /^\d+$/.test(pid) && textOf(`/proc/${pid}/stat`).includes(` ${hunt.pid} ${pid} ${pid} `)
     const job = await awaitCondition("the job runs", () => readdirSync("/proc").find(isJob), 100_000)
+    if (existsSync("/proc/self/autogroup")) {
+      const isNice = () => textOf(`/proc/${job}/autogroup`).endsWith(` nice ${getPriority(hunt.pid)}\n`)
+      await awaitCondition("the job's session has the hunt's priority", () => isNice() || undefined)
+    }
     hunt.kill("SIGINT")
     expect(await hunt.exited).toBe(130)
     expect(await hunt.stdout.text()).toEndWith("1 cut off, 0 left for the next hunt\n0 passed, 0 failed\n")

@@ -1,6 +1,16 @@
 /** Runs one job, isolated like a system test, and with a log and a temporary directory of its own. */
-import { chmodSync, closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs"
-import { loadavg, tmpdir } from "node:os"
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync
+} from "node:fs"
+import { getPriority, loadavg, tmpdir } from "node:os"
 import { basename, join } from "node:path"
 import { parseCases, parseReport } from "../report.ts"
 import { concurrentTestsMax, inOwnNetwork, testTimeoutMs } from "../runTests.ts"
@@ -37,6 +47,19 @@ const verdictOfTests = (xml: string, code: number): Verdict => {
 const verdictOfScript = ({ skipMessage }: Job, log: string, code: number): Verdict => {
   const outcome: Outcome = skipMessage?.test(readFileSync(log, "utf8")) ? "skipped" : "passed"
   return code === 0 ? { outcome } : failed(`it ended with exit code ${code}`)
+}
+
+/**
+ * Linux can share the cores equally among sessions, whatever the nice values of their processes ("The autogroup feature"
+ * in sched(7)). A job has its own session, so `nice bun run hunt` would not yield to other work without this.
+ */
+const passOnPriority = (pid: number): void => {
+  if (getPriority() <= 0 || !existsSync("/proc/self/autogroup")) return
+  try {
+    writeFileSync(`/proc/${pid}/autogroup`, String(getPriority()))
+  } catch (error) {
+    console.error(`warning: the job may not yield to other work: ${error}`)
+  }
 }
 
 const tenths = (value: number): number => Math.round(value * 10) / 10
@@ -77,6 +100,7 @@ export const runJob = async (job: Job, seed: number, secondsMax: number, setting
   const child = Bun.spawn(command, { cwd: root, env, stdin: "ignore", stdout: output, stderr: output, detached: true })
   closeSync(output)
   const tree = new ProcessTree(child.pid)
+  passOnPriority(child.pid)
   const stop = Promise.withResolvers<Verdict>()
   const cutOff = (): void => stop.resolve({ outcome: "cut off" })
   const hang = (): void => stop.resolve(failed(`it did not end within ${hangSeconds} s`))
