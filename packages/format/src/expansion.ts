@@ -4,10 +4,13 @@
  */
 import { sharedBytesMin, untrackedBytesMax, valueLimits } from "./Copier.ts"
 
-/** True if the repetitions of shared parts alone take more than a value may. False for a cycle, which the Copier reports. */
-export const expandsBeyond = (value: unknown): boolean => {
+/**
+ * True if the repetitions of shared parts alone take more than a value may. False for a cycle, which the Copier
+ * reports. With `fields`, the other top-level fields are skipped.
+ */
+export const expandsBeyond = (value: unknown, fields: ReadonlySet<string> | null = null): boolean => {
   if (typeof value !== "object" || value === null) return false
-  const expansion = new Expansion()
+  const expansion = new Expansion(fields)
   expansion.visit(value)
   return !expansion.hasCycle && expansion.repeatedBytes > valueLimits.bytesMax
 }
@@ -19,6 +22,12 @@ class Expansion {
   /** At most the size of the encoding so far. */
   private bytes = 0
   private sizes: Map<object, number> | undefined
+  /** The top-level fields to visit, or null for all. */
+  private readonly fields: ReadonlySet<string> | null
+
+  constructor(fields: ReadonlySet<string> | null) {
+    this.fields = fields
+  }
 
   visit(value: unknown): void {
     this.bytes += typeof value === "string" ? 1 + value.length : 1
@@ -51,8 +60,11 @@ class Expansion {
         this.visit(part)
       })
     } else if (!ArrayBuffer.isView(value)) {
-      // Getters are not called: they may have effects, and the schema may not want them.
-      for (const name of Object.keys(value)) this.visit(Object.getOwnPropertyDescriptor(value, name)?.value)
+      const fields = this.parents.length === 1 ? this.fields : null
+      for (const name of Object.keys(value)) {
+        // Getters are not called: they may have effects, and the schema may not want them.
+        if (fields === null || fields.has(name)) this.visit(Object.getOwnPropertyDescriptor(value, name)?.value)
+      }
     }
   }
 }

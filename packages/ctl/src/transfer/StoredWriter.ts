@@ -127,7 +127,7 @@ export class StoredWriter {
         copies.set(id, copy)
       }
       if (!this.to.overwrite) await this.checkAbsent(txn, [...copies.values()])
-      if (definition !== undefined) await writeCopies(txn, shape, { definition, shapes, isOwn: true }, copies)
+      if (definition !== undefined) await writeCopies(txn, shape, { definition, isOwn: true }, copies)
       else {
         const writes = PackedRows.from(
           Array.from(copies.values(), ({ packed, row }) => ({ packed, encoded: row.encoded }))

@@ -136,7 +136,7 @@ export const storedValue = async (
   const wait: Wait = (checking) => inTime(write, checking)
   const value = await (isFresh
     ? validated(queue.schema, given, details, copy, wait)
-    : sentValue(queue.schema, given, details, copy, wait, shapes.recentReads, (found) => dropped.push(...found)))
+    : sentValue(queue.schema, given, details, copy, wait, (found) => dropped.push(...found)))
   const form = await messageForm(shapes, queue, value)
   // An older form is a new value, which can be larger.
   return form.value === value ? form : { ...form, value: copy(form.value) }

@@ -1,16 +1,13 @@
 /** Checks the value of a `send`. A message that is sent again keeps the parts that it passes on, as a row does. */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import type { RecentReads } from "../collections/shapes/RecentReads.ts"
 import type { CollectionErrorDetails } from "../common/errors.ts"
-import { type Base, carriesBases } from "../schemas/bases.ts"
+import { carriesBases } from "../schemas/bases.ts"
 import { type DroppedField, droppedFields } from "../schemas/droppedFields.ts"
-import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
-import { anything } from "../schemas/Outline.ts"
-import { memoized } from "../schemas/Part.ts"
 import type { Schema } from "../schemas/parts.ts"
 import { mayHaveUnknowns } from "../schemas/quickChecks.ts"
 import { inputFor, rewritten } from "../schemas/rewritten.ts"
 import { run } from "../schemas/steps.ts"
+import { separateSurplus, withSurplus } from "../schemas/surplus.ts"
 import { validated, type Wait } from "../schemas/validated.ts"
 
 /** The message of a job. */
@@ -36,27 +33,19 @@ export const sentValue = async <A>(
   details: CollectionErrorDetails,
   use: (output: unknown) => A,
   wait: Wait,
-  recentReads: RecentReads,
   onDropped: (dropped: ReadonlyArray<DroppedField>) => void
 ): Promise<A> => {
   const job = handled?.getStore()
   const stored = job?.schema === schema ? job.stored : undefined
-  const given = inputFor(schema, value)
-  if (given === undefined) return validated(schema, value, details, use, wait)
-  let message: A
-  if (stored === undefined && !carriesBases(given)) message = await validated(schema, value, details, use, wait)
-  else {
-    const output = run(rewritten({ schema }, stored, given, { isPut: true }, details))
-    message = use(output instanceof Promise ? await wait(output) : output)
-  }
-  if (!mayHaveUnknowns(schema, given)) return message
-  // A message replaces nothing, so only the fields that the program passes on can be dropped.
-  const reads = () => [...(job === undefined ? [] : [baseOfJob(job)]), ...recentReads.bases()]
-  const dropped = run(droppedFields({ source: { schema }, stored: undefined, given, result: message, reads }))
+  const { surplus, value: declared } = separateSurplus(schema, value)
+  const copy = inputFor(schema, declared)
+  const hasBases = carriesBases(copy)
+  if (copy === undefined || (stored === undefined && !hasBases)) return validated(schema, value, details, use, wait)
+  const output = run(rewritten({ schema }, stored, withSurplus(copy, surplus), { isPut: true }, details))
+  const message = use(output instanceof Promise ? await wait(output) : output)
+  // A message replaces nothing, so only the objects of a read can lose stored fields.
+  if (!hasBases || !mayHaveUnknowns(schema, copy)) return message
+  const dropped = run(droppedFields({ source: { schema }, stored: undefined, given: copy, result: message }))
   onDropped(dropped instanceof Promise ? await wait(dropped) : dropped)
   return message
 }
-
-const baseOfJob = memoized(
-  ({ schema, stored }: Origin): Base => ({ source: { schema }, stored, outline: inputOutlineOf(schema) ?? anything })
-)

@@ -22,4 +22,4 @@ export const ownCopyOf = (value: unknown): unknown => {
 
 /** A text for maps that values with the same encoding share. It is empty if the value cannot be stored. */
 export const contentOf = (value: unknown): string =>
-  orElse(() => Buffer.from(encodeExactly(value)).toString("latin1"), "")
+  typeof value === "symbol" ? "" : orElse(() => Buffer.from(encodeExactly(value)).toString("latin1"), "")

@@ -2,6 +2,9 @@
  * Finds the stored unknown fields that a write loses although the program has not removed them. It only compares values after the
  * result is final, so it has no influence on what is stored (rewritten.ts decides that).
  *
+ * A field counts as stored only if it is in the row that the write replaces, or in the very object that a read has returned. A copy
+ * such as `{ ...row }` cannot be told from new input.
+ *
  * The program removes a field if it sets the field to undefined, deletes it from an object of a read, or removes its parent. A nested
  * object with another `id`, or of another member of a tagged union, is a different object, so the stored one counts as removed too.
  */
@@ -9,10 +12,10 @@
 import { eachElement, shownPath } from "@reefkv/format/internal"
 import { type Base, baseOf, type Source } from "./bases.ts"
 import { inputOutlineOf, outlineOfOutput } from "./inputOutlineOf.ts"
-import { childrenOf, hasParts, isContainer, type Leaf, leafOf, partAt, partsOf, printOf } from "./leaves.ts"
+import { childrenOf, hasParts, isContainer, type Leaf, leafOf, objectsIn, partAt, partsOf, printOf } from "./leaves.ts"
 import { byContent, byId, byLeaves, type Clue, haveOtherIds, idOf, matchElements } from "./matchElements.ts"
 import { isOpen, type ObjectOption, type Outline, variantsOf } from "./Outline.ts"
-import { unknownsIn } from "./quickChecks.ts"
+import { mayHaveUnknowns, unknownsCheckOf, unknownsIn } from "./quickChecks.ts"
 import { outputOf } from "./runs.ts"
 import type { Steps } from "./steps.ts"
 import { hasUnknownField, unknownFieldsIn } from "./unknownFields.ts"
@@ -36,23 +39,26 @@ export interface Write {
   /** What the program has passed to the write. */
   readonly given: unknown
   readonly result: unknown
-  /** Values that the program has read, and may have spread into `given`. */
-  readonly reads: () => ReadonlyArray<Base>
 }
 
-export function* droppedFields({ given, reads, result, source, stored }: Write): Steps<Array<DroppedField>> {
-  if (hasFieldsOf(result, stored) && hasFieldsOf(result, given)) return []
+export function* droppedFields({ given, result, source, stored }: Write): Steps<Array<DroppedField>> {
+  const keepsStored = hasFieldsOf(result, stored)
+  if (keepsStored && hasFieldsOf(result, given)) return []
+  const reads = [...objectsIn(given)].flatMap((one) => baseOf(one) ?? []).filter(mayHaveUnknownParts)
+  if (reads.length === 0 && (keepsStored || !mayHaveUnknowns(source.schema, stored))) return []
   const declared = inputOutlineOf(source.schema)
   const outline = declared ?? outlineOfOutput((yield* outputOf(source.schema, stored)) ?? result)
   const row = { source, stored, outline }
   const [expected, written] = [new Survey(outline, given, stored), new Survey(outline, result, undefined)]
+  // A field with another name is surplus input, which a schema is meant to strip. Its value is not even compared.
+  const storedNames = fieldNamesIn([stored, ...reads.map((base) => base.stored)])
   const [inStored, inGiven, inResult] = [stored, given, result].map((value) =>
-    countsOf(unknownFieldsIn(outline, value))
+    countsOf(unknownFieldsIn(outline, value, storedNames))
   )
   const isLost = (leaf: Leaf, before: Counts | undefined) => (inResult?.get(leaf) ?? 0) < (before?.get(leaf) ?? 0)
 
   function* causeOf({
-    carrier,
+    carriers,
     givenPart,
     name,
     path,
@@ -62,10 +68,11 @@ export function* droppedFields({ given, reads, result, source, stored }: Write):
       const leaf = leafOf(name, storedPart)
       if (isLost(leaf, inStored) && (yield* hasUnknownField(row, leaf))) return path.length === 0 ? "row" : "object"
     }
-    if (givenPart === undefined) return undefined
-    // A field that no read has returned is surplus input, which a schema is meant to strip.
+    if (givenPart === undefined || !storedNames.has(name)) return undefined
     const leaf = leafOf(name, givenPart)
-    for (const base of isLost(leaf, inGiven) ? [carrier ?? row, row, ...reads()] : []) {
+    if (!isLost(leaf, inGiven)) return undefined
+    // An equal field in another place of the replaced row counts only if the row loses it there.
+    for (const base of isLost(leaf, inStored) ? [...carriers, row] : carriers) {
       if (yield* hasUnknownField(base, leaf)) return "moved"
     }
     return undefined
@@ -93,6 +100,12 @@ export function* droppedFields({ given, reads, result, source, stored }: Write):
   }
   return dropped
 }
+
+const mayHaveUnknownParts = ({ outline, source, stored }: Base): boolean =>
+  inputOutlineOf(source.schema) === undefined || unknownsCheckOf(outline)(stored)
+
+const fieldNamesIn = (value: unknown): ReadonlySet<string> =>
+  new Set([...objectsIn(value)].flatMap((one) => (isFields(one) ? Object.keys(one) : [])))
 
 /** Whether `value` has each field of `other` at the same path. That is so for most writes. */
 const hasFieldsOf = (value: unknown, other: unknown): boolean => {
@@ -126,8 +139,8 @@ interface Sighting {
   readonly storedPart: unknown
   readonly isRemoved: boolean
   readonly isOtherVariant: boolean
-  /** The base of the outermost object of a read that contains the field. */
-  readonly carrier: Base | undefined
+  /** The bases of the objects of a read that contain the field. */
+  readonly carriers: ReadonlyArray<Base>
 }
 
 /** All elements of an array count as one path, because a schema may sort them. */
@@ -144,7 +157,7 @@ class Survey {
 
   constructor(outline: Outline, value: unknown, stored: unknown) {
     this.noteIds(outline, stored)
-    this.visit(outline, value, stored, [], undefined)
+    this.visit(outline, value, stored, [], [])
   }
 
   private noteIds(outline: Outline, stored: unknown): void {
@@ -165,18 +178,25 @@ class Survey {
     return id === undefined ? undefined : this.byId.get(id)?.find(([, others]) => others.some(isSameSchema))?.[0]
   }
 
-  private visit(outline: Outline, value: unknown, stored: unknown, path: Array<string>, outer: Base | undefined): void {
+  private visit(
+    outline: Outline,
+    value: unknown,
+    stored: unknown,
+    path: Array<string>,
+    outer: ReadonlyArray<Base>
+  ): void {
     if (!hasParts(value) || isOpen(outline)) return
-    const carrier = outer ?? baseOf(value)
+    const base = baseOf(value)
+    const carriers = base === undefined ? outer : [...outer, base]
     if (isFields(value)) {
-      this.visitObject(outline, value, stored, path, carrier)
+      this.visitObject(outline, value, stored, path, carriers)
       return
     }
     const replaced = value instanceof Map ? undefined : replacedElements(outline, value, stored)
     for (const [i, [key, part, inner]] of childrenOf(outline, value).entries()) {
       if (inner === undefined) continue
-      if (replaced === undefined) this.visit(inner, part, partAt(stored, key), [...path, eachValue], carrier)
-      else this.visit(inner, part, replaced[i], [...path, eachElement], carrier)
+      if (replaced === undefined) this.visit(inner, part, partAt(stored, key), [...path, eachValue], carriers)
+      else this.visit(inner, part, replaced[i], [...path, eachElement], carriers)
     }
   }
 
@@ -185,7 +205,7 @@ class Survey {
     value: Fields,
     atPath: unknown,
     path: Array<string>,
-    carrier: Base | undefined
+    carriers: ReadonlyArray<Base>
   ) {
     const variants = variantsOf(outline, value)
     const isOtherVariant = isFields(atPath) && !variantsOf(outline, atPath).some((one) => variants.includes(one))
@@ -199,13 +219,13 @@ class Survey {
       const [givenPart, storedPart] = [partAt(value, name), partAt(stored, name)]
       if (inner !== undefined) {
         const step = variants.some(({ fields }) => fields.has(String(name))) ? String(name) : eachValue
-        this.visit(inner, givenPart, storedPart, [...path, step], carrier)
+        this.visit(inner, givenPart, storedPart, [...path, step], carriers)
         continue
       }
       const wasThere = Object.hasOwn(value, String(name)) || partAt(baseOf(value)?.stored, name) !== undefined
       const isRemoved = givenPart === undefined && wasThere
       const sightings = summary.fields.get(String(name)) ?? []
-      sightings.push({ carrier, givenPart, isOtherVariant, isRemoved, name: String(name), path, storedPart })
+      sightings.push({ carriers, givenPart, isOtherVariant, isRemoved, name: String(name), path, storedPart })
       summary.fields.set(String(name), sightings)
     }
   }

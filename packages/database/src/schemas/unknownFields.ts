@@ -10,11 +10,11 @@ import { outputOf } from "./runs.ts"
 import type { Steps } from "./steps.ts"
 import { isFields } from "./withDefaults.ts"
 
-/** The fields that the outline lacks, at any depth. */
-export const unknownFieldsIn = (outline: Outline, value: unknown): Array<Leaf> =>
+/** The fields that the outline lacks, at any depth. With `names`, only those that have one of them. */
+export const unknownFieldsIn = (outline: Outline, value: unknown, names?: ReadonlySet<string>): Array<Leaf> =>
   (isOpen(outline) ? [] : childrenOf(outline, value)).flatMap(([key, part, inner]) => {
-    if (inner !== undefined) return unknownFieldsIn(inner, part)
-    return part === undefined ? [] : [leafOf(String(key), part)]
+    if (inner !== undefined) return unknownFieldsIn(inner, part, names)
+    return part === undefined || names?.has(String(key)) === false ? [] : [leafOf(String(key), part)]
   })
 
 const withoutUnknownFields = (outline: Outline, value: unknown): unknown => {

@@ -14,6 +14,7 @@ import {
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { CollectionError, type CollectionErrorDetails, tooLong } from "../common/errors.ts"
 import { isUnchecked } from "./parts.ts"
+import { declaredNamesOf } from "./surplus.ts"
 
 /** The error has all of them in `issues`. */
 const issuesShownMax = 10
@@ -41,7 +42,7 @@ export const validatedNow = <Output, A>(
   wait?: Wait
 ): A | Promise<A> => {
   if (!isUnchecked(schema)) refusePromise(value, "the value is a promise; await it first", details)
-  if (!isUnchecked(schema) && refusing(details, () => expandsBeyond(value))) {
+  if (!isUnchecked(schema) && refusing(details, () => expandsBeyond(value, declaredNamesOf(schema)))) {
     throw new CollectionError("invalid-value", tooLarge(valueLimits), details)
   }
   let checking: StandardSchemaV1.Result<Output> | Promise<StandardSchemaV1.Result<Output>>

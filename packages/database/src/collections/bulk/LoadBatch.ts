@@ -6,6 +6,7 @@
 import { onePhaseBytesMax, onePhaseKeysMax, yieldToEventLoop } from "@reefkv/client/internal"
 import { CollectionError, KvError } from "../../common/errors.ts"
 import { rowsPerYield } from "../../common/TimeSlices.ts"
+import { objectsIn, partsOf } from "../../schemas/leaves.ts"
 import type { LoadOptions } from "../contract/Table.ts"
 import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
 import { writeMany } from "../rows/writeMany.ts"
@@ -17,11 +18,28 @@ import type { Body, Mode, RowWriter } from "../writes/RowWriter.ts"
 const batchRowsMax = rowsPerYield
 /** A batch ends with the row that reaches this size. */
 const batchBytesMax = onePhaseBytesMax / 2
+/**
+ * A row that may replace a stored one retains its input until the commit, with the nested fields that the schema strips. A
+ * batch also ends when those inputs reach this size.
+ */
+export const batchInputBytesMax = 4 * 2 ** 20
 /** The share of the limits that a transaction aims at, so that slightly larger rows fit too. */
 const aimedShare = 0.9
 
 /** The objects of a batch should die young, and a small process has a very small young generation. */
 const loadShareOf = (batchShare: number): number => (batchShare < 1 ? batchShare / 2 : 1)
+
+/** Counts eight bytes for each part, and the lengths of texts and of binary data. */
+const approximateBytesOf = (value: unknown): number => {
+  let bytes = 0
+  for (const object of objectsIn(value)) {
+    for (const part of partsOf(object)) {
+      const isBinary = ArrayBuffer.isView(part) || part instanceof ArrayBuffer
+      bytes += 8 + (typeof part === "string" ? part.length : isBinary ? part.byteLength : 0)
+    }
+  }
+  return bytes
+}
 
 /** All rows before the bad one are written. */
 export class BadRow {
@@ -64,6 +82,7 @@ export class LoadBatch {
   written = 0
   private rows: Array<LoadRow> = []
   private bytes = 0
+  private inputBytes = 0
   private fittingRows: number
   private readonly batchShare: number
   private readonly writer: RowWriter
@@ -78,12 +97,14 @@ export class LoadBatch {
   }
 
   get isFull(): boolean {
-    return this.rows.length >= this.fittingRows || this.bytes >= batchBytesMax * this.batchShare
+    const share = Math.max(this.bytes / batchBytesMax, this.inputBytes / batchInputBytesMax)
+    return this.rows.length >= this.fittingRows || share >= this.batchShare
   }
 
   add({ encoded, origin, packed, withBase }: PackedRow, mode: Mode): void {
     this.rows.push({ encoded, packed, mode, origin, withBase })
     this.bytes += packed.length + encoded.length
+    if (origin?.given !== undefined) this.inputBytes += approximateBytesOf(origin.given)
   }
 
   /** Writes all rows in their order, or throws BadRow. */
@@ -110,6 +131,7 @@ export class LoadBatch {
       await onProgress?.(this.written)
     }
     this.bytes = 0
+    this.inputBytes = 0
   }
 
   /** The body returns the share of the limits of one phase that it has used. */

@@ -162,7 +162,7 @@ const chosenOf = async (
 export const writeCopies = async (
   txn: KvTransaction,
   shape: Shape,
-  { definition, isOwn, shapes }: Omit<Destination, "inOrder">,
+  { definition, isOwn }: Pick<Destination, "definition" | "isOwn">,
   copies: ReadonlyMap<string, Copied>
 ): Promise<void> => {
   const prefix = rowsOf(definition.name)
@@ -196,7 +196,7 @@ export const writeCopies = async (
       previous && before !== undefined ? withReplaced(definition, undefined, previous, before) : origins.get(id)
     if (origin === undefined) return
     if (row === undefined) origins.set(id, origin)
-    else await checkDropped(store, shapes, definition, { packed, encoded: row.encoded }, row.version, origin)
+    else await checkDropped(store, definition, row.encoded, row.version, origin)
   })
 }
 

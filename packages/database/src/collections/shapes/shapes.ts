@@ -37,7 +37,6 @@ import {
   searchedIn
 } from "./fitShape.ts"
 import { mayHaveUnlisted } from "./indexDefaults.ts"
-import { RecentReads } from "./RecentReads.ts"
 import {
   decodeShape,
   indexIn,
@@ -104,7 +103,6 @@ const keptFieldsMax = 16
 
 export class Shapes {
   readonly unstored: UnstoredValues
-  readonly recentReads = new RecentReads()
   private readonly store: ByteStore
   private readonly clock: Clock
   private readonly leaseMs: number

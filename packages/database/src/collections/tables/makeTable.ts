@@ -148,7 +148,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     await writeRow(txn, target, packed, previous, next, before)
     const origin =
       previous && before !== undefined ? withReplaced(definition, row.origin, previous, before) : row.origin
-    if (origin !== undefined) await checkDropped(txn, access.shapes, definition, row, version, origin)
+    if (origin !== undefined) await checkDropped(txn, definition, encoded, version, origin)
   }
   const putting =
     (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, { encoded, origin, withBase }: PutValue): Body<void> =>
@@ -173,28 +173,32 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       return Promise.reject(error)
     }
   }
+  const puttingAll =
+    (mode: Mode, ttlMs: number | undefined, writes: PackedRows): Body<void> =>
+    async (txn, shape) => {
+      const { target } = shape
+      const written =
+        areFinal(definition, shape) && writes.withBases.size === 0
+          ? writes
+          : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
+      if (mode === "insert") return insertRows(writer, txn, shape, written, ttlMs)
+      await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
+        putRow(store, shape, mode, row, ttlMs)
+      )
+    }
+  /** Closures that `putMany` made itself would retain the program's values until the commit. */
+  const writeAll = (mode: Mode, ttlMs: number | undefined, writes: PackedRows): Promise<void> =>
+    write(() => writes.keys(), puttingAll(mode, ttlMs, writes))
   const putMany = async (mode: Mode, given: Iterable<unknown>, options: PutOptions | undefined): Promise<void> => {
     const call = `${mode}Many`
     const ttlMs = ttlOf(collection, options)
     const pairs = listed(collection, call, given, "[key, value]")
     const encoding = withSchema(() => encodeRows(writer, { mode, fresh: freshIn(collection, options) }, pairs))
-    const puttingAll =
-      (writes: PackedRows): Body<void> =>
-      async (txn, shape) => {
-        const { target } = shape
-        const written =
-          areFinal(definition, shape) && writes.withBases.size === 0
-            ? writes
-            : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
-        if (mode === "insert") return insertRows(writer, txn, shape, written, ttlMs)
-        await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
-          putRow(store, shape, mode, row, ttlMs)
-        )
-      }
-    if (!(encoding instanceof Promise)) return write(() => encoding.keys(), puttingAll(encoding))
+    if (!(encoding instanceof Promise)) return writeAll(mode, ttlMs, encoding)
     // `encodeRows` has checked the pairs and their keys.
     const keys = pairs.map((pair) => packedKey(rows, definition, (pair as [Key, unknown])[0]))
-    return writeChecked(() => keys, wait(encoding, pairs.length).then(puttingAll))
+    const checking = wait(encoding, pairs.length).then((writes) => puttingAll(mode, ttlMs, writes))
+    return writeChecked(() => keys, checking)
   }
   const clear = async (permit: WritePermit, all: Range): Promise<number> => {
     const size = new PageSize(clearedRowsMax)

@@ -1,14 +1,14 @@
 /** Compares a written row with what the program has given and what the row replaces. It uses only what the write has read anyway. */
-import { decodeValue, join, type Row, rowsOf } from "@reefkv/format"
+import { decodeValue, type Row } from "@reefkv/format"
 import { CollectionError } from "../../common/errors.ts"
 import { droppedFields } from "../../schemas/droppedFields.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { mayHaveUnknowns } from "../../schemas/quickChecks.ts"
 import { run } from "../../schemas/steps.ts"
 import { migrated } from "../../schemas/upgraded.ts"
-import type { Origin, PackedRow } from "../rows/PackedRows.ts"
+import type { Origin } from "../rows/PackedRows.ts"
 import type { RowStore } from "../rows/writeRow.ts"
-import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
+import type { AnyCollection } from "../shapes/shapes.ts"
 import { noteDropped } from "./droppedFieldEvents.ts"
 
 /** `stored` is the decoded value of the row, and may be changed. Undefined if a migration fails, because a put can replace such a row. */
@@ -44,19 +44,16 @@ export const overValue = (
   return origin !== undefined || mayHaveUnknowns(schema, replaced) ? { ...origin, replaced } : undefined
 }
 
-/** Call it after the row is written. `version` is that of `row.encoded`. */
+/** Call it after the row is written. `version` is that of `encoded`. */
 export const checkDropped = async (
   store: RowStore,
-  shapes: Shapes,
   definition: AnyCollection,
-  { encoded, packed }: PackedRow,
+  encoded: Uint8Array,
   version: number,
   { given, isFresh, replaced: stored }: Origin
 ): Promise<void> => {
   if (isFresh === true) return
   const result = newestFormOf(definition, version, decodeValue(encoded))
-  // The stored row is newer than any read of it, and another program may have removed the field in between.
-  const reads = () => shapes.recentReads.bases(stored === undefined ? undefined : join(rowsOf(definition.name), packed))
-  const dropped = await run(droppedFields({ source: definition, stored, given: given ?? result, result, reads }))
+  const dropped = await run(droppedFields({ source: definition, stored, given: given ?? result, result }))
   noteDropped(store.inner ?? store, definition.name, dropped)
 }

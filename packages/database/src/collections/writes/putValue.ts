@@ -3,13 +3,21 @@
  * value. Only then does the write read that row, in its transaction; see finalRows.ts.
  */
 import type { CollectionErrorDetails } from "../../common/errors.ts"
-import { baseOf, carriesBases, copyWithBases } from "../../schemas/bases.ts"
+import { baseOf, carriesBases, copyWithBases, takenCopyOf } from "../../schemas/bases.ts"
 import { orElse } from "../../schemas/compare.ts"
 import { hasTransforms, hasUnknowns, mayHaveUnknowns } from "../../schemas/quickChecks.ts"
 import { inputFor, rewritten } from "../../schemas/rewritten.ts"
-import { changesNothing, runOf } from "../../schemas/runs.ts"
+import { changesNothing, type Run, runOf } from "../../schemas/runs.ts"
 import { run, type Steps } from "../../schemas/steps.ts"
+import {
+  isStrippedFrom,
+  type Separated,
+  separateSurplus,
+  withStoredSurplus,
+  withSurplus
+} from "../../schemas/surplus.ts"
 import { type Path, validatedNow, type Wait } from "../../schemas/validated.ts"
+import type { Fields } from "../../schemas/withDefaults.ts"
 import type { Origin, PackedRow } from "../rows/PackedRows.ts"
 import type { Mode, RowWriter } from "./RowWriter.ts"
 
@@ -35,39 +43,61 @@ const freshOrigin: Origin = { isFresh: true }
 export const putValue = (
   writer: RowWriter,
   putting: Putting,
-  value: unknown,
+  whole: unknown,
   details: CollectionErrorDetails,
   encode: Encode = (output) => writer.encode(output, details)
 ): PutValue | Promise<PutValue> => {
   const { schema } = writer.definition
-  const { fresh, wait } = putting
+  const { fresh, mode, wait } = putting
+  const { surplus, value }: Separated = fresh === true ? { value: whole } : separateSurplus(schema, whole)
   const given = fresh === true ? undefined : inputFor(schema, value)
-  if (given === undefined) {
+  const hasBases = given !== undefined && carriesBases(given)
+  if (given === undefined || (mode === "insert" && !hasBases)) {
     const origin = fresh === true ? freshOrigin : undefined
-    return validatedNow(schema, value, details, (output) => ({ output, encoded: encode(output), origin }), wait)
+    const input = given === undefined ? whole : withSurplus(given, surplus)
+    return validatedNow(schema, input, details, (output) => ({ output, encoded: encode(output), origin }), wait)
   }
-  const checking = run(checked(writer, putting, given, details, encode))
+  const checking = run(checked({ writer, putting, details, encode, hasBases }, given, surplus))
   return checking instanceof Promise && wait !== undefined ? wait(checking) : checking
 }
 
-function* checked(
-  { access, definition }: RowWriter,
-  { mode, fresh = definition.fresh }: Putting,
+interface Put {
+  readonly writer: RowWriter
+  readonly putting: Putting
+  readonly details: CollectionErrorDetails
+  readonly encode: Encode
+  /** The value has objects that a read has returned. */
+  readonly hasBases: boolean
+}
+
+function* checked(put: Put, given: unknown, surplus: Fields | undefined): Steps<PutValue> {
+  const first = yield* runOf(put.writer.definition.schema, withSurplus(copyWithBases(given), surplus), put.details)
+  const isStripped = surplus === undefined || (first.refusal === undefined && isStrippedFrom(first.output, surplus))
+  return yield* afterFirstRun(put, isStripped ? given : withSurplus(given, takenCopyOf(surplus) ?? surplus), first)
+}
+
+/** The closures of this function live until the commit, so it does not get the stripped values. */
+function* afterFirstRun(
+  { details, encode, hasBases, putting, writer }: Put,
   given: unknown,
-  details: CollectionErrorDetails,
-  encode: Encode
+  first: Run
 ): Steps<PutValue> {
+  const { access, definition } = writer
   const { schema } = definition
-  const first = yield* runOf(schema, copyWithBases(given), details)
+  const { mode, fresh = definition.fresh } = putting
   const { output, refusal } = first
   const isBlind = refusal === undefined && changesNothing(given, output) && !hasUnknowns(schema, given)
   if (isBlind) return { output, encoded: encode(output) }
   const onKept = fresh === undefined ? (path: Path) => access.shapes.onKept(definition, path) : undefined
   const rules = { isPut: true, fresh: fresh === true || !hasTransforms(schema) || undefined, onKept, first }
   const origin = mayHaveUnknowns(schema, given) ? { given } : undefined
+  const hasNothingToKeep = (stored: unknown): boolean =>
+    stored === undefined || (rules.fresh === true && !mayHaveUnknowns(schema, stored))
   function* over(stored: unknown): Steps<PutValue> {
-    const isNew = stored === undefined && refusal === undefined && !carriesBases(given)
-    const result = isNew ? output : yield* rewritten(definition, stored, given, rules, details)
+    const isNew = refusal === undefined && !hasBases && hasNothingToKeep(stored)
+    const result = isNew
+      ? output
+      : yield* rewritten(definition, stored, withStoredSurplus(given, stored), rules, details)
     return { output: result, encoded: encode(result), origin }
   }
   if (mode === "insert" || baseOf(given)?.source.schema === schema) return yield* over(undefined)

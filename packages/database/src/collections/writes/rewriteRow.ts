@@ -93,7 +93,6 @@ export const rewriteRow = async (
     version: shape.version
   })
   const encoded = final?.result ?? row.encoded
-  if (origin !== undefined)
-    await checkDropped(txn, writer.access.shapes, definition, { packed, encoded }, definition.migrations.length, origin)
+  if (origin !== undefined) await checkDropped(txn, definition, encoded, definition.migrations.length, origin)
   return updatedValue(definition, encoded, next)
 }

@@ -160,22 +160,28 @@ test("a stale read is reported if it erases a field, and not if another program 
   expect(dropped()).toEqual(["address.country"])
 })
 
-test("a spread into another collection or key is reported, and surplus input is not", async () => {
+test("the object of a read is reported in another collection, and a copy or surplus input is not", async () => {
   const name = z.object({ id: z.number().optional(), name: z.string() })
-  const trash = tableOf(name.extend({ at: z.number() }), { keyFields: ["id"], generate: "serial" }, "trash")
+  const trash = tableOf(name.extend({ at: z.number().optional() }), { keyFields: ["id"], generate: "serial" }, "trash")
+  const bin = tableOf(name, {}, "bin")
   await raw().put([1], { name: "Ada", plan: "paid" })
   const row = await tableOf(name).get(1)
   for (const write of [
-    () => trash.create({ ...row, at: 1 }),
-    () => trash.insertMany([[[5], { ...row, id: 5, at: 1 }]]),
-    () => trash.load([{ ...row, id: 6, at: 1 }]),
-    () => trash.upsert([7], () => ({ ...row, id: 7, at: 1 })),
-    () => tableOf(name).put([2], { ...row })
+    () => trash.create(row),
+    () => bin.put([1], row),
+    () => bin.insertMany([[[2], row]]),
+    () => bin.load([[[3], row]]),
+    () => bin.upsert([4], () => row)
   ]) {
     await write()
     expect(events[0]?.message).toContain("copyFrom")
     expect(dropped()).toEqual(["plan"])
   }
+  await trash.create({ ...row, at: 1 })
+  await bin.put([1], { name: "Tea", plan: "paid" })
+  await bin.insertMany([[[5], { name: "Tea", plan: "paid" }]])
+  await bin.update([5], (stored) => ({ ...stored, plan: "paid" }))
+  await db.in(queue("mails", { value: name })).send({ name: "Tea", plan: "paid" })
   await trash.create({ name: "Eve", at: 1, plan: "free", admin: true })
   await trash.create({ ...row, at: 1, plan: undefined })
   await tableOf(name).put([3], row)
@@ -185,19 +191,24 @@ test("a spread into another collection or key is reported, and surplus input is 
   expect(dropped()).toEqual([])
 })
 
-test("a spread of an earlier read is reported after many other rows have been read", async () => {
-  const schema = z.object({ name: z.string() })
-  const trash = tableOf(schema, {}, "trash")
+test("a nested object of a read is reported, also inside a copy or inside the object of another read", async () => {
   await raw().putMany([
-    [[1], { name: "Ada", plan: "paid" }],
-    [[2], { name: "Bob", photo: "x".repeat(300_000) }]
+    [[1], ada],
+    [[2], { name: "Bob", ...moved, plan: "free" }]
   ])
-  // These reads exceed the remembered bytes, so the oldest ones are forgotten.
-  for (let i = 0; i < 5; i++) await tableOf(schema).get(2)
-  const row = await tableOf(schema).get(1)
-  await tableOf(schema).get(2)
-  await trash.put([1], { ...row })
-  expect(dropped()).toEqual(["plan"])
+  const [first, second] = await tableOf(user).getMany([[1], [2]])
+  await tableOf(user, {}, "trash").insert([1], { ...first })
+  expect(dropped()).toEqual(["address.country"])
+  second.address = first.address
+  await tableOf(user, {}, "trash").insert([2], second)
+  expect(dropped()).toEqual(["plan", "address.country"])
+})
+
+test("surplus input that equals a field which the row keeps in another place is not reported", async () => {
+  const stored = { name: "Ada", ...moved, active: true }
+  const change = (row) => ({ ...row, address: { city: "Oslo", active: true } })
+  expect(await droppedBy(user, stored, change)).toEqual([])
+  expect((await raw().get(1)).active).toBe(true)
 })
 
 test("a path has no keys of records or maps, and tells sets and tuples as arrays", async () => {
