@@ -36,6 +36,18 @@ export type DatabaseEvent =
    * transaction sends the event once per path, after its commit. Without `onEvent`, each path is printed once.
    */
   | { readonly type: "field-dropped"; readonly collection: string; readonly field: string; readonly message: string }
+  /**
+   * A search has a value or a bound of a type that the schema rules out for `field`, such as a string for a date. It
+   * still runs, and can return too many rows or none. Each such call sends the event, which does not contain the value.
+   * Without `onEvent`, each index is printed once.
+   */
+  | {
+      readonly type: "search-type-mismatch"
+      readonly collection: string
+      readonly index: string
+      readonly field: string
+      readonly message: string
+    }
   /** Files of an embedded database are damaged, lost or cannot be written. Calls that need them fail. */
   | { readonly type: "damaged"; readonly message: string }
   /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
@@ -203,26 +215,30 @@ const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => st
 
 /** The most paths of dropped fields that are printed. The names of unknown fields can be data, so there can be any number. */
 export const droppedWarningsMax = 256
+/** The most indexes whose searches of the wrong type are printed. A program can define any number of collections. */
+export const mismatchWarningsMax = 256
 
-/** Prints each path once. `printed` has the earlier ones. */
-const warnOfDropped = (
-  printed: Set<string>,
-  { collection, field, message }: DatabaseEvent & { type: "field-dropped" }
-): void => {
-  const id = JSON.stringify([collection, field])
-  if (printed.has(id) || printed.size >= droppedWarningsMax) return
-  printed.add(id)
-  print(`${collection}: ${message}`)
-  if (printed.size === droppedWarningsMax) print("no more dropped fields are printed; the option onEvent gets all")
+/** Returns a function that prints one warning for each collection and name, and at most `max` in all. */
+const oncePerName = (what: string, max: number) => {
+  const printed = new Set<string>()
+  return ({ collection, message }: { readonly collection: string; readonly message: string }, name: string): void => {
+    const id = JSON.stringify([collection, name])
+    if (printed.has(id) || printed.size >= max) return
+    printed.add(id)
+    print(`${collection}: ${message}`)
+    if (printed.size === max) print(`no more ${what} are printed; the option onEvent gets all`)
+  }
 }
 
 /** For programs without `onEvent`: failures are printed by the runtime. */
 export const makeWarn = (nowMs = (): number => performance.now()): OnEvent => {
   const counts = new Map<string, number>()
   let periodEndMs = Number.NEGATIVE_INFINITY
-  const droppedFields = new Set<string>()
+  const warnOfDropped = oncePerName("dropped fields", droppedWarningsMax)
+  const warnOfMismatch = oncePerName("searches of the wrong type", mismatchWarningsMax)
   return (event) => {
-    if (event.type === "field-dropped") return warnOfDropped(droppedFields, event)
+    if (event.type === "field-dropped") return warnOfDropped(event, event.field)
+    if (event.type === "search-type-mismatch") return warnOfMismatch(event, event.index)
     const repeated = repeatedWarningOf(event)
     if (repeated === undefined) return warn(event)
     if (nowMs() >= periodEndMs) {

@@ -13,7 +13,7 @@ export interface Search {
   readonly range: Range
   /** The parts of `all` that `to` leaves out, because their rows lack a field. */
   readonly holes: ReadonlyArray<Range>
-  /** Those of `value`, `prefix`, `from` and `to` that are given, each with its values for the first fields. */
+  /** Those of `value`, `prefix`, `startsWith`, `from` and `to` that are given, each with its values for the first fields. */
   readonly bounds: Readonly<Record<string, ReadonlyArray<unknown>>>
   readonly reverse: boolean
   readonly isByValue: boolean

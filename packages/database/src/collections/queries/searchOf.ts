@@ -106,7 +106,7 @@ const rangesOf = (
   const textRange = (): Range => {
     const text = checkedText(collection, startsWith)
     const before: ReadonlyArray<unknown> = Array.isArray(prefix) ? prefix : []
-    if (before.length < length) return textsWith(startOf(length === 1 ? text : [...before, text]))
+    if (before.length < length) return textsWith(startOf(length === 1 ? text : [...before, text], "startsWith"))
     throw errorIn(collection, `startsWith needs a field after the prefix, and ${plainNameOf(name)} has no more`)
   }
   const head = prefix === undefined ? indexOf(collection, name) : startOf(prefix, "prefix")

@@ -103,12 +103,12 @@ const keptFieldsMax = 16
 
 export class Shapes {
   readonly unstored: UnstoredValues
+  readonly onEvent: OnEvent
   private readonly store: ByteStore
   private readonly clock: Clock
   private readonly leaseMs: number
   /** Called when a definition with an index that is not ready begins to write, or a definition that writes finds gaps. */
   private readonly onIncomplete: (definition: AnyCollection) => void
-  private readonly onEvent: OnEvent
   private readonly checked = new WeakSet<AnyCollection>()
   private readonly prepared = new WeakMap<AnyCollection, Writer>()
   /** What is under way. Calls at the same time share it; otherwise 500 first writes at once would change the shape 500 times. */

@@ -18,6 +18,7 @@ import type { Query } from "../queries/Query.ts"
 import { queryByAny } from "../queries/queryByAny.ts"
 import { queryByIndex } from "../queries/queryByIndex.ts"
 import { queryByKeys } from "../queries/queryByKeys.ts"
+import { reportWrongType } from "../queries/reportWrongType.ts"
 import { searchOne } from "../queries/searchIndex.ts"
 import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
 import { handedOut } from "../rows/handedOut.ts"
@@ -56,6 +57,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     })
   const listed = (query: Query, options: FindOptions<K, O>): List<K, O> & Writes => {
     const selection = selectionOf(definition, options)
+    // One event is enough for a call of `byAny`, which has a search for each value.
+    for (const search of query.searches) if (reportWrongType(shapes.onEvent, search)) break
     return Object.assign(listOf<K, O>(access, definition, query, selection), writesOf?.(query, selection, options))
   }
   const getInView = (key: Uint8Array, checking?: Promise<void>) =>
@@ -125,6 +128,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     getBy: async (fields: IndexFields, value: unknown, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("getBy", 2, surplus)
       const search = uniqueSearchOf(definition, fields, value)
+      reportWrongType(shapes.onEvent, search)
       return withView(async (view) => {
         const first = await searchOne(shapes, view, search)
         if (first === undefined) return undefined

@@ -1,0 +1,72 @@
+/**
+ * Reports a search value or bound whose type the schema rules out for its field. An index sorts by type first, so such
+ * a search matches all rows or none. It still runs, because programs may rely on "not found".
+ */
+import { fieldsOfIndex, plainNameOf, stepsOf } from "@reefkv/format/internal"
+import { isBytes } from "@reefkv/wire"
+import type { OnEvent } from "../../common/events.ts"
+import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
+import { memoized, type Schema } from "../../schemas/Part.ts"
+import type { BasicType } from "../../schemas/statedOutputs.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { nameOf } from "../definitions/indexEntries.ts"
+import type { Search } from "./Search.ts"
+
+/** The types that an index can hold, each with the type as which it sorts. */
+const sortTypes: ReadonlyMap<BasicType, string> = new Map([
+  ["string", "string"],
+  ["number", "number"],
+  ["date", "number"],
+  ["bigint", "bigint"],
+  ["boolean", "boolean"]
+])
+
+/** The search has already refused all objects other than bytes and dates. */
+const typeOf = (value: unknown): string =>
+  typeof value !== "object" ? typeof value : isBytes(value) ? "bytes" : "date"
+
+interface TypedField {
+  readonly field: string
+  /** The types that the schema states, for the message. */
+  readonly stated: string
+  /** The results of `typeOf` that sort among the field's values. */
+  readonly accepted: ReadonlySet<string>
+}
+
+/** Undefined unless the schema fixes the field's types. */
+const typedField = (schema: Schema, field: string): TypedField | undefined => {
+  const types = basicTypesAt(schema, stepsOf(field) ?? [field])
+  // A schema for objects may also accept dates and bytes.
+  if (types === undefined || types.has("object")) return undefined
+  const stated = [...types].filter((type) => sortTypes.has(type))
+  if (stated.length === 0) return undefined
+  const sorted = new Set(stated.map((type) => sortTypes.get(type)))
+  const accepted = [...sortTypes].flatMap(([type, sortType]) => (sorted.has(sortType) ? [type] : []))
+  return { field, stated: stated.join(" or "), accepted: new Set(accepted) }
+}
+
+/** The fields of each index, by its stored name. */
+const typedFieldsOf = memoized(({ index, schema, unique }: AnyCollection) => {
+  const names = [...unique, ...index].map(nameOf)
+  return new Map(names.map((name) => [name, fieldsOfIndex(name).map((field) => typedField(schema, field))]))
+})
+
+/** Sends an event for the first value of the wrong type, and returns whether there is one. */
+export const reportWrongType = (onEvent: OnEvent, { bounds, definition, name }: Search): boolean => {
+  const fields = typedFieldsOf(definition).get(name) ?? []
+  for (const bound in bounds) {
+    const values = bounds[bound] ?? []
+    for (let at = 0; at < values.length; at++) {
+      const typed = fields[at]
+      const value = values[at]
+      if (typed === undefined || value === undefined || value === null || typed.accepted.has(typeOf(value))) continue
+      const { field, stated } = typed
+      const index = plainNameOf(name)
+      const what = bound === "value" ? "the value" : bound
+      const message = `in a search by ${index}, ${what} has the type ${typeOf(value)}, but the schema gives ${field} the type ${stated}. Values of different types are never equal and sort by their type, so the search can return too many rows or none. Convert the value first`
+      onEvent({ type: "search-type-mismatch", collection: definition.name, index, field, message })
+      return true
+    }
+  }
+  return false
+}
