@@ -1,13 +1,14 @@
 import { expect, test } from "bun:test"
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { parseDifferences, problemsOf } from "./released/differences.ts"
 import { movesSince } from "./released/moves.ts"
 import { withCurrentPhrases } from "./released/phrases.ts"
+import { outcomeOf, summaryOf } from "./released/plan.ts"
 import { releaseTree } from "./released/ReleaseTree.ts"
 import { relinked } from "./released/relink.ts"
-import { fingerprint, runsToday } from "./released/select.ts"
+import { fingerprint, publicTests, tierOfCopy } from "./released/select.ts"
 
 const result = (name: string, failure?: string) => ({ file: "a.test.ts", name, failure, isSkipped: false })
 const file = "packages/reefkv/test/a.test.ts"
@@ -39,8 +40,10 @@ test("an internal import follows its name, and a public one does not", async () 
   )
   expect(await relinked(file, 'import("../src/old/DenoStore.ts")')).toContain("/kvConnect/DenoStore.ts")
   expect(await relinked(file, 'import("../src/queues/cron.ts")')).toContain("/packages/database/src/queues/cron.ts")
-  const ofEntry = 'import { makeDatabase } from "../src/index.ts"'
-  expect(await relinked(file, ofEntry)).toBe(ofEntry)
+  for (const entry of ["index", "engine"]) {
+    const ofEntry = `import { makeDatabase } from "../src/${entry}.ts"`
+    expect(await relinked(file, ofEntry)).toBe(ofEntry)
+  }
 })
 
 test.each(["lost()", "new lost()", "lost + 1", "lost.ms = 1"])("a deleted name fails only at %s", async (use) => {
@@ -65,6 +68,7 @@ test("a test counts as changed if a file that it imports was rewritten, but not 
   try {
     expect(printWith("1")).toBe(printWith("1"))
     expect(printWith("1")).not.toBe(printWith("2"))
+    expect(printWith("// See a.system.test.ts.")).toBe(printWith("// See a.test.ts."))
     const entry = 'import { open } from "../src/index.ts"\n'
     const released = printWith(`import { a } from "../src/a.ts"\n${entry}`)
     expect(printWith(`${entry}import { a } from "../src/rows/a.ts"\n`)).toBe(released)
@@ -107,7 +111,7 @@ test("a test that differs only by replaced phrases counts as unchanged", () => {
   }
 })
 
-test("a moved test counts as unchanged while its paths lead to the same files and CI runs it", async () => {
+test("a moved test counts as unchanged while its paths lead to the same files, and has the tier of its new name", async () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-released-"))
   const [release, workspace] = [join(folder, "release"), join(folder, "today")]
   const put = (path: string, text: string): void => {
@@ -117,12 +121,12 @@ test("a moved test counts as unchanged while its paths lead to the same files an
   const git = (...args: Array<string>) => Bun.$`git ${args}`.cwd(workspace).text()
   const body = Array.from({ length: 30 }, (_, i) => `expect(rows[${i}]).toBe(${i})\n`).join("")
   const released = { file, sources: [file] }
-  const movedRuns = async (tree: string, path: string, support: string, end = ""): Promise<boolean> => {
+  const tierAfterMove = async (tree: string, path: string, support: string, end = "") => {
     put(join(workspace, path), `import { rows } from "${support}"\n${body}${end}`)
     await git("add", "--all")
     const today = await movesSince(tree, workspace)
     expect(today(file)).toBe(path)
-    const result = runsToday({ folder: release, today }, released, workspace)
+    const result = tierOfCopy({ folder: release, today }, released, workspace)
     rmSync(join(workspace, path))
     return result
   }
@@ -137,13 +141,52 @@ test("a moved test counts as unchanged while its paths lead to the same files an
     const tree = (await git("write-tree")).trim()
     rmSync(join(workspace, file))
     const moved = "packages/database/test/locks/b.test.ts"
-    expect(await movedRuns(tree, moved, "../../../reefkv/test/rows.ts")).toBe(true)
-    expect(await movedRuns(tree, moved, "../../../reefkv/test/rows.ts", "rows.pop()\n")).toBe(false)
-    expect(await movedRuns(tree, moved, "../rows.ts")).toBe(false)
-    // Only the hunt runs a file at this path.
-    expect(await movedRuns(tree, "packages/reefkv/test/judge/long.hunt.test.ts", "../rows.ts")).toBe(false)
-    expect(await movedRuns(tree, "packages/reefkv/test/judge/short.system.test.ts", "../rows.ts")).toBe(true)
+    expect(await tierAfterMove(tree, moved, "../../../reefkv/test/rows.ts")).toBe("quick")
+    expect(await tierAfterMove(tree, moved, "../../../reefkv/test/rows.ts", "rows.pop()\n")).toBeUndefined()
+    expect(await tierAfterMove(tree, moved, "../rows.ts")).toBeUndefined()
+    expect(await tierAfterMove(tree, "packages/reefkv/test/judge/long.hunt.test.ts", "../rows.ts")).toBe("hunt")
+    expect(await tierAfterMove(tree, "packages/reefkv/test/judge/short.system.test.ts", "../rows.ts")).toBe("system")
+    const example = "examples/test/a.system.test.ts"
+    expect(await tierAfterMove(tree, example, "../../packages/reefkv/test/rows.ts")).toBe("system")
   } finally {
     rmSync(folder, { recursive: true })
   }
+})
+
+test("0.7 has its own tests in three packages, with its own tiers, beside today's source", async () => {
+  using tree = await releaseTree("ba76eb20")
+  const tiers = Object.fromEntries(publicTests(tree).map(({ file }) => [file, tree.tierOf(file)]))
+  const copyFrom = "packages/database/test/collections/bulk/copyFrom.test.ts"
+  expect(tiers).toMatchObject({
+    [copyFrom]: "quick",
+    "packages/ctl/test/transfer/csv.test.ts": "quick",
+    "packages/reefkv/test/judge/short.test.ts": "system",
+    "packages/reefkv/test/contention.system.test.ts": "hunt"
+  })
+  expect(tree.variantsOf(copyFrom)).toEqual(["refuses more rows than it can hold, and gets none"])
+  for (const path of ["packages/database/src", "packages/ctl/src", "packages/ctl/test/support"]) {
+    expect(realpathSync(join(tree.folder, path))).toBe(realpathSync(join(import.meta.dir, "..", path)))
+  }
+})
+
+test.each([
+  [{ tier: "quick" }, "run", "forQuick"],
+  [{ tier: "quick", tierOfCopy: "system" }, "copyInCi", "forQuick"],
+  [{ tier: "quick", tierOfCopy: "hunt" }, "run", "forQuick"],
+  [{ tier: "quick", tierOfCopy: "quick", isListed: true }, "run", "forQuick"],
+  [{ tier: "quick", tierOfCopy: "quick", isNamed: true }, "run", "forQuick"],
+  [{ tier: "quick", isNamed: false }, "notNamed", "notNamed"],
+  [{ tier: "quick", hasVariants: true }, "run", "run"],
+  [{ tier: "system" }, "forSystem", "run"],
+  [{ tier: "hunt" }, "forSystem", "run"],
+  [{ tier: "hunt", tierOfCopy: "system" }, "forSystem", "copyInCi"],
+  [{ tier: "hunt", tierOfCopy: "hunt" }, "forSystem", "copyInHunt"],
+  [{ tier: "hunt", release: "0.6" }, "onlyIfNamed", "onlyIfNamed"],
+  [{ tier: "hunt", release: "0.6", isNamed: true }, "forSystem", "run"]
+])("the file %j has the outcome %s, and with --system %s", (file, ...expected) => {
+  expect([false, true].map((isSystem) => outcomeOf({ release: "0.7", ...file }, isSystem))).toEqual(expected)
+})
+
+test("the summary counts every file", () => {
+  expect(summaryOf(["forSystem", "run", "forSystem"])).toBe("1 run here, 2 left to --system")
 })

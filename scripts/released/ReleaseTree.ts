@@ -10,11 +10,14 @@ import {
   writeFileSync
 } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import { root, type Tier } from "../tiers.ts"
 import { movesSince, type PathToday } from "./moves.ts"
 
 export const testFolder = "packages/reefkv/test"
+
+/** Up to 0.6, the tests in these folders were in `testFolder`. */
+const laterTestFolders: ReadonlyArray<string> = ["packages/database/test", "packages/ctl/test/transfer"]
 
 /** Some tests run the programs of the manual. */
 const fromRelease: ReadonlyArray<string> = [
@@ -34,20 +37,35 @@ export interface ReleaseTree extends Disposable {
   readonly folder: string
   /** The paths of the files that are the release's own. */
   readonly files: ReadonlySet<string>
+  /** The tier that the release gave the file. */
   readonly tierOf: (file: string) => Tier
+  /** Parts of the names of the file's tests that the release left to the hunt, although the file is in another tier. */
+  readonly variantsOf: (file: string) => ReadonlyArray<string>
   readonly today: PathToday
 }
 
-const archiveOf = async (commit: string): Promise<Bun.Archive> => {
-  const { exitCode, stderr, stdout } = await Bun.$`git archive ${commit} ${fromRelease}`.cwd(root).quiet().nothrow()
-  if (exitCode === 0) return new Bun.Archive(stdout)
+/** The exports of a release's `scripts/tiers.ts`. */
+interface ReleasedTiers {
+  readonly tierOf: (file: string) => Tier
+  readonly huntVariants?: Readonly<Record<string, ReadonlyArray<string>>>
+}
+
+const git = async (commit: string, ...args: ReadonlyArray<string>): Promise<Buffer> => {
+  const { exitCode, stderr, stdout } = await Bun.$`git ${args}`.cwd(root).quiet().nothrow()
+  if (exitCode === 0) return stdout
   throw new Error(
     `The released tests need git and the commit ${commit}. Run "git fetch --unshallow", or use a full clone. (${stderr.toString().trim()})`
   )
 }
 
+/** All folders that contain the path, up to ".". */
+const parentsOf = (path: string): ReadonlyArray<string> =>
+  path === "." ? [] : [dirname(path), ...parentsOf(dirname(path))]
+
 export const releaseTree = async (commit: string): Promise<ReleaseTree> => {
-  const archive = await archiveOf(commit)
+  const present = await git(commit, "ls-tree", "--name-only", commit, ...laterTestFolders)
+  const paths = [...fromRelease, ...(present.toString().match(/.+/g) ?? [])]
+  const archive = new Bun.Archive(await git(commit, "archive", commit, ...paths))
   const today = await movesSince(commit)
   const folder = realpathSync(mkdtempSync(join(tmpdir(), `reefkv-${commit}-`)))
   await archive.extract(folder)
@@ -57,12 +75,13 @@ export const releaseTree = async (commit: string): Promise<ReleaseTree> => {
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
   const scripts = { ...manifest.scripts, prepare: undefined }
   writeFileSync(join(folder, "package.json"), JSON.stringify({ ...manifest, scripts }, null, 2))
-  const todays = [".", "packages", "packages/reefkv", "scripts"].flatMap((parent) =>
+  const todays = [...new Set(paths.flatMap(parentsOf))].flatMap((parent) =>
     readdirSync(join(root, parent)).map((name) => join(parent, name))
   )
   for (const path of [...todays, ...wiring, "examples/node_modules"]) {
     if (path !== ".git" && !existsSync(join(folder, path))) symlinkSync(join(root, path), join(folder, path))
   }
-  const { tierOf }: Pick<ReleaseTree, "tierOf"> = await import(join(folder, "scripts/tiers.ts"))
-  return { folder, files, tierOf, today, [Symbol.dispose]: () => rmSync(folder, { recursive: true }) }
+  const { huntVariants, tierOf }: ReleasedTiers = await import(join(folder, "scripts/tiers.ts"))
+  const variantsOf = (file: string): ReadonlyArray<string> => huntVariants?.[file] ?? []
+  return { folder, files, tierOf, variantsOf, today, [Symbol.dispose]: () => rmSync(folder, { recursive: true }) }
 }

@@ -1,6 +1,7 @@
 /**
- * `bun run test:released [--release 0.5] [--system] [--verbose] [FILE...]`: runs the quick tests of each release against today's
- * source, or with `--system` its system tests. FILE is a part of a path. Without one, files that CI runs unchanged are left out.
+ * `bun run test:released [--release 0.5] [--system] [--list] [--verbose] [FILE...]`: runs the quick tests of each release
+ * against today's source, or with `--system` its other tests. FILE is a part of a path. Without one, files that today's
+ * tests have unchanged are left out. `--list` runs no test, and prints what would happen to each file.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -11,18 +12,21 @@ import { buildTestExecutable } from "../testExecutable.ts"
 import { root } from "../tiers.ts"
 import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
 import { withCurrentOutput, withCurrentPhrases } from "./phrases.ts"
+import { outcomeOf, outcomes, type ReleasedFile, summaryOf } from "./plan.ts"
 import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
 import { relinked } from "./relink.ts"
-import { fingerprint, publicTests, type ReleasedTest, runsToday } from "./select.ts"
+import { fingerprint, publicTests, type ReleasedTest, tierOfCopy } from "./select.ts"
 
 const commits: ReadonlyMap<string, string> = new Map([
   ["0.4", "8d504068"],
   ["0.5", "8e2259ae"],
-  ["0.6", "384ad4f6"]
+  ["0.6", "384ad4f6"],
+  ["0.7", "ba76eb20"]
 ])
 
 interface Options {
   readonly filters: ReadonlyArray<string>
+  readonly list?: boolean
   readonly system?: boolean
   readonly verbose?: boolean
 }
@@ -31,16 +35,17 @@ interface Options {
 const results = new Map<string, ReadonlyArray<TestCase>>()
 const problems: Array<string> = []
 
-const shortName = ({ file }: ReleasedTest): string => file.replace(`${testFolder}/`, "")
+/** As in differences.txt. */
+const shortName = ({ file }: ReleasedTest): string => file.replace(`${testFolder}/`, "").replace(/^packages\//, "")
 
 /** An accepted difference in these files waits until its timeout. Their other tests are short, so they get a shorter one. */
 const waitingFiles: ReadonlyArray<string> = ["counters.test.ts"]
 const waitingTimeoutMs = 20_000
 
 const run = async (
-  { folder }: ReleaseTree,
+  { folder, variantsOf }: ReleaseTree,
   tests: ReadonlyArray<ReleasedTest>,
-  { system, verbose }: Options,
+  { filters, system, verbose }: Options,
   timeoutMs: number
 ): Promise<ReadonlyArray<TestCase>> => {
   if (tests.length === 0) return []
@@ -51,6 +56,8 @@ const run = async (
   }
   const report = join(folder, "released.xml")
   const flags = ["--only-failures", `--timeout=${timeoutMs}`, "--reporter=junit", `--reporter-outfile=${report}`]
+  const variants = system || filters.length > 0 ? [] : tests.flatMap(({ file }) => variantsOf(file))
+  if (variants.length > 0) flags.push(`--test-name-pattern=^(?!.*(?:${variants.map(RegExp.escape).join("|")}))`)
   const child = Bun.spawn([process.execPath, "test", ...flags, ...exactly(tests.map(({ file }) => file))], {
     cwd: folder,
     env: {
@@ -94,21 +101,27 @@ const check = async (
   using tree = await releaseTree(commit)
   problems.push(...lostNames(tree).map((problem) => `${release} ${problem}`))
   const { filters, system } = options
-  const all = publicTests(tree).map((test) => ({
-    ...test,
-    print: fingerprint(tree.folder, test, tree),
-    accepted: listed.filter(({ file }) => file === shortName(test)).map(({ name }) => name)
-  }))
+  const all = publicTests(tree).map((test) => {
+    const accepted = listed.filter(({ file }) => file === shortName(test)).map(({ name }) => name)
+    const file: ReleasedFile = {
+      release,
+      tier: tree.tierOf(test.file),
+      hasVariants: tree.variantsOf(test.file).length > 0,
+      isListed: accepted.length > 0,
+      tierOfCopy: tierOfCopy(tree, test),
+      isNamed: filters.length === 0 ? undefined : filters.some((filter) => `./${test.file}`.includes(filter))
+    }
+    return { ...test, accepted, print: fingerprint(tree.folder, test, tree), outcome: outcomeOf(file, system === true) }
+  })
   for (const { file } of listed) {
     if (!all.some((test) => shortName(test) === file))
       problems.push(`${release} ${file}: is listed, but is no released test`)
   }
-  const ofTier = all.filter(({ file }) => tree.tierOf(file) === (system ? "system" : "quick"))
-  const chosen = ofTier.filter((test) =>
-    filters.length > 0
-      ? filters.some((filter) => `./${test.file}`.includes(filter))
-      : test.accepted.length > 0 || !runsToday(tree, test)
-  )
+  if (options.list) {
+    for (const test of all) console.log(`${release} ${shortName(test)}: ${outcomes[test.outcome]}`)
+    return
+  }
+  const chosen = all.filter(({ outcome }) => outcome === "run")
   const left = chosen.filter(({ print }) => !results.has(print))
   const waiting = left.filter((test) => waitingFiles.includes(shortName(test)))
   const usual = left.filter((test) => !waiting.includes(test))
@@ -123,16 +136,19 @@ const check = async (
   }
   const ran = chosen.flatMap(({ print }) => results.get(print) ?? []).filter(({ isSkipped }) => !isSkipped)
   const failed = ran.filter(({ failure }) => failure !== undefined)
-  const others = filters.length > 0 ? "" : "; the other files are unchanged among today's tests"
-  console.log(
-    `${release}: ${failed.length} of ${ran.length} tests differ, in ${chosen.length} of ${ofTier.length} files${others}`
-  )
+  const files = `${all.length} files: ${summaryOf(all.map(({ outcome }) => outcome))}`
+  console.log(`${release}: ${failed.length} of ${ran.length} tests differ; ${files}`)
 }
 
 const main = async (): Promise<void> => {
   const { positionals: filters, values } = parseArgs({
     allowPositionals: true,
-    options: { release: { type: "string" }, system: { type: "boolean" }, verbose: { type: "boolean" } }
+    options: {
+      list: { type: "boolean" },
+      release: { type: "string" },
+      system: { type: "boolean" },
+      verbose: { type: "boolean" }
+    }
   })
   const differences = parseDifferences(readFileSync(join(import.meta.dir, "differences.txt"), "utf8"))
   for (const { release } of [values, ...differences]) {
@@ -144,6 +160,7 @@ const main = async (): Promise<void> => {
     const listed = differences.filter((difference) => difference.release === release)
     if ((values.release ?? release) === release) await check(release, commit, listed, { ...values, filters })
   }
+  if (values.list && problems.length === 0) process.exit(0)
   const files = [...results.values()].flat().map(({ file }) => `./${file}`)
   for (const filter of filters) {
     if (!files.some((file) => file.includes(filter)))

@@ -35,11 +35,14 @@ const declaring = (workspace: string, name: string, fileName: string): string | 
   return theOnly(files) ?? theOnly(files.filter((file) => basename(file) === fileName))
 }
 
-const importOf = async (binding: string, specifier: string, folder: string): Promise<string> => {
+/** Each package can resolve only its own dependencies. */
+const packageOf = (file: string): string => join(root, /^packages\/[\w-]+/.exec(file)?.[0] ?? "packages/reefkv")
+
+const importOf = async (binding: string, specifier: string, file: string): Promise<string> => {
   const [released = "", local = released] = binding.split(" as ")
   const path = specifier.startsWith(".")
-    ? join(folder, specifier)
-    : Bun.resolveSync(specifier, join(root, "packages/reefkv"))
+    ? join(root, dirname(file), specifier)
+    : Bun.resolveSync(specifier, packageOf(file))
   if (!renamed.has(released) && existsSync(path) && released in (await import(path))) {
     return `import { ${binding} } from "${specifier}";`
   }
@@ -63,7 +66,7 @@ export const relinked = async (file: string, text: string): Promise<string> => {
     if (publicEntry.test(specifier)) continue
     const bindings = list.split(",").map((binding) => binding.trim())
     const values = bindings.filter((binding) => binding !== "" && !binding.startsWith("type "))
-    const imports = await Promise.all(values.map((binding) => importOf(binding, specifier, folder)))
+    const imports = await Promise.all(values.map((binding) => importOf(binding, specifier, file)))
     result = result.replace(statement, () => imports.join(" ") + statement.replace(/[^\n]/g, ""))
   }
   return result.replaceAll(...inProcessMembers)

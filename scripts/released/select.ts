@@ -1,13 +1,13 @@
 /** Which tests of a release use the public API. The rule reads only the release, so no later change can drop a test. */
 import { existsSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { root, tierOf } from "../tiers.ts"
+import { root, type Tier, tierOf } from "../tiers.ts"
 import { withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, testFolder } from "./ReleaseTree.ts"
 import { renamed } from "./renamed.ts"
 
 export const publicEntry =
-  /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|keyv|kvConnect|testing|unstorage)\.ts$/
+  /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|engine|engineTesting|keyv|kvConnect|testing|unstorage)\.ts$/
 
 /** They test the data of releases, which today's tests open too. */
 const ofReleasedData = new Bun.Glob(`${testFolder}/{releases,life}/**`)
@@ -73,9 +73,13 @@ const withSortedImports = (text: string, resolved: (text: string) => string): st
 /** A string that begins with "./" or "../", or that is joined to the folder of the module. */
 const relativePath = /(?<=["`])\.\.?\/[\w./-]+|(?<=import\.meta\.dir, ["`])[\w./-]+/g
 
+/** Comments name test files, and the name of a test file changes with its tier. */
+const hashOf = (text: string): number | bigint => Bun.hash(text.replace(/\.(?:system|hunt)(?=\.test\.ts)/g, ""))
+
 /**
- * Equal for two workspaces if the test and its sources have the same text in both, apart from the paths and names of internal
- * imports, the phrases that the runner replaces, and relative paths that lead to the same file.
+ * Equal for two workspaces if the test and its sources have the same text in both, apart from the paths and names of
+ * internal imports, the phrases that the runner replaces, the tiers in names of test files, and relative paths that
+ * lead to the same file.
  * `today` maps the workspace's paths to today's.
  */
 export const fingerprint = (
@@ -87,22 +91,22 @@ export const fingerprint = (
     .map((file) => {
       if (!existsSync(join(folder, file))) return `${today(file)} false`
       const text = readFileSync(join(folder, file), "latin1")
-      if (!file.endsWith(".ts")) return `${today(file)} ${Bun.hash(text)}`
+      if (!file.endsWith(".ts")) return `${today(file)} ${hashOf(text)}`
       const resolved = (part: string): string =>
         part.replace(relativePath, (path) => {
           const target = join(dirname(file), path)
           return existsSync(join(folder, target)) ? today(target) : path
         })
-      return `${today(file)} ${Bun.hash(withSortedImports(withCurrentPhrases(text), resolved))}`
+      return `${today(file)} ${hashOf(withSortedImports(withCurrentPhrases(text), resolved))}`
     })
     .join()
 
-/** True if CI runs an unchanged copy of the test among today's tests, at the same path or at another. */
-export const runsToday = (
+/** The tier of the unchanged copy that today's tests have at the same path or at another, if there is one. */
+export const tierOfCopy = (
   tree: Pick<ReleaseTree, "folder" | "today">,
   test: ReleasedTest,
   workspace = root
-): boolean => {
+): Tier | undefined => {
   const copy = { file: tree.today(test.file), sources: test.sources.map(tree.today) }
-  return tierOf(copy.file) !== "hunt" && fingerprint(tree.folder, test, tree) === fingerprint(workspace, copy)
+  return fingerprint(tree.folder, test, tree) === fingerprint(workspace, copy) ? tierOf(copy.file) : undefined
 }
