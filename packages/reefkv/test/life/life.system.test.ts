@@ -9,7 +9,8 @@ const lives = [
   { seed: 3, origin: "4f46eaab/aged-killed", episodes: ["deploys", "jobs", "closeOwner", "timeout"] },
   { seed: 4, origin: "8d504068/aged-killed", episodes: ["backup"] },
   { seed: 5, origin: "8e2259ae/aged-killed", episodes: ["closeOwner"] },
-  { seed: 6, origin: "384ad4f6/aged-killed", episodes: ["killOwner"] }
+  { seed: 6, origin: "384ad4f6/aged-killed", episodes: ["killOwner"] },
+  { seed: 7, origin: "ba76eb20/aged-killed", episodes: ["restart"] }
 ]
 
 test("the lives have all episodes", () => {

@@ -24,3 +24,8 @@ export const unpack = async (archive: string) => {
 
 /** In the form of the sample's pairs. */
 export const pairsIn = async (reader) => (await reader.scan().toArray()).map((pair) => pair.map(hex))
+
+const withoutDigests = ["306224a8", "646aee5a", "4f46eaab", "8d504068", "8e2259ae", "384ad4f6"]
+
+/** From 0.7 on, SQLite files have digests, and a mark that says whether they need their journal. */
+export const hasDigests = (archive: string): boolean => !withoutDigests.some((commit) => archive.startsWith(commit))

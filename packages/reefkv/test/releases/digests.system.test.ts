@@ -1,15 +1,16 @@
-/** Rollbacks to 0.6 and upgrades, with kills in between: the digests raise no false alarm, and work again afterwards. */
+/** Rollbacks to 0.6 or 0.7 and upgrades, with kills in between: the digests raise no false alarm, and work again afterwards. */
 import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { verifyRows } from "@reefkv/engine/internal"
-import { makeSqliteStore } from "@reefkv/engine-sqlite"
-import Database from "better-sqlite3"
-import { Effect } from "effect"
 import { checkoutOf, hasCommit } from "./checkout.ts"
+import { loseRow, mismatchesIn } from "./mismatches.ts"
 
-const release = "384ad4f6"
+/** 0.6 ignores the digests, and 0.7 checks and updates them. */
+const releases = [
+  ["0.6", "384ad4f6"],
+  ["0.7", "ba76eb20"]
+]
 const today = join(import.meta.dir, "../../../..")
 const rowsPerRun = 300
 
@@ -27,16 +28,9 @@ const run = async (checkout: string, directory: string, round: number, end: "clo
   expect(output).toBe(`${round * rowsPerRun}\n`)
 }
 
-const mismatchesIn = (directory: string) =>
-  Effect.gen(function* () {
-    const { engine, raftLog } = yield* makeSqliteStore({ directory })
-    while ((yield* engine.reclaim) === "worked");
-    return [...(yield* verifyRows(engine)), ...(raftLog.mismatches?.() ?? [])].map(({ message }) => message)
-  }).pipe(Effect.scoped, Effect.runPromise)
-
-test.skipIf(!hasCommit(release))(
-  "a directory that 0.6 and today's version write in turn always matches its digests",
-  async () => {
+test.skipIf(!releases.every(([, commit]) => hasCommit(commit))).each(releases)(
+  "a directory that %s and today's version write in turn always matches its digests",
+  async (_name, release) => {
     const released = await checkoutOf(release)
     const directory = mkdtempSync(join(tmpdir(), "reefkv-digests-"))
     using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true, force: true }) }
@@ -61,9 +55,7 @@ test.skipIf(!hasCommit(release))(
       for (const [checkout, end] of history) await run(checkout, directory, round++, end)
       expect(await mismatchesIn(join(directory, "store"))).toEqual([])
     }
-    const db = new Database(join(directory, "store/data.db"))
-    db.exec("DELETE FROM cf_write WHERE key = (SELECT min(key) FROM cf_write)")
-    db.close()
+    loseRow(join(directory, "store/data.db"))
     expect(await mismatchesIn(join(directory, "store"))).toHaveLength(1)
   },
   180_000

@@ -9,7 +9,8 @@ import { checkoutOf, hasCommit } from "./checkout.ts"
 
 const releases = [
   ["0.5", "8e2259ae"],
-  ["0.6", "384ad4f6"]
+  ["0.6", "384ad4f6"],
+  ["0.7", "ba76eb20"]
 ]
 const work = (code) => code.queue("work", { value: code.unchecked() })
 

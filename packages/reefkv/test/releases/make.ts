@@ -1,6 +1,7 @@
 /**
  * `bun packages/reefkv/test/releases/make.ts CHECKOUT`: writes the sample with the programs of an installed checkout, and keeps the
  * files in a folder that is named after its commit. Run it for each release, and commit the archives. Existing ones stay.
+ * It takes several minutes, of which the handover sample sleeps for four.
  *
  * `--opened-by CHECKOUT` also keeps the embedded directory as it is after that later release has tried to open it.
  */
@@ -10,6 +11,7 @@ import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { writeAged } from "./agedSample.ts"
 import { archiveKey, writeContinuous } from "./continuousSample.ts"
+import { writeConversions } from "./convertedSample.ts"
 import { writeHandover } from "./handoverSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { writeOutboxes } from "./outboxSample.ts"
@@ -251,5 +253,13 @@ if (has("packages/reefkv/src/engine.ts")) {
   await archive("outbox", async (directory, pack) => {
     run(process.execPath, import.meta.path, checkout, "--outbox", directory)
     pack(directory)
+  })
+}
+
+if (has("packages/embedded/src/convert")) {
+  await archive("converted", async (directory, pack) => {
+    const { convertDirectory } = await load("embedded/src/convert/convert.ts")
+    const convert = (...args) => Effect.runPromise(convertDirectory(...args))
+    pack(await writeConversions(await load("reefkv/src/index.ts"), convert, directory))
   })
 }

@@ -14,8 +14,8 @@ export const machines = [1, 2, 3]
 export const waitMs = 120_000
 export const cannotRun = process.platform !== "linux" || !hasCommit(release)
 
-export const startRelease = async () => {
-  const old = await checkoutOf(release)
+export const startRelease = async (commit = release) => {
+  const old = await checkoutOf(commit)
   const workplace = makeWorkplace()
   // The ports are fixed, so each run of the tests has its own addresses.
   const hostOf = (machine) => `127.${50 + (process.pid % 50)}.${(process.pid >> 6) % 250}.${machine}`
@@ -77,9 +77,21 @@ export const startRelease = async () => {
     await writesGoOn()
     expect(failures).toEqual([])
   }
+  const stopWriters = async () => {
+    isOver = true
+    await Promise.all(callers)
+    expect(failures).toEqual([])
+  }
+  const expectAllWrites = async (schedulers) => {
+    await using kv = await connect(schedulers.map(schedulerOf), { apiVersion: "V2", timeoutMs: waitMs })
+    const keys = counts.flatMap((count, caller) => Array.from({ length: count }, (_, i) => `${caller}/${i}`))
+    const texts = (values) => values.map((value) => value && Buffer.from(value).toString())
+    expect(texts(await kv.getMany(keys))).toEqual(keys)
+    expect(texts(await kv.transaction((tx) => tx.getMany(keys)))).toEqual(keys)
+  }
 
   return {
-    ...{ folder, hostOf, schedulerOf, serves, untilWell },
+    ...{ expectAllWrites, folder, hostOf, schedulerOf, serves, startOld, stopWriters, untilWell },
     begin: async () => {
       await Promise.all([startOld("scheduler", 1), ...machines.map((machine) => startOld("store", machine))])
       const clients = [connect, (await import(join(old, "packages/client/src/index.ts"))).connect]
@@ -100,15 +112,9 @@ export const startRelease = async () => {
       }
       await awaitCondition("three schedulers vote", areVoters, waitMs)
       await untilWell()
-      isOver = true
-      await Promise.all(callers)
-      expect(failures).toEqual([])
+      await stopWriters()
       for (const [name, one] of processes) if (name.endsWith(" 1")) await one.kill()
-      await using kv = await connect(machines.map(schedulerOf), { apiVersion: "V2", timeoutMs: waitMs })
-      const keys = counts.flatMap((count, caller) => Array.from({ length: count }, (_, i) => `${caller}/${i}`))
-      const texts = (values) => values.map((value) => value && Buffer.from(value).toString())
-      expect(texts(await kv.getMany(keys))).toEqual(keys)
-      expect(texts(await kv.transaction((tx) => tx.getMany(keys)))).toEqual(keys)
+      await expectAllWrites(machines)
     },
     [Symbol.asyncDispose]: async () => {
       isOver = true

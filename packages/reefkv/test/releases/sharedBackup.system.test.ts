@@ -6,10 +6,13 @@ import { join } from "node:path"
 import * as current from "../../src/index.ts"
 import { checkoutOf, hasCommit } from "./checkout.ts"
 
-test.skipIf(!hasCommit("8d504068")).each(["owner", "guest"])(
-  "the archive has a guest's writes after its close, if the %s is of 8d504068",
-  async (role) => {
-    const released = await import(join(await checkoutOf("8d504068"), "packages/reefkv/src/index.ts"))
+const releases = ["8d504068", "ba76eb20"]
+const cases = releases.flatMap((release) => ["owner", "guest"].map((role) => [role, release]))
+
+test.skipIf(!releases.every(hasCommit)).each(cases)(
+  "the archive has a guest's writes after its close, if the %s is of %s",
+  async (role, release) => {
+    const released = await import(join(await checkoutOf(release), "packages/reefkv/src/index.ts"))
     const [ofOwner, ofGuest] = role === "owner" ? [released, current] : [current, released]
     const folder = mkdtempSync(join(tmpdir(), "reefkv-shared-"))
     using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true }) }

@@ -30,6 +30,8 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
 })
 
 test.each([
+  ["ba76eb20/nodes-killed", "node-1"],
+  ["ba76eb20/cluster-rocksdb-killed", "store-2"],
   ["384ad4f6/nodes-killed", "node-1"],
   ["384ad4f6/cluster-rocksdb-killed", "store-2"],
   ["8e2259ae/nodes-killed", "node-1"],
