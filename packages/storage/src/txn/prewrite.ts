@@ -1,5 +1,6 @@
 /** KvPrewrite: see mvcc/prewrite.ts. */
-import { kvrpcpb, services } from "@reefkv/wire"
+import { composeTimestamp, kvrpcpb, services } from "@reefkv/wire"
+import type { Environment } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { prewrite } from "../mvcc/prewrite.ts"
 import { checkStart, refusalOfLocks } from "./checks.ts"
@@ -22,6 +23,17 @@ const hasNoFallback = (request: kvrpcpb.PrewriteRequest): boolean =>
   request.maxCommitTs === 0n &&
   request.reads === undefined
 
+/**
+ * The highest commit timestamp that needs no confirmation by the scheduler. client-rust neither marks a read at a
+ * program's timestamp nor sets `max_commit_ts`, so only this limit keeps its own read in the future from hiding a commit.
+ * It can be tight, because a store whose clock is slow only asks the scheduler more often.
+ */
+const commitTsMaxOf = (request: kvrpcpb.PrewriteRequest, env: Environment): bigint => {
+  const ofRegion = env.commitTsMax(request.context?.regionId ?? 0)
+  const nextSecond = composeTimestamp((env.nowSeconds() + 1) * 1_000, 0)
+  return hasNoFallback(request) && nextSecond < ofRegion ? nextSecond : ofRegion
+}
+
 export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteResponse>({
   method: services.Tikv.methods.KvPrewrite,
   keysOf: ({ mutations }) => mutations.map(({ key }) => key),
@@ -38,8 +50,10 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
       }
     }
   },
-  refusalOf: ({ mutations, primaryLock, secondaries }, config) =>
-    refusalOfLocks(config, primaryLock, mutations, secondaries),
+  refusalOf: ({ mutations, primaryLock, secondaries, txnFileChunks }, config) =>
+    txnFileChunks.length > 0
+      ? kvrpcpb.KeyError.create({ abort: "txn_file_chunks is not supported; send the writes as mutations" })
+      : refusalOfLocks(config, primaryLock, mutations, secondaries),
   mutationsOf: ({ mutations }) => mutations,
   step: "prewrite",
   primaryOf: ({ primaryLock }) => primaryLock,
@@ -57,7 +71,7 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
       keys,
       memory,
       hasNoFallback: hasNoFallback(request),
-      commitTsMax: mayCommit ? env.commitTsMax(context?.regionId ?? 0) : 0n
+      commitTsMax: mayCommit ? commitTsMaxOf(request, env) : 0n
     })
     checkStart(txn, memory, request.mutations)
     return PrewriteResponse.create(result)

@@ -127,6 +127,25 @@ describe.each([
     expect([await s.read("k"), await s.readAt("k", readTs)]).toEqual(["new", ""])
   })
 
+  stageTest("an unmarked read some seconds ahead delays the commit, and does not hide it", async (s) => {
+    const startTs = s.now()
+    await s.read("other", composeTimestamp(s.scheduler.ms + 2_000, 0))
+    const call = s.prewrite("k", startTs, mode)
+    await s.pass(1_000)
+    expect(call.reply).toBeUndefined()
+    await s.pass(1_000)
+    await s.finish("k", startTs, call)
+    expect(await s.read("k")).toBe("new")
+  })
+
+  stageTest("an unmarked read half a minute ahead makes the commit fail, with nothing written", async (s) => {
+    await s.read("other", composeTimestamp(s.scheduler.ms + 30_000, 0))
+    const call = s.prewrite("k", s.now(), mode)
+    await settle()
+    expect(call.reply.errors[0]?.abort).toContain("in the future")
+    expect(await s.read("k", composeTimestamp(s.scheduler.ms + 40_000, 0))).toBe("")
+  })
+
   stageTest("a pessimistic transaction commits after a read of the past", async (s) => {
     const startTs = s.now()
     await s.world.lock(0, "k", { startVersion: startTs, forUpdateTs: startTs })

@@ -125,3 +125,11 @@ test("client-java's Long.MAX_VALUE expires a lock, and does not count as a read 
   expect((await w.prewrite(100, { k: "v" }, { tryOnePc: true })).onePcCommitTs).toBe(101n)
   await w.close()
 })
+
+test("a prewrite whose writes are in txn_file_chunks is refused, because they would be ignored", async () => {
+  const w = await makeTxnWorld()
+  const { errors } = await w.prewrite(10, { k: "v" }, { txnFileChunks: [1n] })
+  expect(errors[0]?.abort).toContain("txn_file_chunks")
+  expect(await w.scan(20)).toEqual([])
+  await w.close()
+})
