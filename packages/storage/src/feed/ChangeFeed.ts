@@ -233,13 +233,11 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     )
   }
 
-  private refusalOf({ filterLoop, kvApi }: cdcpb.ChangeDataRequest): cdcpb.Error | undefined {
+  private refusalOf({ kvApi }: cdcpb.ChangeDataRequest): cdcpb.Error | undefined {
     const refuse = (requiredVersion: string) => cdcpb.Error.create({ compatibility: { requiredVersion } })
     if (this.parts.config.apiVersion === "V1TTL")
       return refuse("storage.api-version dual, v1 or v2, which have transactions")
     if (kvApi === cdcpb.ChangeDataRequest_KvAPI.RawKV) return refuse("a store with a change feed of raw keys")
-    // Without the filter, two clusters that replicate to each other would pass each change back and forth.
-    if (filterLoop) return refuse("a store that records txn_source, which filter_loop needs")
     if (this.stats().registrations < registrationsMax) return undefined
     const reason = `${registrationsMax} regions are watched`
     return cdcpb.Error.create({ serverIsBusy: { reason, backoffMs: 0, estimatedWaitMs: 0, appliedIndex: 0 } })

@@ -467,12 +467,3 @@ feedTest("ranges with the same start are resolved separately", async (world, rea
   expect(longer.read()).toEqual(["INITIALIZED", `resolved ${atSecond(1)}`])
   longer.input.close()
 })
-
-feedTest(
-  "filter_loop is refused, because the store does not record the source of a change",
-  async (_, reader, pass) => {
-    reader.register(0, { filterLoop: true })
-    await pass(0)
-    expect(reader.read()).toEqual(["error compatibility"])
-  }
-)
