@@ -1,0 +1,27 @@
+/** The rolling upgrade from the previous release, and the way back. See runningCluster.ts. */
+import { test } from "bun:test"
+import { hasCommit } from "./checkout.ts"
+import { cannotRun, startRelease } from "./runningCluster.ts"
+
+const previous = "ba76eb20"
+
+test.skipIf(cannotRun || !hasCommit(previous))(
+  `no request fails while a cluster of ${previous} is upgraded, and partly rolled back`,
+  async () => {
+    await using cluster = await startRelease(previous)
+    const { serves, start, startOld, stop, untilWell } = cluster
+    const replace = async (app: string, machine: number, version: "today" | "previous") => {
+      await stop(`${app} ${machine}`)
+      await (version === "today" ? serves(start(app, machine)) : startOld(app, machine))
+      await untilWell()
+    }
+    await cluster.begin()
+    await replace("scheduler", 1, "today")
+    for (const machine of [1, 2, 3]) await replace("store", machine, "today")
+    await replace("store", 1, "previous")
+    await replace("scheduler", 1, "previous")
+    await cluster.stopWriters()
+    await cluster.expectAllWrites([1])
+  },
+  300_000
+)
