@@ -3,58 +3,21 @@
  * data, and prints a clear error for invalid options.
  */
 import { describe, expect, test } from "bun:test"
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
+import { readdirSync, writeFileSync } from "node:fs"
 import { createServer } from "node:net"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
+import { awaitCondition, directoryBytes, fetchJson } from "@reefkv/process/testing"
 import {
-  awaitCondition,
-  directoryBytes,
-  fetchJson,
-  makeWorkplace,
-  type RealProcess,
-  type Workplace
-} from "@reefkv/process/testing"
-
-const testTimeoutMs = 120_000
-const keys = 300
-
-/** A small data set, a directory for temporary files that the test can inspect, and any free port. */
-const preparedWorkplace = (): Workplace & { readonly data: string; readonly temporary: string } => {
-  const workplace = makeWorkplace()
-  const data = join(workplace.directory, "data.tsv")
-  const temporary = join(workplace.directory, "tmp")
-  mkdirSync(temporary)
-  const lines = Array.from(
-    { length: keys },
-    (_, i) => `key/${String(i).padStart(4, "0")}\tvalue ${i} ${"x".repeat(200)}`
-  )
-  writeFileSync(data, `${lines.join("\n")}\n`)
-  return { ...workplace, data, temporary }
-}
-
-/** Uses a free port and small regions unless `args` contains these flags, because a flag must not be given twice. */
-const play = (workplace: ReturnType<typeof preparedWorkplace>, ...args: ReadonlyArray<string>): RealProcess => {
-  const defaults = [
-    ["--port", "0"],
-    ["--region-size", "8192"]
-  ].flatMap(([flag = "", value = ""]) => (args.includes(flag) ? [] : [flag, value]))
-  return workplace.start("playground", [...defaults, ...args], { env: { TMPDIR: workplace.temporary } })
-}
-
-const isAlive = (pid: number): boolean => {
-  try {
-    process.kill(pid, 0)
-    return true
-  } catch {
-    return false
-  }
-}
-const childPids = (playground: RealProcess): ReadonlyArray<number> => [
-  ...new Set(playground.lines.flatMap(({ text }) => /\(pid (\d+)\)/.exec(text)?.slice(1, 2).map(Number) ?? []))
-]
-const schedulerOf = async (playground: RealProcess): Promise<string> =>
-  (await playground.waitForLine(/^The cluster is up\. Any TiKV client can connect to (\S+);/))[1] ?? ""
+  childPids,
+  isAlive,
+  play,
+  preparedWorkplace,
+  schedulerOf,
+  testExit,
+  testSecondStart,
+  testTimeoutMs
+} from "./support/play.ts"
 
 test(
   "with API version v1 the cluster is empty: a raw key could become a region bound that transactional clients cannot decode",
@@ -71,35 +34,8 @@ test(
 )
 
 describe("--exit", () => {
-  for (const [engine, ...how] of [
-    ["memory"],
-    ["sqlite"],
-    ["memory", "--processes"],
-    ["sqlite", "--processes"]
-  ] as const) {
-    test(
-      `${[engine, ...how].join(" ")}: loads, splits, reads back, reports, deletes its files`,
-      async () => {
-        await using workplace = preparedWorkplace()
-        const playground = play(workplace, "--exit", "--engine", engine, "--load", workplace.data, ...how)
-        const { code, stderr, lines } = await playground.awaitEnd(testTimeoutMs)
-        expect({ code, stderr }).toEqual({ code: 0, stderr: "" })
-        const report = lines.join("\n")
-        expect(report).toMatch(/^first write accepted \d+ ms after the process started$/m)
-        const [, regions] = /^(\d+) regions on 3 stores$/m.exec(report) ?? []
-        expect(Number(regions)).toBeGreaterThan(3)
-        const rows = lines.flatMap(
-          (line) => /^ {2}(\d+) +127\.0\.0\.1:\d+ +127\.0\.0\.1:\d+ +(\d+) +(\d+)$/.exec(line) ?? []
-        )
-        expect(rows.length).toBe(3 * 4)
-        expect(report).toMatch(/^loaded {4}300 keys, 0\.1 MiB, in /m)
-        expect(report).toMatch(/^read back 300 keys in .*: every value is as it was written$/m)
-        expect(childPids(playground).filter(isAlive)).toEqual([])
-        expect(readdirSync(workplace.temporary)).toEqual([])
-      },
-      testTimeoutMs
-    )
-  }
+  testExit("sqlite")
+  testExit("memory", "--processes")
 
   test(
     "--load none: starts and stops",
@@ -122,32 +58,7 @@ describe("--exit", () => {
   )
 })
 
-describe("--data", () => {
-  for (const how of [[], ["--processes"]]) {
-    test(
-      `${how.join("") || "in process"}: SIGTERM stops it, a second start finds the data, SIGINT stops that`,
-      async () => {
-        await using workplace = preparedWorkplace()
-        const directory = join(workplace.directory, "kept", "here")
-        const args = ["--data", directory, "--stores", "2", ...how]
-        const first = play(workplace, "--load", workplace.data, ...args)
-        await schedulerOf(first)
-        expect(await first.stop("SIGTERM")).toMatchObject({ code: 0, stderr: "" })
-        expect(childPids(first).filter(isAlive)).toEqual([])
-        expect(childPids(first)).toHaveLength(how.length === 0 ? 0 : 3)
-        const second = play(workplace, "--load", "none", ...args)
-        await using kv = await connect(await schedulerOf(second))
-        const found = await kv.scan({ prefix: "key/" }).toArray()
-        expect(found).toHaveLength(keys)
-        expect(await second.stop("SIGINT")).toMatchObject({ code: 0, stderr: "" })
-        expect(childPids(second).filter(isAlive)).toEqual([])
-        expect(existsSync(join(directory, "store-1", "data.db"))).toBe(true)
-        expect(readdirSync(workplace.temporary)).toEqual([])
-      },
-      testTimeoutMs
-    )
-  }
-})
+describe("--data", () => testSecondStart())
 
 /** For each region, the roles of its peers. */
 const rolesIn = async (schedulerAddress: string): Promise<ReadonlyArray<ReadonlyArray<string>>> => {

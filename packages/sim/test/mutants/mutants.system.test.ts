@@ -1,18 +1,11 @@
-/** All mutants can be planted, and `bun run sim mutants` finds some of them. */
+/** All mutants can be planted, and a run finds one of them. */
 import { describe, expect, test } from "bun:test"
-import { join } from "node:path"
 import { sourceOf } from "../../src/mutants/declarations.ts"
 import type { Patch } from "../../src/mutants/Mutant.ts"
 import { mutants } from "../../src/mutants/mutants.ts"
 import { changedBy } from "../../src/mutants/plant.ts"
 import { runners } from "../../src/runners.ts"
-
-const packages = join(import.meta.dir, "../../..")
-const main = join(packages, "sim/src/main.ts")
-const run = (...args: ReadonlyArray<string>) => {
-  const { stdout, stderr, exitCode } = Bun.spawnSync([process.execPath, main, ...args])
-  return { out: stdout.toString(), err: stderr.toString(), exitCode }
-}
+import { run } from "./runSim.ts"
 
 describe("every mutant can be planted", () => {
   for (const mutant of mutants) {
@@ -63,23 +56,6 @@ describe("the error of a mutant that does not fit the source", () => {
     expect(problemOf({ in: "Peer.hasLease", from: "return" })).toMatch(/its text occurs [2-9] times instead of once/)
   })
 })
-
-/** Mutants that their first seeds find, by different checkers. `bun run sim mutants` tests all. */
-const quick: ReadonlyArray<readonly [name: string, says: string | RegExp]> = [
-  ["split-without-version", "means two things"],
-  ["conf-ver-not-raised", "means two things"],
-  ["answered-twice", "answered a write twice"],
-  ["two-changes-in-force", "the applied entry"],
-  ["timestamp-without-lease", "is not above"],
-  ["ids-not-saved", /(is|was) (given|allocated) twice|means two things/]
-]
-
-test("the search finds mutants and prints the failure", () => {
-  const { out, exitCode } = run("mutants", ...quick.map(([name]) => name))
-  for (const [name, says] of quick) expect(out.split("\n").find((line) => line.includes(`\`${name}\``))).toMatch(says)
-  expect(out).toContain(`${quick.length} of ${quick.length} found`)
-  expect(exitCode).toBe(0)
-}, 120_000)
 
 test("a run with a mutant fails and prints the command that repeats it", () => {
   const { out, exitCode } = run("--seed", "1", "--workload", "splits", "--mutant", "split-without-version")
