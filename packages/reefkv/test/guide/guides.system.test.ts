@@ -10,7 +10,7 @@ import { join } from "node:path"
 import { nextRelease } from "../../../../scripts/changelog.ts"
 import { Reader } from "./Reader.ts"
 
-const timeoutMs = 600_000
+const timeoutMs = 1_200_000
 const house = join(import.meta.dir, "house.sh")
 const root = join(import.meta.dir, "../../../..")
 

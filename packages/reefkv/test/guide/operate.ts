@@ -3,8 +3,9 @@ import { afterEach, beforeAll, expect, test } from "bun:test"
 import { readdirSync, rmSync } from "node:fs"
 import { Reader, repository } from "./Reader.ts"
 
-const installMs = 120_000
-const testTimeoutMs = 180_000
+const installMs = 300_000
+/** A bound on hanging. The first test needs about three minutes on a core that it shares with other tests. */
+const testTimeoutMs = 480_000
 
 /** Each machine has its own address and disk. Here, all disks are one. */
 const onMachine = (n: number) => (command: string) =>
@@ -20,7 +21,7 @@ const readerOf = (name: string): Reader => {
   return guide
 }
 
-const awaitWell = "until reefkv ctl --pd 10.0.0.1:2379,10.0.0.2:2379 status; do sleep 0.2; done"
+const awaitWell = "until reefkv ctl --pd 10.0.0.1:2379,10.0.0.2:2379 status; do sleep 0.5; done"
 
 /** The guide has the ids 4 and 5 for the stores on the dead machines. */
 const withIds = async (guide: Reader, ...dead: ReadonlyArray<number>) => {
@@ -100,7 +101,7 @@ test(
     guide.turnTo("recovery.md")
     const keepAlone = guide.blocks("Recover from the loss of most schedulers")[0]?.text ?? ""
     await guide.runCommands(`until ${keepAlone.trim()}; do sleep 0.5; done`)
-    await guide.runCommands("until reefkv ctl stores | grep -c Disconnected | grep -q 2; do sleep 0.2; done")
+    await guide.runCommands("until reefkv ctl stores | grep -c Disconnected | grep -q 2; do sleep 0.5; done")
     await guide.read("Go on without a quorum", ids)
     expect(await guide.runCommands("reefkv ctl get greeting")).toBe("hello\n")
   },
