@@ -29,6 +29,9 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
   await expectAged(db, archive)
 })
 
+/** All replicas of this sample still have locks of a committed transaction, which a salvage reports as doubtful. */
+const lockCounts = { "ba76eb20/nodes-killed": 63 }
+
 test.each([
   ["ba76eb20/nodes-killed", "node-1"],
   ["ba76eb20/cluster-rocksdb-killed", "store-2"],
@@ -41,7 +44,10 @@ test.each([
   using files = await unpack(archive)
   const target = join(files.directory, "saved")
   const { losses } = await salvage(join(files.directory, member), target)
-  expect(losses.map(({ cause }) => cause)).toEqual(Array(2).fill("other stores of its cluster may have more data"))
+  expect(losses.map(({ cause }) => cause)).toEqual([
+    ...Array(2).fill("other stores of its cluster may have more data"),
+    ...Array(lockCounts[archive] ?? 0).fill("its commit was unfinished")
+  ])
   await using kv = await open(target)
   expect(await pairsIn(kv)).toEqual(rawPairs)
   expect(await pairsIn(kv.snapshot())).toEqual(expect.arrayContaining(hasTransactions(archive) ? txnPairs : []))
