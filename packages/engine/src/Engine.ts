@@ -39,9 +39,12 @@ export const versionBytes = 8
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean | undefined | void
 
 /**
- * A durable engine never returns corrupt data: it returns what was written, or throws "corrupt". That includes the result
- * "absent". For a corrupt value the error has `cf` and `key`, and every read of it throws until the key is written again or
- * deleted; see checksum.ts. A scan with `keyOnly` does not check values.
+ * A durable engine throws "corrupt" instead of returning bytes that have changed on disk, and instead of reporting a
+ * key with such damage as absent. For a corrupt value the error has `cf` and `key`, and every read of it throws until
+ * the key is written again or deleted; see checksum.ts. A scan with `keyOnly` does not check values.
+ *
+ * A read does not always notice a write that the disk has lost or misplaced. SQLite then returns outdated rows with
+ * valid checksums, or misses rows. Only a comparison with its `Digests` finds that.
  */
 export interface ReadView {
   /** The value, or undefined when the key is absent. An empty value is a value. Throws EngineError. */
