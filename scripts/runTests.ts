@@ -1,12 +1,14 @@
 /** Runs `bun test`, and counts from its report what really ran. */
+
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
+import { scaled } from "../packages/process/src/testing/deadlines.ts"
 import { parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
 import { root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
-export const testTimeoutMs = 120_000
+export const testTimeoutMs = scaled(120_000)
 /** With Bun's default of 20, the concurrent tests of a file leave each other too little of two cores to meet their timeouts. */
 export const concurrentTestsMax = 8
 const slowestShown = 40

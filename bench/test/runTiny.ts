@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { scaled } from "../../packages/process/src/testing/deadlines.ts"
 
 export const timeoutMs = 900_000
 
@@ -16,7 +17,7 @@ export const runTiny = async (names: ReadonlyArray<string>, ...flags: ReadonlyAr
     cwd: import.meta.dir
   })
   // Unlike SIGKILL, this lets a benchmark that hangs stop its servers.
-  const timer = setTimeout(() => bench.signal("SIGTERM"), 0.9 * timeoutMs)
+  const timer = setTimeout(() => bench.signal("SIGTERM"), scaled(0.9 * timeoutMs))
   const { code, lines } = await bench.ended.finally(() => clearTimeout(timer))
   if (code !== 0) throw new Error(`bench ended with ${code}:\n${lines.slice(-40).join("\n")}`)
   const jsonOf = (name: string) =>

@@ -1,6 +1,8 @@
 /** The page in a real browser, against the played cluster. */
+
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import type { Browser, Locator, Page } from "playwright-core"
+import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
 import { chromiumPath, laptop, launch, phone, visit } from "./browser.ts"
 import { type Scenario, worldOf } from "./fake/scenarios.ts"
 import { type Served, serve } from "./fake/serve.ts"
@@ -19,7 +21,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     browser = await launch()
     page = await browser.newPage({ viewport: laptop, reducedMotion: "reduce" })
     // Below the time limit of a test, so that a failure names the element that was waited for.
-    page.setDefaultTimeout(WAIT_MS)
+    page.setDefaultTimeout(scaled(WAIT_MS))
     page.on("console", (message) => {
       if (["error", "warning"].includes(message.type())) complaints.push(message.text())
     })

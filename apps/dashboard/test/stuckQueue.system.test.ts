@@ -1,9 +1,11 @@
 /** A stuck queue in a real browser, with the real server. */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { Browser, Page } from "playwright-core"
+import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
 import { awaitCondition, type RealProcess, spawnProcess } from "../../../packages/process/src/testing/index.ts"
 import { type Database, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { dashboardFiles } from "../src/assets.ts"
@@ -29,7 +31,7 @@ describe.skipIf(chromiumPath === undefined)("the page of a queue", () => {
     ;[urlWithKey] = await dashboard.waitForLine(/http:\S+key=\S+/)
     browser = await launch()
     page = await browser.newPage({ viewport: laptop })
-    page.setDefaultTimeout(waitMs)
+    page.setDefaultTimeout(scaled(waitMs))
     page.on("pageerror", (error) => errors.push(error.message))
     // The command has the files of the page only in a built package.
     const files = await dashboardFiles()

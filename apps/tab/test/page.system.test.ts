@@ -1,8 +1,10 @@
 /** The page in a real browser. */
+
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test"
 import { runSeed, workloadNamed } from "@reefkv/sim"
 import { Trace } from "@reefkv/sim/parts"
 import type { Browser, Page } from "playwright-core"
+import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
 import { buildFiles } from "../src/files.ts"
 import { type Served, serve } from "../src/serve.ts"
 import { chromiumPath, launch } from "./browser.ts"
@@ -29,7 +31,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     served = await serve(0)
     browser = await launch()
     page = await browser.newPage({ viewport: { width: 1366, height: 768 }, reducedMotion: "reduce" })
-    page.setDefaultTimeout(testMs - 2_000)
+    page.setDefaultTimeout(scaled(testMs - 2_000))
     page.on("console", (message) => {
       if (["error", "warning"].includes(message.type())) complaints.push(message.text())
     })

@@ -2,10 +2,12 @@
  * After many calls that end in every possible way, neither channel nor server may hold anything of them. A leak changes no
  * answer, so no other test finds it.
  */
+
 import { expect, test } from "bun:test"
 import type { Socket } from "node:net"
 import { type Codec, encode, kvrpcpb, services, tikvpb, WireError } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Scope } from "effect"
+import { scaled } from "../../process/src/testing/deadlines.ts"
 import { channelWindowBytes } from "../src/GrpcChannel.ts"
 import {
   bidi,
@@ -28,7 +30,7 @@ const { BatchCommands, BatchRaft, KvCommit, KvGet, RawGet } = Tikv.methods
 /** How many calls of each kind run at the same time. */
 const callsOfEach = 20
 /** How long one side may take to notice the end of a call by the other. */
-const noticeMs = 30_000
+const noticeMs = scaled(30_000)
 const soon = { timeoutMs: 30 }
 
 // ---- the server does what its requests ask for

@@ -2,8 +2,10 @@
  * A load that checks durability: its writers put each key once and record which puts succeeded. Later all acknowledged
  * keys must exist with their values. A key whose put failed may exist or not, but never with another value.
  */
+
 import { expect } from "bun:test"
 import type { Kv } from "@reefkv/client"
+import { scaled } from "../../../../packages/process/src/testing/deadlines.ts"
 
 const writers = 8
 /** How long the client retries a put: longer than an election, shorter than a test. */
@@ -72,10 +74,10 @@ export const startAckedLoad = (
         () =>
           reject(
             new Error(
-              `only ${acked.length - from} of ${more} puts were acknowledged in ${timeoutMs} ms; failures: ${failures.slice(-3).join("; ")}`
+              `only ${acked.length - from} of ${more} puts were acknowledged in ${scaled(timeoutMs)} ms; failures: ${failures.slice(-3).join("; ")}`
             )
           ),
-        timeoutMs
+        scaled(timeoutMs)
       )
       try {
         await promise

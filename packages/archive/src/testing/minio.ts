@@ -6,7 +6,8 @@ import { join } from "node:path"
 import { AwsClient } from "aws4fetch"
 import type { Subprocess } from "bun"
 
-const startMsMax = 60_000
+/** This package lies below `scaled` of @reefkv/process, so it reads the setting itself. */
+const startMsMax = 60_000 * Number(process.env["TEST_TIME_SCALE"] || 1)
 const lookIntervalMs = 50
 const bucket = "backups"
 

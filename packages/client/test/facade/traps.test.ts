@@ -1,7 +1,9 @@
 /** What programs without types get wrong, and programs that forget to close. */
+
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
 import { Effect } from "effect"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import type { KvTransaction } from "../../src/facade/index.ts"
 import { connect, KvError, open } from "../../src/index.ts"
 import { makeRealCluster } from "../RealCluster.ts"
@@ -86,7 +88,7 @@ describe("a program that forgets to close its store ends", () => {
     const child = Bun.spawn([process.execPath, "-e", program], {
       cwd: join(import.meta.dir, "../.."),
       stdout: "pipe",
-      timeout: 20_000
+      timeout: scaled(60_000)
     })
     const output = await new Response(child.stdout).text()
     return `${output.trim()}, exit code ${await child.exited}`

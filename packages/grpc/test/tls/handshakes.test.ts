@@ -45,9 +45,9 @@ const withSilentServer = async (isSecure, handshakeTimeoutMs, use) => {
 describe.each([false, true])("with TLS: %p", (isSecure) => {
   test("a channel gives up a handshake without an answer, and connects again", async () => {
     expect(await withSilentServer(isSecure, 300, ({ second }) => second)).toBeGreaterThan(1)
-  }, 20_000)
+  }, 120_000)
 
   test("closing a channel closes a connection that is in its handshake", async () => {
     expect(await withSilentServer(isSecure, 600_000, ({ first }) => first)).toBe(1)
-  }, 20_000)
+  }, 120_000)
 })

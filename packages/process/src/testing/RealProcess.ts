@@ -6,6 +6,7 @@
  */
 import type { Subprocess } from "bun"
 import { commandOf } from "./commandOf.ts"
+import { scaled } from "./deadlines.ts"
 
 /** More output lines than this fail the test. */
 const linesMax = 20_000
@@ -105,11 +106,11 @@ export const spawnProcess = ({ name, main, args, env, cwd, fileKibMax }: SpawnOp
 
   const end = async (signal: NodeJS.Signals): Promise<Ended> => {
     child.kill(signal)
-    const result = await withTimeout(ended, stopTimeoutMs)
+    const result = await withTimeout(ended, scaled(stopTimeoutMs))
     if (result !== undefined) return result
     child.kill("SIGKILL")
     await ended
-    throw new Error(`${name} did not end within ${stopTimeoutMs} ms of ${signal}; output:\n${said()}`)
+    throw new Error(`${name} did not end within ${scaled(stopTimeoutMs)} ms of ${signal}; output:\n${said()}`)
   }
   return {
     name,
@@ -117,7 +118,7 @@ export const spawnProcess = ({ name, main, args, env, cwd, fileKibMax }: SpawnOp
     startedMs,
     lines,
     waitForLine: async (pattern, timeoutMs = waitTimeoutMs) => {
-      const deadlineMs = performance.now() + timeoutMs
+      const deadlineMs = performance.now() + scaled(timeoutMs)
       for (let next = 0; ; ) {
         for (; next < lines.length; next++) {
           const match = pattern.exec(lines[next]!.text)
@@ -126,7 +127,7 @@ export const spawnProcess = ({ name, main, args, env, cwd, fileKibMax }: SpawnOp
         const leftMs = deadlineMs - performance.now()
         if (over) throw new Error(`${name} ended without a line like ${pattern}; output:\n${said()}`)
         if (leftMs <= 0)
-          throw new Error(`${name} printed no line like ${pattern} within ${timeoutMs} ms; output:\n${said()}`)
+          throw new Error(`${name} printed no line like ${pattern} within ${scaled(timeoutMs)} ms; output:\n${said()}`)
         const { promise, resolve } = Promise.withResolvers<void>()
         waiting.add(resolve)
         await withTimeout(promise, leftMs)
@@ -142,11 +143,11 @@ export const spawnProcess = ({ name, main, args, env, cwd, fileKibMax }: SpawnOp
     stop: (signal = "SIGTERM") => end(signal),
     kill: () => end("SIGKILL"),
     awaitEnd: async (timeoutMs = waitTimeoutMs) => {
-      const result = await withTimeout(ended, timeoutMs)
+      const result = await withTimeout(ended, scaled(timeoutMs))
       if (result !== undefined) return result
       child.kill("SIGKILL")
       await ended
-      throw new Error(`${name} did not end within ${timeoutMs} ms; output:\n${said()}`)
+      throw new Error(`${name} did not end within ${scaled(timeoutMs)} ms; output:\n${said()}`)
     }
   }
 }

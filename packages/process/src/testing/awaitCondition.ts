@@ -1,4 +1,5 @@
 /** Waits for a condition by checking it repeatedly, up to a timeout. */
+import { scaled } from "./deadlines.ts"
 
 /** The pause between two checks. */
 export const lookIntervalMs = 50
@@ -14,7 +15,7 @@ export const awaitCondition = async <A>(
   look: () => Promise<A | undefined> | A | undefined,
   timeoutMs: number = conditionTimeoutMs
 ): Promise<A> => {
-  const deadlineMs = performance.now() + timeoutMs
+  const deadlineMs = performance.now() + scaled(timeoutMs)
   let last: unknown
   for (;;) {
     try {
@@ -25,7 +26,7 @@ export const awaitCondition = async <A>(
       last = error
     }
     if (performance.now() >= deadlineMs) {
-      throw new Error(`not within ${timeoutMs} ms: ${what}${last === undefined ? "" : ` (${String(last)})`}`)
+      throw new Error(`not within ${scaled(timeoutMs)} ms: ${what}${last === undefined ? "" : ` (${String(last)})`}`)
     }
     await Bun.sleep(lookIntervalMs)
   }

@@ -1,7 +1,8 @@
 /** For a refusal that a client repeats until its deadline, such as a full disk. One long call would wait idly for that. */
 import { awaitCondition } from "./awaitCondition.ts"
+import { scaled } from "./deadlines.ts"
 
-const attemptMs = 300
+const attemptMs = scaled(300)
 
 /** Makes short calls until one fails with `text`; on a busy machine the first ones get no answer at all. Rejects if one succeeds. */
 export const awaitRefusal = async (
@@ -13,7 +14,8 @@ export const awaitRefusal = async (
       await call({ timeoutMs: attemptMs })
       return "accepted"
     } catch (error) {
-      if (String(error).includes(text)) return "refused"
+      const isOfBrokenCode = error instanceof TypeError || error instanceof ReferenceError
+      if (!isOfBrokenCode && String(error).includes(text)) return "refused"
       throw error
     }
   })

@@ -1,4 +1,5 @@
 /** Reads the status of stores and schedulers over HTTP. */
+import { scaled } from "./deadlines.ts"
 
 export interface StoreRegion {
   readonly id: number
@@ -15,7 +16,7 @@ export interface StoreRegion {
 }
 
 /** The timeout of one request. */
-const requestTimeoutMs = 3_000
+const requestTimeoutMs = scaled(3_000)
 
 export const fetchJson = async (address: string, path: string): Promise<unknown> => {
   const response = await fetch(`http://${address}${path}`, {

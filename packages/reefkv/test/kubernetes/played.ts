@@ -1,8 +1,10 @@
 /** Runs play.ts in namespaces of its own. They have no way to another network, and the machine's files and links stay as they are. */
+
 import { expect, test } from "bun:test"
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import type { ManifestName } from "./manifests.ts"
 
 export type Step = "deploy" | "scale to 5" | "scale to 3" | "replace volumes" | "stop all and start"
@@ -55,7 +57,7 @@ const run = async (play: Play): Promise<void> => {
       // A proxy of the machine cannot be reached from there.
       env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !/_proxy$/i.test(name))),
       stdio: ["ignore", "inherit", "inherit"],
-      timeout: playMsMax,
+      timeout: scaled(playMsMax),
       killSignal: "SIGKILL"
     })
     expect(await child.exited).toBe(0)

@@ -1,7 +1,9 @@
 /** Plays the life of one seed. After each step, one of the servers must read exactly what the model has. */
+
 import { mkdtempSync, rmSync, type Stats } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { checkAll, expectEntries, patienceMs } from "./checks.ts"
 import { Fleet } from "./Fleet.ts"
 import { Model } from "./Model.ts"
@@ -76,7 +78,7 @@ export const live = async ({ episodes, origin, seed }: LifeOptions, onStep = (_l
   }
 
   try {
-    timer = setTimeout(() => onFault("the step does not end"), 2 * patienceMs)
+    timer = setTimeout(() => onFault("the step does not end"), scaled(2 * patienceMs))
     await using fleet = new Fleet(join(root, "app.db"), onFault, count)
     await Promise.race([play({ root, fleet, count, model: new Model() }), fault.promise])
     return counts

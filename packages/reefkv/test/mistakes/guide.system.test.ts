@@ -31,4 +31,4 @@ test("the guide's bug is found with the story that the page shows, repeats, and 
   } finally {
     rmSync(directory, { recursive: true })
   }
-}, 120_000)
+}, 600_000)

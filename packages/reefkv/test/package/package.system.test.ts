@@ -6,6 +6,7 @@
  * The test also simulates a power loss: it truncates the write-ahead log of the data file, which is not synced at each
  * write. So the store must restore its data from the raft log.
  */
+
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import {
   appendFileSync,
@@ -26,11 +27,12 @@ import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { deadLinks } from "../../../../scripts/deadLinks.ts"
 import { makeRealCluster } from "../../../client/test/RealCluster.ts"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { backUpWithRoles } from "../backup/withRole.ts"
 import { run, writeTarball } from "../installable.ts"
 
 const oldestNode = 22
-const answerTimeoutMs = 30_000
+const answerTimeoutMs = scaled(30_000)
 const installTimeoutMs = 180_000
 const packageBytesMax = 10_500_000
 /** In addition to the rest of the package. */

@@ -1,6 +1,8 @@
 /** Installs wine, qemu and the Nodes of other platforms, and runs programs with them in a network that has only the loopback. */
+
 import { closeSync, cpSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { run } from "../installable.ts"
 
 const armLibraries = "/usr/aarch64-linux-gnu"
@@ -67,7 +69,7 @@ export const startEmulators = async (root: string, cwd: string) => {
     // Node for Windows cannot write to a pipe of Linux.
     const [out, err] = [join(root, `${++count}.out`), join(root, `${count}.err`)]
     const [stdout, stderr] = [openSync(out, "w"), openSync(err, "w")]
-    const options = { cwd, env, stdout, stderr, timeout: commandMsMax, killSignal: "SIGKILL" } as const
+    const options = { cwd, env, stdout, stderr, timeout: scaled(commandMsMax), killSignal: "SIGKILL" } as const
     const child = Bun.spawn(["nsenter", `--net=/proc/${holder.pid}/ns/net`, ...command], options)
     for (const file of [stdout, stderr]) closeSync(file)
     const output = () => readFileSync(out, "utf8").replaceAll("\r\n", "\n")

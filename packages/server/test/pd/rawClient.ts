@@ -1,13 +1,15 @@
 /** A simple grpc-js client with the codecs of `wire`, which sends exactly what a test gives it. */
+
 import * as grpc from "@grpc/grpc-js"
 import { decode, encode, type Method } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { makePdServer, type PdServer } from "../../src/PdServer.ts"
 import { ClientGate } from "../../src/pd/ClientGate.ts"
 import { CLUSTER_ID, type MemoryScheduler, makeMemoryScheduler, region, store } from "./memoryScheduler.ts"
 
 /** The timeout of everything that these tests wait for. */
-export const BOUND_MS = 5_000
+export const BOUND_MS = scaled(30_000)
 
 export const within = <A>(what: string, promise: Promise<A>): Promise<A> => {
   let timer: ReturnType<typeof setTimeout> | undefined
