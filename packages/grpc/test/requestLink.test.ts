@@ -1,5 +1,5 @@
 /** The link's client side against a server that this test plays by hand, frame by frame. */
-import { afterEach, describe, expect, test } from "bun:test"
+import { afterEach, describe, expect, spyOn, test } from "bun:test"
 import { connect, createServer, type Socket } from "node:net"
 import { services } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
@@ -7,6 +7,7 @@ import type { GrpcError } from "../src/GrpcStatus.ts"
 import { FrameReader } from "../src/http2/FrameReader.ts"
 import { Flag, Frame, Setting } from "../src/http2/frames.ts"
 import { headerBlock } from "../src/http2/headerBlock.ts"
+import { connectTimeoutMs } from "../src/names/Dialer.ts"
 import { connectTcp, openRequestLink, type RequestLinkOptions } from "../src/RequestLink.ts"
 import { makeTls, Security } from "../src/tls/Tls.ts"
 
@@ -178,8 +179,12 @@ describe("a request link", () => {
   })
 })
 
-// Less than the time that a silent host has for its answer.
 test("an attempt to connect can be interrupted, so a store does not wait for a dead one when it stops", async () => {
+  // The time that a silent host has for its answer never ends, so only the interruption can close the socket.
+  const { setTimeout } = globalThis
+  using _ = spyOn(globalThis, "setTimeout").mockImplementation((ring, ms, ...args) =>
+    setTimeout(ms === connectTimeoutMs ? () => {} : ring, ms, ...args)
+  )
   const closed = Promise.withResolvers<void>()
   const accepted = Promise.withResolvers<void>()
   // It never answers the handshake.
@@ -200,4 +205,4 @@ test("an attempt to connect can be interrupted, so a store does not wait for a d
   await accepted.promise
   await Effect.runPromise(Fiber.interrupt(connecting))
   await closed.promise
-}, 2_000)
+})

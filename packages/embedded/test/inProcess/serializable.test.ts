@@ -1,10 +1,12 @@
 /** The commit of serializable transactions, request by request, on an embedded store. */
-import { expect, test } from "bun:test"
+
+import { describe, expect, test } from "bun:test"
 import { makeClients } from "@reefkv/network-client/internal"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { makeKv, openClients } from "../../../client/src/facade/Kv.ts"
 import { open } from "../../../client/src/index.ts"
+import { useVirtualTime } from "../../../reefkv/test/virtualTime.ts"
 import { clientsOfPart, formOf } from "../../src/inProcess/StorePart.ts"
 import { until } from "../sharingProcesses.ts"
 
@@ -256,11 +258,15 @@ test("during a long check the transaction keeps its locks and its versions", asy
   expect(await setup.store.snapshot().getString("b")).toBe("1")
 }, 120_000)
 
-test("a check that gets no answer in time writes nothing, and leaves no lock", async () => {
-  await using setup = await observed({ ignoresReads: true })
-  setup.hooks.before = (request) => (request.case === "batchGet" ? new Promise(() => {}) : undefined)
-  const late = setup.kv.transaction(copy("a", "b"), { timeoutMs: 300 })
-  await expect(late).rejects.toMatchObject({ message: expect.stringContaining("nothing was written") })
-  await until(() => !setup.names().includes("prewrite") || setup.names().includes("batchRollback"))
-  expect(await setup.store.snapshot().get("b")).toBeUndefined()
+describe("on virtual time", () => {
+  useVirtualTime()
+
+  test("a check that gets no answer in time writes nothing, and leaves no lock", async () => {
+    await using setup = await observed({ ignoresReads: true })
+    setup.hooks.before = (request) => (request.case === "batchGet" ? new Promise(() => {}) : undefined)
+    const late = setup.kv.transaction(copy("a", "b"), { timeoutMs: 300 })
+    await expect(late).rejects.toMatchObject({ message: expect.stringContaining("nothing was written") })
+    await until(() => !setup.names().includes("prewrite") || setup.names().includes("batchRollback"))
+    expect(await setup.store.snapshot().get("b")).toBeUndefined()
+  })
 })

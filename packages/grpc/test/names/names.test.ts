@@ -1,9 +1,11 @@
 /** A host name that moves to another address. Each test has a name of its own, and servers on two addresses of loopback. */
+
 import { afterAll, expect, spyOn, test } from "bun:test"
 import dns from "node:dns"
 import { get } from "node:http"
 import { health, services } from "@reefkv/wire"
 import { Effect } from "effect"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { connectTcp, GrpcCode, listenTcp, makeGrpcChannel, makeGrpcServer, unary } from "../../src/index.ts"
 import { followRequest } from "../../src/internal/index.ts"
 
@@ -17,10 +19,10 @@ const failure = (code) => () => Promise.reject(Object.assign(new Error(code), { 
 
 const { Check } = services.Health.methods
 const run = (body) => Effect.runPromise(Effect.scoped(Effect.gen(body)))
-const ask = (channel) =>
-  Effect.map(channel.unary(Check, health.HealthCheckRequest.create(), { timeoutMs: 500 }), ({ status }) => status)
+const ask = (channel, timeoutMs = scaled(60_000)) =>
+  Effect.map(channel.unary(Check, health.HealthCheckRequest.create(), { timeoutMs }), ({ status }) => status)
 const until = Effect.fnUntraced(function* (channel, status) {
-  while ((yield* Effect.orElseSucceed(ask(channel), () => 0)) !== status) yield* Effect.sleep(20)
+  while ((yield* Effect.orElseSucceed(ask(channel, scaled(500)), () => 0)) !== status) yield* Effect.sleep(20)
   return status
 })
 

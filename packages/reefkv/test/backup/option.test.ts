@@ -2,11 +2,13 @@
 import { expect, test } from "bun:test"
 import { existsSync, rmSync, writeFileSync } from "node:fs"
 import { readReports } from "@reefkv/backup/internal/reports"
-import { awaitCondition } from "@reefkv/process/testing"
 import { BackupAlarm } from "../../src/backup/BackupAlarm.ts"
 import { open } from "../../src/index.ts"
+import { pause, useVirtualTime } from "../virtualTime.ts"
 import { makePrograms } from "./programs.ts"
 import { look, order } from "./shop.ts"
+
+useVirtualTime()
 
 const timeoutMs = 120_000
 const failureOf = (opening) =>
@@ -14,7 +16,14 @@ const failureOf = (opening) =>
     () => "opened",
     ({ message, reason }) => `${reason}: ${message}`
   )
-const eventOf = (events, type) => awaitCondition(type, () => events.find((event) => event.type === type))
+const eventOf = async (events, type) => {
+  for (let waitedMs = 0; waitedMs < 30_000; waitedMs += 50) {
+    const found = events.find((event) => event.type === type)
+    if (found !== undefined) return found
+    await pause(50)
+  }
+  throw new Error(`no event ${type} within 30 s`)
+}
 
 test("a wrong option is refused before anything is created, and the error shows no secret", async () => {
   await using files = makePrograms()

@@ -2,6 +2,9 @@
 import { expect, test } from "bun:test"
 import { z } from "zod"
 import { collection, type DatabaseSnapshot, open, unchecked } from "../../src/index.ts"
+import { useVirtualTime } from "../virtualTime.ts"
+
+useVirtualTime()
 
 test("a live join runs again when a row expires, and ends at its signal", async () => {
   const users = collection("users", { key: [Number], value: unchecked<{ name: string }>() })

@@ -4,6 +4,9 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { collection, open, unchecked } from "../../src/index.ts"
+import { useVirtualTime } from "../virtualTime.ts"
+
+useVirtualTime()
 
 const rows = collection("rows", { key: [Number], value: unchecked() })
 
@@ -24,7 +27,7 @@ test("expired rows are deleted, and old versions refused, without a run that las
     })
     const expected = [before, "second", true]
     let found = []
-    // Each close cleans only for a moment, which a busy machine can take away.
+    // Each close cleans only for a moment.
     for (let runs = 0; runs < 20 && !Bun.deepEquals(found, expected); runs++) {
       await run((db) => db.in(rows).get(0))
       found = await run(async (db) => [
