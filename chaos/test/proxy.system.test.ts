@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import { connect, createServer, type Server, type Socket } from "node:net"
 import { Rng } from "@reefkv/sim/rng"
+import { seedOr } from "../../scripts/testSeed.ts"
 import { FrameHeads, spoiledHead } from "../src/frameHeads.ts"
 import { Link } from "../src/Link.ts"
 import { Proxy } from "../src/Proxy.ts"
@@ -9,8 +10,7 @@ import { Proxy } from "../src/Proxy.ts"
 const withEcho = async (
   use: (link: Link, open: () => Promise<Client>, server: Server, direct: () => Promise<Client>) => Promise<void>
 ) => {
-  // Fixed seed: it only varies the delays.
-  const link = new Link("test", "echo", new Rng("proxy"))
+  const link = new Link("test", "echo", new Rng(`proxy ${seedOr(1)}`))
   const inside = new Set<Socket>()
   const server = createServer((socket) => {
     inside.add(socket)
