@@ -2,11 +2,18 @@
  * Loaded before every test (bunfig.toml). All properties get this seed, so that a commit passes or fails whenever it is
  * tested. `bun run hunt` sets a new one.
  */
+
 import { devNull } from "node:os"
 import fc from "fast-check"
+import { timeScale } from "../packages/process/src/testing/deadlines.ts"
+import { scaleTimeouts } from "./scaleTimeouts.ts"
+import { refuseErrorsOfBrokenCode } from "./strictErrors.ts"
 import { seedOr } from "./testSeed.ts"
 
 fc.configureGlobal({ seed: seedOr(20261226) })
+
+if (timeScale !== 1) scaleTimeouts()
+refuseErrorsOfBrokenCode()
 
 // Without credentials, the AWS SDK would ask the metadata service of the machine, or use the profile or role of the developer.
 for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name]

@@ -146,7 +146,7 @@ for (const stalled of [false, true]) {
         const batch = new WriteBatch()
           .deleteFrom("default", bytes())
           .put("write", bytes(3), { length: 2 ** 50 } as never)
-        expect((yield* Effect.exit(engine.write(batch, noSync)))._tag).toBe("Failure")
+        expect(String(yield* Effect.exit(engine.write(batch, noSync)))).toContain("keys and values are bytes")
         yield* engine.write(put(2), noSync)
         expect(dumpView(engine.latest)).toEqual(["default 01 01", "default 02 02", "raft 01 02"])
       })

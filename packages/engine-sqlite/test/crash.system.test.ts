@@ -147,7 +147,7 @@ test("only needed entries reach the file, and the rows of compacted ones are del
       yield* log.destroy([2])
       yield* log.compact([{ groupId: 1, mark: { index: 900, term: 1 } }])
       const broken = [...entriesFrom(911, 911, 2), { index: 912, term: 2, kind: 0, data: "text" as never }]
-      expect(Exit.isFailure(yield* Effect.exit(log.append([{ groupId: 1, entries: broken }])))).toBe(true)
+      expect(String(yield* Effect.exit(log.append([{ groupId: 1, entries: broken }])))).toContain("entries are bytes")
       expect(log.group(1)).toMatchObject({ truncated: { index: 900, term: 1 }, lastIndex: 910 })
       for (let i = 0; i < 8; i++) yield* log.append([{ groupId: 1, entries: entriesFrom(911 + i, 911 + i, 2) }])
       const copy = join(directory, "copy")
@@ -168,7 +168,7 @@ test("a write that fails in the middle changes nothing, and later writes work", 
       yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(1)), { sync: false })
       const batch = new WriteBatch().delete("default", bytes(1)).put("lock", bytes(2), bytes(2))
       batch.put("write", bytes(3), "text" as never)
-      expect(Exit.isFailure(yield* Effect.exit(engine.write(batch, { sync: false })))).toBe(true)
+      expect(String(yield* Effect.exit(engine.write(batch, { sync: false })))).toContain("entries are bytes")
       expect(dumpView(engine.latest)).toEqual(["default 01 01"])
       yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(2)), { sync: true })
       expect(dumpView(engine.latest)).toEqual(["default 01 02"])

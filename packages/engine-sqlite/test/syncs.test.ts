@@ -84,7 +84,7 @@ test("whichever sync fails, its part accepts no later write and keeps its journa
               for (let n = 1; n <= 9; n++) {
                 const mustFail = hasFailed()
                 const exit = yield* Effect.exit(write(part, acknowledged + 1))
-                if (mustFail) expect(Exit.isFailure(exit), `${name}, sync ${nth}, write ${n}`).toBe(true)
+                if (mustFail) expect(String(exit), `${name}, sync ${nth}, write ${n}`).toContain("EngineError")
                 if (Exit.isSuccess(exit)) acknowledged++
               }
             })

@@ -5,6 +5,8 @@ import { TestClock } from "effect/testing"
 import { type ReadRegion, ResolvedTimestamps } from "../src/command/ResolvedTimestamps.ts"
 import { makeTxnWorld } from "./support/txns.ts"
 
+const noLockExpires = (_regionId, locks) => expect(locks).toEqual([])
+
 const everything = { start: EMPTY, end: EMPTY }
 
 /** `now` is the scheduler's timestamp; the region with id 7 can be read, others cannot. */
@@ -25,7 +27,8 @@ const onTestClock = (
       read,
       Effect.sync(() => scheduler.now),
       () => clock.currentTimeMillisUnsafe(),
-      yield* FiberSet.makeRuntime<never, void, never>()
+      yield* FiberSet.makeRuntime<never, void, never>(),
+      noLockExpires
     )
     yield* body(resolved, scheduler, world)
     yield* Effect.promise(() => world.close())
@@ -78,7 +81,7 @@ test("a result that is under way when the region changes is discarded", () =>
     const noLocks = { scan: () => {} }
     const slowRead = (_regionId, _ts, use) => Effect.as(Effect.sleep(100), use(noLocks, everything))
     const fork = yield* FiberSet.makeRuntime()
-    const resolved = new ResolvedTimestamps(slowRead, Effect.succeed(100n), () => 0, fork)
+    const resolved = new ResolvedTimestamps(slowRead, Effect.succeed(100n), () => 0, fork, noLockExpires)
     resolved.has(7, 1n)
     yield* TestClock.adjust(50)
     resolved.forget(7)

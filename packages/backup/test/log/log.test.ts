@@ -38,9 +38,10 @@ test("an object has the documented bytes, and tells an empty value from a delete
 
 test("each cut, each changed byte, and an object under another name is noticed", async () => {
   const { bytes } = Effect.runSync(encodeLogObject(fields, changes))
+  const refused = { failure: { _tag: "BackupError" } }
   for (let at = 0; at < bytes.length; at++) {
-    expect(Result.isFailure(read(bytes.subarray(0, at)))).toBe(true)
-    expect(Result.isFailure(read(bytes.with(at, bytes[at]! ^ 1)))).toBe(true)
+    expect(read(bytes.subarray(0, at))).toMatchObject(refused)
+    expect(read(bytes.with(at, bytes[at]! ^ 1))).toMatchObject(refused)
   }
   const archive = makeMemoryArchive({ objects: new Map([[logName(3), bytes]]) })
   const errorOf = async (number: number) =>

@@ -156,7 +156,9 @@ describe.concurrent("transactions", () => {
     await first.close()
     await using next = await open(directory)
     next.embedded.advanceClock(10_000)
-    expect(await errorOf(next.transaction((txn) => txn.put("k", "other"), { timeoutMs: 300 }))).toBeInstanceOf(Error)
+    expect(await errorOf(next.transaction((txn) => txn.put("k", "other"), { timeoutMs: 300 }))).toMatchObject({
+      _tag: "KvError"
+    })
     guest.child.kill("SIGCONT")
     await guest.run((self) => {
       self.finish()

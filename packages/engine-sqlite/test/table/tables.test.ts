@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { EngineError, WriteBatch, type WriteOp } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
-import { Effect, Exit, Fiber } from "effect"
+import { Effect, Fiber } from "effect"
 import { createFile, dataRole } from "../../src/storeFile.ts"
 import { Journal, readJournal } from "../../src/table/Journal.ts"
 import { NumberedMemTable } from "../../src/table/NumberedMemTable.ts"
@@ -85,7 +85,7 @@ test("a table that cannot be written is kept: writes continue until the next one
       for (let n = 10; n < 18; n++) yield* write(n)
       const refused = yield* Effect.forkChild(write(20), { startImmediately: true })
       failAll()
-      expect(Exit.isFailure(yield* Fiber.await(refused))).toBe(true)
+      expect(yield* Effect.flip(Fiber.join(refused))).toMatchObject({ reason: "disk-full" })
       expect(tables.all.map((table) => table.batches)).toEqual([8, 8])
       // The disk has space again. The first write must not get the error of the last attempt.
       const waiting = yield* Effect.forkChild(write(21), { startImmediately: true })

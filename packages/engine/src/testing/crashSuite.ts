@@ -9,7 +9,7 @@ import { describe, expect, test } from "bun:test"
 import { Effect, type Scope } from "effect"
 import fc from "fast-check"
 import type { EngineService } from "../Engine.ts"
-import type { EngineError } from "../EngineError.ts"
+import { EngineError } from "../EngineError.ts"
 import type { RaftLogService } from "../RaftLog.ts"
 import { WriteBatch, type WriteOp } from "../WriteBatch.ts"
 import { batchArbitrary, batchOf } from "./arbitraries.ts"
@@ -176,10 +176,10 @@ export const crashSuite = (name: string, harness: CrashHarness): void => {
           yield* before.engine.write(batchOf(numbered(1)), { sync: true })
           yield* store.crash(0)
           const after = yield* store.open
-          const late = yield* Effect.exit(
+          const late = yield* Effect.flip(
             before.engine.write(new WriteBatch().deleteFrom("default", bytes()), { sync: true })
           )
-          expect(late._tag).toBe("Failure")
+          expect(late).toBeInstanceOf(EngineError)
           expect(dumpView(after.engine.latest)).toEqual(dumpView(after.engine.latest))
           const twin = new NaiveState()
           twin.apply(numbered(1))

@@ -50,6 +50,10 @@ export const reasonOf = (call: () => unknown): string => {
 export const failureReason = <A>(effect: Effect.Effect<A, EngineError>): Effect.Effect<string> =>
   Effect.match(effect, { onFailure: (error) => error.reason, onSuccess: () => "did not fail" })
 
+/** The text of the defect with which an Effect has ended. */
+export const defectOf = (exit: Exit.Exit<unknown, unknown>): string =>
+  Exit.isFailure(exit) && Cause.hasDies(exit.cause) ? String(Cause.squash(exit.cause)) : "no defect"
+
 /** The rows of a scan, after checking that the cursor visits the same ones. */
 const collect = (view: ReadView, cf: ColumnFamily, options: Partial<ScanOptions> = {}): Array<string> => {
   const entries: Array<string> = []
@@ -214,7 +218,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         engine.latest.scan("default", { ...everything, limit: 5000 }, (k) => seen.push(hex(k)) < 700)
         expect(seen.length).toBe(700)
         expect(collect(engine.latest, "default", { limit: 2, keyOnly: true })).toEqual(["0000=", "0001="])
-        expect(() => collect(engine.latest, "default", { limit: -1 })).toThrow()
+        expect(() => collect(engine.latest, "default", { limit: -1 })).toThrow("scan: limit -1")
       }))
 
     it("a visitor may read and scan any column family, but not write", (engine) =>
@@ -234,7 +238,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
           engine.latest.scan("default", { ...everything, limit: 1 }, () => {
             Effect.runSync(engine.write(new WriteBatch().delete("default", key("a")), noSync))
           })
-        ).toThrow()
+        ).toThrow("a scan of the latest state")
         expect(engine.latest.get("default", key("a"))).toBeDefined()
         yield* engine.write(new WriteBatch().delete("default", key("a")), noSync)
         expect(engine.latest.get("default", key("a"))).toBeUndefined()
@@ -259,7 +263,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         yield* engine.write(batch, noSync)
         yield* engine.write(new WriteBatch().delete("default", key("a")), noSync)
         const exit = yield* Effect.exit(engine.write(batch, noSync))
-        expect(Exit.isFailure(exit) && Cause.hasDies(exit.cause)).toBe(true)
+        expect(defectOf(exit)).toContain("WriteBatch used twice")
         expect(engine.latest.get("default", key("a"))).toBeUndefined()
       }))
 

@@ -1,10 +1,10 @@
 /** Tests that every raft log must pass. */
 import { describe, expect, test } from "bun:test"
-import { Cause, Effect, Exit, type Scope } from "effect"
+import { Effect, type Scope } from "effect"
 import fc from "fast-check"
 import type { EngineError } from "../EngineError.ts"
 import type { GroupAppend, GroupLog, LogEntry, RaftLogService } from "../RaftLog.ts"
-import { bytes, failureReason, reasonOf, runScoped } from "./engineConformance.ts"
+import { bytes, defectOf, failureReason, reasonOf, runScoped } from "./engineConformance.ts"
 import { NaiveLog } from "./NaiveLog.ts"
 import { hex } from "./NaiveState.ts"
 
@@ -41,9 +41,6 @@ export const dumpNaiveLog = (log: NaiveLog): Array<string> =>
     .flatMap(([id, { entries }]) => [printGroup(id, log.log(id)!), ...entries.map((entry) => `  ${printEntry(entry)}`)])
 const printGroup = (id: number, { lastIndex, lastTerm, state, truncated }: GroupLog): string =>
   `group ${id}: ${truncated.index}/${truncated.term} … ${lastIndex}/${lastTerm} state ${state === undefined ? "none" : hex(state)}`
-
-const isDefect = (effect: Effect.Effect<void, EngineError>): Effect.Effect<boolean> =>
-  Effect.map(Effect.exit(effect), (exit) => Exit.isFailure(exit) && Cause.hasDies(exit.cause))
 
 export const raftLogConformance = (name: string, harness: RaftLogHarness): void => {
   const it = (what: string, body: (log: RaftLogService) => Effect.Effect<void, EngineError>): void => {
@@ -190,23 +187,26 @@ export const raftLogConformance = (name: string, harness: RaftLogHarness): void 
           [good, { groupId: 3, entries: entriesFrom(7, 7, 1), reset: { index: 5, term: 1 } }],
           [good, good]
         ]
-        for (const groups of wrong) expect(yield* isDefect(log.append(groups))).toBe(true)
+        for (const groups of wrong)
+          expect(defectOf(yield* Effect.exit(log.append(groups)))).toContain("RaftLog.append: group")
         for (const mark of [
           { index: 3, term: 1 },
           { index: 11, term: 1 },
           { index: 7, term: 2 }
         ]) {
-          expect(yield* isDefect(log.compact([{ groupId: 1, mark }]))).toBe(true)
+          expect(defectOf(yield* Effect.exit(log.compact([{ groupId: 1, mark }])))).toContain("RaftLog.compact: group")
         }
-        expect(yield* isDefect(log.compact([{ groupId: 404, mark: { index: 0, term: 0 } }]))).toBe(true)
+        expect(defectOf(yield* Effect.exit(log.compact([{ groupId: 404, mark: { index: 0, term: 0 } }])))).toContain(
+          "RaftLog.compact: group"
+        )
         for (const [from, to] of [
           [4, 6],
           [5, 12],
           [6, 5]
         ] as const) {
-          expect(() => log.entries(1, from, to, noLimit)).toThrow()
+          expect(() => log.entries(1, from, to, noLimit)).toThrow("RaftLog.entries: group")
         }
-        expect(() => log.entries(404, 1, 1, noLimit)).toThrow()
+        expect(() => log.entries(404, 1, 1, noLimit)).toThrow("RaftLog.entries: group")
         expect(dumpLog(log)).toEqual(before)
       }))
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { readLogObject, readTimeline } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
 import { kvrpcpb, services } from "@reefkv/wire"
-import { Effect, Exit } from "effect"
+import { Effect } from "effect"
 import {
   dayMs,
   gated,
@@ -170,7 +170,7 @@ test(
     expect((yield* readTimeline(archive))!.bases).toEqual(bases)
     expect(yield* keysAt(archive)).toEqual(yield* store.all)
     yield* store.raw.put("raw", "key")
-    expect(Exit.isFailure(yield* Effect.exit(writer.flush))).toBe(true)
+    expect(yield* Effect.flip(writer.flush)).toMatchObject({ message: expect.stringContaining("the data is damaged") })
   })
 )
 

@@ -61,7 +61,7 @@ test(
     yield* writer.flush
     isSlow = true
     yield* store.raw.put("r", "1")
-    expect(yield* Effect.isFailure(Effect.timeout(writer.flush, 8_000))).toBe(true)
+    expect(yield* Effect.flip(Effect.timeout(writer.flush, 8_000))).toMatchObject({ _tag: "TimeoutError" })
     expect(writer.status().hasUnsentRawKeys).toBe(true)
     yield* slow.latch.open
     yield* until("the base", () => writer.status().hasUnsentRawKeys === undefined)

@@ -206,7 +206,7 @@ test("a continuous backup of TiKV holds old versions, shows in the status, and l
   expect(await textAt(tikv.address, "compare", back)).toMatch(/^\d+ keys compared, all equal$/)
   await db.in(rows).put([2], 3)
   expect(await textAt(tikv.address, "compare", back)).toMatch(/^txn key .*: differs\n\d+ keys compared, 1 difference$/)
-  expect((await startAt(tikv.address, "compare", back).ended)._tag).toBe("Failure")
+  expect(Exit.hasFails(await startAt(tikv.address, "compare", back).ended)).toBe(true)
   const ofEtcd = await atEndpoint(back, ({ etcd }) =>
     etcd!.pages({ start: Buffer.from("/r"), end: Buffer.from("/t") }, 0n)
   )

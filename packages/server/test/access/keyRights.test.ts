@@ -86,6 +86,7 @@ describe("the keys of a grant", () => {
   })
 
   test("a text that is no range is an error", () => {
-    for (const text of ["", "b..a", "a..b..c", "\\q"]) expect(() => new KeyRights({ read: [text] })).toThrow()
+    for (const text of ["", "b..a", "a..b..c", "\\q"])
+      expect(() => new KeyRights({ read: [text] })).toThrow(/no range of keys|escape/)
   })
 })

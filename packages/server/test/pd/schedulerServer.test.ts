@@ -248,7 +248,7 @@ test("a port in use fails the scheduler's layer with an error that contains the 
         )
       )
     )
-    expect(Exit.isFailure(exit)).toBe(true)
+    expect(Exit.hasFails(exit)).toBe(true)
     expect(String(exit)).toContain(running.server.address)
   } finally {
     await running.close()

@@ -41,7 +41,7 @@ test("a violation fails the run although the process catches it, and the result 
     processes: {
       ada: async (db) => {
         await db.add(["visits"], 1n)
-        expect(() => run.assert(false, "the promise is broken")).toThrow()
+        expect(() => run.assert(false, "the promise is broken")).toThrow("the promise is broken")
       }
     }
   })

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { metapb } from "@reefkv/wire"
-import { Effect, Exit } from "effect"
+import { Effect } from "effect"
 import type { SchedulerClientService } from "../../../src/raftstore/contract/SchedulerClient.ts"
 import { bootstrap, identify } from "../../../src/raftstore/disk/bootstrap.ts"
 import {
@@ -82,7 +82,7 @@ describe("5.3 bootstrap", () => {
             const scheduler = yield* localScheduler
             const disk = new MemoryDisk()
             const died = yield* Effect.exit(start(open(disk), scheduler, new Fuse(at, after)))
-            expect(Exit.isFailure(died)).toBe(true)
+            expect(String(died)).toContain("power loss")
             disk.crash({})
             const host = open(disk)
             const first = readStoreIdent(host.engine.latest)

@@ -63,13 +63,13 @@ describe("5.2 the map of regions", () => {
     const found = m.byKey(bytes("a"))!
     expect(() => {
       found.peers[0]!.storeId = 9
-    }).toThrow()
+    }).toThrow("readonly property")
     expect(() => {
       found.peers = [metapb.Peer.create({ id: 99, storeId: 9 })]
-    }).toThrow()
+    }).toThrow("readonly property")
     expect(() => {
       ;(found as { id: number }).id = 5
-    }).toThrow()
+    }).toThrow("readonly property")
   })
 
   test("property: the same as a plain list after any splits, removals and returns", () => {

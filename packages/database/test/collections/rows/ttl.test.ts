@@ -115,7 +115,7 @@ test("an entry that cannot be read fails the deletion, but keeps no other collec
   const noTuple = Uint8Array.of(0xfe)
   await store.transaction((txn) => txn.put(expiryKey(1, "other", noTuple), noTuple))
   await expired()
-  await expect(sweep()).rejects.toThrow()
+  await expect(sweep()).rejects.toThrow("Invalid tuple data")
   expect(await expiries()).toBe(1)
 })
 
