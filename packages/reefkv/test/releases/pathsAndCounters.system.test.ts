@@ -44,8 +44,10 @@ for (const release of ["646aee5a", "4f46eaab"]) {
       await oldTable().put([1], ada)
       const users = define({ unique: ["address.city"], index: ["tags[]"] })
       await db.indexed(users)
-      await expect(oldTable().put([2], ada)).rejects.toThrow()
-      await expect(oldTable().update([1], () => ({}))).rejects.toThrow()
+      // Each release fails in its own way on the definition that today's code has stored.
+      const refusal = /__proto__ has an index|upgrade_reefkv_to_write/
+      await expect(oldTable().put([2], ada)).rejects.toThrow(refusal)
+      await expect(oldTable().update([1], () => ({}))).rejects.toThrow(refusal)
       expect(await oldTable().list().toArray()).toEqual([[[1], ada]])
       expect(await db.in(users).getBy("address.city", "Oslo")).toEqual([[1], ada])
       if (release === "646aee5a") expect(await oldTable().delete(1)).toBe(true)
