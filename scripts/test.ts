@@ -22,7 +22,7 @@ import {
   withoutThreads
 } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isWaiting, root } from "./tiers.ts"
+import { filesOf, root } from "./tiers.ts"
 
 type Env = Readonly<Record<string, string>>
 
@@ -59,16 +59,11 @@ const ofTier = ["--only-failures"]
 /** Loaded on demand, because it brings a parser that the plain command does not need. */
 const changed = () => import("./changed/runChanged.ts")
 
-const runQuickFiles: RunFiles = (files, moreFlags, options) => {
-  const run = (flags: ReadonlyArray<string>, some: ReadonlyArray<string>): ReadonlyArray<Promise<Report>> => {
-    const env = { ...withoutThreads, ...options.env }
-    // Without files, `bun test` would run all.
-    return some.length === 0
-      ? []
-      : [runTests([...flags, ...moreFlags, ...ofTier, ...exactly(some)], { ...options, env })]
-  }
-  const busy = files.filter((file) => !isWaiting(file))
-  return Promise.all([...run(inParallel, busy), ...run([], files.filter(isWaiting))])
+const runQuickFiles: RunFiles = async (files, moreFlags, options) => {
+  // Without files, `bun test` would run all.
+  if (files.length === 0) return []
+  const env = { ...withoutThreads, ...options.env }
+  return [await runTests([...inParallel, ...moreFlags, ...ofTier, ...exactly(files)], { ...options, env })]
 }
 
 const runQuick = async (isChangedOnly: boolean): Promise<ReadonlyArray<Report>> => {

@@ -4,11 +4,6 @@ import { join } from "node:path"
 /** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds, and what takes too long. */
 export type Tier = "quick" | "system" | "hunt"
 
-/** Tests of the tier `quick` that mostly wait for real timers. They get a process of their own, so that no worker's core is idle. */
-const waiting: ReadonlyArray<string> = [
-  "packages/reefkv/test/{backup/option,releases/continuous,releases/handover,releases/outbox}.test.ts"
-]
-
 /**
  * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the
  * time that the others spend waiting (lanes.ts). They start in this order, so the long ones come first.
@@ -57,8 +52,6 @@ export const root = join(import.meta.dir, "..")
 
 const isIn = (some: ReadonlyArray<string>, file: string): boolean =>
   some.some((pattern) => new Bun.Glob(pattern).match(file))
-
-export const isWaiting = (file: string): boolean => isIn(waiting, file)
 
 export const isPatient = (file: string): boolean => isIn(patient, file)
 

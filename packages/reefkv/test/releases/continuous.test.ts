@@ -3,8 +3,11 @@ import { describe, expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as reefkv from "../../src/index.ts"
+import { useVirtualTime } from "../virtualTime.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { archiveKey, continuousDefinitions, orders } from "./continuousSample.ts"
+
+useVirtualTime()
 
 const defined = continuousDefinitions(reefkv)
 const added = [[30], { buyer: { mail: "new@example.org", city: "Lima" } }]

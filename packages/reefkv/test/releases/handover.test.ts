@@ -2,8 +2,11 @@
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
 import * as reefkv from "../../src/index.ts"
+import { useVirtualTime } from "../virtualTime.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { handoverDefinitions, tickCount } from "./handoverSample.ts"
+
+useVirtualTime()
 
 const { imports, members, ticks } = handoverDefinitions(reefkv)
 const ids = async (list) => (await list.toArray()).map(([[id]]) => id)

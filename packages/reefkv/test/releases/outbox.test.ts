@@ -5,8 +5,11 @@ import { directoryBytes } from "@reefkv/process/testing"
 import * as engines from "../../src/engine.ts"
 import * as reefkv from "../../src/index.ts"
 import { advanceClock } from "../../src/testing.ts"
+import { useVirtualTime } from "../virtualTime.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { delayDays, jsonEngine, orderCodes, outboxDefinitions, retryDays } from "./outboxSample.ts"
+
+useVirtualTime()
 
 const { orders, outbox } = outboxDefinitions(reefkv)
 
@@ -61,7 +64,7 @@ describe.each(archivesOf("outbox"))("%s", (archive) => {
       await expectJobs(restored)
       expect(events.filter((type) => ["backup-gap", "backup-superseded", "failed"].includes(type))).toEqual([])
     },
-    60_000
+    120_000
   )
 
   test.concurrent("the directory of a custom engine opens only with that engine", async () => {
