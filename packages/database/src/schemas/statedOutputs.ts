@@ -65,16 +65,43 @@ const literals = (values: Iterable<unknown>): ReadonlyArray<Output> =>
     return isScalar ? { type: type as ScalarType, literal } : { type: "unknown" }
   })
 
-const without = (outputs: Outputs, ...types: ReadonlyArray<string>): ReadonlyArray<Output> =>
+const without = (outputs: Outputs, ...types: ReadonlyArray<string | undefined>): ReadonlyArray<Output> =>
   outputs().filter(({ type }) => !types.includes(type))
 
 const optional =
   (outputs: Outputs): Outputs =>
   () => [...outputs(), { type: "undefined" }]
 
-/** The default of an input counts for the output of a later step too. */
-const withDefaultOf = (input: Outputs, outputs: ReadonlyArray<Output>): ReadonlyArray<Output> =>
-  input().some(({ type }) => type === "default") ? [...outputs, { type: "default" }] : outputs
+/** The defaults of an input, at any depth, count for the output of a later step too. */
+const withDefaultOf = (input: Outputs, outputs: ReadonlyArray<Output>): ReadonlyArray<Output> => {
+  const inputs = input()
+  const own = outputs.map((output) => ("rest" in output ? withInnerDefaultsOf(inputs, output) : output))
+  return inputs.some(({ type }) => type === "default") ? [...own, { type: "default" }] : own
+}
+
+type Parent = Extract<Output, { readonly rest: Outputs }>
+
+const withInnerDefaultsOf = (inputs: ReadonlyArray<Output>, output: Parent): Output => {
+  const parents = inputs.filter((one): one is Parent => one.type === output.type)
+  if (parents.length === 0) return output
+  const merged = (part: Outputs, partOf: (parent: Parent) => Outputs | undefined): Outputs => {
+    const input: Outputs = () => parents.flatMap((parent) => (partOf(parent) ?? parent.rest)())
+    let outputs: ReadonlyArray<Output> | undefined
+    return () => (outputs ??= withDefaultOf(input, part()))
+  }
+  const rest = merged(output.rest, (parent) => parent.rest)
+  if (output.type !== "object") {
+    const items = (output.items ?? []).map((item, i) =>
+      merged(item, (parent) => (parent.type === "object" ? undefined : parent.items?.[i]))
+    )
+    return { ...output, items, rest }
+  }
+  const fields = Array.from(output.fields, ([name, field]): [string, Outputs] => [
+    name,
+    merged(field, (parent) => (parent.type === "object" ? parent.fields.get(name) : undefined))
+  ])
+  return { ...output, fields: new Map(fields), rest }
+}
 
 const objectOf = (fields: Iterable<readonly [unknown, Outputs]>, rest: Outputs = anything): ObjectOutput => ({
   type: "object",
@@ -286,6 +313,44 @@ const refusesNaN = (checks: unknown): boolean =>
     (check) => checksWithoutNaN.has(nodeAt(check, "annotations", "representation")["id"]) || refusesNaN(check["checks"])
   )
 
+/** Effect 3 has symbols as the keys of annotations. */
+const annotationOf = (node: Node, name: string): unknown =>
+  Reflect.get(nodeAt(node, "annotations"), Symbol.for(`effect/annotation/${name}`))
+
+const schemaIdOf = (name: string): symbol => Symbol.for(`effect/SchemaId/${name}`)
+
+/** The built-in refinements of Effect 3 that rule out a basic type. */
+const typesRuledOut = new Map<unknown, ScalarType>([
+  ...["Int", "Finite", "NonNaN", "JsonNumber"].map((name) => [schemaIdOf(name), "NaN"] as const),
+  [schemaIdOf("ValidDate"), "invalid date"]
+])
+
+/** A struct of Effect 3 lists its renamed and defaulted fields as transformations. Its `to` side shows no default. */
+const inputOfTransformation = (node: Node): Outputs => {
+  const changes = listOf(nodeAt(node, "transformation")["propertySignatureTransformations"])
+  const changed = (input: ObjectOutput): ObjectOutput => {
+    const fields = changes.map(({ from, to }) => {
+      const field = input.fields.get(String(from)) ?? anything
+      const outputs: Outputs = () => field().map((one) => (one.type === "undefined" ? { type: "default" } : one))
+      return [to, outputs] as const
+    })
+    return objectOf([...input.fields, ...fields], input.rest)
+  }
+  return () => effect(node["from"])().map((one) => (one.type === "object" ? changed(one) : one))
+}
+
+const effectDeclaration = (node: Node): ReadonlyArray<Output> => {
+  const { expected, representation, "~constructor": construct } = nodeAt(node, "annotations")
+  const parameter = effect(listOf(node["typeParameters"]).at(-1))
+  if (nodeAt(representation)["id"] === "effect/schema/Date") return scalars("date")
+  if (annotationOf(node, "SchemaId") === schemaIdOf("DateFromSelf")) return scalars("date", "invalid date")
+  // An instance of `Schema.Class` is stored as its fields.
+  if ((construct ?? annotationOf(node, "Surrogate")) !== undefined) return parameter()
+  const name = expected ?? nodeAt(annotationOf(node, "TypeConstructor"))["_tag"]
+  const type = name === "ReadonlyMap" ? "map" : name === "ReadonlySet" ? "set" : undefined
+  return type === undefined ? unknown : [{ type, rest: parameter }]
+}
+
 /** Source: Effect's `SchemaAST`, where a node describes the decoded value. Effect 3 has the second names. */
 const effect: (node: unknown) => Outputs = readerWith((node) => {
   // Middleware can replace an error by a fallback.
@@ -325,18 +390,14 @@ const effect: (node: unknown) => Outputs = readerWith((node) => {
     case "Suspend":
       return effect(called(node["thunk"] ?? node["f"]))()
     case "Refinement":
-      return effect(node["from"])()
+      return without(effect(node["from"]), typesRuledOut.get(annotationOf(node, "SchemaId")))
     case "Transformation":
-      return effect(node["to"])()
+      return withDefaultOf(inputOfTransformation(node), effect(node["to"])())
     case "Number":
     case "NumberKeyword":
       return refusesNaN(node["checks"]) ? scalars("number") : scalars("number", "NaN")
-    case "Declaration": {
-      const { expected, representation } = nodeAt(node, "annotations")
-      if (nodeAt(representation)["id"] === "effect/schema/Date") return scalars("date")
-      const type = expected === "ReadonlyMap" ? "map" : expected === "ReadonlySet" ? "set" : undefined
-      return type === undefined ? unknown : [{ type, rest: effect(listOf(node["typeParameters"]).at(-1)) }]
-    }
+    case "Declaration":
+      return effectDeclaration(node)
     default:
       return named(String(node["_tag"]).replace("Keyword", "").toLowerCase())
   }

@@ -4,6 +4,7 @@
  * input, and programs work with rows that fail a refinement.
  */
 import { expandsBeyond } from "@reefkv/format/internal"
+import { isEqual } from "./compare.ts"
 import type { Schema } from "./Part.ts"
 import { type BasicType, basicTypeOf, type Output, type Outputs, statedOutputsOf } from "./statedOutputs.ts"
 import type { Path } from "./validated.ts"
@@ -48,7 +49,9 @@ const mismatchesAt = (
     if (fewest.length === 0) break
   }
   parents.delete(value)
-  return fewest ?? []
+  if (fewest === undefined || fewest.length === 0) return []
+  // An unchecked default may lack required fields too.
+  return outputs.some((one) => one.type === "default" && isEqual(one.make?.(), value)) ? [] : fewest
 }
 
 /** Zod does not check a default, so `z.number().default(NaN)` has NaN as an output. */

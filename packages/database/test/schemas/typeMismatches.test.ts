@@ -291,6 +291,17 @@ test("everything passes without a schema, and with an unknown library", () => {
   for (const schema of [unchecked(), other]) expect(all.flatMap((value) => pathsIn(schema, value))).toEqual([])
 })
 
+test("a default of zod passes even if it lacks a required field", () => {
+  const schema = z.object({ limits: z.object({ seats: z.number() }).default({}) })
+  expect([pathsIn(schema, { limits: {} }), pathsIn(schema, { limits: { a: 1 } })]).toEqual([[], ["limits.seats"]])
+})
+
+test("a default in the first step of a pipe counts at any depth", () => {
+  const shaped = (n) => z.object({ list: z.array(z.object({ n })), pair: z.tuple([z.object({ n })]), id: z.string() })
+  const schema = shaped(z.number().default(0)).pipe(shaped(z.number()))
+  expect(pathsIn(schema, { list: [{}, { n: "1" }], pair: [{}] })).toEqual(["list.1.n", "id"])
+})
+
 test("each broken field is named by its path", () => {
   const schema = z.object({ id: z.string(), lines: z.array(z.object({ cents: z.int() })) })
   expect(pathsIn(schema, { lines: [{ cents: 1 }, { cents: Number.NaN }] })).toEqual(["id", "lines.1.cents"])
