@@ -1,4 +1,7 @@
-/** Applies `TEST_TIME_SCALE` to the timeouts that tests and hooks name themselves, which take precedence over `--timeout`. */
+/**
+ * Applies `TEST_TIME_SCALE` to the timeouts that tests and hooks name themselves, which take precedence over
+ * `--timeout`.
+ */
 import * as bunTest from "bun:test"
 import { scaled } from "../packages/process/src/testing/deadlines.ts"
 

@@ -15,7 +15,8 @@ fc.configureGlobal({ seed: seedOr(20261226) })
 if (timeScale !== 1) scaleTimeouts()
 refuseErrorsOfBrokenCode()
 
-// Without credentials, the AWS SDK would ask the metadata service of the machine, or use the profile or role of the developer.
+// Without credentials, the AWS SDK would ask the metadata service of the machine, or use the profile or role of the
+// developer.
 for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name]
 Object.assign(process.env, {
   AWS_EC2_METADATA_DISABLED: "true",

@@ -28,8 +28,8 @@ const importedNames = (text: string): ReadonlyArray<string> =>
   Array.from(text.matchAll(/^import \{([^}]*)\} from/gm), ([, list]) => list!.match(/\w+/g) ?? []).flat()
 
 /**
- * The exports of support files that draw random cases, themselves or through other declarations. Whole modules would be too
- * coarse: most tests of engines import a helper from the module of a suite that they do not run.
+ * The exports of support files that draw random cases, themselves or through other declarations. Whole modules would be
+ * too coarse: most tests of engines import a helper from the module of a suite that they do not run.
  */
 const seededExports = (supports: ReadonlyArray<string>): ReadonlySet<string> => {
   const exported = new Set<string>()
@@ -80,7 +80,10 @@ const literalSeed = new RegExp(
   "g"
 )
 
-/** A seed that must stay, such as that of a regression test, has a comment that begins so, on one of the two lines above it. */
+/**
+ * A seed that must stay, such as that of a regression test, has a comment that begins so, on one of the two lines above
+ * it.
+ */
 const excuse = /\/[/*]+ Fixed seed: \w/
 
 /** Tests that may have literal seeds, though not in the options of a property. */

@@ -1,7 +1,7 @@
 /**
- * Tests are not type-checked. One that calls a deleted method gets a TypeError which quotes the call, and so may contain the very
- * word that the test expects of an error. The matchers that search a text therefore refuse such errors of the runtime,
- * unless the test names their class.
+ * Tests are not type-checked. One that calls a deleted method gets a TypeError which quotes the call, and so may
+ * contain the very word that the test expects of an error. The matchers that search a text therefore refuse such errors
+ * of the runtime, unless the test names their class.
  */
 import { expect } from "bun:test"
 

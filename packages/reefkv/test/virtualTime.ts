@@ -1,7 +1,7 @@
 /**
- * Virtual time for databases from `open`, with real files. As in virtualStore.ts, the time stands still while the process has work,
- * and jumps to the next timer when it has none. Files and workers do their work on other threads, and only Linux shows whether
- * those sleep. On other systems the time stays real.
+ * Virtual time for databases from `open`, with real files. As in virtualStore.ts, the time stands still while the
+ * process has work, and jumps to the next timer when it has none. Files and workers do their work on other threads, and
+ * only Linux shows whether those sleep. On other systems the time stays real.
  */
 import { afterAll, beforeAll } from "bun:test"
 import { readdirSync, readFileSync } from "node:fs"
@@ -92,7 +92,8 @@ const startVirtualTime = (): (() => void) => {
   }
   enterProcess({ ...localProcess, context: Context.add(localProcess.context, Clock.Clock, clock) })
 
-  // A thread posts its result before it sleeps. So the process is idle if all threads sleep through a whole turn of the event loop.
+  // A thread posts its result before it sleeps. So the process is idle if all threads sleep through a whole turn of the
+  // event loop.
   const sleepingThreads = watchThreads()
   let before: string | undefined
   const turn = (): void => {
@@ -126,7 +127,10 @@ const startVirtualTime = (): (() => void) => {
   }
 }
 
-/** Runs all tests of the file, or of the `describe`, on one virtual time. They must close their databases, and wait with `pause`. */
+/**
+ * Runs all tests of the file, or of the `describe`, on one virtual time. They must close their databases, and wait with
+ * `pause`.
+ */
 export const useVirtualTime = (): void => {
   let stop: (() => void) | undefined
   beforeAll(() => {

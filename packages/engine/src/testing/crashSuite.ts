@@ -176,10 +176,10 @@ export const crashSuite = (name: string, harness: CrashHarness): void => {
           yield* before.engine.write(batchOf(numbered(1)), { sync: true })
           yield* store.crash(0)
           const after = yield* store.open
-          const late = yield* Effect.flip(
+          const late = yield* Effect.result(
             before.engine.write(new WriteBatch().deleteFrom("default", bytes()), { sync: true })
           )
-          expect(late).toBeInstanceOf(EngineError)
+          expect(late).toMatchObject({ failure: expect.any(EngineError) })
           expect(dumpView(after.engine.latest)).toEqual(dumpView(after.engine.latest))
           const twin = new NaiveState()
           twin.apply(numbered(1))

@@ -1,6 +1,7 @@
 /**
- * A deadline in a test only ends a wait that would last for ever. `TEST_TIME_SCALE` multiplies all of them, for a machine that is
- * slow or busy. The name has no `REEFKV_`, because the programs under test read such variables as their settings.
+ * A deadline in a test only ends a wait that would last for ever. `TEST_TIME_SCALE` multiplies all of them, for a
+ * machine that is slow or busy. The name has no `REEFKV_`, because the programs under test read such variables as their
+ * settings.
  */
 
 /** Keeps the longest deadline below the limit of a JavaScript timer, which would ring at once. */
