@@ -233,7 +233,7 @@ test("every file of the hunt, every workload and every planted bug is in a job",
   expect(
     Object.keys(partsOfFiles).filter((file) => !readFileSync(join(root, file), "utf8").includes("inPart("))
   ).toEqual([])
-  expect(jobs.map(({ name }) => name)).toContain("released/0.4")
+  expect(jobs.map(({ name }) => name)).toContain("released/0.4:1")
 
   const dependsOnSeed = (job: Job) => !Bun.deepEquals([job.args(1), job.env?.(1)], [job.args(2), job.env?.(2)])
   expect(jobs.filter((job) => job.isSeeded !== dependsOnSeed(job))).toEqual([])

@@ -150,11 +150,15 @@ const clientJobs = (): ReadonlyArray<Job> =>
 
 /** The tests of earlier releases cannot run against today's source. */
 const firstTestedRelease = "0.4.0"
+const partsOfRelease = 10
 
 const releaseJobs = (): ReadonlyArray<Job> =>
   Array.from(readFileSync(join(root, "CHANGELOG.md"), "utf8").matchAll(/^## (\d+\.\d+)\.0\b/gm), ([, name]) => name!)
     .filter((name) => Bun.semver.order(`${name}.0`, firstTestedRelease) >= 0)
-    .map((name) => online(`released/${name}`, "scripts/released/main.ts", "--system", "--release", name))
+    .flatMap((name) => {
+      const job = online(`released/${name}`, "scripts/hunt/releasedPart.ts", name)
+      return inParts({ ...job, skipMessage: /^skipped: this part/m }, partsOfRelease)
+    })
 
 export const allJobs = (): ReadonlyArray<Job> =>
   [testJobs, workloadJobs, plantedBugJobs, damageJobs, lifeJobs, chaosJobs, clientJobs, releaseJobs].flatMap((jobs) =>
