@@ -2,6 +2,7 @@
 
 import { join } from "node:path"
 import { commandOf } from "@reefkv/process/testing"
+import { commits, lockings, type Offers } from "./ledgerJudge.ts"
 
 /** Commands that must answer for a language's programs to be run. */
 export const languages = {
@@ -52,7 +53,8 @@ export const builds = {
         "Raw.java",
         "Transactions.java",
         "Failover.java",
-        "Deaths.java"
+        "Deaths.java",
+        "Ledger.java"
       ]
     ]
   },
@@ -193,6 +195,27 @@ export const dyingPrograms: ReadonlyArray<Pick<Program, "name" | "build" | "run"
     build: "client-py",
     run: (output, address) => [join(output, "bin", "python"), "-B", folder("python", "deaths.py"), address],
     commitsOnce: true
+  }
+]
+
+/** See ledger.ts. */
+export const ledgerPrograms: ReadonlyArray<Pick<Program, "name" | "build" | "run"> & Offers> = [
+  ...(["client-go", "client-go-v2.0.7"] as const).map((build) => ({
+    name: build,
+    build,
+    run: (output: string, address: string) => [output, "-pd", address, "-ledger"],
+    commits,
+    lockings,
+    namesProtocol: true
+  })),
+  { name: "client-rust", build: "client-rust", run: rustRun("ledger"), commits, lockings },
+  { name: "client-java", build: "client-java", run: javaRun("Ledger"), commits: ["2pc"], lockings: ["optimistic"] },
+  {
+    name: "client-py",
+    build: "client-py",
+    run: (output, address) => [join(output, "bin", "python"), "-B", folder("python", "ledger.py"), address],
+    commits: ["2pc"],
+    lockings
   }
 ]
 

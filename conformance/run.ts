@@ -3,10 +3,11 @@
  * clients; see programs.ts. Then it runs the examples of docs/guide/test.md. A language that is not installed is
  * skipped, and the run says so. The last line is `N passed, N failed`, and counts groups of checks; see counts.ts.
  *
- * `--short`, also after a suite: only the clients of `shortBuilds`, as in CI.
+ * `--short`, also after a suite: only the ledger and the clients of `shortBuilds`, as in CI.
  * `bun run conformance build`: only builds the programs.
  * `bun run conformance failover`: only kills a node under the clients; see failover.ts.
  * `bun run conformance deaths`: only reads the commits of dead clients; see deaths.ts.
+ * `bun run conformance ledger`: only checks that acknowledged commits are visible; see ledger.ts.
  * `bun run conformance containers`: builds and runs what deploy/ has for Docker; see containers.ts.
  * `bun run conformance h2spec`: tests HTTP/2 on the ports of a scheduler and a store; see h2spec.ts.
  * `bun run conformance pd PATH`: runs stores and client under the real PD whose binary is at PATH; see pd.ts.
@@ -24,6 +25,7 @@ import { runDeaths } from "./deaths.ts"
 import { runFailover } from "./failover.ts"
 import { readGuide } from "./guide/readGuide.ts"
 import { runH2spec } from "./h2spec.ts"
+import { runLedger } from "./ledger.ts"
 import { runPd } from "./pd.ts"
 import {
   apiVersions,
@@ -33,6 +35,7 @@ import {
   failoverPrograms,
   type Language,
   languages,
+  ledgerPrograms,
   type Program,
   programs
 } from "./programs.ts"
@@ -44,12 +47,19 @@ const errorCharactersMax = 2_000
 /** Kept between runs and clones, as Go and Maven keep their caches, so that only changes are built. */
 const builtFolder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "reefkv-conformance")
 
-/** The other clients take minutes to build. client-py is a binding of client-rust. */
+/** With `--short` the ledger runs all its clients, and the other tests only these. client-py wraps client-rust. */
 const shortBuilds: ReadonlyArray<BuildName> = ["client-go", "client-java", "client-py"]
+const ledgerBuilds: ReadonlyArray<BuildName> = ledgerPrograms.map(({ build }) => build)
 const isShort = process.argv.includes("--short")
+const [suite, path, name] = process.argv.slice(2).filter((argument) => argument !== "--short")
 
 const isChosen = (name: BuildName, installed: ReadonlyArray<Language>): boolean =>
   installed.includes(builds[name].language) && (!isShort || shortBuilds.includes(name))
+
+const isBuilt = (name: BuildName, installed: ReadonlyArray<Language>): boolean =>
+  ledgerBuilds.includes(name)
+    ? installed.includes(builds[name].language)
+    : suite !== "ledger" && isChosen(name, installed)
 
 const seconds = (sinceMs: number): string => `${((performance.now() - sinceMs) / 1000).toFixed(1)} s`
 
@@ -70,7 +80,7 @@ const buildAll = async (installed: ReadonlyArray<Language>): Promise<ReadonlySet
   const failed = new Set<BuildName>()
   for (const name of Object.keys(builds) as ReadonlyArray<BuildName>) {
     const { commands, folder: cwd } = builds[name]
-    if (!isChosen(name, installed)) continue
+    if (!isBuilt(name, installed)) continue
     const started = performance.now()
     for (const command of commands(join(builtFolder, name))) {
       if ((await Bun.spawn([...command], { cwd, stdout: "inherit", stderr: "inherit" }).exited) === 0) continue
@@ -107,7 +117,6 @@ const finish = (passed: number, failed: number): never => {
   process.exit(failed === 0 ? 0 : 1)
 }
 
-const [suite, path, name] = process.argv.slice(2).filter((argument) => argument !== "--short")
 if (suite === "suites") {
   if (path === undefined) {
     console.error("give the folder of a checkout of github.com/tikv/client-go after `suites`")
@@ -142,10 +151,12 @@ if (suite === "pd") {
   finish(passed, failed)
 }
 const known = Object.keys(languages) as ReadonlyArray<Language>
-const wanted = known.filter((language) => [undefined, "build", "deaths", "failover", language].includes(suite))
+const wanted = known.filter((language) =>
+  [undefined, "build", "deaths", "failover", "ledger", language].includes(suite)
+)
 if (wanted.length === 0) {
   console.error(
-    `unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, deaths, failover, h2spec, pd, suites`
+    `unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, deaths, failover, h2spec, ledger, pd, suites`
   )
   process.exit(2)
 }
@@ -167,10 +178,12 @@ const add = (counts: Counts): void => {
   passed += counts.passed
   failed += counts.failed
 }
-const runnable = <One extends Pick<Program, "build" | "run">>(all: ReadonlyArray<One>) =>
+const runnable = <One extends Pick<Program, "build" | "run">>(all: ReadonlyArray<One>, isWanted = isChosen) =>
   all
-    .filter(({ build }) => isChosen(build, installed) && !failedBuilds.has(build))
+    .filter(({ build }) => isWanted(build, installed) && !failedBuilds.has(build))
     .map((one) => ({ ...one, command: (address: string) => one.run(join(builtFolder, one.build), address, "") }))
+if (suite !== "deaths" && suite !== "failover") add(await runLedger(runnable(ledgerPrograms, isBuilt)))
+if (suite === "ledger") finish(passed, failed)
 if (suite !== "deaths") for (const counts of await runFailover(runnable(failoverPrograms))) add(counts)
 if (suite === "failover") finish(passed, failed)
 const directory = await mkdtemp(join(tmpdir(), "reefkv-conformance-"))

@@ -99,7 +99,15 @@ func main() {
 	transactions := flag.Bool("transactions", false, "use the txnkv client instead")
 	failover := flag.Bool("failover", false, "only write transactions while a node is killed")
 	writer := flag.Bool("writer", false, "only run the transactions that the standard input orders")
+	ledger := flag.Bool("ledger", false, "only be a writer of the ledger")
 	flag.Parse()
+	if *ledger {
+		if err := writeLedger(context.Background(), *pd); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 
 	started := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)

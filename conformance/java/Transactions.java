@@ -76,6 +76,10 @@ public class Transactions extends Suite {
     void commit() {
       long commitTs = now();
       commitPrimary(commitTs);
+      commitSecondaries(commitTs);
+    }
+
+    void commitSecondaries(long commitTs) {
       List<ByteWrapper> others =
           keys.stream().skip(1).map(key -> new ByteWrapper(key.toByteArray())).collect(Collectors.toList());
       committer.commitSecondaryKeys(others.iterator(), commitTs, patienceMs);

@@ -9,6 +9,7 @@ mod client;
 mod cluster;
 mod deaths;
 mod failover;
+mod ledger;
 mod pessimistic;
 mod raw;
 mod stopped;
@@ -62,6 +63,9 @@ fn options() -> Option<Options> {
 #[tokio::main]
 async fn main() {
     if let [_, address, action, names @ ..] = std::env::args().collect::<Vec<_>>().as_slice() {
+        if action == "ledger" {
+            return ledger::run(address).await.expect("the client connects");
+        }
         if action == "die" || action == "read" {
             return deaths::run(address, action == "die", names).await.expect("the transactions succeed");
         }
