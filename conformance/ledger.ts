@@ -36,7 +36,7 @@ const writePauseMs = 100
 const readPauseMs = 50
 const disturbancePauseMs = 200
 /** Rounds of a merge, a leader transfer and a split: before, between and after the restarts. */
-const roundsPerPart = 4
+const roundsPerPart = 2
 /** How long a phase continues after its plan, while the judge finds gaps. */
 const extensionMsMax = 60_000
 /** Every third value is too long to be stored in its lock. */

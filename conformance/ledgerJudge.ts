@@ -87,6 +87,8 @@ export interface Verdict {
   /** At most one for each transaction. */
   readonly faults: ReadonlyArray<{ readonly kind: Fault; readonly entry: Entry }>
   readonly gaps: ReadonlyArray<string>
+  /** It explains the gaps of a client that has stopped working. */
+  readonly lastError: string | undefined
 }
 
 const faultColumns = {
@@ -155,7 +157,8 @@ export const judge = (mode: Mode, run: Run, reads: Reads): Verdict => {
     const kind = faultOf(entry, reads)
     if (kind !== undefined) faults.push({ kind, entry })
   }
-  return { mode, totals, faults, gaps: phases.flatMap((phase) => gapsOf(mode, phase, run)) }
+  const lastError = run.entries.findLast((entry) => entry.mode === mode && entry.outcome !== "acknowledged")?.detail
+  return { mode, totals, faults, lastError, gaps: phases.flatMap((phase) => gapsOf(mode, phase, run)) }
 }
 
 const detailCharactersMax = 400
@@ -172,13 +175,14 @@ export const reportOf = (verdicts: ReadonlyArray<Verdict>): string => {
       ...columns.map((column) => faults.filter(({ kind }) => faultColumns[kind] === column).length)
     ])
   )
-  const failures = verdicts.flatMap(({ faults, gaps, mode }) => {
+  const failures = verdicts.flatMap(({ faults, gaps, lastError = "none", mode }) => {
     const examples = Array.from(Map.groupBy(faults, ({ kind }) => kind).values(), (same) => {
       const { entry, kind } = same[0]!
       const answer = `${entry.outcome} ${entry.detail.slice(0, detailCharactersMax)}`
       return `${same.length} ${kind}, such as ${entry.keys.join(" ")} in the ${entry.phase} phase: ${answer}`
     })
-    return [...examples, ...gaps].map((text) => `FAIL ${nameOf(mode)}: ${text}`)
+    const explanation = gaps.length === 0 ? [] : [`the last error: ${lastError.slice(0, detailCharactersMax)}`]
+    return [...examples, ...gaps, ...explanation].map((text) => `FAIL ${nameOf(mode)}: ${text}`)
   })
   return [row("", [...outcomes, ...columns]), ...table, ...failures].join("\n")
 }
