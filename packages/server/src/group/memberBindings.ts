@@ -5,6 +5,7 @@ import { pdpb, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { guardBindings } from "../access/guardBindings.ts"
 import type { PortAccess } from "../access/PortAccess.ts"
+import { libraryOf } from "../store/tikv/misreadReplies.ts"
 import { raftBindings } from "../store/tikv/raftStreams.ts"
 import { defaultTikvLimits } from "../store/tikv/TikvCalls.ts"
 import { leaderOf, type MemberPort, noLeaderText } from "./Dispatch.ts"
@@ -61,7 +62,7 @@ export const memberBindings = Effect.fnUntraced(function* (
   return [
     ...guardBindings(peerAccess, ofPeers),
     ...makeHealth(["pdpb.PD"]).bindings,
-    unary(PD.methods.GetMembers, (_, reply) => {
+    unary(PD.methods.GetMembers, (_, reply, call) => {
       // A store takes the address at which a list of one was answered for that of the member.
       const knowsGroup = member.router() !== undefined || (member.isStandby() && view.members().length > 1)
       if (!knowsGroup) return reply.fail(GrpcCode.unavailable, noLeaderText(member))
@@ -70,6 +71,11 @@ export const memberBindings = Effect.fnUntraced(function* (
         Effect.map(Effect.andThen(afterTransfer, member.confirmed), (term) => {
           const known = view.leader()
           const named = term !== undefined ? view.self : known?.id === view.self.id ? undefined : known
+          // client-py keeps a list without a leader, and from then on panics in each attempt to reconnect. client-rust,
+          // which has the same user agent, treats that list as an error. Source: `try_connect_leader` in pd/cluster.rs.
+          if (named === undefined && libraryOf(call) === "tonic") {
+            return reply.fail(GrpcCode.unavailable, noLeaderText(member))
+          }
           const leader = named && toPdMember(named, scheme)
           const members = view.members().map((one) => toPdMember(one, scheme))
           reply.send(pdpb.GetMembersResponse.create({ header: header(), members, leader, etcdLeader: leader }))

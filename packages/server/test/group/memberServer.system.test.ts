@@ -1,6 +1,7 @@
 /** Three members with TLS in this process, on real ports: what followers answer, forward and refuse. */
 import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { connect } from "node:http2"
 import { request } from "node:https"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -34,6 +35,26 @@ const http = (tls: Tls, address: string, method: string, path: string, headers =
       .end()
   })
 
+/** Returns the gRPC status of GetMembers. A GrpcChannel cannot set its user agent. */
+const statusForPython = (tls: Tls, address: string) =>
+  Effect.callback<number, Error>((resume) => {
+    const { ca, cert, key } = tls.current()
+    const session = connect(`https://${address}`, { ca, cert, key })
+    const headers = { "content-type": "application/grpc", te: "trailers", "user-agent": "tonic/0.9.2" }
+    const onHeaders = ({ "grpc-status": status }) => {
+      if (status === undefined) return
+      session.close()
+      resume(Effect.succeed(Number(status)))
+    }
+    session
+      .request({ ":method": "POST", ":path": PD.methods.GetMembers.path, ...headers })
+      .on("response", onHeaders)
+      .on("trailers", onHeaders)
+      .on("error", (error) => resume(Effect.fail(error)))
+      .resume()
+      .end(Buffer.alloc(5))
+  })
+
 const certificates = Effect.fnUntraced(function* (folder: string) {
   const { issue, makeAuthority } = yield* Effect.promise(loadIssuer)
   const authority = yield* Effect.promise(() => makeAuthority("ours", 1))
@@ -59,7 +80,7 @@ const rules = {
   ])
 }
 
-const program = Effect.gen(function* () {
+const startGroup = Effect.gen(function* () {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-group-"))
   yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(folder, { recursive: true })))
   const tls = yield* certificates(folder)
@@ -83,6 +104,11 @@ const program = Effect.gen(function* () {
     }),
     { concurrency: "unbounded" }
   )
+  return { members, seats, tls }
+})
+
+const program = Effect.gen(function* () {
+  const { members, seats, tls } = yield* startGroup
   type Member = (typeof members)[number]
   const listOf = ({ app }: Member) => app.unary(PD.methods.GetMembers, pdpb.GetMembersRequest.create())
   const ledAt = (member: Member) =>
@@ -183,3 +209,14 @@ const program = Effect.gen(function* () {
 
 test("followers list the members, refuse PD's calls and forward the rest, within each client's rights", () =>
   Effect.runPromise(program.pipe(Effect.scoped, Effect.provide(Logger.layer([])))))
+
+test("without a leader, GetMembers fails for client-py, which cannot reconnect after a list without one", () =>
+  Effect.gen(function* () {
+    const { members, tls } = yield* startGroup
+    const [last, ...others] = members
+    const list = last.app.unary(PD.methods.GetMembers, pdpb.GetMembersRequest.create())
+    yield* eventually(Effect.filterOrFail(statusForPython(tls.app, last.address), (status) => status === 0))
+    for (const { scope } of others) yield* Scope.close(scope, Exit.void)
+    yield* eventually(Effect.filterOrFail(list, ({ leader }) => leader === undefined))
+    expect(yield* statusForPython(tls.app, last.address)).toBe(GrpcCode.unavailable)
+  }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise))
