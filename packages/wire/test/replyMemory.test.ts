@@ -1,14 +1,11 @@
 import { expect, test } from "bun:test"
 import { seedRange } from "../../../scripts/testSeed.ts"
 import { planFor, replyBytesOf, usualPlan } from "../src/internal/memory.ts"
-import {
-  CLIENT_WAITERS_MAX,
-  type ReplyClient,
-  ReplyMemory,
-  SMALL_REPLY_BYTES,
-  STALLED_MS,
-  type WaitEnd
-} from "../src/internal/ReplyMemory.ts"
+import { SMALL_REPLY_BYTES } from "../src/replies/Budget.ts"
+import type { ReplyClient } from "../src/replies/ReplyAccount.ts"
+import { ReplyMemory } from "../src/replies/ReplyMemory.ts"
+import { STALLED_MS } from "../src/replies/StallDetector.ts"
+import { CLIENT_WAITERS_MAX, type WaitEnd } from "../src/replies/WaitQueue.ts"
 
 const mib = 1024 * 1024
 

@@ -1,14 +1,8 @@
-export { PacedWriter } from "./PacedWriter.ts"
-export { processReplies } from "./processReplies.ts"
-export {
-  noMemoryText,
-  ReplyAccount,
-  ReplyClient,
-  ReplyMemory,
-  Reservation,
-  SMALL_REPLY_BYTES,
-  STALLED_MS,
-  stalledText,
-  type WaitEnd,
-  waitersText
-} from "./ReplyMemory.ts"
+export { SMALL_REPLY_BYTES } from "../replies/Budget.ts"
+export { PacedWriter } from "../replies/PacedWriter.ts"
+export { processReplies } from "../replies/processReplies.ts"
+export { ReplyAccount, ReplyClient } from "../replies/ReplyAccount.ts"
+export { ReplyMemory } from "../replies/ReplyMemory.ts"
+export { Reservation } from "../replies/Reservation.ts"
+export { STALLED_MS, stalledText } from "../replies/StallDetector.ts"
+export { noMemoryText, type WaitEnd, waitersText } from "../replies/WaitQueue.ts"

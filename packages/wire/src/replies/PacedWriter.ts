@@ -2,7 +2,7 @@
  * Passes bytes to a socket in pieces, as the socket takes them. A single large write would show no progress until its end, so a slow
  * reader could not be told from one that has stopped. The account counts each buffer until all of it is sent.
  */
-import type { ReplyAccount } from "./ReplyMemory.ts"
+import type { ReplyAccount } from "./ReplyAccount.ts"
 
 const pieceBytes = 64 * 1024
 

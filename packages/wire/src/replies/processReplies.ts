@@ -1,5 +1,5 @@
 /** The one ReplyMemory of this process, which all its ports and the guests of its directories share. */
-import { type MemoryPlan, replyBytesOf, usualPlan } from "./memory.ts"
+import { type MemoryPlan, replyBytesOf, usualPlan } from "../internal/memory.ts"
 import { ReplyMemory } from "./ReplyMemory.ts"
 
 interface Timers {
