@@ -1,6 +1,6 @@
 /**
- * A gRPC server over HTTP/2. `http2/` implements HTTP/2 and `ServerCall.ts` a call; this file owns the
- * connections and the stop of the server.
+ * A gRPC server over HTTP/2. `http2/` implements HTTP/2, `Calls.ts` accepts calls and `ServerCall.ts` runs one. This
+ * file owns the connections and the stop of the server.
  *
  * States: open (accepts connections) → stopping (no new connections or calls; handlers are notified and finish) →
  * closed. Closing the scope stops the server; after `graceMs` it closes the remaining connections.
@@ -14,11 +14,11 @@ import { Memory } from "@reefkv/wire/internal/memory"
 import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Effect, type Scope } from "effect"
 import type { Binding, Call } from "./Binding.ts"
+import { Calls } from "./Calls.ts"
 import { isOfDeno } from "./denoAgent.ts"
 import { ListenError } from "./GrpcStatus.ts"
 import { Http2Session } from "./http2/Http2Session.ts"
 import { kernelQueueOf } from "./kernelQueue.ts"
-import { Calls } from "./ServerCall.ts"
 import { certificateNameOf } from "./tls/certificateName.ts"
 
 const MIB = 1024 * 1024

@@ -14,211 +14,34 @@
  * compressed.
  */
 
-import { gunzipSync, inflateSync } from "node:zlib"
 import { requestTooLarge } from "@reefkv/wire"
-import {
-  type ReplyAccount,
-  type ReplyClient,
-  stalledText,
-  type WaitEnd,
-  waitersText
-} from "@reefkv/wire/internal/replies"
+import { type ReplyAccount, stalledText, type WaitEnd, waitersText } from "@reefkv/wire/internal/replies"
 import type { Binding, Call, Flow, Inbound, Outbound, Reply, Sink } from "./Binding.ts"
-import { codeTrailer, drainHeader, notStartedTrailer } from "./drain.ts"
+import { codeTrailer, drainHeader } from "./drain.ts"
 import { GrpcCode } from "./GrpcStatus.ts"
-import type { HeaderList } from "./http2/HpackDecoder.ts"
 import type { Http2Stream, StreamListener } from "./http2/Http2Stream.ts"
 import { headerBlock } from "./http2/headerBlock.ts"
 import { MessageReader, type MessageReceiver } from "./MessageReader.ts"
-import { refuseAsNotGrpc } from "./notGrpc.ts"
+import { type Decompress, decompressors, type NewCall, type Peer } from "./requestHeaders.ts"
+import { headersBlock, notStartedHeader, okBlock, responseHeaders, statusHeaders } from "./responseHeaders.ts"
 
-// ---- header blocks
-
-const responseHeaders = [
-  [":status", "200"],
-  ["content-type", "application/grpc"],
-  ["grpc-accept-encoding", "identity,deflate,gzip"]
-] as const
-const headersBlock = headerBlock(responseHeaders)
-const okBlock = headerBlock([["grpc-status", String(GrpcCode.ok)]])
-
-/** The longest status message; longer ones are truncated, because headers must fit into one frame. */
-const messageBytesMax = 4_096
-
-/** Percent-encodes the UTF-8 bytes of the message, except printable ASCII other than `%`. */
-const statusHeaders = (code: number, message: string): Array<readonly [string, string]> => {
-  let text = ""
-  for (const byte of Buffer.from(message, "utf8").subarray(0, messageBytesMax)) {
-    const plain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25
-    text += plain ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, "0")}`
-  }
-  return [
-    ["grpc-status", String(code)],
-    ["grpc-message", text]
-  ]
-}
-
-const notStartedHeader = [notStartedTrailer, "1"] as const
-
-// ---- all calls of a server
-
-/** The client of a connection; see Call. */
-export interface Peer {
-  readonly address: string
-  readonly certificateName: string | undefined
-  /** The server has accepted one of its calls. */
-  isAccepted: boolean
-  readonly replies: ReplyClient
-  /** See kernelQueue.ts. */
-  readonly kernelQueue: () => number | undefined
-}
-
-export class Calls {
-  private readonly bindings = new Map<string, Binding>()
-  private readonly receiveBytesMax: number
-  private readonly heldBytesMax: number
-  private readonly refusalOf: ((call: Call) => string | undefined) | undefined
-  /** See HELD_BYTES_MAX in GrpcServer.ts. */
-  heldBytes = 0
-  /** The responses that have not been sent completely. ReplyMemory bounds them. */
-  unsentBytes = 0
-  /** Calls without a status. */
-  private readonly openCalls = new Set<ServerCall>()
-  /** The number of HTTP/2 streams with a call, including those that still send responses. */
-  private streams = 0
-  stopping = false
-  private onIdle = (): void => {}
-
-  constructor(
-    bindings: ReadonlyArray<Binding>,
-    receiveBytesMax: number,
-    heldBytesMax: number,
-    refusalOf?: (call: Call) => string | undefined
-  ) {
-    this.receiveBytesMax = receiveBytesMax
-    this.heldBytesMax = heldBytesMax
-    this.refusalOf = refusalOf
-    for (const binding of bindings) {
-      if (this.bindings.has(binding.path)) throw new Error(`GrpcServer: ${binding.path} is bound twice`)
-      this.bindings.set(binding.path, binding)
-    }
-  }
-
-  get openCount(): number {
-    return this.openCalls.size
-  }
-  get isFull(): boolean {
-    return this.heldBytes > this.heldBytesMax
-  }
-
-  open(stream: Http2Stream, headers: HeaderList, peer: Peer): void {
-    const path = valueOf(headers, ":path") ?? ""
-    if (!isGrpc(headers)) {
-      refuseAsNotGrpc(stream, valueOf(headers, ":method") === "HEAD")
-      return
-    }
-    const binding = this.bindings.get(path)
-    const encoding = valueOf(headers, "grpc-encoding") ?? "identity"
-    if (this.stopping) {
-      refuse(stream, GrpcCode.unavailable, "the server is stopping")
-      return
-    }
-    if (binding === undefined) {
-      refuse(stream, GrpcCode.unimplemented, `the server has no method ${path}`)
-      return
-    }
-    if (!(encoding in decompressors)) {
-      refuse(stream, GrpcCode.unimplemented, `requests compressed with ${encoding} are not supported`)
-      return
-    }
-    const about = callOf(path, headers, peer)
-    const refusal = this.refusalOf?.(about)
-    if (refusal !== undefined) {
-      refuse(stream, GrpcCode.unauthenticated, refusal)
-      return
-    }
-    peer.isAccepted = true
-    this.streams++
-    const call = new ServerCall(
-      this,
-      stream,
-      binding,
-      about,
-      peer,
-      encoding,
-      binding.receiveBytesMax ?? this.receiveBytesMax
-    )
-    this.openCalls.add(call)
-    stream.listen(call)
-    call.begin()
-  }
-
-  /** Notifies all open calls; calls `done` when the last stream is closed. */
-  stop(done: () => void): void {
-    this.stopping = true
-    this.onIdle = done
-    for (const call of [...this.openCalls]) call.stop()
-    if (this.streams === 0) done()
-  }
-
-  onFinished(call: ServerCall): void {
-    this.openCalls.delete(call)
-  }
-  onOver(): void {
-    this.streams--
-    if (this.streams === 0) this.onIdle()
-  }
+/** What a call reports to its server. See Calls.ts. */
+export interface CallOwner {
+  /** The incomplete requests of all calls exceed their limit. */
+  readonly isFull: boolean
+  /** Counts bytes of requests whose handler has not started. A negative number releases them. */
+  holdRequests(bytes: number): void
+  /** Counts bytes of unsent responses. A negative number releases them. */
+  holdResponses(bytes: number): void
+  /** The call has a status, or its client is gone. */
+  onFinished(call: ServerCall): void
+  /** The call's HTTP/2 stream is closed. */
+  onOver(): void
 }
 
 const heldTooMuch = "the server holds too many incomplete requests; try again later"
 
 const lateText = "timed out while the client had too many unread responses"
-
-const refuse = (stream: Http2Stream, code: number, message: string): void =>
-  stream.headers(headerBlock([...responseHeaders, ...statusHeaders(code, message), notStartedHeader]), true)
-
-const valueOf = (headers: HeaderList, name: string): string | undefined => {
-  for (let i = 0; i < headers.length; i++) if (headers[i]![0] === name) return headers[i]![1]
-  return undefined
-}
-
-const isGrpc = (headers: HeaderList): boolean => {
-  if (valueOf(headers, ":method") !== "POST") return false
-  const type = valueOf(headers, "content-type") ?? ""
-  return type === "application/grpc" || type.startsWith("application/grpc+") || type.startsWith("application/grpc;")
-}
-
-/** It gets its account once the call is accepted. */
-type NewCall = Omit<Call, "replies"> & { replies: ReplyAccount | undefined }
-
-const callOf = (path: string, headers: HeaderList, peer: Peer): NewCall => {
-  const { address, certificateName } = peer
-  const timeoutMs = timeoutOf(valueOf(headers, "grpc-timeout"))
-  return {
-    path,
-    peer: address,
-    connection: peer,
-    certificateName,
-    metadata: (name) => valueOf(headers, name),
-    deadlineEpochMs: timeoutMs === undefined ? undefined : Date.now() + timeoutMs,
-    replies: undefined
-  }
-}
-
-const timeoutUnitsMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 }
-const timeoutOf = (text: string | undefined): number | undefined => {
-  const match = text === undefined ? null : /^(\d{1,8})([HMSmun])$/.exec(text)
-  return match === null ? undefined : Number(match[1]) * timeoutUnitsMs[match[2]!]!
-}
-
-type Decompress = (bytes: Uint8Array, bytesMax: number) => Uint8Array
-const decompressors: Readonly<Record<string, Decompress | undefined>> = {
-  identity: undefined,
-  gzip: (bytes, maxOutputLength) => gunzipSync(bytes, { maxOutputLength }),
-  deflate: (bytes, maxOutputLength) => inflateSync(bytes, { maxOutputLength })
-}
-
-// ---- one call
 
 /** The prefix of a sent message: one flag byte and the length. Reused, so a receiver that keeps it must copy it. */
 const messageHead = Buffer.alloc(5)
@@ -227,7 +50,7 @@ const messageHead = Buffer.alloc(5)
 const noMessages: Array<Uint8Array> = []
 
 export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8Array>, Sink<Uint8Array>, Flow {
-  private readonly calls: Calls
+  private readonly calls: CallOwner
   private readonly stream: Http2Stream
   private readonly binding: Binding
   private readonly call: Call
@@ -262,7 +85,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   private halfCloseTold = false
 
   constructor(
-    calls: Calls,
+    calls: CallOwner,
     stream: Http2Stream,
     binding: Binding,
     call: NewCall,
@@ -316,12 +139,12 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   }
 
   private holdRequest(bytes: number): void {
-    this.calls.heldBytes += bytes - this.requestHeld
+    this.calls.holdRequests(bytes - this.requestHeld)
     this.requestHeld = bytes
     if (bytes > 0 && this.calls.isFull) this.abort(GrpcCode.resourceExhausted, heldTooMuch)
   }
   private releaseResponses(): void {
-    this.calls.unsentBytes -= this.responsesHeld
+    this.calls.holdResponses(-this.responsesHeld)
     this.replies.hold(-this.responsesHeld)
     this.responsesHeld = 0
   }
@@ -422,7 +245,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     // The connection may have failed without a reset of this stream.
     this.reset()
     this.releaseResponses()
-    this.calls.heldBytes -= this.requestHeld
+    this.calls.holdRequests(-this.requestHeld)
     this.requestHeld = 0
     this.replies.close()
     this.calls.onOver()
@@ -519,7 +342,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     messageHead.writeUInt32BE(response.length, 1)
     if (this.stream.send(messageHead, response)) return true
     this.responsesHeld += response.length
-    this.calls.unsentBytes += response.length
+    this.calls.holdResponses(response.length)
     this.replies.hold(response.length)
     if (this.binding.kind === "bidi" && this.replies.isOverShare) {
       this.isHeldBack = true
