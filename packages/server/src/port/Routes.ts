@@ -29,6 +29,11 @@ export interface Route {
   readonly handler: RouteHandler
 }
 
+export const get = (path: string, handler: RouteHandler): Route => ({ method: "GET", path, handler })
+export const post = (path: string, handler: RouteHandler): Route => ({ method: "POST", path, handler })
+export const put = (path: string, handler: RouteHandler): Route => ({ method: "PUT", path, handler })
+export const del = (path: string, handler: RouteHandler): Route => ({ method: "DELETE", path, handler })
+
 export const refuse = (status: number, message: string): Effect.Effect<never, HttpRefusal> =>
   Effect.fail(new HttpRefusal(status, message))
 
@@ -40,6 +45,10 @@ export const jsonBody = (request: HttpRequest): Effect.Effect<unknown, HttpRefus
       ? Effect.succeed(parsed.success)
       : refuse(400, `the body is not JSON: ${parsed.failure instanceof Error ? parsed.failure.message : "unreadable"}`)
   })
+
+/** The value that a schema has decoded; fails with 400 and the schema's message. */
+export const decoded = <A>(result: Result.Result<A, { readonly message: string }>): Effect.Effect<A, HttpRefusal> =>
+  Result.isSuccess(result) ? Effect.succeed(result.success) : refuse(400, result.failure.message)
 
 /** Parses a positive integer from the path; fails with 400. */
 export const idParam = (name: string, value: string | undefined): Effect.Effect<number, HttpRefusal> => {

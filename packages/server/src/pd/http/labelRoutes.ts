@@ -3,16 +3,13 @@ import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { json } from "../../port/HttpServer.ts"
-import { idParam, jsonBody, type Route, refuse } from "../../port/Routes.ts"
+import { del, get, idParam, jsonBody, post, type Route, refuse } from "../../port/Routes.ts"
 import { storeJson } from "./regionJson.ts"
 
 const isLabels = Schema.is(Schema.Record(Schema.String, Schema.String))
 
 export const labelRoutes = (scheduler: SchedulerServiceShape): ReadonlyArray<Route> => {
   const v1 = "/pd/api/v1"
-  const get = (path: string, handler: Route["handler"]): Route => ({ method: "GET", path, handler })
-  const post = (path: string, handler: Route["handler"]): Route => ({ method: "POST", path, handler })
-  const del = (path: string, handler: Route["handler"]): Route => ({ method: "DELETE", path, handler })
   const members = Effect.map(scheduler.stores, (all) =>
     all.filter(({ store }) => store.state !== metapb.StoreState.Tombstone)
   )
