@@ -1,0 +1,81 @@
+/** The input of `findProblems`, and the facts that its checks share. */
+import type { StoreId } from "@reefkv/wire"
+import type { BackupReport } from "@reefkv/wire/internal/backupReport"
+import type { RegionInfo } from "../cluster/RegionInfo.ts"
+import { votersAmong } from "../cluster/replicaCounts.ts"
+import { isOffline, type StoreInfo } from "../cluster/StoreInfo.ts"
+import type { Change, Stall } from "../cluster/wanted.ts"
+import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
+import type { CollectionStatus } from "../contract/CollectionStatus.ts"
+import type { Liveness } from "../contract/SchedulerService.ts"
+import { takesNoWrites } from "../health/Fault.ts"
+import type { Notice } from "../health/Notices.ts"
+import type { Verdict } from "../health/Verdict.ts"
+import type { Named } from "./faultProblems.ts"
+import { findRegionProblems } from "./regionProblems.ts"
+import type { SpaceNow } from "./spaceProblems.ts"
+import { adviceIfStalled, stallsBesideLosses } from "./stallProblems.ts"
+
+export interface ClusterNow {
+  readonly bootstrapped: boolean
+  readonly isHalfRestored?: boolean
+  readonly config: SchedulerConfig
+  /** Monotonic milliseconds, as in `StoreInfo.heardMs`. */
+  readonly nowMs: number
+  /** How far the time of the timestamps is ahead of the wall clock; negative if it is behind. */
+  readonly aheadOfClockMs?: number
+  readonly gc?: CollectionStatus
+  readonly backups?: ReadonlyArray<BackupReport>
+  readonly stores: ReadonlyArray<StoreInfo>
+  readonly livenessOf: (store: StoreInfo) => Liveness
+  readonly regions: Iterable<RegionInfo>
+  readonly verdict?: Verdict
+  /** What the checkers and balancers know. Without it, each change counts as making progress. */
+  readonly stalls?: ReadonlyArray<Stall>
+  readonly mayLead?: SpaceNow["mayLead"]
+  readonly reliefOf?: SpaceNow["reliefOf"]
+  /** The name and notices of a scheduler that runs alone. A group reports those of its members itself. */
+  readonly scheduler?: (Named & { readonly notices: ReadonlyArray<Notice> }) | undefined
+}
+
+export interface Survey extends Pick<ClusterNow, "config" | "livenessOf" | "nowMs"> {
+  /** The stores, without tombstones. */
+  readonly members: ReadonlyArray<StoreInfo>
+  /** The members that are not being removed. */
+  readonly staying: ReadonlyArray<StoreInfo>
+  readonly regions: ReturnType<typeof findRegionProblems>
+  readonly space: SpaceNow
+  readonly isOutOfService: (id: StoreId) => boolean
+  /** Replaces advice that says that the scheduler makes the change by itself. */
+  readonly unlessHeldUp: (change: Change, advice: string, storeId?: StoreId) => string
+  readonly metaOf: (id: StoreId) => StoreInfo["meta"] | undefined
+}
+
+export const surveyOf = (now: ClusterNow, members: ReadonlyArray<StoreInfo>): Survey => {
+  const { config, livenessOf, nowMs } = now
+  const staying = members.filter((store) => !isOffline(store))
+  const replicasWanted = Math.min(config.maxReplicas, Math.max(1, staying.length))
+  const allRegions = [...now.regions]
+  const isOutOfService = (id: StoreId): boolean => takesNoWrites(now.verdict?.faultOf(id))
+  const serviceOf = (store: StoreInfo): Liveness => (isOutOfService(store.meta.id) ? "disconnected" : livenessOf(store))
+  const isHeardByPeers = (id: StoreId): boolean => {
+    const fault = now.verdict?.faultOf(id)
+    return fault?.kind === "unreachable" && fault.direction === "scheduler"
+  }
+  const wanted = { replicas: replicasWanted, voters: votersAmong(replicasWanted) }
+  const regions = findRegionProblems(allRegions, now.stores, serviceOf, wanted, isHeardByPeers)
+  const stalls = stallsBesideLosses(now.stalls ?? [], regions.beyondRepair)
+  const unlessHeldUp = (change: Change, advice: string, storeId?: StoreId): string =>
+    config.haltScheduling
+      ? "Scheduling is halted, so no replica is replaced."
+      : (adviceIfStalled(stalls, config, change, storeId) ?? advice)
+  const metaOf = (id: StoreId) => members.find(({ meta }) => meta.id === id)?.meta
+  const space: SpaceNow = {
+    config,
+    regions: allRegions,
+    stalls,
+    mayLead: now.mayLead ?? ((_, id) => members.some((store) => store.meta.id === id && serviceOf(store) === "alive")),
+    reliefOf: now.reliefOf ?? (() => undefined)
+  }
+  return { config, livenessOf, nowMs, members, staying, regions, space, isOutOfService, unlessHeldUp, metaOf }
+}

@@ -1,0 +1,98 @@
+/** The texts and advice for stores that are silent or unknown, share an address, or are too few. */
+import { isExtra } from "../cluster/extras.ts"
+import { isOffline, type StoreInfo } from "../cluster/StoreInfo.ts"
+import { duration, listOf } from "../common/words.ts"
+import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
+import type { Problem } from "../contract/Problem.ts"
+import type { Liveness } from "../contract/SchedulerService.ts"
+import { problem } from "./problem.ts"
+import type { Survey } from "./Survey.ts"
+import { machineOf } from "./storeFaults.ts"
+
+export function* findSilentStores(survey: Survey): Iterable<Problem> {
+  const { config, livenessOf, members, nowMs, staying, unlessHeldUp } = survey
+  const { noQuorum } = survey.regions
+  for (const store of members) {
+    const liveness = livenessOf(store)
+    if (liveness === "alive") {
+      // Otherwise a script that restarts one store after the other would go on before this one counts as silent.
+      if (store.stats?.isStopping === true) {
+        const advice = store.meta.isVolatile
+          ? "Its data is in memory. Start a new store at its address, and wait until that has its replicas before you stop another machine."
+          : "Start it again before you stop another machine."
+        yield problem("silent-store", `store ${store.meta.id} is stopping`, advice, {
+          storeIds: [store.meta.id],
+          machine: machineOf(store)
+        })
+      }
+      continue
+    }
+    const silentMs = nowMs - store.heardMs + store.silentBeforeMs
+    const others = staying.filter((other) => other !== store && livenessOf(other) === "alive").length
+    const outlook =
+      others < config.maxReplicas && !isOffline(store)
+        ? "Its replicas stay where they are, because no other store is free for them."
+        : unlessHeldUp(
+            isOffline(store) ? "removal" : "replacement",
+            whatHappens(store, liveness, config, silentMs),
+            store.meta.id
+          )
+    yield problem(
+      "silent-store",
+      `store ${store.meta.id} has sent no heartbeat for ${duration(silentMs)}`,
+      `${silenceAdvice(store, noQuorum.stores.includes(store.meta.id))} ${outlook}`,
+      { storeIds: [store.meta.id], machine: machineOf(store) }
+    )
+  }
+}
+
+export function* findUnknownStores({ regions }: Survey): Iterable<Problem> {
+  for (const id of regions.unknownStores) {
+    yield problem(
+      "silent-store",
+      `store ${id} has replicas, but has not joined this scheduler`,
+      `Start it with its data directory. If it is lost, \`ctl remove-store ${id} --lost\` lets other stores replace its replicas.`,
+      { storeIds: [id] }
+    )
+  }
+}
+
+export function* findSharedAddresses({ livenessOf, members }: Survey): Iterable<Problem> {
+  const alive = members.filter((store) => livenessOf(store) === "alive")
+  for (const [address, sharing] of Map.groupBy(alive, ({ meta }) => meta.address)) {
+    if (sharing.length === 1) continue
+    const storeIds = sharing.map(({ meta }) => meta.id)
+    yield problem(
+      "shared-address",
+      `${listOf(storeIds.map((id) => `store ${id}`))} have the same address, ${address}`,
+      "Start each with a `server.advertise-addr` of its own.",
+      { count: storeIds.length, storeIds }
+    )
+  }
+}
+
+export function* findTooFewStores({ config, staying }: Survey): Iterable<Problem> {
+  if (staying.length < config.maxReplicas) {
+    const more = config.maxReplicas - staying.length
+    yield problem(
+      "too-few-stores",
+      `${config.maxReplicas} replicas need ${config.maxReplicas} stores, and there ${staying.length === 1 ? "is 1" : `are ${staying.length}`}`,
+      `Start ${more} more ${more === 1 ? "store" : "stores"}, or lower max-replicas.`
+    )
+  }
+}
+
+const silenceAdvice = ({ meta }: StoreInfo, isNeededForQuorum: boolean): string => {
+  if (!meta.isVolatile) return `Start it again, or check the network to ${meta.address}.`
+  const ifStopped = isNeededForQuorum
+    ? "its data is lost, because it was in memory"
+    : "run the same command: its data was in memory, so it joins with a new id and gets new replicas"
+  return `Check the network to ${meta.address}. If the store has stopped, ${ifStopped}.`
+}
+
+const whatHappens = (store: StoreInfo, liveness: Liveness, config: SchedulerConfig, silentMs: number): string => {
+  if (liveness === "down" || isOffline(store) || isExtra(store.meta))
+    return "Its replicas are being replaced on other stores."
+  const leftMs = Math.max(0, config.maxStoreDownMs - silentMs)
+  return `Without it, its replicas are replaced on other stores in ${duration(leftMs)}.`
+}
