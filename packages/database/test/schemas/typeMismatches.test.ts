@@ -302,6 +302,23 @@ test("a default in the first step of a pipe counts at any depth", () => {
   expect(pathsIn(schema, { list: [{}, { n: "1" }], pair: [{}] })).toEqual(["list.1.n", "id"])
 })
 
+test("an object that occurs twice is checked in both places", () => {
+  const shared = { n: 1 }
+  const schema = z.object({ a: z.object({ n: z.number() }), b: z.object({ n: z.string() }) })
+  expect(pathsIn(schema, { a: shared, b: shared })).toEqual(["b.n"])
+})
+
+test("valibot's wrappers can rule out null and undefined again", () => {
+  const nullish = v.nullish(v.number())
+  const schema = v.object({
+    a: v.nonNullable(v.nullable(v.number())),
+    b: v.nonOptional(nullish),
+    c: v.nonNullish(nullish)
+  })
+  expect(pathsIn(schema, { a: null, b: null, c: null })).toEqual(["a", "c"])
+  expect(pathsIn(schema, {})).toEqual(["a", "b", "c"])
+})
+
 test("each broken field is named by its path", () => {
   const schema = z.object({ id: z.string(), lines: z.array(z.object({ cents: z.int() })) })
   expect(pathsIn(schema, { lines: [{ cents: 1 }, { cents: Number.NaN }] })).toEqual(["id", "lines.1.cents"])

@@ -98,6 +98,13 @@ test("transactions, snapshots and live queries report too", async () => {
   }
 })
 
+test("a date is not reported if the schema accepts any object", async () => {
+  const value = type({ at: type("string").or({ "zone?": "string" }) })
+  const table = db.in(collection("rows", { key: [Number], value, index: ["at"] }))
+  await table.put([1], { at })
+  expect([await table.by("at", at).count(), reported()]).toEqual([1, []])
+})
+
 test("the bounds of keys are refused instead", () => {
   expect(() => db.in(sales).list({ from: ["1"] })).toThrow(expect.objectContaining({ reason: "invalid-key" }))
 })

@@ -182,6 +182,16 @@ describe("a backfill", () => {
     await expect(world.db.indexed(bad)).rejects.toMatchObject({ ...refusal, field: "lines.0.cents" })
   })
 
+  test.each([
+    ["price.cents", z.object({ price: z.object({ cents: z.int() }) }), (cents) => ({ price: { cents } }), "price"],
+    ["price [ct]", z.object({ "price [ct]": z.int() }), (cents) => ({ "price [ct]": cents }), "price [ct]"]
+  ])("refuses a row that has no entry in the index on %s", async (index, value, rowOf, field) => {
+    await using world = await shop()
+    const up = (row) => (row.name === "tea" ? {} : rowOf(toCents(row).cents))
+    const indexing = world.db.indexed(products({ value, index: [index], migrations: [up] }))
+    await expect(indexing).rejects.toMatchObject({ ...refusal, field })
+  })
+
   test("refuses to store a generated default in a broken row", async () => {
     await using world = await shop()
     let next = 0
@@ -224,6 +234,15 @@ describe("a reversible migration", () => {
 
     await world.db.upgrade(good)
     expect(await world.db.in(good).by("cents", 450).count()).toBe(1)
+  })
+
+  test("is not blamed for an indexed field that it keeps", async () => {
+    await using world = await shop()
+    await world.db.in(older).put("pot", { name: "pot", price: "1.00", shelf: 5 })
+    const value = product.extend({ shelf: z.string().default("top") })
+    const newer = products({ value, index: ["shelf"], migrations: [{ up: corrected, down, keeps: ["shelf"] }] })
+    await world.db.indexed(newer)
+    expect(await world.db.in(newer).listBy("shelf").count()).toBe(4)
   })
 
   test("does not stop a backfill that keeps the old form", async () => {

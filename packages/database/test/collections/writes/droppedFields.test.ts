@@ -160,6 +160,13 @@ test("a stale read is reported if it erases a field, and not if another program 
   expect(dropped()).toEqual(["address.country"])
 })
 
+test("surplus input is not reported for an equal field that the row keeps in another place", async () => {
+  const table = tableOf(user.extend({ work: address.optional() }), { index: ["name"] })
+  await raw().put([1], ada)
+  await table.put([1], { ...ada, work: { city: "Rome", country: "DE" } })
+  expect([await raw().get(1), dropped()]).toEqual([{ ...ada, work: { city: "Rome" } }, []])
+})
+
 test("the object of a read is reported in another collection, and a copy or surplus input is not", async () => {
   const name = z.object({ id: z.number().optional(), name: z.string() })
   const trash = tableOf(name.extend({ at: z.number().optional() }), { keyFields: ["id"], generate: "serial" }, "trash")

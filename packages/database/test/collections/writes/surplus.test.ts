@@ -88,9 +88,11 @@ test("a schema that uses or refuses undeclared fields gets their values", async 
   }
 })
 
-test("nested stripped fields end a batch of load only if the rows may replace stored ones", async () => {
+test.each([
+  { name: "texts", html: "x".repeat(batchInputBytesMax / 2) },
+  { name: "bytes", html: new Uint8Array(batchInputBytesMax / 2) }
+])("nested stripped $name end a batch of load only if the rows may replace stored ones", async ({ html }) => {
   const table = db.in(define(z.object({ page: titled })))
-  const html = "x".repeat(batchInputBytesMax / 2)
   const rows = [1, 2, 3, 4].map((id) => [[id], { page: { title: "a", html } }])
   const commitsOf = async (overwrite) => {
     const counts = []
