@@ -1,4 +1,7 @@
-/** Assertions for this package's own state; a failed one is a bug or corruption, never an answer to a peer. */
+/**
+ * Assertions on this package's own state. A failed assertion means a bug or corruption. It is never the way to reject a
+ * peer's message.
+ */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Error(`raft: ${message}`)
 }

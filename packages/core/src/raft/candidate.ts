@@ -58,7 +58,7 @@ function campaign(raft: Raft, kind: CampaignKind): void {
       })
     )
   }
-  // A pre-vote is not binding, so this peer's own one counts before any sync.
+  // A pre-vote is not binding, so this peer counts its own pre-vote without waiting for a sync.
   const role = raft.role
   if (role.kind === "preCandidate") countVote(raft, role, raft.id, true)
 }

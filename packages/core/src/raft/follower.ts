@@ -28,7 +28,7 @@ export function stepFollower(raft: Raft, role: Follower, m: Message): StepRefusa
       onTimeoutNow(raft, role, m)
       return undefined
     case MessageType.transferLeader:
-      // `from` is the peer that shall lead, not the sender: forward the message with only `to` changed.
+      // `from` is the peer that is to become leader, not the sender: forward the message with only `to` changed.
       if (role.leader !== 0) raft.send({ ...m, to: role.leader })
       return undefined
     case MessageType.readIndexResponse:
@@ -81,8 +81,8 @@ function onAppend(raft: Raft, role: Follower, m: Message): StepRefusal | undefin
 }
 
 /**
- * True if the append has an entry at a committed index that cannot be the committed one, because terms never fall along a log.
- * Only a leader that was elected by peers which lost their logs sends it.
+ * True if an entry of the append must differ from the committed entry at its index, given that terms never decrease
+ * along a log. Only a leader that was elected by peers which lost their logs sends such an append.
  */
 function contradictsCommitted({ log }: Raft, m: Message): boolean {
   const committedTerm = log.term(log.committed)
@@ -131,7 +131,8 @@ function onSnapshot(raft: Raft, role: Follower, m: Message): void {
       return
     }
   }
-  // Do not answer: a rejection would make the leader send it again at once; without one it waits for a heartbeat answer.
+  // Do not answer. After a rejection the leader would resend the snapshot at once. Without an answer, it waits for a
+  // heartbeat response.
   if (!isUsable(confState, raft.id)) return
   role.requestedSnapshot = 0
   log.restore(snapshot)

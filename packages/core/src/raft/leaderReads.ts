@@ -85,7 +85,9 @@ export function onRoundsChanged(raft: Raft, role: Leader): void {
   for (const read of role.reads.takeConfirmed(confirmed)) raft.answerRead(read.from, read.context, read.index)
 }
 
-/** An instant at or before the sending of the last round that a quorum answered. The present, for an only voter. */
+/**
+ * An instant at or before the sending of the last round that a quorum answered. For a single voter, the current time.
+ */
 export function quorumAckedAt(raft: Raft, role: Leader): number | undefined {
   return role.tracker.isSingleton ? raft.now : role.reads.instantOf(role.quorumRound)
 }

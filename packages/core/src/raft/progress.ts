@@ -1,11 +1,11 @@
 /**
  * The leader's view of one member. States (after etcd-io/raft `tracker/progress.go`):
  *
- * - probe: the leader does not know where the logs match. It sends one append with entries and waits for a response to it or
- *   to a heartbeat.
+ * - probe: the leader does not know where the logs match. The leader sends one append with entries and waits for a
+ *   response to it or to a heartbeat.
  * - replicate: the logs match. The leader sends new entries without waiting, up to the limits of `inflights`.
- * - snapshot: the entries that the member needs are compacted. The leader sends no appends until the snapshot is reported
- *   or the member's response shows that it has caught up.
+ * - snapshot: the entries that the member needs are compacted. The leader sends no appends until the snapshot is
+ *   reported or the member's response shows that it has caught up.
  *
  * Changed by append and heartbeat responses, and by reports about snapshots and unreachable peers.
  */

@@ -1,9 +1,9 @@
 /**
  * One peer's protocol state, and the transitions between its roles.
  *
- * This file owns term, vote, membership, role, election timer and outgoing messages, and calls nothing above it. What each
- * role does stands in `leader.ts`, `candidate.ts` and `follower.ts`; `step.ts` picks the role. Time and random numbers are
- * passed in.
+ * This file owns term, vote, membership, role, election timer and outgoing messages, and calls nothing above it. The
+ * behaviour of each role is in `leader.ts`, `candidate.ts` and `follower.ts`; `step.ts` picks the role. Time and random
+ * numbers are passed in.
  */
 import { fail } from "./assert.ts"
 import { LeaseBlocks } from "./lease.ts"
@@ -20,14 +20,14 @@ import { type Config, type ConfState, EntryKind, type HardState, type Snapshot }
 const defaultMaxPendingReads = 4096
 const defaultMaxPendingMessages = 4096
 /**
- * The first pre-vote is repeated so soon: it may have come a tick before the vote promises of the others ended, which then ignore it.
- * A whole election timeout more would be too long for clients.
+ * The first pre-vote is repeated after this many ticks. It may have arrived one tick before the vote promises of the
+ * other peers ended, and so have been ignored. Waiting another full election timeout would be too long for clients.
  */
 const preVoteAgainTicks = 3
 /** Unapplied entries are scanned for membership changes in pages of this size. */
 const scanPageBytes = 1 << 20
 
-/** From which a `Raft` is built, besides its log: at a start, or when a peer has rested (rest.ts). */
+/** The state from which a `Raft` is built, besides its log: at startup, or when a resting peer resumes (rest.ts). */
 export interface RaftStart {
   readonly id: number
   readonly hardState: HardState
@@ -35,7 +35,7 @@ export interface RaftStart {
   readonly confState: ConfState
   readonly appliedIndex: number
   readonly votePromiseTicks: number
-  /** Drawn if absent. */
+  /** Chosen at random if absent. */
   readonly electionTimeout?: number
 }
 
@@ -129,7 +129,7 @@ export class Raft {
     return this.lead()
   }
 
-  /** The second half of `becomeLeader`, also for a leader that has rested (rest.ts). */
+  /** The second half of `becomeLeader`. Also called when a resting leader resumes (rest.ts). */
   lead(): Leader {
     const { config, log } = this
     const tracker = new Tracker(this.id, this.confState, log.lastIndex, {
@@ -206,7 +206,10 @@ export class Raft {
     queue.push(m)
   }
 
-  /** Allows peer `from` to serve its read once it has applied `index`: by a read state here, by a message elsewhere. */
+  /**
+   * Allows peer `from` to serve its read once it has applied `index`: this peer gets a read state, and any other peer a
+   * message.
+   */
   answerRead(from: number, context: Uint8Array, index: number): void {
     if (from === this.id) {
       this.readStates.push({ index, context })
@@ -245,8 +248,9 @@ export class Raft {
   }
 
   /**
-   * Adopts the membership of a snapshot that is durable and installed. Not when the snapshot is received: entries handed out
-   * before it may still be applied then, and their membership changes start from the old membership.
+   * Adopts the membership of a snapshot that is durable and installed. This must not happen when the snapshot is
+   * received: entries that were handed out earlier may still be applied after that, and their membership changes start
+   * from the old membership.
    */
   onSnapshotInstalled(snapshot: Snapshot): void {
     this.log.installedSnapshot(snapshot.metadata.index)

@@ -72,8 +72,8 @@ export class RawNode {
   }
 
   /**
-   * Gives up what a quiet peer need not remember, to save memory. Does nothing if the peer has work left, and changes nothing
-   * that a caller can see but the lease: a leader has none until a quorum has answered a new heartbeat round.
+   * Saves memory by discarding the state that a quiet peer does not need. Does nothing if the peer has work left. The
+   * only visible effect is that a leader loses its lease, until a quorum has answered a new heartbeat round.
    */
   rest(): void {
     const { state } = this
@@ -86,7 +86,7 @@ export class RawNode {
     return this.state instanceof Rested
   }
 
-  /** The whole state, to change it. */
+  /** The full state, for changes. A resting node resumes. */
   private get raft(): Raft {
     const { state } = this
     if (state instanceof Raft) return state
@@ -95,19 +95,22 @@ export class RawNode {
     return raft
   }
 
-  /** The whole state, to read it. A resting node goes on resting. */
+  /** The full state, for reading. A resting node keeps resting. */
   private get view(): Raft {
     const { state } = this
     return state instanceof Raft ? state : this.resumed(state)
   }
 
-  /** The role of a leader that does not rest. */
+  /** The leader's role state. Undefined if this peer is not the leader, or is resting. */
   private get leading(): Leader | undefined {
     const { state } = this
     return state instanceof Raft && state.role.kind === "leader" ? state.role : undefined
   }
 
-  /** No Ready was due when the node began to rest, so the last one had the present term, vote, commit index and leader. */
+  /**
+   * No Ready was due when the node began to rest, so the last Ready had the current term, vote, commit index and
+   * leader.
+   */
   private resumed(rested: Rested): Raft {
     const hardState = { term: this.handedTerm, vote: this.handedVote, commit: this.handedCommit }
     return rested.resume(hardState, this.handedLeader)
@@ -121,8 +124,8 @@ export class RawNode {
   }
 
   /**
-   * For a follower that was not ticked: its leader has sent nothing for so many ticks. The random part of the election timeout is
-   * left, so that followers do not campaign at the same time.
+   * Tells a follower that was not ticked that its leader has sent nothing for `ticks` ticks. The random part of the
+   * election timeout still has to pass, so that followers do not campaign at the same time.
    */
   countSilence(ticks: number): void {
     const { config, role } = this.raft
@@ -220,10 +223,10 @@ export class RawNode {
   }
 
   /**
-   * The process of the leader has probably ended: its connections were closed. A follower then does not wait for the rest of its
-   * random election timeout, which is there for leaders that are only slow. It campaigns `delayTicks` after the first tick at which
-   * the other voters may vote, unless it receives a message of a leader before. Give each voter another delay, so that they do not
-   * split the votes.
+   * The process of the leader has probably ended: its connections were closed. A follower then does not wait for the
+   * rest of its random election timeout, which is there for leaders that are only slow. It campaigns `delayTicks` after
+   * the first tick at which the other voters may vote, unless it receives a message from a leader first. Give each
+   * voter a different delay, so that they do not split the votes.
    */
   reportLeaderLost(delayTicks: number): void {
     const { config, role } = this.raft
@@ -352,7 +355,7 @@ export class RawNode {
 
   // --- views ---
 
-  /** The latest instant, in the caller's clock, at which a quorum certainly still followed this leader. */
+  /** The latest instant, in the caller's clock, at which a quorum is known to have followed this leader. */
   quorumAckedAt(): number | undefined {
     const { leading } = this
     return leading === undefined ? undefined : quorumAckedAt(this.raft, leading)

@@ -22,7 +22,8 @@ export function onAppendAccepted(raft: Raft, role: Leader, pr: Progress, index: 
   if (pr.state === "replicate") pr.inflights.freeTo(index)
   else if (pr.state === "probe") pr.becomeReplicate()
   else if (pr.match + 1 >= log.firstIndex) {
-    // Caught up without, or before the report of, its snapshot: our log reaches it again.
+    // The follower has caught up without its snapshot, or before the snapshot was reported. This log has the entries
+    // that it needs next.
     pr.becomeProbe()
     pr.becomeReplicate()
   }
@@ -37,7 +38,7 @@ export function onAppendRefused(raft: Raft, role: Leader, pr: Progress, m: Messa
     onSnapshotRequested(role, pr, m.requestSnapshot)
     return
   }
-  // The follower sent its last entry that may match by term. This log may rule out more entries.
+  // The follower's hint is its last entry that may match, judging by terms. This log may rule out more entries.
   const hint = m.logTerm > 0 ? raft.log.findConflictByTerm(m.rejectHint, m.logTerm).index : m.rejectHint
   if (!pr.maybeDecreaseTo(m.index, hint)) return
   if (pr.state === "replicate") pr.becomeProbe()
@@ -72,8 +73,8 @@ export function onOwnDurable(raft: Raft, role: Leader): void {
 }
 
 /**
- * True if a new commit index is sent at once, in an empty append if need be. Always so for a membership change: a removed
- * leader steps down when it applies the change, and sends nothing afterwards.
+ * True if a new commit index is sent at once, in an empty append if need be. Always true for a membership change: a
+ * removed leader steps down when it applies the change, and sends nothing afterwards.
  */
 function mayBumpCommit(raft: Raft, role: Leader): boolean {
   return !raft.config.skipBroadcastCommit || role.pendingConfIndex > raft.log.applied
@@ -89,7 +90,9 @@ export function onFollowerAlive(raft: Raft, role: Leader, pr: Progress): void {
   if (pr.match < raft.log.lastIndex || pr.state === "probe") markDue(role, pr, "evenEmpty")
 }
 
-/** Sends the commit index to all members that have entries to commit by it. Needed with `skipBroadcastCommit` only. */
+/**
+ * Sends the commit index to all members that could commit more entries with it. Needed with `skipBroadcastCommit` only.
+ */
 export function sendCommit(raft: Raft, role: Leader): void {
   for (const pr of role.tracker.peers) {
     if (pr.canBumpCommit(raft.log.committed)) markDue(role, pr, "evenEmpty")

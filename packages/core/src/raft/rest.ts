@@ -1,13 +1,13 @@
 /**
- * A quiet peer needs little of its state: it follows from its membership, the end of its log, and a few numbers. A store with
- * thousands of groups keeps only these for the ones without traffic, because a whole `Raft` takes 1.7 KB.
+ * The state of a quiet peer can be rebuilt from its membership, the end of its log, and a few numbers. A store with
+ * thousands of groups keeps only these for the groups without traffic, because a whole `Raft` takes 1.7 KB.
  *
- * A peer is quiet if all its entries are durable, committed and applied, and if it has nothing to send. A leader also knows
- * that every member has its whole log and has answered its last heartbeat round, and no read, proposal, transfer or
- * membership change is open.
+ * A peer is quiet if all its entries are durable, committed and applied, and if it has nothing to send. A leader also
+ * knows that every member has its whole log and has answered its last heartbeat round, and no read, proposal, transfer
+ * or membership change is open.
  *
- * What the peer does not remember: when it sent its heartbeat rounds, so a leader has no lease until a quorum has answered a
- * new one; and the ticks since the last message or quorum check, which start from 0.
+ * What the peer does not remember: when it sent its heartbeat rounds, so a leader has no lease until a quorum has
+ * answered a new one; and the ticks since the last message or quorum check, which start from 0.
  */
 import { Raft } from "./raft.ts"
 import type { Leader } from "./role.ts"
@@ -38,7 +38,7 @@ export class Rested {
     this.readsElsewhere = role.kind === "leader" && role.readsElsewhere
   }
 
-  /** The whole state again. `hardState` and `leader` are those at the time of the rest. */
+  /** Rebuilds the full state. `hardState` and `leader` are the values from when the peer began to rest. */
   resume(hardState: HardState, leader: number): Raft {
     const { config, confState, electionTimeout, id, readsElsewhere, round, storage, votePromiseTicks } = this
     const appliedIndex = hardState.commit
@@ -69,7 +69,7 @@ const resumeLeader = (raft: Raft, last: number, round: number, readsElsewhere: b
   for (const pr of role.tracker.progress) {
     pr.match = last
     pr.becomeReplicate()
-    // Until the next quorum check: the members had no time to answer.
+    // The members count as active until the next quorum check, because they have had no time to answer.
     pr.recentActive = true
     if (pr.id === id) continue
     pr.sentCommit = last

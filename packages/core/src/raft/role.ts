@@ -21,8 +21,8 @@ export interface Follower {
   /** Drawn from `[electionTicks, 2 * electionTicks)`. */
   readonly electionTimeout: number
   /**
-   * Replaces `electionTimeout` if the leader's process has ended. 0: not known, or a leader's message has arrived since. See
-   * `RawNode.reportLeaderLost`.
+   * Replaces `electionTimeout` if the leader's process has ended. 0 if that is not known, or if a leader's message has
+   * arrived since. See `RawNode.reportLeaderLost`.
    */
   lostTimeout: number
   /** Highest heartbeat round received from `leader` in this term. */

@@ -1,6 +1,6 @@
 /**
- * What every role shares: a tick, a message's term and vote requests, a membership change. Each is then passed on to the file
- * of the peer's role. Driven by `rawNode.ts`.
+ * The handling that all roles share: of ticks, the terms of messages, vote requests and membership changes. Each event
+ * is then passed on to the file of the peer's role. Driven by `rawNode.ts`.
  */
 import { fail } from "./assert.ts"
 import { hup, stepCandidate } from "./candidate.ts"
@@ -17,7 +17,7 @@ export function tick(raft: Raft, campaignDelayTicks: number): boolean {
   const role = raft.role
   if (role.kind === "leader") return tickLeader(raft, role)
   if (raft.votePromiseTicks > 0) raft.votePromiseTicks--
-  // Not the shorter of the two: then two voters could campaign at the same time and split the votes.
+  // Do not take the shorter of the two timeouts: two voters could then campaign at the same time and split the votes.
   const timeout = role.kind === "follower" && role.lostTimeout > 0 ? role.lostTimeout : role.electionTimeout
   if (++role.electionElapsed < timeout + campaignDelayTicks) return false
   role.electionElapsed = 0
@@ -76,8 +76,8 @@ function onHigherTerm(raft: Raft, m: Message): boolean {
 }
 
 /**
- * Answers leaders and candidates of an older term with the current term (Raft 5.1). Without that a group can hang in two
- * cases.
+ * Answers leaders and candidates of an older term with the current term (Raft 5.1). Without that a group can hang in
+ * two cases.
  *
  * A peer that is ahead of its leader (test FreeStuckCandidateWithCheckQuorum):
  *
@@ -85,10 +85,11 @@ function onHigherTerm(raft: Raft, m: Message): boolean {
  * 2. C is connected again. C ignores A's appends as outdated; A and B ignore C's vote requests, because A is alive.
  * 3. C answers an append with term 5. A steps down, and C accepts the leader of the next term.
  *
- * A candidate that is behind (script prevote_term_gap.txt): with pre-vote its term does not rise by itself. If the voters
- * of a higher term ignored it, and their own logs were too short to win, no peer could ever lead.
+ * A candidate that is behind (script prevote_term_gap.txt): with pre-vote its term does not rise by itself. If the
+ * voters of a higher term ignored it, and their own logs were too short to win, no peer could ever lead.
  *
- * etcd-io/raft answers appends and heartbeats only with pre-vote or check quorum, and an outdated `requestVote` never.
+ * etcd-io/raft answers outdated appends and heartbeats only with pre-vote or check quorum. It never answers an outdated
+ * `requestVote`.
  */
 function onLowerTerm(raft: Raft, m: Message): void {
   const type = m.type

@@ -9,7 +9,10 @@ import type { ConfState } from "./types.ts"
 
 export class Tracker {
   readonly selfId: number
-  /** In the order in which they joined. Not a Map: one takes 256 bytes, and a store may lead thousands of groups. */
+  /**
+   * In the order in which they joined. Not a Map, because a Map takes 256 bytes, and a store may lead thousands of
+   * groups.
+   */
   progress: ReadonlyArray<Progress> = []
   /** All members but this peer, ascending by id. */
   peers: ReadonlyArray<Progress> = []

@@ -1,8 +1,8 @@
 /**
- * The nouns of one Raft group: entries, states, snapshots, membership, configuration and the answers a caller gets.
+ * The types of one Raft group: entries, states, snapshots, membership, configuration and the answers a caller gets.
  *
- * Plain data only. Ids, terms and indexes are numbers; the caller has checked that they are safe integers. Peer id 0 means
- * "no peer"; term 0 and index 0 mean "before the first".
+ * Plain data only. Ids, terms and indexes are numbers; the caller has checked that they are safe integers. Peer id 0
+ * means "no peer"; term 0 and index 0 mean "before the first".
  */
 
 /** Kind of a log entry; the numbers are those of eraftpb.EntryType. `confChange` (V1) is never written by this package. */
@@ -93,7 +93,7 @@ export interface Config {
   readonly maxEntriesBytesPerMessage: number
   /** Bound on unacknowledged append messages per follower. */
   readonly maxInflightMessages: number
-  /** Bound on unacknowledged append bytes per follower; absent or 0: no bound but the message count. */
+  /** Bound on unacknowledged append bytes per follower; if absent or 0, only the number of messages is limited. */
   readonly maxInflightBytes?: number
   /** Bound on proposed bytes that are not committed; a proposal above it is refused unless all other bytes are committed. */
   readonly maxUncommittedBytes: number

@@ -207,7 +207,10 @@ export const decodeCommand = (data: Uint8Array): Command => {
   return { type: "write", header, commands: cmd.commands }
 }
 
-/** The header has those of all deletes. An entry is applied as a whole, so the first delete can have them all. */
+/**
+ * The header has the safe points of all deletes. An entry is applied as a whole, so they can all go on the first
+ * delete.
+ */
 const addSafePoints = (commands: Array<WriteCommand>, safePoints: ReadonlyArray<SafePoint>): void => {
   const at = commands.findIndex(({ type }) => type === "delete")
   const first = commands[at]

@@ -1,4 +1,4 @@
-/** Log entries in words, for people who look for the cause of a problem. */
+/** Human-readable descriptions of log entries, for debugging. */
 import {
   decodeMemcomparable,
   eraftpb,
@@ -17,7 +17,7 @@ import { decodeConfChange } from "./confChangeCodec.ts"
 
 const { ConfChangeType } = eraftpb
 
-/** The most commands of one entry that are described; the others are counted. */
+/** The maximum number of commands that are described for one entry. The others are only counted. */
 const commandsShownMax = 8
 
 /** One line. An entry that cannot be decoded gives the reason. */
@@ -48,7 +48,7 @@ const textOfEntry = ({ data, kind }: Entry): string => {
     const changes = command?.type === "admin" && command.admin.type === "changePeers" ? command.admin.changes : []
     return `members: ${describeChanges(changes)}`
   }
-  // Raft proposes an empty entry at the begin of each leader's term.
+  // Raft proposes an empty entry at the start of each leader's term.
   if (data.length === 0) return "first entry of a leader"
   const command = decodeCommand(data)
   switch (command.type) {

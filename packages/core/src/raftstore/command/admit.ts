@@ -16,7 +16,7 @@ export const deadlineExceeded: RegionError = { _tag: "DeadlineExceeded" }
 export const deadlineOf = (store: StoreState, { deadlineMs }: RequestHeader): number =>
   deadlineMs === 0 ? store.nowMs + store.config.requestTimeoutMs : deadlineMs
 
-/** The writes that arrived before this read are still held, and go back into the mailbox at the end of this pass. */
+/** True if writes that arrived before this read are still held. They return to the mailbox at the end of this pass. */
 const isBehindHeld = (peer: Peer, message: HeldRequest): boolean =>
   peer.held !== undefined && message.type === "read" && message.request.isAfterWrites === true
 
@@ -38,7 +38,7 @@ export const admit = (
     message.type !== "admin" &&
     (isTransferringLeader(store, peer) || isBehindHeld(peer, message))
   ) {
-    // A held request passes `admit` again. Its deadline must stay the same, so store the absolute one.
+    // A held request passes `admit` again. Its deadline must stay the same, so store it as an absolute time.
     const request = { ...message.request, header: { ...header, deadlineMs } }
     holdRequest(store, peer, { ...message, request } as HeldRequest)
     return undefined

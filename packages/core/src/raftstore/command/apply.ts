@@ -204,7 +204,7 @@ const applyCommand = (pass: ApplyPass, { peer, region }: PeerApply, command: Wri
       break
     case "deleteRange": {
       peer.lastDeleteRangeIndex = index
-      // At most to the region's end. An empty end means +∞.
+      // The deletion stops at the region's end. An empty end means +∞.
       const end = compareEnds(command.end, region.endKey) <= 0 ? command.end : region.endKey
       if (end.length === 0) batch.deleteFrom(command.cf, command.start)
       else if (compareBytes(command.start, end) < 0) batch.deleteRange(command.cf, command.start, end)
@@ -310,9 +310,9 @@ const answerFinished = (store: StoreState, apply: PeerApply, writtenMs: number):
 }
 
 /**
- * Builds an EpochNotMatch again, from the published regions. The first one was built during apply. If a split was applied in
- * the same pass, its new regions were not in the map yet: the caller would receive the region that it already has, and retry
- * in vain.
+ * Rebuilds an EpochNotMatch error from the published regions. The original error was built during apply. If a split was
+ * applied in the same pass, its new regions were not in the map yet: the caller would receive the region that it
+ * already has, and retry in vain.
  */
 const withPublishedRegions = (
   store: StoreState,

@@ -100,7 +100,7 @@ const transferLeaders = (store: StoreState, stopping: GracefulStop): void => {
     } else if (
       waiting?.targets.some(({ storeId }) => !stopping.unreachable.has(storeId) && !store.isStopping(storeId))
     ) {
-      // The target may only be slow, and there is no other one.
+      // The target may just be slow, and there is no other target.
       inProgress++
     } else if (voters.length === 0 || store.tick - transfer.sinceTick > store.config.electionTicks) {
       // No other voter can lead the region, or none has caught up within an election timeout.

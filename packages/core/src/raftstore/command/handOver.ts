@@ -2,17 +2,19 @@
  * A store whose disk or network is much slower than that of the others (health/Pace.ts) does not lead:
  *
  * 1. It transfers each of its regions to a faster voter. That takes no write to its own disk.
- * 2. Its peers campaign an election timeout later than others. They still do, because they may be the only ones that can win.
+ * 2. Its peers campaign an election timeout later than others. They still campaign, because they may be the only ones
+ *    that can win.
  * 3. Other leaders refuse a transfer to it (transferLeader.ts).
  *
- * The scheduler moves leaders for smaller faults too, but later: its leader may be on the same machine, and its orders would have
- * to cross the bad network. The replica of a group of schedulers is a store, so their leadership moves in the same way.
+ * The scheduler moves leaders for smaller faults too, but later: its leader may be on the same machine, and its orders
+ * would have to cross the bad network. Each member of a scheduler group runs its replica as a store, so the group's
+ * leadership moves in the same way.
  */
 import { isVoter, metapb } from "@reefkv/wire"
 import type { StoreState } from "../state/StoreState.ts"
 import { startTransferIfReady, transferLeader, waitingTransfer } from "./transferLeader.ts"
 
-/** Many, because a store with a slow disk has few ticks. */
+/** The limit is high because a store with a slow disk handles few ticks. */
 const transfersPerTick = 1_024
 
 /** Called at each tick. */
@@ -40,7 +42,7 @@ export const handOverIfSlow = (store: StoreState): void => {
   }
 }
 
-/** If every voter has a mismatch, the leadership must not move for ever. */
+/** If every voter has a mismatch, the leadership must not be passed around forever. */
 const mismatchHandOversMax = 3
 
 /** Called at each tick. A leader whose rows may be wrong (peer/mismatch.ts) transfers its region to another voter. */

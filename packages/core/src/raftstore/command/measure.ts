@@ -1,12 +1,13 @@
 /**
- * Scans that correct the size of a region which is below its limits. The scheduler balances and merges by sizes, and the
- * engine's estimate can be wrong by a multiple: two full regions would be merged and split again, or an empty one would stay.
+ * Scans that correct the estimated size of a region that is below the split limits. The scheduler balances and merges
+ * by sizes, and the engine's estimate can be several times too high or too low. Two full regions would then be merged
+ * and split again, or an empty region would never be merged.
  */
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { startSplitCheck } from "./split.ts"
 
-/** A store scans at most one large region in this time only for its size. */
+/** In each such interval, a store scans at most one large region just to measure its size. */
 export const slowMeasureMs = 60_000
 
 const hasNeighbour = ({ region }: Peer): boolean => region.startKey.length + region.endKey.length > 0

@@ -1,16 +1,18 @@
 /**
- * Brings back a region that has lost most of its voters for good (contract/Recovery.ts). One replica is kept:
+ * Recovers a region that has permanently lost most of its voters (contract/Recovery.ts). One replica is kept:
  *
- *   1. Its log may end with entries of which it does not know that they are committed. Clients may have got an answer
- *      for them, so all are declared committed. The peer applies them by the normal rules: also splits, whose new
- *      regions then need the same recovery.
+ *   1. Its log may end with entries that it does not know to be committed. Clients may have received an answer for
+ *      them, so all are declared committed. The peer applies them by the normal rules: also splits, whose new regions
+ *      then need the same recovery.
  *   2. Once they are applied, the region gets this peer as its only member, and a higher epoch and term. The peer
  *      starts again with this state, as after a restart of the store, and elects itself.
  *
- * The frozen source of a merge is thawed in step 2, but only after its target has decided. That may need the target's recovery.
+ * The frozen source of a merge is unfrozen in step 2, but only after its target has decided. That may need the target's
+ * recovery.
  *
  * The caller repeats the request until step 2 is done. A crash between the writes leaves the state of step 1, or a
- * higher term. The higher epoch makes other remains of the region stale: their stores destroy them (peer/stalePeer.ts).
+ * higher term. The higher epoch makes any other surviving replicas stale: their stores destroy them
+ * (peer/stalePeer.ts).
  */
 import { WriteBatch } from "@reefkv/engine"
 import { compareBytes, epochOf, eraftpb, findPeer, isVoter, metapb, type PeerId } from "@reefkv/wire"
@@ -31,7 +33,7 @@ type KeepAlone = Extract<RecoveryRequest, { readonly type: "keepAlone" }>
 
 /** A store that sent a message within this many election timeouts is alive. */
 const aliveElectionTimeouts = 2
-/** Most bytes of entries in memory at the same time. */
+/** The maximum size of the entries that are in memory at the same time. */
 const scanPageBytes = 1 << 20
 /** Elections, splits and conf changes must be able to raise a term or an epoch: above 2^53 it cannot be encoded. */
 const counterMax = 2 ** 52
@@ -117,8 +119,8 @@ const committableIndex = ({ appliedIndex, id, storage }: Peer): number =>
   lastBefore(storage, appliedIndex, (command) => removes(command, id))
 
 /**
- * The new leader commits all that its log has after `commit`. A removal has no effect then, because the epoch is higher. But an entry
- * that cannot be read would halt the last replica, so an empty one takes the place of it and of all after it.
+ * The new leader commits all its entries after `commit`. A removal has no effect then, because the epoch is higher. But
+ * an entry that cannot be read would halt the last replica, so one empty entry replaces it and all later entries.
  */
 const unreadableCut = ({ storage }: Peer, commit: number, term: number): ReadonlyArray<Entry> => {
   const readable = lastBefore(storage, commit, () => false)
@@ -166,7 +168,7 @@ const saveHardState = (store: StoreState, peer: Peer, state: HardState, entries:
 const restartPeer = (store: StoreState, old: Peer, region: metapb.Region): Peer => {
   const meta = findPeer(region, store.storeId) ?? old.meta
   const storage = new PeerStorage(store.services.raftLog, region, old.storage.applyState, store.outgoing)
-  // A peer with other members may have voted lately.
+  // A peer whose region has other members may have voted recently.
   const peer = store.makePeer({ region, meta, storage, voteQuietTicks: region.peers.length === 1 ? 0 : undefined })
   peer.logBytes = old.logBytes
   refuseAll(store, old, { _tag: "RegionNotFound", regionId: old.regionId }, "the region is being recovered")

@@ -34,7 +34,7 @@ interface Group {
 
 export interface Replay {
   readonly writes: ReadonlyArray<WriteCommand>
-  /** The ranges of regions for which writes may be missing. */
+  /** The key ranges of the regions for which writes may be missing. */
   readonly incomplete: ReadonlyArray<KeyRange>
   /** The records show other replicas, or lack a part of the keys. */
   readonly needsOtherStores: boolean
@@ -91,7 +91,7 @@ export const replayAlone = (
     }
     let versionMin = state === undefined ? 0 : epochOf(state.region).version
     for (const { data, index, kind } of entries) {
-      // A truncated entry was applied. Without all of its successors, it would bring back an old value.
+      // A truncated entry was applied. Replaying it without all later entries would restore an old value.
       if (kind !== EntryKind.normal || (!isWhole && index <= truncated)) continue
       const command = decodeCommand(data)
       if (command.type === "empty" || command.header.epoch.version < versionMin) continue

@@ -127,8 +127,8 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
 // ---- asking
 
 /**
- * Most keys in one request. One entry splits the region at all keys of a request, as in TiKV. A client that needs more splits
- * sends several requests. The split check has a limit of its own, `batchSplitLimit`.
+ * The maximum number of keys in one request. One entry splits the region at all keys of a request, as in TiKV. A client
+ * that needs more splits sends several requests. The split check has a limit of its own, `batchSplitLimit`.
  */
 export const splitKeysMax = 1_024
 
@@ -327,9 +327,10 @@ const cut = (region: metapb.Region, split: Split): { parent: metapb.Region; chil
 /**
  * The reason why this store must not create the child, or undefined if it must.
  *
- * This store may be late, so that the child already exists on other stores and has sent messages or a snapshot to this one. An
- * initialised peer, a peer with another id, or a tombstone shows that the child is ahead of this split here.
- * An uninitialised peer with the same id does not: a vote request created it, and the child takes over its log (`makeChild`).
+ * This store may lag behind, so that the child already exists on other stores and has sent messages or a snapshot to
+ * this one. An initialised peer, a peer with another id, or a tombstone shows that the child is ahead of this split
+ * here. An uninitialised peer with the same id does not: a vote request created it, and the child takes over its log
+ * (`makeChild`).
  */
 const reasonToSkip = (store: StoreState, pass: ApplyPass, childId: RegionId, meta: metapb.Peer): string | undefined => {
   const existing = store.peers.get(childId)

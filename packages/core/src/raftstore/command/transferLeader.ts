@@ -15,7 +15,9 @@ import type { Peer, WantedTransfer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { proposePending } from "./propose.ts"
 
-/** `others`: targets of an earlier call that are still welcome. The first one that responds gets the leadership. */
+/**
+ * `others`: targets of an earlier call that are still acceptable. The first target that responds gets the leadership.
+ */
 export const transferLeader = (
   store: StoreState,
   peer: Peer,
@@ -44,7 +46,8 @@ const whyNotTarget = (store: StoreState, peer: Peer, target: metapb.Peer): strin
   if (to === undefined || !isVoter(to)) {
     return `region ${peer.regionId}: ${formatPeer(target)} is not a voter, so peer ${peer.id} remains leader`
   }
-  // It would hand the region over again (handOver.ts). For a store that stops, any successor is better than an election.
+  // A slow target would transfer the leadership again (handOver.ts). But for a stopping store, any successor is better
+  // than an election.
   const faster = store.pace.fasterMajority(peer.region.peers.filter(isVoter), to.storeId, store.storeId)
   if (faster.length > 0 && to.id !== peer.id && store.stopping === undefined) {
     return `region ${peer.regionId}: the disk or the network of store ${to.storeId} is much slower than that of the others`

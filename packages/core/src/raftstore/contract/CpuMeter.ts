@@ -1,4 +1,7 @@
-/** The CPU readings that a store sends with its heartbeats. The scheduler spreads hot regions only where they show a need. */
+/**
+ * The CPU readings that a store sends with its heartbeats. The scheduler spreads hot regions only if the readings show
+ * a need.
+ */
 import type { metapb } from "@reefkv/wire"
 import { Context } from "effect"
 

@@ -5,7 +5,7 @@
 export class Histogram {
   /** The upper bound of the first bucket. */
   readonly firstMs: number
-  /** How many durations are in each bucket alone. The last bucket has no upper bound. */
+  /** The number of durations in each bucket (not cumulative). The last bucket has no upper bound. */
   readonly counts: Array<number>
   sumMs = 0
 

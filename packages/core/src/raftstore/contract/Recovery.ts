@@ -1,5 +1,5 @@
 /**
- * The two changes that bring a region back after most of its voters are lost for good. They do not go through the log,
+ * The two changes that recover a region after most of its voters are permanently lost. They do not go through the log,
  * because no entry can be committed. See command/recover.ts and docs/decisions/0021-lost-quorum.md.
  */
 import type { metapb, RegionId } from "@reefkv/wire"
@@ -11,7 +11,9 @@ export type RecoveryRequest =
       readonly regionId: RegionId
       /** The epoch that the caller knows. The request is rejected if the region has changed since. */
       readonly epoch: metapb.RegionEpoch
-      /** The lowest epoch and term after it: above those of any replica that may still run somewhere. */
+      /**
+       * The minimum epoch and term after the recovery. They are above those of any replica that may still be running.
+       */
       readonly next: metapb.RegionEpoch
       readonly term: number
     }

@@ -24,7 +24,7 @@ export type RegionError =
       readonly maxBytes: number
     }
   | { readonly _tag: "RegionNotInitialized"; readonly regionId: RegionId }
-  /** The region is the frozen source of a merge. Soon it is gone, or serves again. */
+  /** The region is the frozen source of a merge. It will soon be removed, or serve requests again. */
   | { readonly _tag: "Merging"; readonly regionId: RegionId }
   | { readonly _tag: "ReadIndexNotReady"; readonly regionId: RegionId; readonly reason: string }
   | { readonly _tag: "DiskFull"; readonly storeId: StoreId; readonly message: string }

@@ -11,15 +11,15 @@ import type { metapb, RegionId, raft_serverpb } from "@reefkv/wire"
  * with `change satisfies never`: a new type must break the build and not the data.
  */
 export type RegionChange =
-  /** The store has the region from now on: by a start, a split of its parent, or its first snapshot. */
+  /** The store now has the region: after startup, a split of its parent, or its first snapshot. */
   | { readonly type: "created"; readonly regionId: RegionId; readonly region: metapb.Region }
   /** Peers were added, removed, promoted or demoted. Range and data are the same. */
   | { readonly type: "members"; readonly regionId: RegionId; readonly region: metapb.Region }
   /** A split gave a part of the range to new regions. */
   | { readonly type: "shrunk"; readonly regionId: RegionId; readonly region: metapb.Region }
   /**
-   * A merge added the range and the data of another region, whose `removed` came just before. That region may have had another
-   * leader, so nothing that this store knows as a leader holds for the new keys.
+   * A merge added the range and the data of another region, whose `removed` came just before. That region may have had
+   * another leader, so this store's leader state is not valid for the new keys.
    */
   | { readonly type: "grown"; readonly regionId: RegionId; readonly region: metapb.Region }
   /** Only the epoch has risen: a merge was prepared, aborted or rolled back. Range, members and data are the same. */
@@ -42,11 +42,15 @@ export interface RegionObserver {
   /** Called for the same changes as `onChange`, without their type. Undefined: the peer was destroyed. */
   readonly onRegion?: (regionId: RegionId, region: metapb.Region | undefined) => void
   /**
-   * Another replica asks this store's peer, the leader, for a read index, to read at timestamp `ts`. False: not yet. Then
-   * `askAgain` must be called once, later. `isGiven`: `ts` may not be from the scheduler.
+   * Another replica asks this store's peer, the leader, for a read index, to read at timestamp `ts`. Return false to
+   * delay the answer, and then call `askAgain` once, later. `isGiven` means that `ts` might not come from the
+   * scheduler.
    */
   readonly onReplicaRead?: (regionId: RegionId, ts: bigint, askAgain: () => void, isGiven?: boolean) => boolean
-  /** Versions below these safe points were deleted from this store's data, or are about to be. At once for the known ones. */
+  /**
+   * Versions below these safe points were deleted from this store's data, or are about to be. Called immediately for
+   * the safe points that are already known.
+   */
   readonly onSafePoints?: (points: ReadonlyArray<SafePoint>) => void
   /** The store sends a snapshot of this region. The result covers its range deletions, which leave no trace in the data. */
   readonly deletedRangeIn?: (region: metapb.Region) => raft_serverpb.DeletedRange | undefined

@@ -1,10 +1,10 @@
 /**
- * The entrance to a store. Requests, Raft messages and snapshots reach their peer through the router and the store's mailbox.
- * The router is made before the Store and the Transport, because both call it.
+ * The entry point of a store. Requests, Raft messages and snapshots reach their peer through the router and the store's
+ * mailbox. The router is made before the Store and the Transport, because both call it.
  *
- * Every request is answered exactly once, by a call of its `answer`. The store's loop makes this call; a rejection, and a read
- * under a valid lease, can be answered before the router's method returns. `answer` must not throw and must not wait. It is a
- * callback because a fiber with a `Deferred` costs several hundred times as much as a plain call.
+ * Every request is answered exactly once, by a call of its `answer`. The store's loop makes this call; a rejection, and
+ * a read under a valid lease, can be answered before the router's method returns. `answer` must not throw and must not
+ * wait. It is a callback because a fiber with a `Deferred` costs several hundred times as much as a plain call.
  */
 
 import type { EngineError, ReadView, WriteBatch } from "@reefkv/engine"
@@ -31,8 +31,8 @@ export interface RequestHeader {
 }
 
 /**
- * When the steps of a write were done on its leader: on the store's monotonic clock in milliseconds, 0 until then. The
- * store's loop fills it before it answers.
+ * The time of each step of a write on its leader, in milliseconds of the store's monotonic clock. It is 0 until the
+ * step is done. The store's loop fills in the times before it answers.
  */
 export interface WriteTrace {
   /** The write to the Raft log began. */
@@ -82,7 +82,10 @@ export interface WriteObserver {
 export interface WriteRequest {
   readonly header: RequestHeader
   readonly commands: ReadonlyArray<WriteCommand>
-  /** The write adds no data, though it has puts: a lock that deletes, or a commit. Mere deletes are always allowed. */
+  /**
+   * The write has puts but adds no data, such as the lock of a delete, or a commit. Writes with only deletes are always
+   * allowed.
+   */
   readonly isAllowedOnFullDisk?: boolean | undefined
 }
 /** The write is committed and applied on this store. */
@@ -108,7 +111,7 @@ export interface ReadRequest {
   readonly isAfterWrites?: boolean | undefined
   /** The timestamp of a transactional read. The leader's observers get it when a follower serves the read. */
   readonly readTs?: bigint | undefined
-  /** `readTs` may not be from the scheduler. The leader's observers learn that too. */
+  /** `readTs` might not come from the scheduler. This flag is also passed to the leader's observers. */
   readonly isGiven?: boolean | undefined
 }
 /**
@@ -129,7 +132,10 @@ export interface AdminRequest {
     | { readonly type: "split"; readonly splitKeys: ReadonlyArray<Uint8Array> }
     | { readonly type: "changePeers"; readonly changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest> }
     | { readonly type: "leaveJoint" }
-    /** To the source. Answered when the merge has begun; it can still fail. Events and the regions show its end. */
+    /**
+     * Sent to the source region. Answered when the merge has begun; it can still fail. Events and the regions show its
+     * end.
+     */
     | { readonly type: "merge"; readonly target: metapb.Region }
     | { readonly type: "transferLeader"; readonly peer: metapb.Peer }
     | { readonly type: "compactLog"; readonly index: number }
@@ -155,7 +161,10 @@ export interface RegionStatus {
   /** The term of the last entry. Of two logs, the one with the higher term, then index, is further ahead. */
   readonly lastTerm: number
   readonly truncatedIndex: number
-  /** The last entry that wrote, and the last one that deleted a range. Or a later one, if this peer did not apply them itself. */
+  /**
+   * The indexes of the last entry that wrote data and of the last that deleted a range. They may be higher if this peer
+   * did not apply those entries itself.
+   */
   readonly lastWriteIndex: number
   readonly lastDeleteRangeIndex: number
   /** Why the peer was halted; undefined for a healthy one. */
@@ -180,7 +189,7 @@ export interface PeerProgress {
   readonly state: string
 }
 
-/** An entry of a region's log, for people. */
+/** An entry of a region's log, in human-readable form. */
 export interface LogEntryText {
   readonly index: number
   readonly term: number
@@ -196,7 +205,7 @@ export interface RouterService {
   write(request: WriteRequest, answer: Answer<WriteDone>): void
   read(request: ReadRequest, answer: Answer<ReadDone>): void
   admin(request: AdminRequest, answer: Answer<AdminDone>): void
-  /** The Effect twins, for cold paths and tests. */
+  /** Effect versions of the methods above, for cold paths and tests. */
   readonly writeEffect: (request: WriteRequest) => Effect.Effect<WriteDone | RegionError>
   readonly adminEffect: (request: AdminRequest) => Effect.Effect<AdminDone | RegionError>
   /** Waits until the view is readable, then runs `use` on it synchronously. */
@@ -233,7 +242,10 @@ export interface RouterService {
   regions(): ReadonlyArray<RegionStatus>
   region(regionId: RegionId): RegionStatus | undefined
   regionByKey(key: Uint8Array): RegionStatus | undefined
-  /** How far each peer of the region is, as its leader knows it. Empty if this store does not lead the region. */
+  /**
+   * The replication progress of each peer of the region, as its leader knows it. Empty if this store does not lead the
+   * region.
+   */
   progress(regionId: RegionId): ReadonlyArray<PeerProgress>
   /**
    * The newest `limit` entries of the region's log, or those from index `from` on. Undefined if the region has no peer
@@ -243,11 +255,17 @@ export interface RouterService {
     regionId: RegionId,
     range: { readonly from?: number | undefined; readonly limit: number }
   ): ReadonlyArray<LogEntryText> | undefined
-  /** Unsafe: for a region that has lost its quorum for good. See Recovery.ts. */
+  /** Unsafe: for a region that has permanently lost its quorum. See Recovery.ts. */
   recover(request: RecoveryRequest): Effect.Effect<RecoveryAnswer>
-  /** A client's request has read this many keys of the region; its next heartbeat reports them. `at`: where, in stored form. */
+  /**
+   * A client's request has read this many keys of the region; its next heartbeat reports them. `at` has the keys at
+   * which it read, in stored form.
+   */
   onKeysRead(regionId: RegionId, keys: number, at?: ReadonlyArray<Uint8Array>): void
-  /** The store's loop calls `observer` from now on; see there. At once for the regions that this store leads already. */
+  /**
+   * Registers `observer` with the store's loop; see RegionObserver. It is called immediately for the regions that this
+   * store already leads.
+   */
   observe(observer: RegionObserver): void
   /** A store has at most one such observer. Undefined removes it, and then the loop does no work for it. */
   observeWrites(observer: WriteObserver | undefined): void

@@ -18,7 +18,10 @@ export type SchedulerErrorReason =
   | "stale"
   | "refused"
 
-/** An interface and no class, so that the scheduler package's own error fits without an import of this one. */
+/**
+ * An interface rather than a class, so that the scheduler package's own error matches it without importing this
+ * package.
+ */
 export interface SchedulerError {
   readonly _tag: "SchedulerError"
   readonly reason: SchedulerErrorReason
@@ -37,9 +40,15 @@ export type OperatorStep = pdpb.RegionHeartbeatResponse
 export interface SchedulerClientService {
   /** A store compares it with the cluster id in its data directory and does not start if they differ. */
   readonly clusterId: Effect.Effect<ClusterId, SchedulerError>
-  /** Called by a store that starts without an answer: schedulers of other clusters are `clusterMismatch` from then on. */
+  /**
+   * Called by a store that starts without an answer from the scheduler. From then on, schedulers of other clusters
+   * cause `clusterMismatch`.
+   */
   readonly belongTo?: (clusterId: ClusterId) => void
-  /** Sets the function that is called when a group's next leader is reached. That knows no leaders of regions yet. */
+  /**
+   * Sets the function that is called when the client reaches a new leader of a scheduler group. That leader does not
+   * know the regions' leaders yet.
+   */
   readonly onNewLeader?: (listener: () => void) => void
   readonly isBootstrapped: Effect.Effect<boolean, SchedulerError>
   /** False or absent: the scheduler cannot serve a cluster of API version dual. */
@@ -54,7 +63,7 @@ export interface SchedulerClientService {
   readonly savedTimestamp?: () => bigint | undefined
   /** Versions of transactional keys that only reads below it can see may be deleted. 0n: none. */
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
-  /** Returns no orders if the scheduler is a PD or an older release: then `gcSafePoint` counts. */
+  /** Returns no orders if the scheduler is a PD or an older release: then `gcSafePoint` applies. */
   readonly reportResolved?: (
     storeId: StoreId,
     resolvedTs: bigint,

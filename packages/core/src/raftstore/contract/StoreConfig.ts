@@ -23,8 +23,8 @@ export interface StoreConfig {
   readonly maxEntriesBytesPerMessage: number
   readonly maxInflightMessages: number
   /**
-   * Entries that may be on the way to one member of a region. All regions share one connection to a store, so a member that has to
-   * catch up with large entries must not fill it.
+   * The maximum size of the entries in flight to one member of a region. All regions share one connection to a store,
+   * so a member that has to catch up with large entries must not fill it.
    */
   readonly maxInflightBytes: number
   readonly maxUncommittedBytes: number
@@ -42,7 +42,10 @@ export interface StoreConfig {
   readonly proposalsMaxPerRegion: number
   /** Bytes of all writes on this store that are not answered yet. Above it, writes are rejected with ServerIsBusy. */
   readonly openWritesMaxBytes: number
-  /** Writes that add data are rejected with DiskFull while the disk has less free space. 0: it follows the volume (`reserveOf`). */
+  /**
+   * Writes that add data are rejected with DiskFull while the disk has less free space. With 0, the reserve depends on
+   * the size of the volume (`reserveOf`).
+   */
   readonly diskReserveBytes: number
   /** Timeout of a request that names no deadline. The answer is then DeadlineExceeded or UndeterminedResult. */
   readonly requestTimeoutMs: number
@@ -51,7 +54,7 @@ export interface StoreConfig {
   readonly regionSplitBytes: number
   readonly regionMaxKeys: number
   readonly regionSplitKeys: number
-  /** Most new regions in one split by size. */
+  /** The maximum number of new regions in one split by size. */
   readonly batchSplitLimit: number
   readonly splitCheckIntervalMs: number
   /** Long scans, such as split checks and snapshots, yield to other fibers after this many entries. */
@@ -59,7 +62,10 @@ export interface StoreConfig {
   readonly regionHeartbeatIntervalMs: number
   readonly storeHeartbeatIntervalMs: number
   readonly logGcIntervalMs: number
-  /** Entries that the leader keeps for a slow follower. After more, it compacts the log and sends a snapshot instead. */
+  /**
+   * The maximum number of entries that the leader keeps for a slow follower. Beyond that, it compacts the log and sends
+   * a snapshot instead.
+   */
   readonly logGcCountLimit: number
   readonly logGcBytesLimit: number
   readonly logGcThreshold: number

@@ -1,6 +1,6 @@
 /**
  * How long the steps of a write take on one store. The store's loop reads the clock a few times in each pass that
- * writes, and never for a single request, because a look at the clock costs as much as a small read.
+ * writes, and never for a single request, because reading the clock costs as much as a small read.
  */
 import { Histogram } from "./Histogram.ts"
 

@@ -1,7 +1,7 @@
 /**
- * The values of the settings that are left out. Each has its default, unless that would break a rule of `validateStoreConfig`
- * together with the given ones. Then it follows them, in about the proportion of the defaults. Given values never change, so
- * values that contradict each other are still refused.
+ * Fills in the settings that are omitted. Each gets its default, unless that would break a rule of
+ * `validateStoreConfig` together with the given settings. Then it is scaled to fit them, in about the same proportion
+ * as the defaults. Given values never change, so values that contradict each other are still refused.
  */
 import { defaultStoreConfig, leaseBoundMs, type StoreConfig } from "./StoreConfig.ts"
 
@@ -25,14 +25,15 @@ export const completeStoreConfig = (given: Partial<StoreConfig>): StoreConfig =>
   if (isHeartbeatLate()) follow("heartbeatTicks", config.electionTicks / ticksPerHeartbeat)
   if (isHeartbeatLate()) follow("electionTicks", config.heartbeatTicks * ticksPerHeartbeat)
 
-  // The tick never follows: it is the unit of the other settings.
+  // The tick is never adjusted, because it is the unit of the other settings.
   const isLeaseLong = () => config.leaseMs > leaseBoundMs(config)
   if (isLeaseLong()) follow("leaseMs", leaseBoundMs(config) * leaseShare)
   if (isLeaseLong() && config.raftTickMs > 0) {
     follow("electionTicks", Math.ceil(config.leaseMs / safeLeaseShare / config.raftTickMs) + 1)
   }
 
-  // A larger entry comes first, because smaller keys and values would refuse what the store accepts by default.
+  // Raise the entry size first, because lower limits for keys and values would reject writes that the store accepts by
+  // default.
   const isEntrySmall = () => config.keyMaxBytes + config.valueMaxBytes >= config.raftEntryMaxBytes
   if (isEntrySmall()) follow("raftEntryMaxBytes", config.keyMaxBytes + config.valueMaxBytes / valueShareOfEntry + 1)
   if (isEntrySmall()) {

@@ -1,4 +1,7 @@
-/** The refusals of a store's start, before its files are opened and perhaps converted. So a refused start changes no byte. */
+/**
+ * The checks that can refuse a store's start. They run before its files are opened and perhaps converted, so a refused
+ * start changes no byte.
+ */
 import type { EngineError, Peek } from "@reefkv/engine"
 import { type ApiVersion, metapb } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -11,7 +14,7 @@ import { readStoreIdent, type StoreIdent } from "./records.ts"
 export const peekIdent = (peek: Pick<Peek, "getConstant">): Effect.Effect<StoreIdent | undefined, EngineError> =>
   readEngine(() => readStoreIdent({ get: peek.getConstant }))
 
-/** `store` is without its id. */
+/** `store` does not have its id yet. */
 export const admitStore = Effect.fnUntraced(function* (
   peek: Peek,
   scheduler: SchedulerClientService,

@@ -79,7 +79,10 @@ const holdsAnything = (view: ReadView): boolean =>
     return found
   })
 
-/** A store writes its ident before its log. With a log of its own under a new id, it would take over the votes of other peers. */
+/**
+ * A store writes its ident before its log. If a store with a new id used an existing log, it would take over the votes
+ * of other peers.
+ */
 export const checkFilesBelongTogether = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService

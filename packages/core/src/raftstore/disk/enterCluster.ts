@@ -1,6 +1,7 @@
 /**
- * The steps of a store's start that need its scheduler: bootstrap.ts, then register.ts. If the scheduler falls silent before or
- * during them, a store with regions starts alone (startAlone.ts). Each step may be cut off, as by a crash.
+ * The steps of a store's start that need its scheduler: bootstrap.ts, then register.ts. If the scheduler stops
+ * answering before or during them, a store with regions starts alone (startAlone.ts). Each step may be interrupted, as
+ * by a crash.
  */
 import type { EngineService, RaftLogService } from "@reefkv/engine"
 import { type ApiVersion, metapb } from "@reefkv/wire"
@@ -17,7 +18,7 @@ interface EnterOptions {
   /** Without its id. */
   readonly store: metapb.Store
   readonly apiVersion: ApiVersion
-  /** Undefined: the store waits for its scheduler for good. */
+  /** If undefined, the store waits for its scheduler forever. */
   readonly aloneAfterMs: number | undefined
   readonly newProcess: () => Pick<metapb.StoreRun, "id" | "heartbeatIntervalMs" | "abilities">
 }

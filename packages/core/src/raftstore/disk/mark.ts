@@ -1,16 +1,17 @@
 /**
- * The mark of the data directory (docs/decisions/0027-older-copies.md). It is the state of group 0 of the Raft log, which no
- * region has: votes and entries are what an older copy has forgotten, so the mark is in the same file, and in the same sync.
+ * The mark of the data directory: counters that reveal an older copy of it (docs/decisions/0027-older-copies.md). The
+ * mark is stored as the state of group 0 of the Raft log, which no region uses. An older copy lacks votes and entries,
+ * so the mark is written to the same file as those, in the same sync.
  */
 import { EngineError, type GroupAppend, type RaftLogService } from "@reefkv/engine"
 import { decode, encode, metapb, type StoreMark } from "@reefkv/wire"
 
 export const markGroupId = 0
 
-/** `forgottenBelow` is stored with the mark for a start without the scheduler, which otherwise tells it. */
+/** `forgottenBelow` normally comes from the scheduler. It is stored with the mark for starts without the scheduler. */
 type StoredRun = StoreMark & Pick<metapb.StoreRun, "forgottenBelow">
 
-/** Below all others. Of a new directory, and of one that was written without marks. */
+/** Lower than all other marks. It stands for a new directory, or one that was written without marks. */
 const noMark: StoredRun = { starts: 0, steps: 0, forgottenBelow: 0 }
 
 /** A corrupt mark counts as none, so that the directory is taken for an older copy, which is safe. Throws EngineError. */

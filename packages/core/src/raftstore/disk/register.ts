@@ -23,7 +23,10 @@ const racesMax = 3
 
 export interface Registration {
   readonly run: metapb.StoreRun
-  /** False if the scheduler keeps no marks, as PD and that of an embedded store. Then none are written. */
+  /**
+   * False if the scheduler stores no marks, like PD and the scheduler of an embedded store. The store then writes none
+   * either.
+   */
   readonly isWitnessed: boolean
 }
 

@@ -1,6 +1,7 @@
 /**
- * The way back for replicas that release 0.6 or older has halted because their hash differed from the leader's. Such a replica may
- * be the healthy one. A halt changes neither its data nor its log, so for Raft it is like a replica whose store was down.
+ * Resumes the replicas that release 0.6 or older has halted because their hash differed from the leader's. Such a
+ * replica may be the healthy one. A halt changes neither its data nor its log, so for Raft it is like a replica whose
+ * store was down.
  */
 import { type EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import type { RegionId } from "@reefkv/wire"

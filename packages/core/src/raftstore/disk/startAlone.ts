@@ -18,10 +18,10 @@ import { highestIdOf, knownRun, type Registration } from "./register.ts"
 export const answersWithin = (scheduler: SchedulerClientService, ms: number): Effect.Effect<boolean> =>
   Effect.map(Effect.timeoutOption(Effect.result(retryUnavailable(scheduler.isBootstrapped)), ms), Option.isSome)
 
-/** A start that takes less than this asks the scheduler nothing in addition. */
+/** A start that takes less time than this sends no extra request to the scheduler. */
 const askAgainMs = 1_000
 
-/** Returns when the scheduler has not answered for `ms`. It may die at any step of a start. */
+/** Returns when the scheduler has not answered for `ms`. The scheduler may fail at any step of a start. */
 export const untilSilent = Effect.fnUntraced(function* (scheduler: SchedulerClientService, ms: number) {
   do yield* Effect.sleep(askAgainMs)
   while (yield* answersWithin(scheduler, ms))
@@ -36,7 +36,9 @@ export const readOwnRegions = (engine: EngineService, apiVersion: ApiVersion) =>
     return states.every(({ kind }) => kind === "Tombstone") ? undefined : { ident, states }
   })
 
-/** Undefined if the store must start with its scheduler: that answers, or the store cannot start alone. */
+/**
+ * Undefined if the store must start with its scheduler, because the scheduler answers or the store cannot start alone.
+ */
 export const startAlone = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService,
@@ -68,14 +70,14 @@ export const registerLate = (
     if (known !== undefined && isMarkBehind(run, known)) {
       return yield* mustEnd(self, "its data directory is an older copy: start it again, and its replicas are replaced")
     }
-    // The scheduler's bound holds, also a lower one: a recovery with an empty scheduler lifts it.
+    // The scheduler's bound applies even if it is lower, because a recovery with an empty scheduler removes the bound.
     if ((known?.forgottenBelow ?? 0) !== run.forgottenBelow) {
       return yield* mustEnd(self, "it has halted other replicas than the scheduler demands: start it again")
     }
     yield* scheduler.putStore({ ...self, run })
     return { run, isWitnessed: (yield* knownRun(scheduler, self.id)) !== undefined }
   }).pipe(
-    // Like a store that has registered, it goes on beside a scheduler of another cluster.
+    // Like a registered store, this store keeps running if the scheduler belongs to another cluster.
     Effect.retry({
       while: (error) => error._tag === "SchedulerError" && error.reason !== "refused",
       schedule: retryPauses

@@ -1,6 +1,7 @@
 /**
- * What a store measures of its disk, its thread and its links (docs/decisions/0037-measured-health.md). It judges nothing: the
- * scheduler compares the stores. The timer and the router change it outside the store's loop, because that loop may wait for the disk.
+ * What a store measures of its disk, its thread and its links (docs/decisions/0037-measured-health.md). It makes no
+ * decisions: the scheduler compares the stores. The timer and the router change it outside the store's loop, because
+ * that loop may wait for the disk.
  */
 import type { metapb, raft_serverpb, StoreId } from "@reefkv/wire"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
@@ -13,27 +14,32 @@ const keepAlivesPerTimeout = 3
 export const ticksPerRound = (config: StoreConfig): number =>
   Math.max(1, Math.floor(config.electionTicks / keepAlivesPerTimeout))
 
-/** A store without a common region is answered for so many rounds after its last probe. */
+/** A store that has no region in common with this one is answered for this many rounds after its last probe. */
 const answeredRounds = 10
 const answeredStoresMax = 256
-/** Every disk and network in working order moves 20 MB in a second. The time for that is not counted as slowness. */
+/**
+ * Any healthy disk or network transfers 20 MB per second. The transfer time at that rate does not count as slowness.
+ */
 const bytesPerMs = 20_000
-/** The writes of this time give one sample. */
+/** The writes of each such period make one sample. */
 const periodMs = 1_000
 const periodsKept = 3
 /** A healthy disk under full load stalls now and then, so a stall counts with this share of its length. */
 const stallShare = 1 / 4
 /**
- * An idle disk is tried this often, and twice as often once it was slower than `quickSyncMs`. Rarer probes could all fall between the
- * hangs of a disk that hangs for two seconds at a time.
+ * An idle disk is probed at this interval, and twice as often once it has been slower than `quickSyncMs`. Rarer probes
+ * could all fall between the hangs of a disk that hangs for two seconds at a time.
  */
 const idleMsMax = 1_000
-/** A probe meets a hang of two seconds for at least this long. */
+/** If the disk hangs for two seconds, some probe waits for at least this long. */
 const hangMsMin = 800
-/** A thread on a loaded machine often waits for a shorter time. */
+/** Shorter pauses are common for a thread on a loaded machine. */
 const freezeMsMin = 1_500
 const quickSyncMs = 25
-/** So many log appends in a row must be slow before the store acts on them alone. One slow append is a stall. */
+/**
+ * The number of consecutive slow log appends that the store acts on without other evidence. A single slow append is a
+ * stall.
+ */
 const recentAppends = 2
 const pausesKept = 24
 const pauseRank = 8
@@ -41,7 +47,7 @@ const pauseRank = 8
 const longPauseMs = 50
 
 export class Health {
-  /** Ticks in a row that the loop has not taken. It waits for nothing but the disk. */
+  /** The number of consecutive ticks that the loop has not handled. The loop only ever waits for the disk. */
   private stuckTicks = 0
   private timerMs: number | undefined
   private readonly pauses = new Samples(pausesKept)
@@ -113,7 +119,10 @@ export class Health {
     if (this.stuckTicks === 0 || !this.hasLinks) return
     this.hangs.onWait(this.stuckMsOf(elapsedMs), this.timerMs ?? 0)
   }
-  /** Only the time in which the timer ran is the disk's. The timer notices the wait at its second tick, and the write ends between two ticks. */
+  /**
+   * Only the time in which the timer kept running is attributed to the disk. The timer notices the wait at its second
+   * tick, and the write ends between two ticks.
+   */
   private stuckMsOf(elapsedMs: number): number {
     return this.stuckTicks === 0 ? 0 : Math.min(elapsedMs, this.diskWaitMs + 2 * this.config.raftTickMs)
   }

@@ -1,24 +1,29 @@
 /**
- * What this store sees of one other store. Each keep-alive message carries a probe, which repeats the send time of the last probe in
- * the other direction, as NTP does. That needs no further message and no common clock, and it tells the directions apart:
+ * What this store sees of one other store. Each keep-alive message carries a probe, which repeats the send time of the
+ * last probe in the other direction, as NTP does. That needs no further message and no common clock, and it tells the
+ * directions apart:
  *
- * - No probe arrives: the way from the other store is cut, or that store has stopped.
- * - Probes arrive, but repeat an old time: the way to the other store is cut.
+ * - No probe arrives: the path from the other store is cut, or that store has stopped.
+ * - Probes arrive, but repeat an old time: the path to the other store is cut.
  *
- * Silence is counted in this store's own rounds, so a pause of this process is no silence of the other.
+ * Silence is counted in this store's own rounds, so a pause of this process does not count as silence of the other
+ * store.
  */
 import type { metapb, raft_serverpb, StoreId } from "@reefkv/wire"
 import { Samples } from "./Samples.ts"
 
 const roundTripsKept = 16
-/** TCP repeats a lost packet, so there loss shows as a part of the probes that come late. */
+/** TCP retransmits a lost packet, so over TCP packet loss shows as some probes arriving late. */
 const roundTripRank = 4
 const recentRoundTrips = 8
 const recentRank = 3
 const lossesKept = 32
-/** So many probes in a row are not lost by chance. The link was cut, which `unheardMs` has shown. */
+/** This many consecutive probes are not lost by chance. The link was down, which `unheardMs` has already reported. */
 const outageProbes = 6
-/** An outage within so many probes after another one counts as loss, because each alone may be too short for the verdict. */
+/**
+ * An outage within this many probes of the previous one counts as packet loss, because each outage alone may be too
+ * short for the scheduler's verdict.
+ */
 const repeatedOutageProbes = 60
 
 export class Link {

@@ -1,14 +1,16 @@
 /**
- * Compares the delay of this store with that of its neighbours, which their probes carry. The delay is how long a store's disk or
- * network holds up a write that it leads. command/handOver.ts acts on the comparison, without the scheduler.
+ * Compares the delay of this store with that of its neighbours, which their probes carry. The delay is how long a
+ * store's disk or network holds up a write that it leads. command/handOver.ts acts on the comparison, without the
+ * scheduler.
  *
- * The floor is above those of the scheduler's verdict, so that the scheduler does not move leaders back to such a store.
+ * The threshold is higher than the thresholds of the scheduler's verdict, so that the scheduler does not move leaders
+ * back to such a store.
  */
 import type { metapb, StoreId } from "@reefkv/wire"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { Health } from "./Health.ts"
 
-/** A shorter delay is never acted on. TCP repeats a lost packet after 200 ms at the earliest. */
+/** A shorter delay is never acted on. TCP retransmits a lost packet after 200 ms at the earliest. */
 const floorMsMin = 150
 /** A cluster with a longer election timeout expects a slower network. */
 const floorOfElection = 0.15
@@ -18,7 +20,10 @@ const urgentOfElection = 0.4
 const factor = 4
 /** After a fault of the whole network, the measurements of all stores return to normal within this many probes. */
 const linkConfirmProbes = 2
-/** The delay may have come from the work of leading. Then it ends with the hand-over, and would come back with the leaders. */
+/**
+ * The delay may have been caused by the work of leading. It then ends with the leader transfers, and would return with
+ * the leaders.
+ */
 const restMs = 30_000
 
 export class Pace {
@@ -27,7 +32,7 @@ export class Pace {
   private delayMs = 0
   private behindSinceMs: number | undefined
   private restsUntilMs = Number.NEGATIVE_INFINITY
-  /** Without the stores that have not told theirs. */
+  /** Omits the stores that have not reported their delay. */
   private readonly delays = new Map<StoreId, number>()
   private readonly electionMs: number
   private readonly floorMs: number
@@ -59,7 +64,7 @@ export class Pace {
         return Math.max(roundTripMs, health.recentRoundTripMs(storeId), silenceMs, lossMs)
       })
       .sort((a, b) => a - b)
-    // The better half of the links counts, because the others may be bad for their other end.
+    // Use the better half of the links, because the other links may be slow due to the store at their other end.
     const networkMs = ofLinks[Math.floor((ofLinks.length - 1) / 2)] ?? 0
     const { recentAppendMs } = health
     // A busy thread sees the end of a sync late.

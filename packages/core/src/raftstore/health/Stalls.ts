@@ -1,9 +1,12 @@
 /**
- * Long stalls of a disk or a thread. A median does not see them, because the many quick samples in between outvote them. A healthy
- * machine has a single one now and then, but one that stalls again and again cannot be relied on for an election.
+ * Long stalls of a disk or a thread. A median does not see them, because the many quick samples in between outnumber
+ * them. A healthy machine stalls occasionally, but a machine that stalls repeatedly cannot be relied on for an
+ * election.
  */
 
-/** A stall repeats the one before if it begins within this time after it. It is reported for as long. */
+/**
+ * A stall counts as repeated if it begins within this time of the previous one. It is then reported for the same time.
+ */
 const repeatMs = 10_000
 
 export class Stalls {

@@ -1,12 +1,12 @@
 /**
- * One store as a layer. Its life:
+ * One store as a layer. Its lifecycle:
  *
  * 1. Read or allocate the store id, and bootstrap the cluster if this is its first store (disk/bootstrap.ts). Register
  *    with the scheduler, which knows whether the directory is an older copy (disk/register.ts).
- * 2. Load the regions: finish snapshots and removals that a crash interrupted, reset logs that do not fit the data, create the
- *    peers.
- * 3. Run the loop, the workers, the ticks and the stream of operator steps, until the scope closes. Compare the rows with their
- *    digests in the background (peer/verifyAtStart.ts).
+ * 2. Load the regions: finish snapshots and removals that a crash interrupted, reset logs that do not fit the data,
+ *    create the peers.
+ * 3. Run the loop, the workers, the ticks and the stream of operator steps, until the scope closes. Compare the rows
+ *    with their digests in the background (peer/verifyAtStart.ts).
  * 4. `prepareStop` transfers the leaders and waits until accepted requests are answered (command/gracefulStop.ts).
  * 5. The scope closes: the mailbox closes, the loop finishes its pass, and all open requests are answered.
  *
@@ -76,7 +76,10 @@ export interface StoreOptions {
   readonly store: metapb.Store
   /** The encoding of raw values, V1TTL by default. The first start in a directory fixes it. */
   readonly apiVersion?: ApiVersion
-  /** A store with regions starts without its scheduler after this long: see disk/startAlone.ts. Default: it waits for good. */
+  /**
+   * A store with regions starts without its scheduler after this long: see disk/startAlone.ts. By default it waits
+   * forever.
+   */
   readonly aloneAfterMs?: number | undefined
   /** True at the first start of a store with a prepared region: its peer has promised nothing, so it votes and campaigns at once. */
   readonly isFounding?: boolean
@@ -338,7 +341,7 @@ const addHalted = (store: StoreState, { region, message }: DamagedRegion): Peer 
   return peer
 }
 
-/** Most bytes of entries in memory at the same time. */
+/** The maximum size of the entries that are in memory at the same time. */
 const scanPageBytes = 1 << 20
 
 /**

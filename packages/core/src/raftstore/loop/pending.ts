@@ -20,7 +20,8 @@ export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
     peersToDestroy: store.logDestroys.length,
     damageToRecord: store.damageDue.length,
     commitNotices: store.commitsDue.size,
-    // Deferred ones are no leak, and would hide one: with consistency checks, some truncation waits nearly all the time.
+    // Deferred truncations are not a leak, and counting them would hide one: with consistency checks, some truncation
+    // is nearly always waiting.
     truncations: store.logGcDue.size > 0 && isLogGcDeferred(store) ? 0 : store.logGcDue.size,
     hashes: store.hashesDue.length,
     views: store.viewsToClose.length,

@@ -131,7 +131,8 @@ export const makeRouter = (store: StoreState): RouterService => {
     readEffect: <A>(request: ReadRequest, use: (done: ReadDone) => A) =>
       Effect.callback<A | RegionError>((resume) =>
         read(request, (result) => {
-          // Call `use` now, because the view is valid only in this event-loop tick. Its caller gets what it throws, not the loop.
+          // Call `use` now, because the view is valid only in this event-loop tick. An exception from `use` goes to its
+          // caller, not to the loop.
           resume(result._tag === "Readable" ? useNow(use, result) : Effect.succeed(result))
         })
       ),

@@ -98,7 +98,7 @@ export const runLoop = Effect.fnUntraced(function* (store: StoreState): Effect.f
 const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   store.counters.passes++
   store.nowMs = store.readClockMs()
-  // Those of the last pass that were rejected.
+  // The traced writes of the last pass that were rejected.
   if (store.traced.length > 0 && store.waitingPeers.size === 0) store.traced = []
   const taken = store.gathering.select(store.mailbox.takeAll(), store.nowMs, store.stopping !== undefined)
   store.taken = taken
@@ -114,7 +114,7 @@ const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   const groups = groupsOf(readies)
   const { run } = store.services
   if (run.isMarkDue) groups.push(markAppend(run.next))
-  // The probe writes the mark that is there already, so it changes nothing.
+  // The disk probe rewrites the current mark, so it changes nothing.
   const isProbe = store.isDiskProbeDue && groups.length === 0
   store.isDiskProbeDue = false
   if (isProbe) groups.push(markAppend(readStoredRun(store.services.raftLog)))
@@ -148,7 +148,7 @@ const applyCommitted = (
   store: StoreState,
   touched: ReadonlyArray<Peer>,
   readies: ReadonlyArray<PeerReady>,
-  /** Now, or in a pass without an append the start of the pass, to save a look at the clock. */
+  /** The current time. A pass without an append uses its start time instead, to avoid reading the clock. */
   startedMs: number
 ): Effect.Effect<void, EngineError> => {
   for (const one of readies) afterAppend(store, one)
@@ -193,7 +193,10 @@ const endPass = (
 const isApplyingSnapshot = (store: StoreState, peer: Peer): boolean =>
   store.incoming.stateOf(peer.regionId) === "applying"
 
-/** The worker's answer touches the peer again, after its own snapshot and after that of its source. */
+/**
+ * The worker's answer touches the peer again, whether the worker applied the peer's own snapshot or that of its merge
+ * source.
+ */
 const mayApply = (store: StoreState, peer: Peer): boolean =>
   peer.applyBacklog.length > 0 && !isApplyingSnapshot(store, peer) && !isSourceBeingReplaced(store, peer)
 
@@ -403,7 +406,7 @@ const cleanUp = Effect.fnUntraced(function* (store: StoreState) {
     )
     startHash(store, due, { view, scope })
   }
-  // One that fails stays in the list, and `rejectOpenRequests` answers it.
+  // A recovery that fails stays in the list, and `rejectOpenRequests` answers it.
   for (; store.recoveriesDue.length > 0; store.recoveriesDue.shift()) yield* recover(store, store.recoveriesDue[0]!)
 })
 

@@ -135,7 +135,7 @@ const expireSplitCaller = (store: StoreState, peer: Peer): void => {
 
 // ---- log GC
 
-/** A few entries are truncated as soon as they have this size. */
+/** Even a small number of entries is truncated once it reaches this size. */
 const busyLogBytes = 1024 * 1024
 
 /** Reads the log, because `logBytes` is a poor estimate for a few entries of different sizes, and is 0 after a restart. */
@@ -174,10 +174,10 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   proposeCompactLog(store, peer, index, store.nowMs + config.requestTimeoutMs, () => {})
 }
 
-/** The most intervals of log GC that truncations wait for an engine that prefers a later sync. */
+/** The maximum number of log GC intervals for which truncations wait, if the engine prefers to sync later. */
 const logGcRoundsMax = 60
 
-/** True while truncations wait on purpose. Not without an end: the log must not grow for ever. */
+/** True while truncations are deliberately deferred. The delay is bounded, because the log must not grow forever. */
 export const isLogGcDeferred = (store: StoreState): boolean =>
   store.logGcRounds < logGcRoundsMax && store.engine.prefersLaterSync?.() === true
 

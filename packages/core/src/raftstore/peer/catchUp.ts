@@ -34,7 +34,9 @@ const catchUpsOf = (store: StoreState, peer: Peer): ReadonlyArray<CatchUp> =>
 export const replayIndexes = (store: StoreState, peer: Peer): Array<number> =>
   catchUpsOf(store, peer).flatMap(({ neededIndex, phase }) => (phase === "replaying" ? (neededIndex ?? []) : []))
 
-/** Log GC has reached its bound, and truncates up to `index`. Gives up the attempts that need these entries. */
+/**
+ * Log GC has reached its bound, and truncates up to `index`. Abandons the catch-up attempts that need these entries.
+ */
 export const giveUpOutrun = (store: StoreState, peer: Peer, index: number): void => {
   const { nowMs } = store
   for (const one of catchUpsOf(store, peer)) {

@@ -2,13 +2,13 @@
  * Commit indexes for followers. A follower needs one to apply its entries, but no client waits for that. Sent alone, it
  * costs each follower a message, a pass of its loop and a write, at the time when the next request arrives.
  *
- * So a leader sends it with the next entries. If there are none within `commitDelayMs`, the timer below has it sent
- * alone. A follower that serves a read gets it together with the read index (`Raft.answerRead`), and a membership
- * change is never delayed.
+ * So a leader sends it with the next entries. If there are none within `commitDelayMs`, the timer below sends it alone.
+ * A follower that serves a read gets it together with the read index (`Raft.answerRead`), and a membership change is
+ * never delayed.
  *
- * With writes to many regions, most indexes would be sent alone, which nearly doubles the messages. So a busy store leaves them to
- * the next entries or heartbeat of their regions, until it has a pause. The index of an admin command does not wait for that: the new
- * regions of a split, for example, have no leader until a follower has applied it.
+ * With writes to many regions, most indexes would be sent alone, which nearly doubles the messages. So a busy store
+ * leaves them to the next entries or heartbeat of their regions, until the load drops. The index of an admin command
+ * does not wait for that: the new regions of a split, for example, have no leader until a follower has applied it.
  *
  * Source: tikv sets `skip_bcast_commit` too, and sends the index with the next heartbeat.
  */

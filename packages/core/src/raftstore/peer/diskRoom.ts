@@ -1,14 +1,20 @@
 /**
- * Decides whether the disk is full. The store looks at its start, with each store heartbeat, and after many writes: on a small
- * volume, the writes between two heartbeats can be more than the reserve.
+ * Decides whether the disk is full. The store checks at startup, with each store heartbeat, and after many writes: on a
+ * small volume, the writes between two heartbeats can be more than the reserve.
  */
 import { type EngineStats, roomOnDisk } from "@reefkv/engine"
 import { reserveOf, usualReserveBytes } from "@reefkv/engine/internal"
 import type { StoreState } from "../state/StoreState.ts"
 
-/** Writes may take this share of the free space before the next look. Each byte is in a log, a journal and the data file. */
+/**
+ * Writes may take this share of the free space before the next check. Each byte is in a log, a journal and the data
+ * file.
+ */
 const unseenShare = 1 / 32
-/** A write can be on the disk this often: in two journals of the log and of the data, in their files and write-ahead logs. */
+/**
+ * The maximum number of copies of a write on the disk: in two journals of the log and of the data, in their files, and
+ * in their write-ahead logs.
+ */
 const copiesMax = 8
 /** While space is short, a region's log may have this share of the volume. A slow follower then gets a snapshot. */
 const logShareMax = 1 / 16

@@ -34,7 +34,10 @@ import { sendExtra } from "./send.ts"
 
 const { ExtraMessageType } = raft_serverpb
 
-/** The slow check is due after so many ticks: ten minutes by default. Up to `slowCheckSpreadTicks` more spread the regions. */
+/**
+ * The slow check is due after this many ticks: ten minutes by default. Up to `slowCheckSpreadTicks` are added, so that
+ * the regions are not all checked at once.
+ */
 export const slowCheckTicks = 6_000
 const slowCheckSpreadTicks = 1_024
 /** A store counts as silent after this many election timeouts without a message. */
@@ -56,7 +59,10 @@ const endSleep = (store: StoreState, peer: Peer): void => {
   else countSilence(store, peer)
 }
 
-/** The election timer goes on from the last message of the leader's store. Otherwise idle regions would elect seconds after busy ones. */
+/**
+ * The election timer counts from the last message of the leader's store. Otherwise idle regions would elect seconds
+ * after busy ones.
+ */
 const countSilence = ({ config, neighbours, nowMs }: StoreState, { leader, raft }: Peer): void => {
   const heardMs = (leader && neighbours.lastHeardMs(leader.storeId)) ?? nowMs
   const ticks = Math.floor((nowMs - heardMs) / config.raftTickMs)
@@ -226,7 +232,10 @@ export const exchangeKeepAlives = (store: StoreState): void => {
   for (const storeId of neighbours.takeSilent(nowMs - silentElectionTimeouts * electionMs)) wakePeersOf(store, storeId)
 }
 
-/** The store is silent or unreachable: wakes the hibernating peers of all regions that have a peer there, maybe the leader. */
+/**
+ * The store is silent or unreachable: wakes the hibernating peers of all regions that have a peer there, because that
+ * peer may be the leader.
+ */
 export const wakePeersOf = (store: StoreState, storeId: StoreId): void => {
   for (const peer of store.peers.values()) {
     if (peer.hibernating && peer.region.peers.some((one) => one.storeId === storeId)) wake(store, peer)

@@ -87,7 +87,7 @@ export const isSourceBeingReplaced = (store: StoreState, peer: Peer): boolean =>
 
 // ---- left over
 
-/** If the region has merged into another one, tells the sender of a message so, and returns true. */
+/** If the region has merged into another one, notifies the sender of the message and returns true. */
 export const answerIfMerged = (
   store: StoreState,
   state: RegionState | undefined,

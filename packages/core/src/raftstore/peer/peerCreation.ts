@@ -38,7 +38,9 @@ import { destroyLater } from "./destroy.ts"
 import { answerIfMerged, onMergedElsewhere } from "./mergeSource.ts"
 import { confChangePositionOf, sendTombstone, sendTombstoneOf } from "./send.ts"
 
-/** A Raft message with both peers and the sender's region epoch. Messages without one of them are dropped before. */
+/**
+ * A Raft message with both peers and the sender's region epoch. Messages that lack one of these are dropped earlier.
+ */
 export interface Addressed {
   readonly message: raft_serverpb.RaftMessage
   readonly from: metapb.Peer
@@ -117,7 +119,7 @@ const createOrHalt = (store: StoreState, regionId: number, to: metapb.Peer): Pee
   }
 }
 
-/** True if the tombstone forbids to create the addressed peer. Vote requests are answered. */
+/** True if the tombstone forbids creating the addressed peer. Vote requests are answered. */
 const answerFromTombstone = (
   store: StoreState,
   state: RegionState,

@@ -82,7 +82,7 @@ export const checkRequest = (
       message: `the request has term ${header.term}, but the region is in term ${peer.raft.term}`
     }
   }
-  // Before the epoch: the caller has no use for that of the frozen region.
+  // Check this before the epoch, because the epoch of a frozen region is of no use to the caller.
   if (peer.freeze !== undefined && needs.whileFrozen !== true) return { _tag: "Merging", regionId: header.regionId }
   const epoch = epochOf(peer.region)
   if (
@@ -94,7 +94,7 @@ export const checkRequest = (
   return undefined
 }
 
-/** Most left neighbours in an EpochNotMatch error. */
+/** The maximum number of left neighbours in an EpochNotMatch error. */
 const siblingsMax = 64
 
 /**
@@ -131,7 +131,7 @@ export const checkRead = (
 ): RegionError | undefined => {
   const refusal = checkRequest(store, peer, header, replicaRead ? needsOfReplicaRead : needsOfWrite)
   if (refusal !== undefined || peer === undefined) return refusal
-  // Its rows may be wrong, and the leader can answer instead.
+  // This replica's rows may be wrong, and the leader can answer instead.
   if (peer.mismatch !== undefined && replicaRead && !peer.isLeader) return regionNotFound(header.regionId)
   const { region } = peer
   for (const key of keys) {

@@ -38,7 +38,10 @@ import { containMismatches } from "./mismatch.ts"
 
 // ---- sending
 
-/** After a snapshot has met damage, a peer that keeps serving waits this long before it reads the region again. */
+/**
+ * After a snapshot has failed on damaged data, a peer that keeps serving waits this long before it reads the region
+ * again.
+ */
 const damagePauseMs = 10_000
 
 const withDeletedRange = (store: StoreState, snapshot: Snapshot): Snapshot => {
@@ -59,7 +62,8 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
   const transfer = new Transfer(index, () => store.readClockMs())
   const catchUp = outgoing.track(regionId, to.id, message.term, transfer)
   store.emit({ type: "SnapshotGenerated", storeId: store.storeId, regionId, index, toPeerId: to.id })
-  // The worker calls it after it has taken the engine's snapshot, so the safe points and the range cover all deletes in that.
+  // The worker calls it after it has taken the engine's snapshot, so the safe points and the range cover all deletes in
+  // that snapshot.
   const head = (snapshot: Message["snapshot"]) => ({
     ...toRaftMessage(envelope, { ...message, snapshot: snapshot && withDeletedRange(store, snapshot) }),
     extraCtx: encodeSafePoints(store.safePoints.all())
@@ -339,9 +343,9 @@ export const beginSnapshotApply = (store: StoreState, peer: Peer, ready: Ready):
   store.outgoing.onClearing(staged.region)
   const task = { staged, alsoClear, source: source && takeSource(source, staged.region) }
   store.offLoop(store.services.workers.applySnapshot, task, (answer) => {
-    // Also needed if the peer must be destroyed: that has waited for this answer.
+    // Also needed if the peer must be destroyed, because its destruction has waited for this answer.
     store.touch(peer)
-    // So has the target of a frozen peer.
+    // The merge target of a frozen peer has also waited for this answer.
     const target = peer.freeze && store.peers.get(peer.freeze.target.id)
     if (target !== undefined) store.touch(target)
     if (source !== undefined) endReplacedSource(store, source, answer._tag === "Done")

@@ -1,13 +1,14 @@
 /**
- * Finds a peer that was removed while its store was cut off. If the members that it knew were removed too, no peer sends it a
- * tombstone message. So a peer without a leader for `stalePeerCheckMs` asks the scheduler for its region. If it is no member any
- * more, it asks the present members, and the tombstone message of one of them destroys it.
+ * Finds a peer that was removed while its store was cut off. If the members that it knew were removed too, no peer
+ * sends it a tombstone message. So a peer without a leader for `stalePeerCheckMs` asks the scheduler for its region. If
+ * it is no member any more, it asks the present members, and the tombstone message of one of them destroys it.
  *
- * The scheduler's word is not enough: the members may not know yet that the removal is committed, and need this peer's vote
- * (docs/decisions/0009-tombstones-reject-vote-requests.md). Source: tikv `on_check_peer_stale_state`, tikv/tikv#1003.
+ * The scheduler's answer is not enough: the members may not know yet that the removal is committed, and need this
+ * peer's vote (docs/decisions/0009-tombstones-reject-vote-requests.md). Source: tikv `on_check_peer_stale_state`,
+ * tikv/tikv#1003.
  *
- * If the scheduler does not know the region, it may have merged into another one. The peer then asks all stores, because it may
- * not know the last members. Only the tombstone of a merged peer answers (mergeSource.ts).
+ * If the scheduler does not know the region, it may have merged into another one. The peer then asks all stores,
+ * because it may not know the last members. Only the tombstone of a merged peer answers (mergeSource.ts).
  */
 import { epochOf, findPeerById, metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
@@ -47,7 +48,7 @@ const askStoresIfMerged = (store: StoreState, peer: Peer): void =>
     if (answer._tag !== "Done" || peer.destroyed) return
     for (const { id: storeId, state } of answer.value) {
       if (storeId === store.storeId || state === metapb.StoreState.Tombstone) continue
-      // No member has a higher confVer, so none takes the question for a report of this peer's removal.
+      // No member has a higher confVer, so none mistakes the request for a report of this peer's removal.
       sendExtra(store, peer, metapb.Peer.create({ storeId }), MsgCheckStalePeer, Number.MAX_SAFE_INTEGER)
     }
   })

@@ -75,7 +75,10 @@ export const heartbeatStore = (store: StoreState): void => {
   })
 }
 
-/** After this time a store with a hung disk falls silent, so that the scheduler replaces its replicas in the end. */
+/**
+ * After this time, a store with a hung disk stops sending heartbeats, so that the scheduler eventually replaces its
+ * replicas.
+ */
 const stuckHeartbeatsMsMax = 300_000
 
 /** Called by the timer at each tick that the loop has not taken. Without it, a hung disk would look like a dead process. */

@@ -25,7 +25,10 @@ export const startTombstoneResend = (store: StoreState, peer: Peer, before: meta
   for (const to of removed) sendTombstoneOf(store, peer, to)
 }
 
-/** Called every few ticks, also if the peer does not lead any more. The target of a merge goes on for its source. */
+/**
+ * Called every few ticks, even if the peer is no longer the leader. After a merge, the target continues to resend the
+ * messages of its source.
+ */
 export const resendTombstones = (store: StoreState, peer: Peer): void => {
   if (peer.tombstoneResends.length === 0) return
   peer.tombstoneResends = peer.tombstoneResends.filter(({ untilTick }) => store.tick <= untilTick)

@@ -33,8 +33,8 @@ export const onUnreachable = (
 }
 
 /**
- * The place of this peer among the voters that are left. Which one is first depends on the region, to spread the new leaders. Ids of
- * regions are often multiples of the same number, so their bits are mixed.
+ * The position of this peer among the remaining voters. Which one is first depends on the region, to spread the new
+ * leaders. Ids of regions are often multiples of the same number, so their bits are mixed.
  */
 const campaignPositionOf = ({ id, leader, region, regionId }: Peer): number => {
   const voters = region.peers.filter((peer) => isVoter(peer) && peer.id !== leader?.id)

@@ -1,13 +1,14 @@
 /**
- * The safe points below which this store's data may lack old versions. They arrive with the deletes, in log entries and in
- * snapshots, and are on disk no later than those. So a store knows them also if it does not reach the scheduler.
+ * The safe points below which this store's data may lack old versions. They arrive with the deletes, in log entries and
+ * in snapshots, and reach the disk no later than the deletes. So a store knows them even if it cannot reach the
+ * scheduler.
  */
 import { EngineError, type ReadView, type WriteBatch } from "@reefkv/engine"
 import { decodeSafePoints, encodeSafePoints } from "../codec/safePointCodec.ts"
 import type { SafePoint } from "../contract/RegionObserver.ts"
 
 const ascii = new TextEncoder()
-/** The loop and the streams of snapshots write their batches in any order, so each has a record of its own. */
+/** The loop and the snapshot streams write their batches in any order, so each has its own record. */
 const keys = { log: ascii.encode("store/safe-points/log"), snapshot: ascii.encode("store/safe-points/snapshot") }
 
 export class AppliedSafePoints {

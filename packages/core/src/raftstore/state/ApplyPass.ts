@@ -1,4 +1,7 @@
-/** What one pass of the loop applies: committed entries of many regions in one engine batch, and what follows its write. */
+/**
+ * What one pass of the loop applies: committed entries of many regions in one engine batch, and the work that follows
+ * the batch's write.
+ */
 import { type KeyRange, WriteBatch } from "@reefkv/engine"
 import type { metapb, RegionId } from "@reefkv/wire"
 import type { ConfChangeV2, Entry } from "../../raft/index.ts"

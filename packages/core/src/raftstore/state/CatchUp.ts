@@ -22,15 +22,18 @@ export const outrunPauseMsMax = 10 * 60_000
 export class CatchUp {
   readonly regionId: RegionId
   readonly peerId: PeerId
-  /** The leader's term. The record is void in any other. */
+  /** The leader's term. The record is invalid in any other term. */
   readonly term: number
   phase: "sending" | "replaying" | "failed" = "sending"
   /** The current or last attempt. */
   transfer: Transfer
-  /** The peer needs the entries after this index. While `failed`: the index that it must reach to do without a snapshot. */
+  /**
+   * The peer needs the entries after this index. While `failed`: the index that it must reach to no longer need a
+   * snapshot.
+   */
   private reached = 0
   progressMs: number
-  /** When the peer last received anything, even if that was no progress. */
+  /** When the peer last received anything, even if it made no progress. */
   activeMs: number
   failures = 0
   /** The reason of the last failure. */
@@ -41,7 +44,10 @@ export class CatchUp {
   private furthestBytes = 0
   private firstFailureMs: number | undefined
   private pausedUntilMs = 0
-  /** Set during the pause after an outrun: the leader's last write, and how long after it the pause ends early. */
+  /**
+   * Set during the pause after the writes have outrun an attempt: the leader's last write, and how long after that
+   * write the pause ends early.
+   */
   private lastWrite: { index: number; atMs: number; readonly quietMs: number } | undefined
   /** While `replaying`: the index that the peer is to reach next, and when it was chosen. */
   private round: { readonly index: number; readonly startedMs: number } | undefined
@@ -72,7 +78,7 @@ export class CatchUp {
     this.lastWrite = undefined
   }
 
-  /** Takes note of the bytes that the worker has sent since the last call. */
+  /** Records the bytes that the worker has sent since the last call. */
   countSentBytes(nowMs: number): void {
     const { sentBytes } = this.transfer
     if (sentBytes > (this.failures < freeFailures ? this.seenBytes : this.furthestBytes)) this.progressMs = nowMs

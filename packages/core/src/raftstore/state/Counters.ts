@@ -31,7 +31,7 @@ export class Counters {
   peersDamaged = 0
   scrubs = 0
   regionsHashed = 0
-  /** Of the checks that this store has led: those that compared all replicas, and those that did not. */
+  /** The number of checks led by this store that compared all replicas, and the number that did not. */
   consistencyChecks = 0
   consistencyChecksIncomplete = 0
   /** Replicas differed, and no majority was known. */

@@ -1,17 +1,17 @@
 /**
- * Decides how long a store under load gathers writes, if other stores lead busy regions too.
+ * Decides how long a store under load gathers writes into a batch, if other stores lead busy regions too.
  *
- * With one leader, all callers are answered together, and their next writes share one entry and one sync. With three leaders, the
- * answers of each store are divided among all stores again, so the groups stay small. Each store also syncs once for its own group,
- * and once for that of each other leader. So such a store works in rounds:
+ * With one leader, all callers are answered together, and their next writes share one entry and one sync. With three
+ * leaders, the answers of each store are divided among all stores again, so the batches stay small. Each store also
+ * syncs once for its own batch, and once for the batch of each other leader. So such a store works in rounds:
  *
  *   1. It holds new writes until about as many have arrived as it usually has open.
  *   2. It proposes them and sends the entries, but does not write its log yet.
  *   3. When the entries of the other leaders have arrived too, it writes all of them with one sync.
  *
- * All stores then answer at about the same time, which keeps the callers together. Nothing waits on a store with few writes, with
- * very many or large ones, or without other busy leaders. A round has a time limit. If most rounds reach it, the callers do not wait
- * for each other's answers, and the store stops gathering for a while.
+ * All stores then answer at about the same time, which keeps the callers together. Nothing waits on a store with few
+ * writes, with very many or large ones, or without other busy leaders. A round has a time limit. If most rounds reach
+ * it, the callers do not wait for each other's answers, and the store stops gathering for a while.
  *
  * Only Raft messages overtake a held write: any other message ends the round. loop/gather.ts carries the decisions out.
  */
@@ -21,7 +21,7 @@ import type { StoreMessage } from "./storeMessage.ts"
 
 /** With fewer open writes the store has time to spare, and a wait would only add latency. */
 export const gatheredWritesMin = 8
-/** Above either bound, the fixed costs of a pass are small beside its work. */
+/** Above either bound, the fixed costs of a pass are small compared with its work. */
 export const gatheredWritesMax = 128
 export const gatheredBytesMax = 64 * 1024
 /** A round may take this many times as long as a write takes from its proposal to its answer, and at most `roundMsMax`. */
@@ -29,9 +29,9 @@ const roundPerWriteTime = 2
 export const roundMsMax = 10
 /** The share of the usual writes that step 1 waits for. The writes of a round are not divided evenly among the stores. */
 const awaitedShare = 0.75
-/** A source of writes is busy for this long after its last one. */
+/** A source of writes counts as busy for this long after its last write. */
 export const busyMs = 50
-/** Gathering pauses when this many more rounds have timed out than not. */
+/** Gathering pauses when the rounds that timed out outnumber the other rounds by this many. */
 export const timeoutsMax = 8
 export const pauseMs = 500
 /** The weight of the newest value in an average. */
@@ -46,7 +46,7 @@ export class Gathering {
   private held: Array<StoreMessage> = []
   /** The other stores that lead busy regions, each with the time of its last entries. */
   private readonly leaders = new Map<StoreId, number>()
-  /** Those of them that have sent entries in this round. */
+  /** The stores in `leaders` that have sent entries in this round. */
   private readonly arrived = new Set<StoreId>()
   private hasProposed = false
   private hasTimedOut = false
@@ -66,7 +66,10 @@ export class Gathering {
     return this.held.length
   }
 
-  /** Step 1. Takes the messages of a pass, and returns those to handle now: without the writes, or with the held ones too. */
+  /**
+   * Step 1. Takes the messages of a pass, and returns those to handle now: either without the writes, or together with
+   * the held writes.
+   */
   select(taken: ReadonlyArray<StoreMessage>, nowMs: number, isStopping: boolean): ReadonlyArray<StoreMessage> {
     let writes = this.held.length
     let hasOthers = false
@@ -99,7 +102,7 @@ export class Gathering {
     this.deadlineMs ??= nowMs + Math.min(roundMsMax, roundPerWriteTime * this.usualWriteMs)
   }
 
-  /** No entries wait after this pass. If it writes some to the log, that ends the round. */
+  /** Called when no entries wait after this pass. If the pass writes entries to the log, the round ends. */
   stopWaiting(writesEntries: boolean): void {
     if (this.held.length === 0) this.deadlineMs = undefined
     if (!writesEntries) return
@@ -148,7 +151,10 @@ export class Gathering {
     )
   }
 
-  /** The next round waits for less: not for the leaders that are missing, and for fewer writes if those were missing. */
+  /**
+   * Makes the next round wait for less. It no longer waits for the missing leaders, and waits for fewer writes if
+   * writes were missing.
+   */
   private onTimeout(nowMs: number): void {
     this.hasTimedOut = true
     if (this.held.length > 0) this.usualWrites = (this.usualWrites + this.openWrites.count) / 2

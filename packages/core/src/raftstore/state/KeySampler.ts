@@ -1,7 +1,8 @@
 /**
- * Finds the key at which the traffic of a busy region divides. It samples the keys that are read and put, in windows of about a
- * second. The samples of one window propose a key, and those of the next must confirm it. So there is no key if one key has
- * nearly all the traffic, or if the traffic moves through the region as that of an import does: a split would not divide either.
+ * Finds the key at which the traffic of a busy region divides. It samples the keys that are read and put, in windows of
+ * about a second. The samples of one window propose a key, and those of the next must confirm it. So there is no key if
+ * one key has nearly all the traffic, or if the traffic moves through the region, as in an import. A split would not
+ * divide the traffic in either case.
  */
 import { compareBytes, copyBytes } from "@reefkv/wire"
 import { userKeyOf } from "../workers/splitCheck.ts"
@@ -10,7 +11,7 @@ import { userKeyOf } from "../workers/splitCheck.ts"
 const samplesWanted = 64
 const samplesMin = 16
 const samplesMax = 4 * samplesWanted
-/** The least share of the traffic on each side of the key. */
+/** The minimum share of the traffic on each side of the key. */
 const sideShareMin = 0.2
 
 export class KeySampler {
@@ -24,7 +25,7 @@ export class KeySampler {
   /** The mean number of keys from one sample to the next. */
   private stride = 1
   private untilSample = 1
-  /** The distances vary, because a fixed one could meet the same key of each batch. */
+  /** The distance between samples varies, because a fixed distance could hit the same key in every batch. */
   private seed = 1
 
   constructor(version: number) {
@@ -56,7 +57,10 @@ export class KeySampler {
     this.windows++
   }
 
-  /** A linear congruential generator: the store's random numbers decide elections, and sampling must not change those. */
+  /**
+   * A linear congruential generator. The store's own random numbers decide elections, and sampling must not affect
+   * them.
+   */
   private below(bound: number): number {
     this.seed = (Math.imul(this.seed, 1_664_525) + 1_013_904_223) >>> 0
     return Math.floor((this.seed / 2 ** 32) * bound)

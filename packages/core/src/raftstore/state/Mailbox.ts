@@ -1,10 +1,11 @@
 /**
  * The messages that wait for a store's loop, in order of arrival. Any fiber may add one; only the loop takes them out.
  *
- * - `offer` is for requests, Raft messages and other input from outside. It returns false if the mailbox is full: the caller
- *   then answers ServerIsBusy, or drops the message and counts it. No caller waits for room.
- * - `put` has no bound. It is for messages whose number is bounded elsewhere, such as results of the store's own workers.
- * - `putOnce` is for messages that are all alike, such as ticks: one of them waits at most.
+ * - `offer` is for requests, Raft messages and other input from outside. It returns false if the mailbox is full: the
+ *   caller then answers ServerIsBusy, or drops the message and counts it. No caller waits for room.
+ * - `put` has no bound. It is for messages whose number is bounded elsewhere, such as results of the store's own
+ *   workers.
+ * - `putOnce` is for messages that are all alike, such as ticks: at most one of them is queued.
  *
  * After `close` no message is accepted. Those inside can still be taken and answered.
  */

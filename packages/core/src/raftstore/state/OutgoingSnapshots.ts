@@ -66,7 +66,7 @@ export class OutgoingSnapshots implements SnapshotGate {
     return true
   }
 
-  /** The transfers of which one must end before the store can get another snapshot. */
+  /** The running transfers, one of which must end before the given store can get another snapshot. */
   private blockersOf(toStoreId: StoreId | undefined): ReadonlyArray<Sending> {
     const all = [...this.sending.values()]
     if (all.length >= this.sendsMax) return all
@@ -112,7 +112,10 @@ export class OutgoingSnapshots implements SnapshotGate {
       if (region !== undefined && rangesOverlap(region.startKey, region.endKey, startKey, endKey)) one.wasCleared = true
     }
   }
-  /** True if `onClearing` may have concerned rows of `sent`, which a merge can have made larger than the region of `begin`. */
+  /**
+   * True if `onClearing` may have affected rows of `sent`. After a merge, `sent` can be larger than the region passed
+   * to `begin`.
+   */
   wasCleared(sent: metapb.Region, toPeerId: PeerId): boolean {
     const one = this.sending.get(keyOf(sent.id, toPeerId))
     if (one?.region === undefined || one.wasCleared) return true

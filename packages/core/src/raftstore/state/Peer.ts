@@ -51,7 +51,10 @@ export interface MergeRound {
   /** At the start of the round. */
   readonly source: metapb.Region
   readonly target: metapb.Region
-  /** In questions and answers. Of a probe: the leader's commit index. Otherwise `Freeze.index`. */
+  /**
+   * Identifies the round in requests and answers. For a probe it is the leader's commit index, otherwise
+   * `Freeze.index`.
+   */
   readonly index: number
   readonly term: number
   readonly sinceTick: number
@@ -71,7 +74,7 @@ export interface WantedTransfer {
 
 /** See hibernate.ts. */
 export interface Hibernation {
-  /** Ticks since the last request, or the last message that was no heartbeat. */
+  /** Ticks since the last request, or the last message other than a heartbeat. */
   idleTicks: number
   /** A hibernating peer is not ticked. */
   asleep: boolean
@@ -161,7 +164,7 @@ export class Peer {
   damaged: string | undefined
   /** Set while the peer runs although its rows or its log differ from their digests; see mismatch.ts. */
   mismatch: { readonly error: EngineError; handOvers: number; nextHandOverTick: number } | undefined
-  /** The peer sends no snapshot before this time, because the last one has met damage. */
+  /** The peer sends no snapshot before this time, because the last one failed on damaged data. */
   nextSnapshotMs = 0
   /** Index of the last split or merge step that this leader proposed; `hasLease` is false while it is committed but not applied. */
   rangeChangeIndex = 0
@@ -246,7 +249,9 @@ export class Peer {
     return this.readQueue
   }
 
-  /** Releases the memory that a peer without requests and messages does not need. A later request gets it again. */
+  /**
+   * Releases the memory that a peer without requests and messages does not need. A later request allocates it again.
+   */
   rest(): void {
     this.raft.rest()
     if (this.applyBacklog.length === 0) this.applyBacklog = none

@@ -249,7 +249,7 @@ export class PeerStorage implements Storage {
   private trimCache(): void {
     if (this.cacheBytes <= entryCacheBytesMax) return
     let drop = 0
-    // Down to half the bound, so that a full cache is not trimmed at each append.
+    // Trim to half the limit, so that a full cache is not trimmed at each append.
     while (this.cacheBytes > entryCacheBytesMax / 2 && drop < this.cache.length - 1) {
       this.cacheBytes -= entryBytes(this.cache[drop]!)
       drop++

@@ -127,7 +127,7 @@ export class StoreState {
   readonly garbage: GarbageRanges = new GarbageRanges()
   /** True while less than the reserve is free: writes are rejected. */
   diskFull = false
-  /** From the last look at the disk. The next is due when `counters` has written `lookAtBytes`. */
+  /** The result of the last disk check. The next check is due when `counters` has written `lookAtBytes`. */
   disk = {
     reserveBytes: 0,
     writeBytesMax: Number.POSITIVE_INFINITY,
@@ -186,7 +186,7 @@ export class StoreState {
   readonly roundTimer: Latch.Latch = Latch.makeUnsafe(false)
   /** The entries that the current pass has applied and not yet published. */
   applying: ApplyPass | undefined
-  /** Up to where logs may be compacted, until the log-GC worker gets its next task. */
+  /** The position up to which each log may be compacted. Collected until the log-GC worker gets its next task. */
   readonly logGcDue: Map<RegionId, TruncationMark> = new Map()
   /** Logs of destroyed peers, which the loop deletes at the end of the pass. */
   readonly logDestroys: Array<RegionId> = []
@@ -296,7 +296,7 @@ export class StoreState {
     return Number(this.clock.monotonicTimeNanosUnsafe()) / 1e6
   }
 
-  /** False for an embedded store, which saves the looks at the clock. */
+  /** False for an embedded store, which therefore need not read the clock. */
   get timesWrites(): boolean {
     return this.durations !== undefined || this.health.hasLinks
   }
@@ -305,7 +305,7 @@ export class StoreState {
     return this.timesWrites ? this.readClockMs() : this.nowMs
   }
 
-  /** Has the loop look at the peer: it has messages, proposals, a Ready or entries to apply. */
+  /** Marks the peer for the loop, because it has messages, proposals, a Ready or entries to apply. */
   touch(peer: Peer): void {
     if (peer.touched || peer.destroyed) return
     this.assertInLoop()

@@ -30,7 +30,7 @@ interface IndexedReads {
   readonly reads: ReadonlyArray<PendingRead>
 }
 
-/** Most waiting reads per region. More are rejected with ServerIsBusy. */
+/** The maximum number of waiting reads per region. More are rejected with ServerIsBusy. */
 export const readsMaxPerRegion = 8_192
 
 /** Empty lists that all queues share, to save memory. */
@@ -60,8 +60,9 @@ export class ReadQueue {
   }
 
   /**
-   * The highest timestamp among the waiting reads; 0n if none has one. `TIMESTAMP_MAX` counts only if no read has another one. It
-   * means "the newest version", so the leader would not keep its commits above the other reads.
+   * The highest timestamp among the waiting reads; 0n if none has one. `TIMESTAMP_MAX` counts only if no read has
+   * another one. It means "the newest version", so with it the leader would not keep its commit timestamps above those
+   * of the other reads.
    */
   get waitingTs(): bigint {
     let highest = 0n
@@ -73,7 +74,7 @@ export class ReadQueue {
     return highest === 0n && wantsNewest ? TIMESTAMP_MAX : highest
   }
 
-  /** True if the timestamp of a waiting read may not be from the scheduler. */
+  /** True if the timestamp of a waiting read might not come from the scheduler. */
   get hasGivenTs(): boolean {
     return this.waiting.some(({ request }) => request.isGiven)
   }
@@ -94,7 +95,10 @@ export class ReadQueue {
     this.indexed = [...this.indexed, { index, reads: this.waiting }]
     this.waiting = noReads
   }
-  /** Raft returned a read index. An unknown `sequence` is of a request that was repeated or whose reads were all answered. */
+  /**
+   * Raft returned a read index. An unknown `sequence` belongs to a request that was repeated or whose reads were all
+   * answered.
+   */
   onReadState(sequence: number, index: number): void {
     const asked = this.asked?.get(sequence)
     if (asked === undefined) return
@@ -226,7 +230,7 @@ export const encodeReadContext = (
 /** The timestamp in a read index request of any peer; 0n for none. */
 export const readTsOf = (bytes: Uint8Array | undefined): bigint =>
   bytes?.length === contextBytes ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(20) : 0n
-/** True if that timestamp may not be from the scheduler. */
+/** True if that timestamp might not come from the scheduler. */
 export const isGivenIn = (bytes: Uint8Array | undefined): boolean =>
   bytes?.length === contextBytes && new DataView(bytes.buffer, bytes.byteOffset).getFloat64(12) < 0
 /** Returns the sequence, or undefined if the request is of another peer, or of this one before a restart. */

@@ -98,7 +98,7 @@ export class RegionSize {
   get isMeasured(): boolean {
     return this.measured
   }
-  /** True if no scan has seen most of the keys. They may be overwrites of a few. */
+  /** True if most of the keys were never counted by a scan. They may just be overwrites of a few keys. */
   get isMostlyEstimated(): boolean {
     return !this.measured || this.grownKeys > this.keys / 2
   }

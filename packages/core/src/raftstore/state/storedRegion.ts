@@ -9,7 +9,7 @@ import type { LogEntryText, RegionStatus } from "../contract/Router.ts"
 import { readAllRegionStates, readApplyState, readDamage, readStoreIdent, type StoreIdent } from "../disk/records.ts"
 import { decodeHardState } from "./PeerStorage.ts"
 
-/** The most entries, and bytes of entries, in one answer. */
+/** The maximum number of entries, and of their bytes, in one answer. */
 const logEntriesMax = 1_000
 const logBytesMax = 4 * 1024 * 1024
 
@@ -39,7 +39,10 @@ export interface StoredStore {
   readonly regions: ReadonlyArray<RegionStatus>
 }
 
-/** What a stopped store has. Undefined if no store has written to this engine. Throws EngineError and RecordError. */
+/**
+ * Reads the state of a stopped store. Undefined if no store has written to this engine. Throws EngineError and
+ * RecordError.
+ */
 export const readStoredStore = (engine: EngineService, raftLog: RaftLogService): StoredStore | undefined => {
   const ident = readStoreIdent(engine.latest)
   if (ident === undefined) return undefined

@@ -1,9 +1,9 @@
 /**
- * Merges the three data families of a range into one ascending sequence of keys with their sizes, for split checks. Holds at most
- * one slice of keys per family.
+ * Merges the three data families of a range into one ascending sequence of keys with their sizes, for split checks.
+ * Holds at most one slice of keys per family.
  *
- * With `skip` it reads only samples of a large family. The entries between two samples count as one, which has the last of their
- * keys, and for each of them the mean size of the sample before.
+ * With `skip` it reads only samples of a large family. The entries between two samples are reported as one item with
+ * the last of their keys. Each of them is assumed to have the mean size of the previous sample.
  */
 
 import type { ColumnFamily, KeyRange, ReadView, Skip } from "@reefkv/engine"
@@ -12,7 +12,9 @@ import { commonFamilies } from "../contract/DataFamily.ts"
 import { shortScanEntries } from "./scanPause.ts"
 
 const sampleEntries = 64
-/** What is skipped after a sample. The bytes limit how far a split key can be from the exact one. */
+/**
+ * The limits on what is skipped after a sample. The byte limit bounds how far a split key can be from the exact one.
+ */
 const skippedKeysMax = 15 * sampleEntries
 const skippedBytesMax = 1024 * 1024
 

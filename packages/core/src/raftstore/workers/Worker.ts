@@ -13,7 +13,7 @@ export type WorkerAnswer<Result, E> =
   | { readonly _tag: "Cancelled"; readonly reason: "overflow" | "closed" }
 
 export interface WorkerOptions {
-  /** Most tasks in the queue, without those in execution. */
+  /** The maximum number of queued tasks, not counting the running ones. */
   readonly capacity: number
   /** When the queue is full, `refuse` cancels the new task, `dropOldest` the one that has waited longest. */
   readonly overflow: "refuse" | "dropOldest"

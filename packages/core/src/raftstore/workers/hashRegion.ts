@@ -22,7 +22,7 @@ const hashBytes = 20
 /** A slice of large values ends after this many bytes. */
 const sliceBytesMax = 1024 * 1024
 const slicePauseMs = 1
-/** A slice can take very long if the process stands still meanwhile. That is no cost of the hash. */
+/** A slice can take very long if the process is paused meanwhile. That time does not count as a cost of the hash. */
 const sliceMsMax = 1_000
 
 export interface HashTask {
@@ -42,7 +42,10 @@ export interface HashResult {
   readonly busyMs: number
 }
 
-/** Measures the hash, and abandons it when it is late or unwanted. A periodic one pauses for requests in the first half of its time. */
+/**
+ * Measures the hash, and abandons it when it is late or no longer wanted. A periodic hash pauses for requests in the
+ * first half of its time.
+ */
 export const runHashTask = Effect.fnUntraced(function* (
   { deadlineMs = Number.POSITIVE_INFINITY, isWanted, region, view }: Omit<HashTask, "scope">,
   sliceEntries: number,

@@ -42,7 +42,10 @@ export interface SplitCheckResult {
   readonly epoch: metapb.RegionEpoch
   /** Ascending, strictly inside the range, never between two versions of a user key. Empty if there is nothing to split. */
   readonly splitKeys: ReadonlyArray<Uint8Array>
-  /** Exact without writes during the scan, unless a large region has split keys. Too low for a region that is too large for one split. */
+  /**
+   * Exact if nothing is written during the scan, unless the region is large and has split keys. Too low for a region
+   * that is too large for one split.
+   */
   readonly bytes: number
   readonly keys: number
 }
@@ -54,12 +57,12 @@ export const splitCheck = (
 ): Effect.Effect<SplitCheckResult, EngineError> =>
   task.policy === "size" ? checkSize(engine, task, limits) : findMiddle(engine, task, limits)
 
-/** Between two slices of a large region. */
+/** The pause between two slices of a large region. */
 const pauseMs = 8
-/** From this multiple of its limit on, a region grows faster than a scan with pauses reads it. */
+/** At this multiple of its limit, a region is growing faster than a scan with pauses can read it. */
 const urgentAt = 2
 
-/** A sample can be a little too small. So it splits a region from this share of its limit on. */
+/** A sampled size can be slightly too low. So a sampled region is split once it reaches this share of its limit. */
 const sampledShare = 7 / 8
 
 /** A sample can miss a few large values. So only a scan of all entries may find that a region is below its limits. */
@@ -161,7 +164,7 @@ export class SplitKeyFinder {
     const { isDual } = this.task
     const boundary = userKeyOf(key, isDual)
     const { start, end } = this.task.range
-    // No split inside a user key, nor at the region's start, which would make an empty region. The next key may do.
+    // Do not split inside a user key, or at the region's start, which would make an empty region. Try the next key.
     if (this.previous !== undefined && compareBytes(userKeyOf(this.previous, isDual), boundary) === 0) return
     if (compareBytes(boundary, start) <= 0 || (end.length > 0 && compareBytes(boundary, end) >= 0)) return
     this.splitKeys.push(boundary)

@@ -47,7 +47,10 @@ export interface StoreWorkers {
   readonly scrub: Worker<ScrubTask, ReadonlyArray<EngineError>, EngineError>
 }
 
-/** Most waiting tasks per worker. The loop submits a rejected task again later; only a rejected snapshot halts its peer. */
+/**
+ * The maximum number of waiting tasks per worker. The loop submits a rejected task again later; only a rejected
+ * snapshot halts its peer.
+ */
 const tasksMax = 1024
 
 export const makeStoreWorkers = Effect.fnUntraced(function* (

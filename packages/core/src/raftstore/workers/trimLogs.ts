@@ -1,6 +1,7 @@
 /**
- * Truncates the logs of regions with a single replica when the store starts and stops. Log GC works at intervals, so the logs of a
- * program that only ever runs for a moment would grow for good. No other replica needs the entries, so no command is proposed.
+ * Truncates the logs of regions with a single replica when the store starts and stops. Log GC works at intervals, so
+ * the logs of a program that only ever runs for a moment would grow forever. No other replica needs the entries, so no
+ * command is proposed.
  */
 import { EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
 import type { metapb } from "@reefkv/wire"
@@ -34,7 +35,7 @@ export const trimLogs = Effect.fnUntraced(function* (
   yield* compactLogs(files.engine, files.raftLog, tasks)
 })
 
-/** Damage of one region is left to its peer, which halts when it meets it. */
+/** Damage in one region is left to its peer, which halts when it reads the damaged data. */
 const trimmedUnlessDamaged = (files: Files, config: StoreConfig, region: metapb.Region): ApplyState | undefined => {
   try {
     return trimmed(files, config, region)

@@ -19,7 +19,10 @@ import type { StoreState } from "../../state/StoreState.ts"
 import { proposeAdmin } from "../propose.ts"
 import { startSplitCheck } from "../split.ts"
 
-/** Returns the index of the entry. Undefined if it was not proposed, also because an earlier step or a split is not applied yet. */
+/**
+ * Returns the index of the entry. Returns undefined if it was not proposed, for example because an earlier step or a
+ * split is not applied yet.
+ */
 export const proposeMergeStep = (store: StoreState, peer: Peer, step: AdminCommand): number | undefined => {
   if (peer.rangeChangeIndex > peer.appliedIndex) return undefined
   wake(store, peer)
@@ -60,7 +63,8 @@ export const applyCommitMerge = (
   const before = apply.region
   if (!sameEpoch(header.epoch, epochOf(before))) return { result: epochNotMatch(store, before, header.epoch.version) }
   const source = store.peers.get(commit.source.id)
-  // The source has confirmed its freeze. So it was halted at the start, or the directory is an older copy.
+  // The source has confirmed that it is frozen. If it is not frozen here, it was halted at startup, or the directory is
+  // an older copy.
   if (source?.freeze?.index !== commit.freezeIndex || source.destroyOrder !== undefined) {
     throw new CommandError({ message: `region ${commit.source.id} merges into it, but has no frozen replica here` })
   }

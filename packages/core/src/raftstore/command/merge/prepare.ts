@@ -1,16 +1,19 @@
 /**
- * The merge of a region (the source) into its neighbour (the target). Both have their replicas on the same stores, so no data moves.
+ * The merge of a region (the source) into its neighbour (the target). Both have their replicas on the same stores, so
+ * no data moves.
  *
- * 1. `startMerge`: the source's leader checks the order, and probes the stores of all replicas (rounds.ts).
- * 2. PrepareMerge, in the source's log, records the target's epoch and freezes the source: its data does not change any more.
- * 3. When EVERY replica has confirmed that it is frozen, the leader asks for CommitMerge. After a timeout it asks for AbortMerge.
- * 4. Both are entries of the target's log (commit.ts), and take effect only at the recorded epoch, which they raise. So the first
- *    entry that changes the target's epoch decides, on every replica alike.
- * 5. CommitMerge gives the source's range to the target and destroys the source (peer/mergeSource.ts). After any other entry a
- *    replica reports that the merge has failed, and RollbackMerge, in the source's log, ends the freeze.
+ * 1. `startMerge`: the source's leader checks the merge request, and probes the stores of all replicas (rounds.ts).
+ * 2. PrepareMerge, in the source's log, records the target's epoch and freezes the source: its data does not change any
+ *    more.
+ * 3. When EVERY replica has confirmed that it is frozen, the leader asks for CommitMerge. After a timeout it asks for
+ *    AbortMerge.
+ * 4. Both are entries of the target's log (commit.ts), and take effect only at the recorded epoch, which they raise. So
+ *    the first entry that changes the target's epoch decides the outcome, which is the same on every replica.
+ * 5. CommitMerge gives the source's range to the target and destroys the source (peer/mergeSource.ts). After any other
+ *    entry a replica reports that the merge has failed, and RollbackMerge, in the source's log, ends the freeze.
  *
- * The source never rolls back on a timer: the target may have taken over its keys on another store. This file has the source's
- * entries. Source: tikv raftstore `exec_prepare_merge`, `exec_rollback_merge`.
+ * The source never rolls back on a timer: the target may have taken over its keys on another store. This file has the
+ * source's entries. Source: tikv raftstore `exec_prepare_merge`, `exec_rollback_merge`.
  *
  * Rejected: sending the source's missing entries inside CommitMerge, as TiKV does. The target's apply would have to
  * wait for them.
@@ -41,7 +44,7 @@ export const startMerge = (store: StoreState, peer: Peer, target: metapb.Region,
     store.answers.add(answer, { _tag: "Refused", message })
     return
   }
-  // The local region is equal to the one in the order, and does not share memory with the request.
+  // The local region equals the one in the merge request, and does not share memory with the request.
   if (!isRepeated) startProbe(store, peer, store.regions.get(target.id)!)
   store.answers.add(answer, { _tag: "AdminDone", regions: [peer.region] })
 }
@@ -61,7 +64,7 @@ const whyNotNow = (store: StoreState, peer: Peer, target: metapb.Region): string
 const changeUnderWay = (peer: Peer): string | undefined => {
   const { raft, regionId } = peer
   if (peer.damaged !== undefined) return `the replica of region ${regionId} is damaged`
-  // A mismatch of rows follows them into the target. That of a log would be forgotten with the source's log.
+  // A mismatch in the rows moves to the target with them. A mismatch in the log would be lost with the source's log.
   if (peer.mismatch?.error.groupId !== undefined) return `the Raft log of region ${regionId} has lost a write`
   if (peer.freeze !== undefined || peer.mergeRound !== undefined) return `region ${regionId} is in another merge`
   if (peer.pendingSplit !== undefined || peer.rangeChangeIndex > peer.appliedIndex) {
@@ -73,8 +76,8 @@ const changeUnderWay = (peer: Peer): string | undefined => {
 }
 
 /**
- * Both numbers of the epoch rise, so that no write, split or conf change takes effect that was proposed before the entry was
- * applied. The batch is synced, because the replica's confirmation must hold after a power loss.
+ * Both numbers of the epoch increase. So a write, split or conf change has no effect if it was proposed before this
+ * entry was applied. The batch is synced, because the replica's confirmation must hold after a power loss.
  */
 export const applyPrepareMerge = (
   store: StoreState,
@@ -134,7 +137,7 @@ export const publishFreeze = (
   const type = freeze === undefined ? "MergeRolledBack" : "MergeFrozen"
   store.emit({ type, storeId: store.storeId, regionId: region.id, targetId, version: epochOf(region).version })
   heartbeatNow(store, peer)
-  // Neither waits for the next tick: requests are rejected until the merge has ended.
+  // Neither leader nor follower waits for the next tick, because requests are rejected until the merge has ended.
   if (peer.isLeader) driveMerge(store, peer)
   else if (peer.leader !== undefined) answerIfFrozen(store, peer, peer.leader)
 }

@@ -1,15 +1,16 @@
 /**
- * The questions of a source's leader to all its peers, itself included, and their answers. Each is repeated until the merge has
- * ended. A new leader of a frozen region begins its own round.
+ * The requests that the leader of a merge's source sends to all its peers, itself included, and their answers. Each
+ * request is repeated until the merge has ended. A new leader of a frozen region begins its own round.
  *
  *   probe   "can you merge?"    all answer ─▶ PrepareMerge
  *                               timeout ────▶ refused; nothing has changed
- *   frozen  "are you frozen?"   all confirm ─▶ every store is asked for CommitMerge; the one that leads the target proposes it
+ *   frozen  "are you frozen?"   all confirm ─▶ every store is asked for CommitMerge; the one that leads the target
+ *   proposes it
  *                               timeout ─────▶ the same for AbortMerge
  *                               one reports that the merge has failed, or all that they have no target ─▶ RollbackMerge
  *
- * The probe keeps a region from freezing while a replica is down or far behind. And a store of an older version does not answer it:
- * that store would halt its replica at PrepareMerge.
+ * The probe keeps a region from freezing while a replica is down or far behind. And a store of an older version does
+ * not answer it: that store would halt its replica at PrepareMerge.
  */
 import { type metapb, raft_serverpb } from "@reefkv/wire"
 import { wake } from "../../peer/hibernate.ts"
@@ -121,7 +122,8 @@ export const onMergeAnswer = (
     else proposePrepare(store, peer, round)
     return
   }
-  // Some store was the first to apply the entry that changed the target's epoch. After CommitMerge it would have no source.
+  // Some store was the first to apply the entry that changed the target's epoch. If that entry were CommitMerge, the
+  // store would no longer have the source.
   const hasFailed = type === Type.MsgWantRollbackMerge || areAllIn(peer, round.withoutTarget.add(from.id))
   if (hasFailed) proposeMergeStep(store, peer, { type: "rollbackMerge", freezeIndex: index })
 }
