@@ -2,8 +2,9 @@
  * The interface of an ordered key-value engine: bytes to bytes in column families, on one store.
  *
  * Reads are synchronous: the store loop and the readers share one thread, and a read never waits. Writes are Effects,
- * because a disk may stall or fail. An engine does not depend on Raft, regions or transactions. It must store keys and values of
- * the sizes in `engineLimits`. plain/PlainEngine.ts has those, and a smaller contract from which this one is derived.
+ * because a disk may stall or fail. An engine does not depend on Raft, regions or transactions. It must store keys and
+ * values of the sizes in `engineLimits`. plain/PlainEngine.ts defines those limits, and a smaller interface from which
+ * this one can be derived.
  */
 import { Context, type Effect, type Scope } from "effect"
 import type { ColumnFamily } from "./ColumnFamily.ts"
@@ -18,15 +19,15 @@ export interface KeyRange {
 }
 
 export interface ScanOptions extends KeyRange {
-  /** The most entries to visit; must be ≥ 0. */
+  /** The maximum number of entries to visit; must be ≥ 0. */
   readonly limit: number
   /** From the last key below `end` down to `start`. */
   readonly reverse?: boolean
   /** Do not read the values: `visit` gets an empty array instead. */
   readonly keyOnly?: boolean
   /**
-   * The range has only versions of one key: rows whose keys differ in their last `versionBytes` and nowhere else. No
-   * other keys of the family begin with their common part. An engine can keep such rows in memory.
+   * Promises that the range contains only versions of one key: rows whose keys differ in their last `versionBytes` and
+   * nowhere else. No other keys of the family begin with their common prefix. An engine can keep such rows in memory.
    */
   readonly versions?: boolean
 }
@@ -54,19 +55,21 @@ export interface ReadView {
   /** Visits `[start, end)` in byte order (or its reverse), at most `limit` entries. Throws EngineError. */
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void
   /**
-   * Visits the same rows as `scan`, and throws the same errors at the same rows, but allocates nothing per row. An engine needs it only
-   * if its `scan` does. Callers use `scanWithCursor`, which works for every view.
+   * Visits the same rows as `scan`, and throws the same errors at the same rows, but allocates nothing per row. An
+   * engine needs it only if its `scan` allocates. Callers use `scanWithCursor`, which works for every view.
    */
   readonly cursor?: (cf: ColumnFamily, options: ScanOptions, visit: VisitCursor) => void
   /**
-   * What `derive` makes of the first row of a key's versions (`ScanOptions.versions`), if the engine has that row in memory.
-   * `key` is their common part. The result is kept with the row and returned again until the row changes, whatever
-   * `derive` is then; if it is undefined, nothing is kept. Throws what `derive` throws.
+   * Returns the result of `derive` for the first row of a key's versions (`ScanOptions.versions`), if the engine has
+   * that row in memory. `key` is the common prefix of the versions. The result is cached with the row until the row
+   * changes, even if a later call passes another `derive`. An undefined result is not cached. Throws what `derive`
+   * throws.
    */
   readonly firstVersion?: (key: Uint8Array, derive: Derive) => Derived | undefined
   /**
-   * The first row of each key's versions in the write family, or undefined for a key without versions. `keys` are their common parts.
-   * Only an engine has it for which that is faster than a scan for each key. Throws EngineError.
+   * The first row of each key's versions in the write family, or undefined for a key without versions. `keys` are the
+   * common prefixes of the versions. An engine implements this only if it is faster than one scan per key. Throws
+   * EngineError.
    */
   readonly firstVersions?: (keys: ReadonlyArray<Uint8Array>) => Array<VersionRow | undefined>
 }
@@ -76,9 +79,9 @@ export interface VersionRow {
   readonly value: Uint8Array
 }
 
-/** Made from the first version of a key, and from values that do not change as long as this row exists. */
+/** Computed from the first version of a key, and from values that do not change as long as this row exists. */
 export interface Derived {
-  /** Its memory besides the row. */
+  /** Its size in memory, without the row. */
   readonly bytes: number
 }
 export type Derive = (versioned: Uint8Array, value: Uint8Array, view: ReadView) => Derived | undefined
@@ -90,9 +93,9 @@ export interface RangeEstimate {
 }
 
 /**
- * Passes about `count` entries at the start of a range without reading them. Returns the last key that it passed, which is in the range
- * but may be deleted, and the estimated number of entries up to it. Undefined if the range has too few, or if the estimate would be
- * poor. Throws EngineError.
+ * Skips about `count` entries at the start of a range without reading them. Returns the last key that it skipped, which
+ * is in the range but may be deleted, and the estimated number of entries up to it. Undefined if the range has too few,
+ * or if the estimate would be poor. Throws EngineError.
  */
 export type Skip = (cf: ColumnFamily, range: KeyRange, count: number) => Skipped | undefined
 export interface Skipped {
@@ -108,14 +111,20 @@ export interface EngineStats {
   readonly capacityBytes: number | undefined
   readonly availableBytes: number | undefined
   readonly openSnapshots: number
-  /** The part of `sizeBytes` that the engine expects to give back to the disk, and the part that new data can use until then. */
+  /**
+   * The part of `sizeBytes` that the engine expects to return to the file system, and the part that new data can reuse
+   * until then.
+   */
   readonly reclaimableBytes?: number
   readonly reusableBytes?: number
-  /** Given back since the engine was opened. */
+  /** The bytes returned to the file system since the engine was opened. */
   readonly reclaimedBytes?: number
 }
 
-/** The space for new data. Free space inside the files counts while half of the reserve is there: journals cannot use it. */
+/**
+ * The space for new data. Free space inside the files counts only while half of the reserve is free on the disk,
+ * because journals cannot use space inside the files.
+ */
 export const roomOnDisk = ({ availableBytes, reusableBytes = 0 }: EngineStats, reserveBytes: number) =>
   availableBytes === undefined || availableBytes < reserveBytes / 2 ? availableBytes : availableBytes + reusableBytes
 
@@ -182,23 +191,30 @@ export interface EngineService {
    * compaction, then sync later.
    */
   readonly prefersLaterSync?: () => boolean
-  /** For an engine that gives disk space back: that work must leave this much free, and hurries when little more is. */
+  /**
+   * For an engine that reclaims disk space. Reclaiming must leave this much free, and speeds up when little more than
+   * this is free.
+   */
   readonly setReserve?: (bytes: number) => void
   /**
-   * For an engine with a data file: returns its path if something else has deleted, moved or replaced that file. Only the engine can
-   * tell, because it replaces the file itself when it gives disk space back.
+   * For an engine with a data file: returns its path if something else has deleted, moved or replaced that file. Only
+   * the engine can tell, because it replaces the file itself when it reclaims disk space.
    */
   readonly lostFile?: () => string | undefined
-  /** For an engine whose damaged pages can lose rows without failing a read: fails with "corrupt" then. A backup runs it first. */
+  /**
+   * For an engine whose damaged pages can lose rows without failing a read. Fails with "corrupt" if there is such a
+   * page. A backup runs this check first.
+   */
   readonly checkPages?: Effect.Effect<void, EngineError>
   /** For an engine that can tell whether its files still have what it wrote. The store then checks that by itself. */
   readonly digests?: Digests
   /**
-   * For an engine that refuses all writes after its background work has met corrupt data: it asks `survives` first, and goes on if
-   * that returns true. Without `canFlush` it keeps all further writes in its journal and in memory, so the store must limit them.
+   * For an engine that refuses all writes after its background work has found corrupt data. The engine calls `survives`
+   * first, and continues if that returns true. Without `canFlush` it keeps all further writes in its journal and in
+   * memory, so the store must limit them.
    */
   readonly onDamage?: (survives: (error: EngineError, state: { readonly canFlush: boolean }) => boolean) => void
-  /** In the latest state. Only for an engine in which that takes much less time than a scan. */
+  /** Works on the latest state. An engine implements this only if it is much faster than a scan. */
   readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate
   /**

@@ -9,9 +9,13 @@ import type { ColumnFamily } from "./ColumnFamily.ts"
 /** The cause of a failure. If opening fails, the files are left unchanged. */
 export const EngineErrorReason = /* @__PURE__ */ Schema.Literals([
   /**
-   * Stored data does not match its checksum. With `cf` and `key` one value is lost; with `cf` and `range` any row in that
-   * range; with `cf` alone some of the rows that the read has met; with `groupId` the log or state of one group;
-   * with none of these, no data in the file can be trusted.
+   * Stored data does not match its checksum. The other fields of the error say what is lost:
+   *
+   * - `cf` and `key`: one value.
+   * - `cf` and `range`: any row in that range.
+   * - `cf` alone: some of the rows that the read has visited.
+   * - `groupId`: the log or state of one group.
+   * - None of these: no data in the file can be trusted.
    */
   "corrupt",
   /** The file was written by a newer version of this software. */

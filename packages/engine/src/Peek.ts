@@ -1,6 +1,7 @@
 /**
- * A look into a data directory before it is opened. Opening converts old files and repeats what a crash interrupted, so a
- * program that may refuse the directory looks first. The look makes the checks of an open, and changes no byte.
+ * Read-only access to a data directory before it is opened. Opening converts old files and redoes what a crash
+ * interrupted, so a program that may refuse the directory peeks first. A peek makes the same checks as an open, and
+ * changes no byte.
  */
 import { allFamilies, type ColumnFamily, columnFamilies } from "./ColumnFamily.ts"
 import type { ReadView } from "./Engine.ts"

@@ -1,4 +1,4 @@
-/** Scans that allocate nothing per row: one object moves over the rows, and names their bytes by offsets. */
+/** Scans that allocate nothing per row: one object moves over the rows, and locates their bytes by offsets. */
 
 const noBytes = new Uint8Array(0)
 

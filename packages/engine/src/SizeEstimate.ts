@@ -38,13 +38,16 @@ export interface SizeSource {
 /** Bound on the buckets of a family. Above it pairs of neighbours are joined and the bucket size doubles. */
 const bucketsMax = 65_536
 const firstBucketBytes = 64 * 1024
-/** Most rows measured by one step; a bucket cannot be smaller. */
+/** The maximum number of rows that one step measures. A bucket cannot be smaller. */
 const stepRowsMax = 256
 /** Rows of the first step, before the row size is known. */
 const probeRows = 16
-/** Most entries measured by one request, which takes a few milliseconds. */
+/** The maximum number of entries that one request measures, which takes a few milliseconds. */
 const costMax = 8192
-/** A range with so many keys stays an estimate anyway, and a split asks for several at once. So less of it is measured. */
+/**
+ * The size of a range with this many keys stays an estimate anyway, and a split asks for several sizes at once. So less
+ * of such a range is measured.
+ */
 const largeKeys = 8 * costMax
 const largeCostMax = costMax / 8
 /** One in this many operations is counted. A power of two. */
@@ -124,7 +127,7 @@ class FamilyBuckets {
     const bucket = this.buckets[this.at(key)]!
     const mean = bucket.keys > 0 ? bucket.bytes / bucket.keys : 0
     this.deletedBytes += mean * weight
-    // The mean says little about a few rows, and they are soon measured.
+    // The mean size is unreliable for a few rows, and measuring them is quick.
     bucket.drift += bucket.keys <= changesIgnored && !isEmpty(bucket) ? Infinity : mean * weight
     bucket.changes += weight
     bucket.bytes = Math.max(0, bucket.bytes - mean * weight)
@@ -279,7 +282,7 @@ export class SizeEstimate {
       else if (op.type === "put" && op.value.length >= alwaysNotedBytes) {
         family.put(op.key, op.key.length + op.value.length, 1)
       } else if (op.type === "delete" && op.cf !== "lock") {
-        // Samples would miss most buckets of a few large rows, and these would keep their size for good.
+        // Samples would miss most buckets of a few large rows, and these would keep their size forever.
         family.delete(op.key, 1)
       } else if (this.sampled()) {
         if (op.type === "put") family.put(op.key, op.key.length + op.value.length, sampleEvery)

@@ -81,9 +81,9 @@ export const explainMark = ({ source, state, target }: ConversionMark): string =
     ? `the directory is retired, because \`reefkv ctl convert\` has copied it to ${target}; use that directory. If the command was interrupted, run it again`
     : `the directory is the target of a conversion from ${source} that is unfinished or was undone; run \`reefkv ctl convert\` again to finish it`
 
-/** Says why a conversion keeps the directory from being opened, if one does. */
+/** The reason why a conversion prevents opening the directory, if there is one. */
 export const conversionProblem = (directory: string): string | undefined => {
-  // Beside a node's folders, an application may have a folder of this name.
+  // An application may have its own folder of this name next to a node's folders.
   const path = join(directory, markerName)
   const marker = existsSync(path) && statSync(path).isFile() ? readMarkerFile(directory) : undefined
   return typeof marker === "object" ? explainMark(marker) : undefined

@@ -1,4 +1,4 @@
-/** Gives disk space back in the background, by the steps that an engine or a log offers. */
+/** Reclaims disk space in the background, using the steps that an engine or a log offers. */
 import { Clock, Effect, type Scope } from "effect"
 import type { EngineError } from "./EngineError.ts"
 import { Idleness } from "./Idleness.ts"
@@ -12,7 +12,9 @@ export type Reclaim = Effect.Effect<"worked" | "idle", EngineError>
 /** The first step is early, for programs that run only for a moment. */
 const firstPauseMs = 200
 const idlePauseMs = 1_000
-/** After a step follows a pause of so many times its duration: clients keep at least 7/8 of the disk and of a core. */
+/**
+ * The pause after a step, as a multiple of the step's duration. Clients keep at least 7/8 of the disk and of a core.
+ */
 const pausePerWork = 7
 /** On a slow or busy machine the work must still come to an end. */
 const workPauseMsMax = 2_000

@@ -6,7 +6,7 @@ const slabBytes = 16_384
 
 let slab = { buffer: new ArrayBuffer(0), end: slabBytes }
 
-/** Zeros. Call `owned` before you keep them. */
+/** Returns zeroed bytes. Call `owned` before you keep them. */
 export const newBytes = (length: number): Uint8Array => {
   if (length <= heapArrayBytes || length > sharedBytesMax) return new Uint8Array(length)
   // `owned` recognizes a view by its offset, so none begins at 0.

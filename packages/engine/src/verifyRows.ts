@@ -17,7 +17,7 @@ export interface VerifyOptions {
 
 /** A check in the background takes this share of a core and of the disk's time. */
 const timeShare = 1 / 32
-/** Shorter pauses are saved up, so that the check of a small store ends at once. */
+/** Shorter pauses are accumulated, so that the check of a small store ends at once. */
 const pauseMsMin = 500
 /** A step can seem to take very long if the process is suspended meanwhile. */
 const pauseMsMax = 2_000

@@ -1,15 +1,21 @@
-/** The sizes on disk that follow the size of the volume. */
+/** The sizes on disk that scale with the size of the volume. */
 import type { EngineStats } from "./Engine.ts"
 
 const mib = 1024 * 1024
 export const usualReserveBytes = 256 * mib
-/** The reserve takes what journals, logs and memtables still write after the store has begun to reject writes. */
+/** The reserve holds what journals, logs and memtables still write after the store has begun to reject writes. */
 const reserveShareMax = 1 / 4
-/** From this size on, these files have their usual sizes. Below it, they fit into the reserve together. */
+/**
+ * On a volume of at least this size, these files have their usual sizes. On a smaller one, they fit into the reserve
+ * together.
+ */
 const roomyBytes = 2048 * mib
 const fileShareMin = 1 / 128
 
-/** Some file systems report a capacity of 0, which says nothing. `givenBytes` is 0 if the reserve follows the volume. */
+/**
+ * Some file systems report a capacity of 0, which says nothing. `givenBytes` is 0 if the reserve scales with the
+ * volume.
+ */
 export const reserveOf = ({ capacityBytes }: Pick<EngineStats, "capacityBytes">, givenBytes: number): number =>
   givenBytes || Math.min(usualReserveBytes, Math.ceil((capacityBytes || Number.POSITIVE_INFINITY) * reserveShareMax))
 

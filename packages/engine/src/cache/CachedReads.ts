@@ -33,7 +33,10 @@ const versionsBytesMax = 48 * 1024 * 1024
 /** A read of more keys is part of a long scan. Its rows would only replace those that are read often. */
 const cachedKeysMax = 64
 
-/** The filter is made when this many seeks have found no version. A store with few inserts needs neither its memory nor its scan. */
+/**
+ * The filter is built when this many seeks have found no version. A store with few inserts needs neither its memory nor
+ * its scan.
+ */
 export const missesBeforeFilter = 1_024
 /** A step of the filter's scan adds about a quarter to the time of the seeks before it. */
 const filterRowsPerStep = 128
@@ -75,7 +78,7 @@ export class CachedReads implements ReadView {
   /** To be called when a batch is visible in the latest state, before anything else runs. */
   onWrite(ops: ReadonlyArray<WriteOp>): void {
     if (this.filter !== undefined) this.addToFilter(this.filter, ops)
-    // First for all operations, because deriving reads rows.
+    // Update the rows for all operations first, because deriving reads rows.
     if (this.rows !== undefined) for (let i = 0; i < ops.length; i++) this.rows.onWrite(ops[i]!)
     for (let i = 0; i < ops.length; i++) {
       const op = ops[i]!
@@ -204,7 +207,7 @@ export class CachedReads implements ReadView {
     else this.view.cursor(cf, options, visit)
   }
 
-  /** The engine would pass the remains of all locks that were deleted lately. */
+  /** A scan in the engine would have to skip the tombstones of all recently deleted locks. */
   private scanLocks(locks: ReadonlyMap<string, Uint8Array>, options: ScanOptions, visit: Visit): void {
     if (!(options.limit >= 0)) throw new Error(`scan: limit ${options.limit}`)
     this.check()
@@ -260,7 +263,7 @@ export class CachedReads implements ReadView {
         }
         const row = known.rows[at]
         if (row === undefined) {
-          // More versions than are kept.
+          // The key has more versions than the cache keeps.
           if (!known.isAll) this.view.scan("write", { ...options, start: nextStart(known, start), limit: left }, visit)
           return
         }
@@ -271,7 +274,7 @@ export class CachedReads implements ReadView {
     }
   }
 
-  /** Mostly the newest version is the one that a read needs. */
+  /** A read usually needs only the newest version. */
   private readonly readFirst = (versioned: Uint8Array): TreeEntry | undefined => {
     const key = newBytes(versioned.length - versionBytes)
     for (let at = 0; at < key.length; at++) key[at] = versioned[at]!
@@ -290,7 +293,7 @@ export class CachedReads implements ReadView {
 
   /** Reads rows after the known ones, up to the first at or after `until`. */
   private readMore(known: KnownVersions, start: Uint8Array, until: Uint8Array): void {
-    // Mostly the newest version is the one.
+    // A read usually needs only the newest version.
     const limit = known.rows.length === 0 ? 1 : versionsMax - known.rows.length
     const from = nextStart(known, keyWith(start, 0))
     let left = limit
@@ -305,11 +308,11 @@ export class CachedReads implements ReadView {
   }
 }
 
-/** The key of a version with this byte in all places of the timestamp. */
+/** The key of a version whose timestamp consists only of this byte. */
 const keyWith = (versioned: Uint8Array, byte: number): Uint8Array =>
   new Uint8Array(versioned).fill(byte, versioned.length - versionBytes)
 
-/** Where a read has to start that continues after the known rows. */
+/** The start key for a read that continues after the known rows. */
 const nextStart = ({ rows }: KnownVersions, start: Uint8Array): Uint8Array => {
   const last = rows.at(-1)
   return last === undefined || compareBytes(last.key, start) < 0 ? start : successor(last.key)

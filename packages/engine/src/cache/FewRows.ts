@@ -1,8 +1,9 @@
 /**
  * All rows of a column family, as long as it has few. Every read of a transactional key looks for a lock, and there are
- * few locks at any time, mostly none. So the answer "no lock" needs no search in the engine.
+ * few locks at any time, usually none. So the answer "no lock" needs no search in the engine.
  *
- * If the family has too many rows, or too large ones, nothing is kept. They are read again when so many were deleted that they may be few.
+ * If the family has too many rows, or too large ones, nothing is kept. The family is read again once enough rows have
+ * been deleted that it may fit.
  */
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import type { ReadView } from "../Engine.ts"

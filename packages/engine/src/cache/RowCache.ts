@@ -21,9 +21,9 @@ const absentLength = 0xffff
 const rowBytesMax = 16 * 1024
 const ways = 4
 const slotBytes = 12
-/** There is a slot for so many bytes of memory. */
+/** The cache has one slot per this many bytes of memory. */
 const bytesPerSlot = 128
-/** The cache starts with at most this memory, and starts again with more when that is full. Many engines read little. */
+/** The cache starts with at most this memory, and restarts with more when that is full. Many engines read little. */
 const firstBytes = 64 * 1024
 const growth = 4
 /** Runtimes limit the length of an array. */
@@ -43,7 +43,10 @@ export class RowCache {
   private bytes = 0
   private ring = absent
   private hashes = new Int32Array(0)
-  /** Places count all bytes that were ever added, so they show whether a row is overwritten. 0 is an empty slot. */
+  /**
+   * A place is an offset into all bytes that were ever added, so it shows whether its row has been overwritten. 0 marks
+   * an empty slot.
+   */
   private places = new Float64Array(0)
   /** The place of the next row, and that of the ring's first byte in the current round. */
   private end = 1
@@ -70,7 +73,7 @@ export class RowCache {
   add(cf: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
     const bytes = headBytes + key.length + value.length
     if (bytes > rowBytesMax || bytes > this.ring.length) return
-    // A read of many keys can name one twice, and a write forgets only one copy.
+    // A read of many keys can contain a key twice, and a write would invalidate only one copy.
     if (this.find(cf, key) >= 0) return
     if (this.end + bytes > this.roundStart + this.ring.length) this.startRound()
     const { end, places, ring } = this
@@ -124,7 +127,7 @@ export class RowCache {
     return true
   }
 
-  /** By the high bits of the hash, which depend on all bytes of the key. */
+  /** Uses the high bits of the hash, which depend on all bytes of the key. */
   private firstSlot(hash: number): number {
     return ((((hash >>> 0) / 2 ** 32) * (this.places.length / ways)) | 0) * ways
   }

@@ -21,7 +21,7 @@ export interface FilterSource {
   readonly hasShrunk: (keys: number) => boolean
 }
 
-/** After so many seeks that found nothing, the scan takes a step. */
+/** The scan advances one step after this many seeks that found nothing. */
 const missesPerStep = 32
 /** Each key sets up to four bits of one word, so that it costs one cache miss. With this many keys per word, a fifth of the answers are "maybe". */
 const keysPerWordMax = 8
@@ -96,7 +96,8 @@ export class VersionFilter {
     try {
       this.scannedTo = this.scanFrom(this.scannedTo)
     } catch (cause) {
-      // A corrupt block must not fail the reads of other keys. Keys from here on are sought, so a read of that block reports it.
+      // A corrupt block must not fail the reads of other keys. Keys from here on are looked up with a seek, so a read
+      // of that block reports it.
       if (!(cause instanceof EngineError && cause.reason === "corrupt")) throw cause
       this.hasScanFailed = true
     }

@@ -20,27 +20,28 @@ const rowBytes = 120
 const keyBytes = 150
 
 /**
- * Each write of a new key first finds that the key has no version. A load of many new keys would fill the cache with rows
- * that are not read, and replace those that are. So only this many such keys are kept in a row. Each hit allows one more,
- * and so does each `refusalsPerNewKey`th refusal, so that a key that is asked for again and again is kept at last.
+ * Each write of a new key first finds that the key has no version. A load of many new keys would fill the cache with
+ * rows that are not read, and replace those that are. So at most this many such keys are cached consecutively. Each hit
+ * allows one more, and so does each `refusalsPerNewKey`th refusal, so that a key that is requested repeatedly is
+ * eventually cached.
  */
 export const newKeysMax = 4_096
 const refusalsPerNewKey = 64
 
-/** The hashes of so many keys are remembered that were offered once. A power of two. */
+/** The number of remembered hashes of keys that were offered once. A power of two. */
 const offeredMax = 16_384
 
 const lengthOf = (versioned: Uint8Array): number => versioned.length - versionBytes
 const sizeOf = ({ key, value }: TreeEntry): number => rowBytes + key.length + value.length
 
 export class KnownVersions {
-  /** What the keys of all versions begin with. */
+  /** The common prefix of the keys of all versions. */
   readonly key: Uint8Array
   readonly hash: number
   readonly rows: Array<TreeEntry> = []
   /** The engine has no other versions of the key. */
   isAll = false
-  /** From the first row (`ReadView.firstVersion`), and how. */
+  /** The value derived from the first row (`ReadView.firstVersion`), and the function that derived it. */
   derived: Derived | undefined
   derive: Derive | undefined
 
@@ -77,12 +78,15 @@ const memoryOf = ({ derived, key, rows }: KnownVersions): number => {
 export class VersionRows {
   private readonly bytesMax: number
   /**
-   * By the hash of the key; of two keys with one hash, the later one. When the memory is full, the older keys are forgotten one by
-   * one, except for those that are used meanwhile. When there are none left, the recent ones are the older ones.
+   * The two generations of the cache, by the hash of the key. Of two keys with the same hash, the later one is kept.
+   * When the memory is full, the keys in `older` are evicted one by one, except those that are used meanwhile. When
+   * `older` is empty, `recent` takes its place.
    */
   private recent = new Map<number, KnownVersions>()
   private older = new Map<number, KnownVersions>()
-  /** The next older keys to forget. A new iterator would pass the places of all that were deleted, for each key. */
+  /**
+   * The next keys of `older` to evict. A new iterator for each key would have to skip the slots of all deleted keys.
+   */
   private oldest = this.older.values()
   private bytes = 0
   private newKeysLeft = newKeysMax
@@ -138,7 +142,7 @@ export class VersionRows {
     return known && this.onHit(known)
   }
 
-  /** `derived` was made of the first row, or is undefined if that row has changed. */
+  /** `derived` was computed from the first row, or is undefined if that row has changed. */
   keepDerived(known: KnownVersions, derived: Derived | undefined): void {
     this.bytes += (derived?.bytes ?? 0) - (known.derived?.bytes ?? 0)
     known.derived = derived

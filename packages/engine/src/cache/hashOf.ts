@@ -2,8 +2,8 @@
 const multiplier = 0x9e3779b9
 
 /**
- * A hash of the first `length` bytes, with 32 bits. To find a row by it takes half the time of a search by text. Clients can choose
- * keys with equal hashes, so at most one of these may be kept.
+ * A hash of the first `length` bytes, with 32 bits. Finding a row by hash takes half as long as by text. Clients can
+ * choose keys with equal hashes, so at most one key per hash may be kept.
  */
 export const hashOf = (bytes: Uint8Array, length: number): number => {
   let hash = length

@@ -7,8 +7,8 @@ const { latin1Slice } = Buffer.prototype as unknown as {
 export const textOf = (key: Uint8Array, length = key.length): string => latin1Slice.call(key, 0, length)
 
 /**
- * Bytes that are kept for long. A view into a larger buffer would keep the whole buffer, such as a network frame, in memory.
- * A Buffer of SQLite's or RocksDB's binding takes about 200 bytes more than a Uint8Array.
+ * Returns bytes that are safe to keep for a long time. A view into a larger buffer would keep the whole buffer, such as
+ * a network frame, in memory. A Buffer of SQLite's or RocksDB's binding takes about 200 bytes more than a Uint8Array.
  */
 export const owned = (bytes: Uint8Array): Uint8Array =>
   bytes.byteOffset === 0 && bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes)

@@ -6,9 +6,9 @@ import { exports as exportsOf } from "resolve.exports"
 import { isEngineKind } from "../engineKinds.ts"
 
 /**
- * Returns the name of a built-in engine, or the absolute path of a module. Throws an Error that says what is missing. A relative path
- * starts at the folder of `configFile`, or else at the working directory. A package is looked for from these two, and then from the
- * main program.
+ * Returns the name of a built-in engine, or the absolute path of a module. Throws an Error that says what is missing. A
+ * relative path starts at the folder of `configFile`, or else at the working directory. A package is resolved from
+ * these two folders, and then from the main program.
  */
 export const findEngine = (name: string, configFile?: string): string => {
   if (isEngineKind(name.toLowerCase())) return name.toLowerCase()
@@ -27,7 +27,9 @@ export const findEngine = (name: string, configFile?: string): string => {
   return statSync(path).isDirectory() ? entryOf(path, "") : path
 }
 
-/** Not by the runtime's resolver: outside a project, Bun's would download a package with a mistyped name. */
+/**
+ * Does not use the runtime's resolver: outside a project, Bun's resolver would download a package with a mistyped name.
+ */
 const packageFolder = (name: string, from: string): string | undefined => {
   const folder = join(from, "node_modules", name)
   if (existsSync(folder)) return folder

@@ -42,7 +42,10 @@ export const writeImage = (image: CrashImage, directory: string): void => {
   for (const [name, { bytes }] of image) if (bytes !== undefined) writeFileSync(join(directory, name), bytes)
 }
 
-/** What a crash between two images can leave. That is known only if the one difference is an append to a file. */
+/**
+ * The states that a crash between two images can leave. They are known only if the sole difference is an append to a
+ * file.
+ */
 export const tornImages = (before: CrashImage, after: CrashImage): Array<CrashImage> => {
   const [name, ...others] = changedNames(before, after)
   if (name === undefined || others.length > 0) return []

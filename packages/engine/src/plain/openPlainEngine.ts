@@ -185,7 +185,7 @@ class PlainService implements EngineService {
   /** After this, no call of the engine is under way or will be made. */
   readonly finish: Effect.Effect<void> = Effect.suspend(() => {
     this.isClosed = true
-    // A look at the directory, which writes nothing, must change no byte.
+    // A peek at the directory writes nothing, and must change no byte.
     const hasWritten = this.writes > 1 && this.failure === undefined
     const last = hasWritten ? Effect.orDie(this.syncUpTo(this.writes)) : this.oneSync.withPermit(Effect.void)
     const end = Effect.map(last, () => {

@@ -15,11 +15,17 @@ import { FamilyTable } from "./FamilyTable.ts"
 import { SortedWrites } from "./SortedWrites.ts"
 import { deleted, Writes, writeBytes } from "./Writes.ts"
 
-/** A deleted range counts as much: each write and read passes through them, so a memtable must not have many. */
+/**
+ * The size that a deleted range counts as. Every write and read checks all deleted ranges, so a memtable must not have
+ * many.
+ */
 const rangeBytes = 128 * 1024
-/** A deleted key counts as much more than it takes, because scans have to pass these keys. */
+/** The extra size that a deleted key counts as, beyond its memory, because scans have to skip these keys. */
 const deletionBytes = 512
-/** The remaining locks are copied to new memory when so many have ended, and these are this share of all. */
+/**
+ * The remaining locks are copied to new memory once this many locks have ended, and they make up this share of all
+ * locks.
+ */
 const endedLocksMin = 1_024
 const endedShareMin = 3 / 4
 /** This share of freed memory still counts. The journal keeps all writes, and its replay needs their memory again. */

@@ -110,7 +110,10 @@ export abstract class MemTableStack<T extends MemTable> {
     if (this.failure === undefined) this.advance()
   }
 
-  /** Starts to flush all batches that were written until now. The result ends when the files have them, or when a flush fails. */
+  /**
+   * Starts to flush all batches that were written until now. The returned effect completes when the files have them, or
+   * when a flush fails.
+   */
   flush(): Result {
     const last = this.isDue || !this.active.isEmpty ? this.active : this.frozen
     if (last === undefined) return Effect.void

@@ -6,7 +6,7 @@ const blockBytes = 256 * 1024
 /** A longer value stays an array of its own: it would leave much of a block unused, and each read would copy it. */
 const copiedBytesMax = 8 * 1024
 
-/** A loop copies so many bytes faster than a call of the runtime. */
+/** Up to this length, a loop copies faster than a call into the runtime. */
 const loopBytesMax = 128
 
 /** Blocks that no memtable uses. New ones would stay in memory until the next full garbage collection. */

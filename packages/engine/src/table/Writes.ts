@@ -25,7 +25,7 @@ const keyAt = 4
 /** Memory of a write besides its key and its value: these four words, padding, and its place in `SortedWrites`. */
 export const writeBytes = 32
 
-// Lengths of a value that say that there is none.
+// Special value lengths, which mean that there is no value.
 const deletedLength = -1
 const forgottenLength = -2
 

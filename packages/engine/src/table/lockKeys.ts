@@ -2,7 +2,7 @@ import { textOf } from "../cache/textOf.ts"
 import type { ReadView } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
 
-/** More locks are not remembered. Their memtable then keeps a deletion for each lock that ends. */
+/** The maximum number of remembered locks. With more, the memtable keeps a deletion for each lock that ends. */
 export const lockKeysMax = 32_768
 
 const all = { start: new Uint8Array(0), end: new Uint8Array(0), keyOnly: true, limit: lockKeysMax + 1 }
@@ -13,7 +13,8 @@ export const lockKeysIn = (view: Pick<ReadView, "scan">): ReadonlySet<string> | 
   try {
     view.scan("lock", all, (key) => void keys.add(textOf(key)))
   } catch (cause) {
-    // The write that asks is in the journal already, and must not fail. A read of the damaged lock reports it.
+    // The write that needs these keys is in the journal already, and must not fail. A read of the damaged lock reports
+    // it.
     if (cause instanceof EngineError) return undefined
     throw cause
   }

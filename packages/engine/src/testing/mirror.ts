@@ -89,7 +89,7 @@ const mirrorView = (a: ReadView, b: ReadView): ReadView => ({
       a.scan(cf, options, visit)
     })
   },
-  // An engine may have the row in memory when the other one has not.
+  // An engine may have the row in memory when the other one does not.
   firstVersion: (key, derive) => a.firstVersion?.(key, derive)
 })
 
