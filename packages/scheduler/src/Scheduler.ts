@@ -50,7 +50,7 @@ export interface SchedulerOptions {
   readonly member?: MemberInfo
   /** For the first start; random by default. Rejected if the data directory belongs to another cluster. */
   readonly clusterId?: ClusterId
-  /** The cluster `clusterId` exists, and its scheduler's data is lost. Without effect if there is data. */
+  /** The cluster `clusterId` exists, and its scheduler's data is lost. Ignored if the directory has data. */
   readonly isRecovery?: boolean
   /** Where the records are written. Default: directly to the engine. */
   readonly log?: CommandLog
@@ -60,7 +60,10 @@ export interface SchedulerOptions {
   readonly isInGroup?: boolean
 }
 
-/** The refusals of `makeScheduler`, before the files are opened and perhaps converted. So a refused start changes no byte. */
+/**
+ * The checks that can refuse `makeScheduler`. They run before the files are opened and perhaps converted, so a refused
+ * start changes no byte.
+ */
 export const admitScheduler = Effect.fnUntraced(function* (peek: Peek, options: SchedulerOptions = {}) {
   const records = yield* peekRecords(peek)
   yield* checkIdentity(records, options.clusterId)

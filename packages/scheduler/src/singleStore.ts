@@ -37,7 +37,7 @@ import { makeTso, type Tso } from "./time/Tso.ts"
 
 /** Ids that are reserved with one write. */
 const idStep = 1_000
-/** How far the limit of timestamps on disk is ahead, at most, in milliseconds. After a crash `ready` waits for it. */
+/** The maximum lead of the persisted timestamp limit, in milliseconds. After a crash `ready` waits for it. */
 const timestampStepMs = 1_000
 
 /** A transaction that began in this process can read for this long, however short the history is. */
@@ -155,7 +155,8 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       const lives = { gcLifeTimeMs, gcHoldMaxMs: defaultSchedulerConfig.gcHoldMaxMs }
       holders.note(report, tso.nowMs(), lives, nowMs)
       const ts = belowBarriers(holders.limit(nowMs, lives).ts)
-      // The reports of an idle store stay at the limit of timestamps. So the step to that limit is made however short it is.
+      // The reports of an idle store stay at the timestamp limit. So the step to that limit is taken even if it is
+      // short.
       const isLastStep = physicalMsOf(ts) === physicalMsOf(resolvedTs) && physicalMsOf(ts) > physicalMsOf(points.gc)
       if (hasOldVersions(nowMs, foundedMs, lives) && (isLastStep || isStep(points.gc, ts, lives))) {
         // This needs no write, because the store's Raft log has the safe point of each delete. The record of automatic GC is for

@@ -10,7 +10,7 @@ import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planTransfer } from "../operators/plans.ts"
 import { keepsLoadEven } from "./hotRegion.ts"
 
-/** Most regions of one source store that a run considers. */
+/** The maximum number of regions of one source store that a run considers. */
 const triesMax = 32
 
 /** A leader moves if two stores differ by this many leaders: at least two, more if stores lead many regions. */

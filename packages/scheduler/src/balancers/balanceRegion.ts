@@ -1,9 +1,9 @@
 /**
  * Balances the sum of region sizes per store. An empty region counts as 1 MiB, so that few and small regions are spread
- * too. A replica moves away from the fullest store: first one that still waits for its snapshot, then a follower, then a
- * leader. It moves only if its old store still holds at least as much as the new one afterwards.
+ * too. A replica moves away from the fullest store: first one that still waits for its snapshot, then a follower, then
+ * a leader. It moves only if its old store still holds at least as much as the new one afterwards.
  *
- * Stores that are low on space come before all that (freeSpace.ts).
+ * Stores that are low on space take priority over these rules (freeSpace.ts).
  */
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { moveTargets } from "../cluster/filters.ts"

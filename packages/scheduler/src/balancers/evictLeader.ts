@@ -1,9 +1,10 @@
 /**
- * Transfers all leaders away from the stores in `evictLeaderStores`, for example before a restart or a disk replacement, and from
- * stores with a full disk. Those refuse writes, which a leader on another store accepts.
+ * Transfers all leaders away from the stores in `evictLeaderStores`, for example before a restart or a disk
+ * replacement, and from stores with a full disk. A store with a full disk refuses writes that a leader on another store
+ * would accept.
  *
- * Leaders also leave the stores that the verdict avoids (health/Verdict.ts). Every request of their regions suffers until then, so
- * those transfers start many at a time, and `leaderScheduleLimit` stops them only if it is 0.
+ * Leaders also leave the stores that the verdict avoids (health/Verdict.ts). Every request to their regions is slow
+ * until then, so many of those transfers start at once, and `leaderScheduleLimit` stops them only if it is 0.
  */
 import type { StoreId } from "@reefkv/wire"
 import type { ClusterView, OperatorKind } from "../cluster/ClusterView.ts"
@@ -14,10 +15,10 @@ import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import { type Decision, hindered, nothing, Priority } from "../operators/Operator.ts"
 import { planTransfer } from "../operators/plans.ts"
 
-/** Most regions of one store that a run considers. */
+/** The maximum number of regions of one store that a run considers. */
 const triesMax = 32
 
-/** Most transfers from avoided stores that run at the same time. */
+/** The maximum number of concurrent transfers from avoided stores. */
 const urgentTransfersMax = 256
 
 export const storesToEvict = (config: SchedulerConfig, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreId> => [

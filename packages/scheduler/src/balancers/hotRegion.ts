@@ -1,14 +1,16 @@
 /**
- * Spreads the load of hot regions (cluster/load.ts) over the stores. Load leaves only a store that is short of CPU time, and
- * goes only to a store that has some to spare (cluster/cpu.ts). The first of these that is possible makes the plan:
+ * Spreads the load of hot regions (cluster/load.ts) over the stores. Load leaves only a store that is short of CPU
+ * time, and goes only to a store that has some to spare (cluster/cpu.ts). The first of these that is possible makes the
+ * plan:
  *
  * 1. Transfer a hot leader to a quieter store, with its replica if that store has none.
- * 2. Split a hot region whose store has more than its share of the load, and that is too hot for any other store. Its leader
- *    reports the key at which the traffic divides, and none for a single hot key.
+ * 2. Split a hot region whose store has more than its share of the load, and that is too hot for any other store. Its
+ *    leader reports the key at which the traffic divides, and none for a single hot key.
  * 3. Move a follower of a region with many writes to a store that has fewer writes.
  *
- * The load does not oscillate: after a move the target has clearly less load than the source had, so the way back is no improvement. The other
- * balancers move a hot region only if the load stays as even (`keepsLoadEven`). A region rests after an operator of this balancer.
+ * The load does not oscillate: after a move the target has clearly less load than the source had, so moving back would
+ * be no improvement. The other balancers move a hot region only if the load stays as even (`keepsLoadEven`). After an
+ * operator of this balancer, the region is left alone for a while.
  */
 import { keyInRange, pdpb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
@@ -21,18 +23,24 @@ import { type PlanWords, planReplace, planTransfer } from "../operators/plans.ts
 
 export const hotRegionName = "balance-hot-region"
 
-/** After a move the target has at most this share of the source's load before it. The rest allows for noise. */
+/**
+ * After a move, the target's load is at most this share of the source's load before the move. The margin allows for
+ * noise.
+ */
 const improvement = 0.8
 /** A store with more than this multiple of the mean load has more than its share. */
 const shareMax = 1.25
 /** Both parts of a split must still be hot. */
 const splitLoadFactor = 2
-/** Each further region makes the batches of its stores smaller. So one with less than this share of a store's mean load stays whole. */
+/**
+ * Each further region makes the batches of its stores smaller. So a region with less than this share of a store's mean
+ * load is not split.
+ */
 const splitShareMin = 0.6
 const restMs = 20_000
 /** A split that its leader refuses must not reserve the region for long. */
 const splitTimeoutMs = 10_000
-/** Most regions of one store that a run considers, the hottest first. */
+/** The maximum number of regions of one store that a run considers, the hottest first. */
 const triesMax = 32
 
 const words = (desc: string): PlanWords => ({ desc, kind: "hot", priority: Priority.low })
@@ -49,7 +57,7 @@ export const keepsLoadEven = (
   if (!isHot(region, config) || !config.schedulers.includes(hotRegionName) || config.hotRegionScheduleLimit === 0)
     return true
   if (what === "leader") return view.leaderLoad(to) + loadOf(region) <= view.leaderLoad(from)
-  // Without its replica the leader would move to any other voter.
+  // If the leader's replica moved, the leadership would go to an arbitrary other voter.
   if (region.leader?.storeId === from) return false
   return region.writeLoad < config.hotRegionKeyRate || view.writeLoad(to) + region.writeLoad <= view.writeLoad(from)
 }
@@ -128,7 +136,7 @@ const split: Rule = (view, region, from, leading) => {
   if (view.leaderLoad(from) <= shareMax * mean || quieter(view, region, from, leading).length > 0) return undefined
   if (loadOf(region) < splitShareMin * mean) return undefined
   if (!relieving(view, from, leading).some((to) => view.leaderLoad(to) < mean)) return undefined
-  // After a split that failed. One that succeeded has changed the range.
+  // This applies after a failed split. A successful split has changed the range.
   if (view.sinceOperatorMs(id, "hot", "timeout") < restMs) return undefined
   return planFor(region, {
     ...words("split-hot-region"),

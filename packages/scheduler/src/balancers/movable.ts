@@ -5,7 +5,7 @@ import type { IdSet } from "../cluster/Regions.ts"
 import { votersAmong } from "../cluster/replicaCounts.ts"
 import type { StoreInfo } from "../cluster/StoreInfo.ts"
 
-/** Most regions per set of a source store that a run considers. */
+/** The maximum number of regions that a run considers in each set of a source store. */
 const triesMax = 16
 
 export const sampleRegions = (view: ClusterView, set: IdSet): ReadonlyArray<RegionInfo> => {

@@ -11,14 +11,14 @@ export const snapshotHindrance = (region: RegionInfo, peer: Pick<metapb.Peer, "i
   const catchUp = catchUpOf(region, peer.id)
   if (catchUp === undefined) return { reason: `${name} has no snapshot yet`, obstacles: ["snapshot"] }
   const reason = `${name} is behind: ${describeCatchUp(catchUp)}`
-  // The bytes of a further attempt are no progress while the writes outrun them.
+  // The bytes of another attempt do not count as progress while the writes outrun the transfer.
   if (catchUp.slowerThanWrites) return { reason, obstacles: ["slow-link"] }
   return { reason, obstacles: [catchUp.failures > 0 ? "transfer" : "snapshot"], progressMs: catchUp.progressMs }
 }
 
 /**
- * Undefined if no replica is behind. Of several, the one that has gone longest without progress counts. One on a silent store is left
- * out: it is replaced when that store is down.
+ * Undefined if no replica is behind. If several are, the one that has gone longest without progress counts. A replica
+ * on a silent store is ignored: it is replaced when that store is down.
  */
 export const checkCatchUp = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   if (region.pendingPeers.length === 0 && region.catchUps === undefined) return undefined

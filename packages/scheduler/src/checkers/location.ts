@@ -1,6 +1,7 @@
 /**
- * Moves a replica that shares a zone or a host with another one, if a store is farther from the others (cluster/locations.ts).
- * Each move lowers the region's crowding, so the moves end. Only a region whose replicas are all well is changed.
+ * Moves a replica that shares a zone or a host with another one, if a store is farther from the others
+ * (cluster/locations.ts). Each move lowers the region's crowding, so the moves end. Only a region whose replicas are
+ * all healthy is changed.
  */
 
 import { findPeer, isLearner } from "@reefkv/wire"
@@ -16,7 +17,7 @@ import { type PlanWords, planReplace, planTarget } from "../operators/plans.ts"
 
 const words: PlanWords = { desc: "move-to-better-location", kind: "replica", priority: Priority.normal }
 
-/** Undefined if no running store is a better place for a replica, and `isolationLevel` is kept. */
+/** Undefined if no running store is a better place for a replica, and `isolationLevel` is satisfied. */
 export const improveLocation = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   const crowded = region.meta.peers
     .map((peer) => {

@@ -1,9 +1,10 @@
 /**
- * Merges a small, quiet region into a neighbour. Three rules keep merges and splits from following each other:
+ * Merges a small, quiet region into a neighbour. Three rules keep merges and splits from alternating:
  *
  * - Together the two are no larger than the regions that a split by size makes, on any of their stores.
- * - Together they have less than half the load of a hot region. A split by load needs twice that of a hot region.
- * - Neither was split within `splitMergeIntervalMs`. After its start the scheduler does not know when, and waits as long.
+ * - Together they have less than half the load of a hot region. A split by load needs twice the load of a hot region.
+ * - Neither was split within `splitMergeIntervalMs`. After a start, the scheduler does not know the time of the last
+ *   split, so it waits for the whole interval.
  *
  * Source: PD `MergeChecker`.
  */

@@ -77,7 +77,8 @@ export const checkReplica = (view: ClusterView, region: RegionInfo): Decision =>
   })
   if (leaving !== undefined) return wanting({ change: "removal", storeId: leaving.storeId }, decision)
   if (decision._tag === "Plan" || decision.obstacles?.includes("no-store") !== true) return decision
-  // With one replica on each store the cluster is as good as it can be. Its silent or missing stores are problems of their own.
+  // With one replica on each store, nothing more can be done. Silent or missing stores are reported as separate
+  // problems.
   const isComplete =
     wanted.change === "replacement" ||
     (wanted.change === "missing" && view.stores.filter(isUp).length < view.config.maxReplicas)
@@ -246,7 +247,10 @@ const worstFirst = (
   )
 }
 
-/** Removes all extra voters in one joint change. One by one, a region with three voters would have two in between. */
+/**
+ * Removes all extra voters in one joint change. If they were removed one by one, a region with three voters would pass
+ * through two.
+ */
 const shrink = (
   view: ClusterView,
   region: RegionInfo,

@@ -95,7 +95,7 @@ const avoidedIdsOf = ({ stores, verdict }: Cluster, config: SchedulerConfig, now
   return verdict.avoidedIds.length > 0 && stores.some(mayLead) ? verdict.avoidedIds : []
 }
 
-/** For a look that starts no operator. It must not use up random numbers, or it would change later plans. */
+/** For an inspection that starts no operator. It must not consume random numbers, or it would change later plans. */
 export const withoutRandomness = (view: ClusterView): ClusterView => ({ ...view, random: () => 0 })
 
 export const makeView = (options: {

@@ -16,7 +16,7 @@ export interface RegionInfo extends RegionLoad, RegionFigures {
   readonly pendingPeers: ReadonlyArray<metapb.Peer>
   /** The progress or the last failure of each peer that catches up by a snapshot. */
   readonly catchUps?: ReadonlyArray<CatchUp> | undefined
-  /** The key at which its traffic divides, if it is busy and has one. */
+  /** The key that divides the region's traffic, if the region is busy and there is such a key. */
   readonly loadSplitKey: Uint8Array | undefined
   /** Monotonic milliseconds of its first heartbeat, or of the first after its last split or failed merge. */
   readonly splitMs: number

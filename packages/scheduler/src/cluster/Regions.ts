@@ -72,7 +72,7 @@ const noRegions = emptyStoreRegions()
 export const regionCountOf = (regions: StoreRegions): number =>
   regions.leaders.size + regions.followers.size + regions.learners.size
 
-/** A heartbeat is late by seconds, in which there are far fewer merges. */
+/** A heartbeat can be late by seconds, and far fewer merges than this happen in that time. */
 const heirsMax = 1_024
 
 export class Regions {
@@ -97,7 +97,7 @@ export class Regions {
   all(): IterableIterator<RegionInfo> {
     return this.byId.values()
   }
-  /** For a region that was lately merged: its target, as it was directly afterwards. */
+  /** For a recently merged region: its target, as it was right after the merge. */
   heirOf(id: RegionId): metapb.Region | undefined {
     return this.heirs.get(id)
   }

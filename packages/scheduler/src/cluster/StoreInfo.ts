@@ -31,7 +31,7 @@ const clockReadingsKept = 4
 export const clockReadingsAfter = (before: StoreInfo, { health }: pdpb.StoreStats, nowUnixMs: number) =>
   health === undefined ? [] : [...(before.clockReadings ?? []), health.clockMs - nowUnixMs].slice(-clockReadingsKept)
 
-/** A heartbeat that was long on its way makes the clock seem behind, so the largest reading is the best one. */
+/** A delayed heartbeat makes the clock seem behind, so the largest reading is the best one. */
 export const clockAheadMs = ({ clockReadings = [] }: StoreInfo): number | undefined =>
   clockReadings.length < clockReadingsKept ? undefined : Math.max(...clockReadings)
 
@@ -65,13 +65,15 @@ export const isOffline = (store: StoreInfo): boolean => store.meta.state === met
 export const isTombstone = (store: StoreInfo): boolean => store.meta.state === metapb.StoreState.Tombstone
 
 /**
- * A store becomes disconnected and unhealthy only by the time that this scheduler itself has waited, on the monotonic
+ * For `disconnected` and `unhealthy`, only the time that this scheduler itself has waited counts, on the monotonic
  * clock. For `down`, the silence before the scheduler's start is added.
  *
- * - After the scheduler was off for an hour, each store has `storeUnhealthyMs` to send a heartbeat before it can be down.
+ * - After the scheduler was off for an hour, each store has `storeUnhealthyMs` to send a heartbeat before it can be
+ *   down.
  * - A jump of the wall clock can at worst make an unhealthy store down too early. It never affects a store that sends
  *   heartbeats.
- * - A scheduler that restarts more often than `storeUnhealthyMs` never counts a store as down, and replaces no replicas.
+ * - A scheduler that restarts more often than `storeUnhealthyMs` never counts a store as down, and replaces no
+ *   replicas.
  */
 export const livenessOf = (store: StoreInfo, nowMs: number, config: SchedulerConfig): Liveness => {
   const silentMs = nowMs - store.heardMs
@@ -85,7 +87,7 @@ export const livenessOf = (store: StoreInfo, nowMs: number, config: SchedulerCon
 /** A heartbeat may be this late before its store counts as disconnected. */
 const heartbeatLateMsMax = 2_500
 
-/** `storeDisconnectedMs` has to allow for stores with any interval of heartbeats. Most say which one they have. */
+/** `storeDisconnectedMs` has to allow for any heartbeat interval. But most stores report their interval. */
 const disconnectedAfterMs = ({ run }: StoreInfo, { storeDisconnectedMs }: SchedulerConfig): number =>
   run === undefined ? storeDisconnectedMs : Math.min(storeDisconnectedMs, run.heartbeatIntervalMs + heartbeatLateMsMax)
 
@@ -96,8 +98,9 @@ export const isForgottenPeer = (store: StoreInfo, peerId: PeerId): boolean => pe
 export const saysDamaged = (store: StoreInfo, regionId: RegionId): boolean => store.damage.has(regionId)
 
 /**
- * True if this peer is forgotten or corrupt. The latter takes two consecutive heartbeats with the same peer. The first one may have been sent
- * before this peer existed, and report the peer that it has replaced: a healthy replica must not be removed for that.
+ * True if this peer is forgotten or corrupt. A peer counts as corrupt only after two consecutive heartbeats have
+ * reported it. The first heartbeat may have been sent before this peer existed, and report the peer that it has
+ * replaced: a healthy replica must not be removed for that.
  */
 export const isDamagedPeer = (store: StoreInfo, regionId: RegionId, peerId: PeerId): boolean => {
   if (isForgottenPeer(store, peerId)) return true

@@ -6,7 +6,7 @@ export interface CatchUp extends Omit<pdpb.CatchUp, "idleMs"> {
   readonly progressMs: number
 }
 
-/** A longer reason is cut, because it is kept in memory and shown in the status. */
+/** A longer reason is truncated, because it is kept in memory and shown in the status. */
 const failureLengthMax = 500
 
 /** Undefined if the heartbeat has no reports. */

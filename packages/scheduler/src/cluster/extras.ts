@@ -1,6 +1,6 @@
 /**
- * An extra node has joined without being one of its own peers, so it may be stopped for good at any time. The other stores are
- * permanent, and keep a majority of each region (docs/decisions/0044-extra-nodes.md).
+ * An extra node has joined without being one of its own peers, so it may be stopped permanently at any time. The other
+ * stores are permanent, and keep a majority of each region (docs/decisions/0044-extra-nodes.md).
  */
 import { findPeer, metapb, type StoreId } from "@reefkv/wire"
 import type { Liveness } from "../contract/SchedulerService.ts"

@@ -77,7 +77,8 @@ const whyNotLeaderWith = (view: ClusterView, region: RegionInfo, peer: metapb.Pe
   const store = view.store(storeId)
   if (store !== undefined && (saysDamaged(store, region.meta.id) || isForgottenPeer(store, peer.id)))
     return "has a damaged replica of the region"
-  // The store may have stopped together with the last scheduler. An extra store that stops cannot wait until that shows.
+  // The store may have stopped together with the last scheduler. A stopping extra store cannot wait until that is
+  // noticed.
   if (store?.stats === undefined && region.leader !== undefined && isExtraAt(view, region.leader.storeId))
     return "has sent no heartbeat since the scheduler started"
   return whyNotLeaderTarget(view, storeId)
@@ -121,8 +122,9 @@ export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | 
 }
 
 /**
- * Which extra stores may receive a replica (extras.ts). `permanent`: none. `share`: those within their share. `repair`: also the
- * others, if no permanent store is left that could take it. One that is silent and not down yet is waited for.
+ * Which extra stores may receive a replica (extras.ts). `permanent`: none. `share`: those within their share. `repair`:
+ * also the others, if no permanent store is left that could take it. The scheduler waits for a permanent store that is
+ * silent but not down yet.
  */
 export type Reach = "permanent" | "share" | "repair"
 

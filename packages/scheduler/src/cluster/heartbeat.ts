@@ -44,7 +44,7 @@ export const checkRegionShape = (region: metapb.Region | undefined): string | un
 export const checkNotBehind = (regions: Regions, meta: metapb.Region, term: number): string | undefined => {
   const known = regions.get(meta.id)
   if (known !== undefined) {
-    // Term 0: the store does not report terms.
+    // Term 0 means that the store does not report terms.
     if (term !== 0 && term < known.term) return `term ${term} of region ${meta.id} is behind term ${known.term}`
     if (versionOf(meta) < versionOf(known.meta) || confVerOf(meta) < confVerOf(known.meta)) {
       return `region ${meta.id} at ${epochText(meta)} is behind ${epochText(known.meta)}`
@@ -55,7 +55,7 @@ export const checkNotBehind = (regions: Regions, meta: metapb.Region, term: numb
       return `region ${meta.id} at ${epochText(meta)} overlaps region ${other.meta.id} at ${epochText(other.meta)}`
     }
   }
-  // The region that took its keys can be missing for a moment, after a split.
+  // The region that took over its keys can be missing for a moment, after a split.
   const heir = regions.heirOf(meta.id)
   if (
     heir !== undefined &&
@@ -108,7 +108,7 @@ export const judgeHeartbeat = (
 const secondsOf = ({ interval }: pdpb.RegionHeartbeatRequest): number =>
   Math.max(0, (interval?.endTimestamp ?? 0) - (interval?.startTimestamp ?? 0))
 
-/** What depends on earlier heartbeats. */
+/** The fields that depend on earlier heartbeats. */
 const historyOf = (
   heartbeat: pdpb.RegionHeartbeatRequest,
   meta: metapb.Region,
@@ -118,7 +118,7 @@ const historyOf = (
   if (previous?.reported !== true || !covers(meta, previous.meta)) return { ...unknownLoad, splitMs: nowMs }
   const { loadSeconds, readLoad, writeLoad } = previous
   const hasFailedMerge = versionOf(meta) > versionOf(previous.meta) && covers(previous.meta, meta)
-  // The first heartbeat of a leader has the keys of its time as a follower.
+  // A leader's first heartbeat includes the keys that it counted as a follower.
   const isSameLeader = heartbeat.leader?.id === previous.leader?.id && heartbeat.term === previous.term
   return {
     ...(isSameLeader ? loadAfter(previous, heartbeat, secondsOf(heartbeat)) : { loadSeconds, readLoad, writeLoad }),

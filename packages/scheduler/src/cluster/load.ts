@@ -1,6 +1,6 @@
 /**
- * The load of a region: keys read and written per second, averaged over its last heartbeats. The leader's store bears all of it,
- * and the other replicas bear the writes.
+ * The load of a region: keys read and written per second, averaged over its last heartbeats. The leader's store handles
+ * all of the load, and the other replicas handle the writes.
  */
 import type { pdpb } from "@reefkv/wire"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
@@ -15,7 +15,7 @@ export interface RegionLoad {
 
 export const unknownLoad: RegionLoad = { readLoad: 0, writeLoad: 0, loadSeconds: 0 }
 
-/** The weight of all earlier heartbeats against a new one. */
+/** The maximum weight of all earlier heartbeats relative to a new one. */
 const loadSecondsMax = 6
 /** Intervals are whole seconds, so a shorter time gives no usable rate. A short burst must not move a region either. */
 const loadSecondsMin = 3

@@ -28,7 +28,10 @@ export const isSameKey = (a: string, b: string): boolean => a.toLowerCase() === 
 export const labelOf = (store: metapb.Store, key: string): string =>
   store.labels.find((label) => isSameKey(label.key, key))?.value ?? ""
 
-/** The patrol asks for the failure domains of all replicas of all regions. An entry ends with its record. */
+/**
+ * The patrol asks for the failure domains of all replicas of all regions. A cache entry is freed together with its
+ * store record.
+ */
 const known = new WeakMap<
   metapb.Store,
   { readonly levels: ReadonlyArray<string>; readonly domains: ReadonlyArray<string> }
@@ -61,9 +64,9 @@ export const rolesWithout = (region: RegionInfo, leaving?: StoreId): Map<StoreId
 const base = 16
 
 /**
- * How close a replica on the store is to the `others`: 0 if it shares no failure domain with them, and lower is better. A shared domain of
- * a larger level weighs more than all of smaller levels. What voters share with voters weighs most, because only they make a
- * majority.
+ * How close a replica on the store is to the `others`: 0 if it shares no failure domain with them, and lower is better.
+ * A shared domain of a larger level weighs more than all shared domains of smaller levels. Domains that voters share
+ * with each other weigh most, because only voters make a majority.
  */
 export const crowding = (topology: Topology, others: Roles, storeId: StoreId, role: Role): number => {
   const domains = failureDomainsOf(topology, storeId)

@@ -53,7 +53,10 @@ const leastUsedRatio = (view: ClusterView, store: StoreInfo): number => {
   return usedRatioOf(store) - (reclaimableSize + unsettledBytes(view, store, "leavingBytes")) / capacity
 }
 
-/** The used share of the disk with a replica of the region and all others that arrive. Space counts as free only when it is. */
+/**
+ * The used share of the disk with a replica of the region and all others that arrive. Space that is about to be freed
+ * does not count as free.
+ */
 const mostUsedRatio = (view: ClusterView, store: StoreInfo, region: RegionInfo): number => {
   const replicaBytes = estimateErrorMax * view.space().amplification * region.approximateBytes
   return usedRatioOf(store) + (replicaBytes + unsettledBytes(view, store, "arrivingBytes")) / store.stats!.capacity

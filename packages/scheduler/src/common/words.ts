@@ -1,4 +1,4 @@
-/** Numbers, times and lists in the sentences about problems. */
+/** Formats numbers, times and lists for the texts of problems. */
 
 export interface Count {
   readonly total: number
@@ -13,7 +13,7 @@ export const duration = (ms: number): string => {
   return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`
 }
 
-/** The most words of a list; the rest is counted. */
+/** The maximum number of items that a list names. The rest are only counted. */
 const listMax = 4
 
 export const listOf = (words: ReadonlyArray<string>): string => {

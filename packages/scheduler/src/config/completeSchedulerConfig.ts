@@ -1,7 +1,7 @@
 /**
- * The values of the settings that are left out. Each keeps its value in `base`, unless that would break a rule of
- * `validateSchedulerConfig` together with the given ones. Then it follows them. Given values never change, so values that
- * contradict each other are still refused.
+ * Fills in the settings that are omitted. Each keeps its value in `base`, unless that would break a rule of
+ * `validateSchedulerConfig` together with the given settings. Then it is adjusted to fit them. Given values never
+ * change, so values that contradict each other are still refused.
  */
 import { defaultSchedulerConfig, type SchedulerConfig } from "./SchedulerConfig.ts"
 

@@ -10,12 +10,12 @@ export type HeldBy =
 export interface CollectionStatus {
   /** `kept`: a cluster of an earlier release, whose operator has not chosen yet. */
   readonly mode: "automatic" | "program" | "kept" | "off"
-  /** An earlier release has founded the cluster, and its operator has not chosen a mode. */
+  /** An earlier release created the cluster, and its operator has not chosen a mode. */
   readonly isUndecided: boolean
   /** False until a store with transactions has reported. */
   readonly hasVersions: boolean
   readonly safePoint: bigint
-  /** How old the safe point is, or the cluster if that is younger. */
+  /** The age of the safe point, or the age of the cluster if that is less. */
   readonly ageMs: number
   /** In mode `program`: the name of the program, and the time since it last tried to move the safe point. */
   readonly mover: { readonly name: string; readonly silentMs: number } | undefined

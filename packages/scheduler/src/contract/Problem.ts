@@ -62,6 +62,6 @@ export interface Problem {
   readonly regionIds: ReadonlyArray<RegionId>
   /** The address of the node that has it, or of a store or scheduler in a process of its own. */
   readonly machine?: string
-  /** If this line stands for several problems with one cause: all of them. */
+  /** If this problem combines several problems with one cause, all of those problems. */
   readonly parts?: ReadonlyArray<Problem>
 }

@@ -33,7 +33,7 @@ export type SchedulerEvent =
       readonly from: Liveness
       readonly to: Liveness
     }
-  /** The verdict on a store that runs has changed. Undefined: no fault. */
+  /** The verdict on a running store has changed. The fault is undefined if the store has none. */
   | {
       readonly type: "StoreFaultChanged"
       readonly storeId: StoreId

@@ -1,9 +1,10 @@
 /**
  * The part of etcd's v3 API that clients of TiKV and TiDB use: keys with revisions, transactions, leases and watches.
  *
- * Transactions run one after the other on KeyVersions. All that arrive during a write to the scheduler's log are written
- * together by the next one, with a single sync. Only then they are visible to reads and watches, and answered. If the write
- * fails, all of its transactions are undone. After a restart all keys, revisions, leases and the kept history are there again.
+ * Transactions run one after the other on KeyVersions. All that arrive during a write to the scheduler's log are
+ * written together by the next one, with a single sync. Only then are they visible to reads and watches, and answered.
+ * If the write fails, all of its transactions are undone. After a restart all keys, revisions, leases and the kept
+ * history are there again.
  *
  * Responses have headers with only the revision; the PD port adds the ids.
  */
@@ -19,13 +20,13 @@ import { readRange, whyNotRevision } from "./range.ts"
 import { applyPlan, hasPut, planTxn, whyNotPlan, whyNotResponse } from "./transaction.ts"
 import { type SendWatchResponse, WatchStream } from "./WatchStream.ts"
 
-/** The most bytes of all keys and values, with an overhead for each key. Above it, only deletes are accepted. */
+/** The maximum size of all keys and values, with an overhead for each key. Above it, only deletes are accepted. */
 export const liveBytesMax = 256 * 1024 * 1024
-/** The most requests that wait for the write before them. As in etcd. */
+/** The maximum number of requests that wait for the write before them. As in etcd. */
 export const waitingWritesMax = 5_000
-/** The same for their bytes. */
+/** The maximum total size of the waiting requests. */
 export const waitingBytesMax = 256 * 1024 * 1024
-/** The most requests whose changes are written with one sync. */
+/** The maximum number of requests whose changes are written with one sync. */
 export const batchWritesMax = 256
 /** A batch ends with the request that reaches this size. */
 export const batchBytesMax = 8 * 1024 * 1024
@@ -57,9 +58,9 @@ export interface EtcdService {
   unwatch(stream: WatchStream): void
 }
 
-/** What the scheduler itself may do besides. */
+/** The additional operations that only the scheduler itself may use. */
 export interface OwnEtcd extends EtcdService {
-  /** A put and other records of the scheduler in one atomic write. It is accepted although etcd is full. */
+  /** A put and other records of the scheduler in one atomic write. It is accepted even if etcd is full. */
   putWith(request: etcdserverpb.PutRequest, commands: ReadonlyArray<Command>): Answer<etcdserverpb.PutResponse>
 }
 
@@ -115,7 +116,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     keys.publish()
     for (const stream of streams) stream.pump()
   }
-  /** The disk may have the batch all the same. `unsaved` stays, so the next write corrects that. */
+  /** The batch may have reached the disk anyway. `unsaved` is kept, so the next write corrects that. */
   const revert = (batch: ReadonlyArray<WaitingWrite>, cause: Cause.Cause<SchedulerError>): void => {
     keys.abort()
     for (const { fail, undo } of batch.toReversed()) {

@@ -3,9 +3,9 @@ import type { etcdserverpb } from "@reefkv/wire"
 import { type EtcdRefusal, refuse } from "./EtcdRefusal.ts"
 import { includes, type KeyRange, nameOf, rangeOf } from "./KeyRange.ts"
 
-/** The most comparisons, and operations of each branch, of one transaction. As in etcd. */
+/** The maximum number of comparisons in one transaction, and of operations in each of its branches. As in etcd. */
 export const txnOpsMax = 128
-/** The most bytes of keys and values in one request. As in etcd, which counts the encoded request. */
+/** The maximum size of the keys and values in one request. As in etcd, which counts the encoded request. */
 export const requestBytesMax = 1.5 * 1024 * 1024
 
 type Ops = ReadonlyArray<etcdserverpb.RequestOp>

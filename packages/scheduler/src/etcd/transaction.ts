@@ -97,8 +97,8 @@ export const whyNotPlan = (
   return undefined
 }
 /**
- * One range has at most what the server holds, but a transaction can read that many times. The sizes are those before the
- * transaction, which adds little.
+ * One range returns at most all the data of the server, but a transaction can read that data many times over. The sizes
+ * are taken before the transaction, which itself adds little.
  */
 export const whyNotResponse = (keys: KeyVersions, plan: Plan, bytesMax: number): EtcdRefusal | undefined => {
   const ranges = requestsOf(plan).flatMap((request) => (request.case === "requestRange" ? [request.value] : []))

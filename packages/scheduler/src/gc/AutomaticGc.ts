@@ -1,9 +1,11 @@
 /**
- * Moves the cluster's safe point by itself, at the reports of the stores (docs/decisions/0031-garbage-collection.md). It does not if
+ * Advances the cluster's safe point automatically when stores report (docs/decisions/0031-garbage-collection.md). It
+ * does not do so if
  *
- * - a program has moved the safe point, or a TiDB runs: that program stays in charge until the operator sets the life time again;
+ * - a program has moved the safe point, or a TiDB runs: that program stays in charge until the operator sets the life
+ *   time again;
  * - the cluster is from an earlier release, and its operator has not set the life time;
- * - a running store does not report, as those of earlier releases do not: its clients' reads would be unknown.
+ * - a running store sends no reports, like the stores of earlier releases: its clients' reads would be unknown.
  */
 
 import { type pdpb, physicalMsOf, type StoreId } from "@reefkv/wire"
@@ -21,15 +23,18 @@ import { Holders, hasOldVersions, isStep, lockOrders } from "./Holders.ts"
 import { isFuture } from "./SafePoints.ts"
 import { keyspacesEtcdPrefix, type Scopes } from "./Scopes.ts"
 
-/** A running store whose last report is older holds the safe point. */
+/** A running store whose last report is older than this holds back the safe point. */
 const reportMsMax = 120_000
-/** The stores of a large cluster report less often, so that the scheduler gets no more ranges than this. */
+/**
+ * The stores of a large cluster report less often, so that the scheduler receives at most this many ranges per
+ * millisecond.
+ */
 const reportedRegionsPerMs = 10
 export const reportIntervalMs = (regions: number): number =>
   Math.min(reportMsMax / 4, Math.floor(regions / reportedRegionsPerMs))
-/** The time of a program's last move is written again when the written one is older. */
+/** The time of a program's last move of the safe point is saved again when the saved time is older than this. */
 const moverSaveMs = 3_600_000
-/** Each TiDB server keeps keys below it while it runs. */
+/** Each TiDB server keeps keys under this prefix while it runs. */
 const tidbPrefix = "/tidb/server/"
 
 export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scopes: Scopes, records: GcRecords) => {
@@ -91,7 +96,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
     else yield* state.advanceBoth(ts)
     lastFailure = ""
   }).pipe(
-    // The next report tries again, and the status names a safe point that stands still.
+    // The next report tries again, and the status reports a safe point that does not advance.
     Effect.catch(({ message }) => {
       const isNew = message !== lastFailure
       lastFailure = message

@@ -29,7 +29,7 @@ import { type SavedSafePoint, safePointIn } from "./savedSafePoint.ts"
 export const gcWorker = "gc_worker"
 /** Backups, by TiDB's tool or by `ctl backup`. Their service safe point is a global barrier: it holds all keyspaces. */
 const isBackup = (serviceId: string): boolean => serviceId === "native_br" || serviceId.startsWith("reefkv-backup-")
-/** Most barriers of each kind. */
+/** The maximum number of barriers of each kind. */
 export const gcHoldsMax = 1_024
 const ttlForever = 2n ** 63n - 1n
 
@@ -54,7 +54,10 @@ export interface GcStateService {
    * that is in the future, or that a barrier forbids, is refused: the client would go on to delete versions.
    */
   putSaved(request: etcdserverpb.PutRequest): Effect.Effect<etcdserverpb.PutResponse, EtcdRefusal | SchedulerError>
-  /** Corrects the etcd key at the start. Data of a release that wrote key and record apart can have two values. */
+  /**
+   * Corrects the etcd key at the start. If an earlier release wrote the key and the record separately, their values can
+   * differ.
+   */
   readonly repairSaved: Effect.Effect<void>
   readonly updateService: SchedulerServiceShape["updateServiceGcSafePoint"]
   services(): ReadonlyArray<ServiceSafePoint>
@@ -265,7 +268,7 @@ export const makeGcState = (
           if (ttlSeconds <= 0n) yield* dropHold(kind, serviceId)
           // A safe point that is too low is not stored. The caller sees this in the answer, which is above it.
           else if (safePoint >= floorOf(kind)) yield* setBarrier(kind, serviceId, safePoint, ttlSeconds)
-          // An earlier release has kept that of `ctl backup` as a plain barrier.
+          // An earlier release stored the safe point of `ctl backup` as a plain barrier.
           if (kind === "global-barrier") yield* dropHold("barrier", serviceId)
           return { ...smallest(), minSafePoint: floorOf(kind) }
         })

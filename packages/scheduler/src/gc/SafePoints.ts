@@ -38,8 +38,9 @@ export class SafePoints {
   }
 
   /**
-   * Writes the raised safe points with `write`, and then sets them in memory. The caller runs one change at a time. This is not
-   * interruptible: if the memory stayed behind the disk, the next change could write a lower safe point.
+   * Writes the raised safe points with `write`, and then sets them in memory. The caller runs one change at a time.
+   * This is not interruptible: if the values in memory lagged behind those on disk, the next change could write a lower
+   * safe point.
    */
   raise<A, E>(
     target: SafePointTarget,

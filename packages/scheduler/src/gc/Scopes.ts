@@ -34,9 +34,12 @@ export interface Scopes {
   readonly cluster: GcStateService
   /** By keyspace id, the cluster's with `nullKeyspaceId`. */
   readonly all: ReadonlyMap<number, GcStateService>
-  /** The cluster's for a keyspace without its own. */
+  /** Returns the cluster's state for a keyspace that has no state of its own. */
   of(keyspaceId: number | undefined): GcStateService
-  /** Fails for a keyspace without its own: to move the cluster's would delete versions that other keyspaces still read. */
+  /**
+   * Fails for a keyspace that has no state of its own: moving the cluster's safe point would delete versions that other
+   * keyspaces still read.
+   */
   toMove(keyspaceId: number | undefined): Effect.Effect<GcStateService, SchedulerError>
   safePoints(): Array<pdpb.KeyspaceSafePoint>
   /** Writes a new keyspace, which `command` does, together with its safe points. */

@@ -12,16 +12,20 @@ import { checkRecord } from "../records/Records.ts"
 const recordPrefix = "backup/"
 const recordsMax = 4_096
 const holdPrefix = "reefkv-backup-log-"
-/** The time that the writer of a continuous backup has after a start to renew a hold that has expired. */
+/** The grace period after a start, in which the writer of a continuous backup can renew an expired hold. */
 export const graceMs = 10 * 60_000
-/** A hold that has expired longer ago gets no such time. Otherwise a program that always exits early would never run GC again. */
+/**
+ * A hold that expired longer ago than this gets no grace period. Otherwise a program that always exits early would
+ * never run GC again.
+ */
 export const expiredMsMax = 30 * 86_400_000
 
 export const isLogHold = ({ id }: GcHold): boolean => id.startsWith(holdPrefix)
 
 /**
- * True if the barrier binds GC. No writer can renew its hold while the database is stopped, so the hold of a continuous backup
- * binds again for a while after a start. Otherwise the first GC after a long stop would cause a gap in the archive.
+ * True if the barrier holds back GC. No writer can renew its hold while the database is stopped, so the hold of a
+ * continuous backup applies again for a while after a start. Otherwise the first GC after a long stop would cause a gap
+ * in the archive.
  */
 export const isBinding = (hold: GcHold, nowMs: number, startedMs: number): boolean =>
   hold.expiresUnixMs > nowMs ||

@@ -12,7 +12,7 @@ import type { ReportedStart } from "./GcState.ts"
 
 const fromText = new TextDecoder()
 
-/** Fails if a value is no timestamp: its server may have a transaction of any age. */
+/** Fails if a value is not a timestamp: its server may have a transaction of any age. */
 export const makeOldestStart = (
   etcd: EtcdService,
   keyspacePrefix: string

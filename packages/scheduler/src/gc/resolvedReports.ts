@@ -1,9 +1,11 @@
 /**
- * The resolved timestamps that stores report: no further commit can appear at or before them. Clients read there without asking a
- * leader. The cluster's one is on disk before a client receives it, so it does not fall at a restart or a failover.
+ * The resolved timestamps that stores report: no further commit can appear at or before them. Clients read there
+ * without asking a leader. The cluster's resolved timestamp is on disk before a client receives it, so it does not fall
+ * at a restart or a failover.
  *
- * ReefKV's stores report ranges of keys, and the cluster's timestamp is the lowest of all keys. TiKV reports one number for a store.
- * Then the cluster's one can be too high after a leader has moved: such stores check each read themselves.
+ * ReefKV's stores report ranges of keys, and the cluster's timestamp is the lowest of all keys. TiKV reports one number
+ * for a store. Then the cluster's timestamp can be too high after a leader has moved: such stores check each read
+ * themselves.
  *
  * Source: pd `server/cluster/cluster.go` CheckAndUpdateMinResolvedTS.
  */
@@ -33,7 +35,7 @@ export const makeResolvedReports = (parts: Parts, loaded: bigint) => {
     let smallest: bigint | undefined
     for (const ts of stores.values()) if (smallest === undefined || ts < smallest) smallest = ts
     const lowest = ranges?.lowest.ts ?? smallest ?? 0n
-    // If it cannot be written, the last one is still true.
+    // If the new timestamp cannot be written, the last one is still valid.
     if (lowest > saved && (yield* Effect.isSuccess(parts.log.write([resolvedCommand(lowest)], { sync: true })))) {
       saved = lowest
     }

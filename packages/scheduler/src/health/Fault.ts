@@ -5,12 +5,12 @@ export interface Subject {
   readonly id: number
   /** Its last report. Earlier releases and TiKV send none. */
   readonly report: metapb.HealthReport | undefined
-  /** The time since its last heartbeat, or since its last answer to a greeting. Undefined if none has come yet. */
+  /** The time since its last heartbeat, or since its last answer to a greeting. Undefined if none has arrived yet. */
   readonly ageMs: number | undefined
   readonly isSilent: boolean
 }
 
-/** Below these nothing counts as slow, however quick the others are. */
+/** Values below these thresholds never count as slow, however fast the other subjects are. */
 export interface Floors {
   readonly slowDiskMs: number
   readonly slowNetworkMs: number

@@ -9,16 +9,16 @@
 import { type Fault, type Floors, isShared, type Subject } from "./Fault.ts"
 import { hasWorkingLinks, judge, slowProcessMs } from "./judge.ts"
 
-/** Longer than the interval of the heartbeats, so that one report alone accuses no machine. */
+/** Longer than the heartbeat interval, so that a single report cannot put a machine at fault. */
 const confirmMs = 1_400
-/** A thread or a disk that is only a few times above its floor, may just be busy for a moment. */
+/** A thread or a disk that is only a few times above its threshold may just be busy for a moment. */
 const busyConfirmMs = 5_400
 const mildFactor = 5
 const holdMsMin = 3_000
 const holdMsMax = 60_000
 /** Slowness comes back when the load does, as on a cloud disk whose credits are used up. */
 const slowProbationMs = 180_000
-/** A restart can look like a cut for a moment, and must not keep leaders away for minutes. */
+/** A restart can look like a network partition for a moment, and must not keep leaders away for minutes. */
 const cutProbationMs = 10_000
 
 interface State {
@@ -34,7 +34,7 @@ interface State {
 const probationMsOf = (fault: Fault): number => {
   if (isShared(fault) || fault.kind === "silent" || fault.kind === "lagging-store") return 0
   if (fault.kind !== "unreachable") return slowProbationMs
-  // Such a store serves as well as ever.
+  // Such a store still serves requests normally.
   return fault.direction === "scheduler" ? 0 : cutProbationMs
 }
 
@@ -49,7 +49,10 @@ export class Verdict {
   isMeasured(id: number): boolean {
     return this.states.get(id)?.isMeasured ?? false
   }
-  /** It is not measured yet, or shows a fault that is not confirmed yet. For a new leader of the schedulers, every old fault begins so. */
+  /**
+   * It is not measured yet, or shows a fault that is not confirmed yet. For a new leader of the schedulers, every
+   * existing fault begins in this state.
+   */
   isSuspected(id: number): boolean {
     const state = this.states.get(id)
     return state !== undefined && state.fault === undefined && (!state.isMeasured || state.seenSinceMs !== undefined)
@@ -70,7 +73,7 @@ export class Verdict {
     state.probationEndsMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Call it a few times in a second, with all subjects. */
+  /** Call it a few times per second, with all subjects. */
   update(subjects: ReadonlyArray<Subject>, floors: Floors, nowMs: number): void {
     const seen = judge(subjects, floors)
     this.states = new Map(subjects.map(({ id }) => [id, advance(this.states.get(id), seen.get(id), floors, nowMs)]))
@@ -119,7 +122,7 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
   // A bad network can also silence a machine for a moment. Its fault then needs no new confirmation.
   const resumes = nowMs < state.probationEndsMs && nowMs - state.lastSeenMs < state.holdMs
   if (state.fault?.kind === "silent") state.fault = resumes ? seen : undefined
-  // Another kind must last too: the links of a store whose disk has just recovered still look bad.
+  // A fault of another kind must also be confirmed: the links of a store whose disk has just recovered still look bad.
   if (state.seenSinceMs === undefined || (state.fault !== undefined && isSameKind(state.fault, seen))) {
     state.seenSinceMs = nowMs
   }

@@ -1,6 +1,7 @@
 /**
- * Which subjects are at fault at this moment, and how (docs/decisions/0037-measured-health.md). A pure function of the reports. A subject
- * gets one fault, the first of: silent, slow disk, slow process, bad links, lagging. Each of these causes the signs of the later ones.
+ * Which subjects are at fault at this moment, and how (docs/decisions/0037-measured-health.md). A pure function of the
+ * reports. A subject gets one fault, the first of: silent, slow disk, slow process, bad links, lagging. Each of these
+ * causes the symptoms of the later ones.
  */
 import type { metapb } from "@reefkv/wire"
 import type { Fault, Floors, Subject } from "./Fault.ts"
@@ -78,7 +79,10 @@ export const hasWorkingLinks = (subject: Subject, peers: ReadonlyArray<Subject>)
     )
   })
 
-/** What a process can tell of itself without the others, for `/ready`. It cannot tell a cut from the death of all its peers. */
+/**
+ * The faults that a process can detect without the others, for `/ready`. It cannot tell a network partition from the
+ * death of all its peers.
+ */
 export const ownFaults = (report: metapb.HealthReport | undefined): ReadonlyArray<string> => {
   if (report === undefined) return []
   const limitMs = cutAfterMs(report)

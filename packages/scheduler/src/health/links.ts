@@ -2,14 +2,17 @@
 import type { metapb } from "@reefkv/wire"
 import type { Fault, Floors, Subject } from "./Fault.ts"
 
-/** A link is cut after this silence, or after `cutProbes` of a store that sends them more rarely. */
+/**
+ * A link counts as down after this time without a probe, or after `cutProbes` probes of a store that sends them less
+ * often.
+ */
 const cutMsMin = 2_000
 const cutProbes = 6
 const lostPercentMin = 12
-/** A value is bad if it is above its floor, and this many times that of the best. */
+/** A value is bad if it is above its threshold, and this many times the best value. */
 const outlierFactor = 4
 
-/** At `certainFactor` times the floor a value is bad even if all are like that. */
+/** At `certainFactor` times the threshold, a value is bad even if all other values are as high. */
 export const standsOut = (value: number, best: number, floor: number, certainFactor = 5): boolean =>
   value >= floor && (value >= best * outlierFactor || value >= floor * certainFactor)
 
@@ -72,7 +75,8 @@ export const judgeLinks = (subjects: ReadonlyArray<Subject>, floors: Floors): Re
   )
   const faults = new Map<number, Fault>()
   const touching = (all: ReadonlyArray<Pair>, subject: Subject) => all.filter(({ ends }) => ends.includes(subject))
-  // The subjects with the most bad links are to blame, if these are most of their links. Their links then accuse no other subject.
+  // The subjects with the most bad links are to blame, if these are most of their links. Those links then do not count
+  // against any other subject.
   while (bad.length > 0) {
     const suspects = subjects
       .map((subject) => ({ subject, own: touching(bad, subject) }))

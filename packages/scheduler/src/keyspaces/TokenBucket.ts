@@ -1,10 +1,10 @@
 /**
- * The tokens of one resource group. They come in at a steady rate, and the group saves them up to its burst limit. Clients ask
- * for the tokens of the next period, mostly five seconds, and spend them on their requests.
+ * The tokens of one resource group. They come in at a steady rate, and the group saves them up to its burst limit.
+ * Clients ask for the tokens of the next period, usually five seconds, and spend them on their requests.
  *
- * A client that needs more than the group has saved borrows what comes in during the period, and has to spread it over that
- * time. Clients share this evenly, but the one that asks first can have it all: the others wait for a period. So the group
- * never spends more than its rate in the long run.
+ * A client that needs more than the group has saved borrows what comes in during the period, and has to spread it over
+ * that time. Clients share this evenly, but the one that asks first can have it all: the others wait for a period. So
+ * the group never spends more than its rate in the long run.
  *
  * Source of the protocol: pd `pkg/mcs/resourcemanager/server/token_buckets.go`, which shares by demand.
  */
@@ -20,7 +20,7 @@ const PERIOD_MS_DEFAULT = 5_000
 const PERIOD_MS_MAX = 60_000
 /** A client without a request for this long gets no share. Active clients ask at least once in a period. */
 const CLIENT_SILENT_MS = 30_000
-/** The most clients of a group that are told apart. Above it the one with the oldest request is forgotten. */
+/** The maximum number of clients that a group tracks. Above it the one with the oldest request is forgotten. */
 const CLIENTS_MAX = 10_000
 
 export interface TokenRequest {
@@ -38,7 +38,7 @@ export interface GrantedTokens {
 
 type Settings = Pick<resource_manager.TokenLimitSettings, "fillRate" | "burstLimit">
 
-/** Tokens per second, and the most that are saved. Undefined: no limit. */
+/** Tokens per second, and the maximum number of saved tokens. Undefined: no limit. */
 const limitsOf = ({ burstLimit, fillRate }: Settings) => {
   if (burstLimit === UNLIMITED) return undefined
   const rate = (fillRate || DEFAULT_RATE) + (burstLimit === MODERATE ? MODERATE_EXTRA_RATE : 0)
@@ -46,7 +46,7 @@ const limitsOf = ({ burstLimit, fillRate }: Settings) => {
 }
 
 export class TokenBucket {
-  /** Below 0: borrowed. Undefined before the first request, which finds all that can be saved. */
+  /** Negative if tokens were borrowed. Undefined before the first request, which finds the bucket full. */
   private saved: number | undefined
   private atMs = 0
   /** The times of their last requests, oldest first. */
@@ -76,7 +76,7 @@ export class TokenBucket {
     return { tokens: fromSaved + borrowed, trickleMs, burstLimit: burst }
   }
 
-  /** What the group has saved, for people. */
+  /** The group's saved tokens, for display. */
   get tokens(): number {
     return this.saved ?? 0
   }

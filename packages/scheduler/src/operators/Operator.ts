@@ -26,7 +26,7 @@ export interface OperatorPlan {
   readonly priority: Priority
   /** Peer id 0 means a new peer, which gets its id from `withPeerIds` when the operator starts. */
   readonly steps: ReadonlyArray<OperatorStep>
-  /** For a last step that is done within seconds or never. */
+  /** The timeout for a last step that either completes within seconds or never does. */
   readonly lastStepTimeoutMs?: number
 }
 
@@ -37,8 +37,9 @@ export const mergeTargetOf = ({ steps }: OperatorPlan): metapb.Region | undefine
 }
 
 /**
- * The result of a checker or balancer: a plan, or the reason why there is none. `wanted` tells a change that has to be made from one
- * that is optional or not needed. The status names a wanted change that makes no progress (timers/Stalls.ts).
+ * The result of a checker or balancer: a plan, or the reason why there is none. `wanted` distinguishes a change that
+ * has to be made from one that is optional or not needed. The status names a wanted change that makes no progress
+ * (timers/Stalls.ts).
  */
 export type Decision = (
   | { readonly _tag: "Plan"; readonly plan: OperatorPlan }

@@ -127,7 +127,10 @@ export class OperatorController implements RunningOperators {
     return byStore
   }
 
-  /** Starts the plan and sends its first step. Rejected if the region's epoch changed, or its running operator is as urgent. */
+  /**
+   * Starts the plan and sends its first step. Rejected if the region's epoch changed, or its running operator has at
+   * least the same priority.
+   */
   add(plan: OperatorPlan): Added {
     const region = this.options.region(plan.regionId)
     if (region === undefined) return refused(`region ${plan.regionId} is not known`)
@@ -219,7 +222,7 @@ export class OperatorController implements RunningOperators {
     if (changed !== undefined) this.end(merge, "cancelled", changed)
   }
 
-  /** The stores merge only into the target's epoch of the plan. */
+  /** The stores merge only if the target still has the epoch from the plan. */
   private whyNotTarget(planned: metapb.Region): string | undefined {
     const now = this.options.region(planned.id)?.meta
     if (now === undefined) return `region ${planned.id} is not known`

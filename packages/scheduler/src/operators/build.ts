@@ -20,7 +20,7 @@ import { isInJoint, isPending, isVoter, type RegionInfo } from "../cluster/Regio
 import type { OperatorStep, ReplicaId } from "./OperatorStep.ts"
 
 export interface TargetReplicas {
-  /** The stores that shall have a replica, in order of preference for a new leader. */
+  /** The stores that should have a replica, in order of preference for a new leader. */
   readonly roles: ReadonlyMap<StoreId, "voter" | "learner">
   /** Undefined: the leader stays if its replica remains a voter. Otherwise it moves to a store that `mayLead` allows. */
   readonly leaderStoreId?: StoreId | undefined

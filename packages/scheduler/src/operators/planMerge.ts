@@ -13,7 +13,10 @@ import { isDamagedPeer, saysDamaged } from "../cluster/StoreInfo.ts"
 import { type Decision, nothing, planFor } from "./Operator.ts"
 import { type PlanWords, planTarget } from "./plans.ts"
 
-/** Stores finish a merge or roll it back within seconds. One that they keep refusing must not reserve its regions for long. */
+/**
+ * Stores finish a merge or roll it back within seconds. A merge that they keep refusing must not reserve its regions
+ * for long.
+ */
 const mergeStepTimeoutMs = 30_000
 
 export const whyNoMerges = (view: ClusterView): string | undefined =>

@@ -38,7 +38,8 @@ export const faultProblems = (
   const [text, advice] = sentencesOf(fault, own.name, listOf(peers.map(({ name }) => name)))
   const ends = [own, ...(isShared(fault) ? peers : [])]
   const storeIds = ends.flatMap((one) => one.storeIds)
-  // The stores and the schedulers of two nodes must name the same end of a bad link, or it would be two lines.
+  // The stores and the schedulers of two nodes must name the same end of a bad link, or the status would show it as two
+  // problems.
   const machine = fault.kind === "bad-network" ? ends.map((one) => one.machine).sort()[0]! : own.machine
   return [problemOf({ ...own, machine, storeIds }, fault.kind, text, `${advice} ${keepOthers}`)]
 }

@@ -1,4 +1,7 @@
-/** Makes one line of the problems that have one cause. A dead node is a silent store, a silent scheduler, and replicas that are down. */
+/**
+ * Combines the problems that have one cause into one line. For example, a dead node shows as a silent store, a silent
+ * scheduler, and replicas that are down.
+ */
 
 import type { Problem, ProblemKind } from "../contract/Problem.ts"
 import { hostOf, isRisk, thisMachine } from "./machineRisks.ts"
@@ -14,7 +17,7 @@ const faultKinds: ReadonlyArray<ProblemKind> = [
   "lagging-store"
 ]
 
-/** Processes on the loopback address stand for machines of their own, as in tests and the playground. */
+/** Processes on the loopback address count as separate machines, as in tests and the playground. */
 const placeOf = (machine: string): string => (hostOf(machine) === thisMachine ? machine : hostOf(machine))
 
 const keyOf = (problem: Problem): string | Problem => {

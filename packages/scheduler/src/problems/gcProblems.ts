@@ -1,4 +1,4 @@
-/** Old versions that pile up: the cluster keeps them, or its safe point stands still. */
+/** Old versions that pile up: the cluster keeps them, or its safe point does not advance. */
 
 import { duration, listOf } from "../common/words.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"

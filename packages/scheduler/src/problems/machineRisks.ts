@@ -1,6 +1,6 @@
 /**
- * The machines whose death would stop the cluster, or some of its regions. A machine is the host of an address. A cluster that is on
- * one machine as a whole, as for development, is meant to die with it and has no such problem.
+ * The machines whose death would stop the cluster, or some of its regions. A machine is the host of an address. A
+ * cluster that runs entirely on one machine, as for development, is meant to die with it and has no such problem.
  */
 import { metapb, type StoreId } from "@reefkv/wire"
 import { isVoter } from "../cluster/RegionInfo.ts"
@@ -63,7 +63,7 @@ export const findSchedulerRisks = (
     }))
 }
 
-/** The fewest replicas that outlive one of them. */
+/** The minimum number of replicas that survives the loss of one replica. */
 const survivingReplicas = 3
 
 export const findReplicaCountRisks = (
@@ -84,13 +84,13 @@ export const findReplicaCountRisks = (
         }
       ]
 
-/** Only then `findReplicaRisks` finds something, so the regions need not be read otherwise. */
+/** `findReplicaRisks` finds something only if this is true, so the regions need not be read otherwise. */
 export const sharesMachines = (stores: ReadonlyArray<metapb.Store>): boolean => {
   const hosts = [...storesByHost(stores).values()]
   return hosts.length > 1 && hosts.some(({ length }) => length > 1)
 }
 
-/** A region with a single voter is left out: its machine is no cause of that. */
+/** A region with a single voter is left out: its risk does not come from sharing a machine. */
 export const findReplicaRisks = (
   regions: Iterable<metapb.Region>,
   stores: ReadonlyArray<metapb.Store>

@@ -1,9 +1,10 @@
 /**
- * The regions that have a problem, by problem. One pass over all regions; a region whose stores are all well costs little.
+ * The regions that have a problem, by problem. One pass over all regions; a region whose stores are all healthy costs
+ * little.
  *
- * A region has a quorum if more than half of its voters are on stores that send heartbeats, and are not corrupt. In a joint
- * state this must hold for the old and for the new voters. The region's own heartbeats cannot tell: a region without a quorum
- * has no leader that sends them.
+ * A region has a quorum if more than half of its voters are on stores that send heartbeats, and are not corrupt. In a
+ * joint state this must hold for the old and for the new voters. The region's own heartbeats cannot tell: a region
+ * without a quorum has no leader that sends them.
  */
 import { metapb, type RegionId, type StoreId } from "@reefkv/wire"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"

@@ -7,7 +7,7 @@ import { type Problem, problemSeverities } from "../contract/Problem.ts"
 import { obstacleAdvice, shortened } from "./obstacleAdvice.ts"
 import { problemRegionsMax } from "./regionProblems.ts"
 
-/** With more stores than this, the rest of a kind of change share one line. */
+/** If one kind of change stalls on more stores than this, the remaining stores share one line. */
 export const stallLinesPerChangeMax = 8
 
 const titleOf = (change: Change, store: string): string =>
@@ -45,7 +45,10 @@ const problemOf = (stalls: ReadonlyArray<Stall>, config: SchedulerConfig): Probl
   }
 }
 
-/** A region that is beyond repair has a critical problem, whose advice comes first. Only a removal that it holds up is news. */
+/**
+ * A region that is beyond repair has a critical problem, whose advice comes first. Its stalls are reported only if they
+ * block the removal of a store.
+ */
 export const stallsBesideLosses = (
   stalls: ReadonlyArray<Stall>,
   beyondRepair: ReadonlySet<RegionId>

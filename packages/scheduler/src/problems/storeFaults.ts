@@ -24,7 +24,7 @@ export const findStoreFaults = (
     return store === undefined ? { name: `store ${id}`, machine: "", storeIds: [] } : named(store)
   }
   const running = stores.filter(({ meta }) => verdict.faultOf(meta.id)?.kind !== "silent")
-  // A store that goes around a link is often just a symptom of another machine's fault.
+  // A notice that a store routes around a failed link is often just a symptom of another machine's fault.
   const hasFault = stores.some(({ meta }) => verdict.faultOf(meta.id) !== undefined)
   const noticesOf = ({ stats }: StoreInfo) =>
     stats?.health?.notices.filter(({ kind }) => !(hasFault && kind === "unreachable"))
@@ -42,7 +42,7 @@ export const findStoreFaults = (
   ]
 }
 
-/** Its first readings are off, and too few to tell a wrong clock from late heartbeats. */
+/** The store's first clock readings are off, but are too few to tell a wrong clock from late heartbeats. */
 const isClockInDoubt = (store: StoreInfo): boolean =>
   clockAheadMs(store) === undefined &&
   store.clockReadings !== undefined &&

@@ -8,7 +8,7 @@ import { Effect, Semaphore } from "effect"
 import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import type { CommandLog } from "./persist.ts"
 
-/** Most ids per request. */
+/** The maximum number of ids per request. */
 export const idBatchMax = 100_000
 /** The highest id that `skipPast` accepts. Ids must stay below 2^53, so this leaves enough for later allocations. */
 const skippedIdMax = 2 ** 52

@@ -21,7 +21,7 @@ export interface Identity {
   readonly memberId: MemberId
 }
 
-/** The timestamps of the lost scheduler may have been ahead of its clock by this. */
+/** The timestamps of the lost scheduler may have been ahead of its clock by this much. */
 const timestampLeadMs = defaultSchedulerConfig.tsoSaveIntervalMs
 
 /**
@@ -44,7 +44,10 @@ export const takeOver = Effect.fnUntraced(function* (log: CommandLog, clusterId:
   )
 })
 
-/** For records that may lack their last writes: ids and timestamps go on above all that were allocated, as after `takeOver`. */
+/**
+ * For records that may lack their last writes: ids and timestamps continue above all that were allocated, as after
+ * `takeOver`.
+ */
 export const skipLostWindows = Effect.fnUntraced(function* (log: CommandLog, nowUnixMs: number) {
   const nowMs = Math.floor(nowUnixMs)
   const { idWindowEnd, time, tsoWindowMs } = yield* log.load

@@ -189,7 +189,8 @@ const addTo = (batch: WriteBatch, command: Command): void => {
       return
     case "tsoWindow":
       put("tso-window", String(command.untilMs))
-      // With the limit in it, the record is seen to be outdated after an older release has written another limit.
+      // The record includes the limit, so it can be recognized as outdated after an older release has written another
+      // limit.
       if (command.time !== undefined) put("time", JSON.stringify({ ...command.time, untilMs: command.untilMs }))
       return
     case "gcSafePoint":
@@ -243,7 +244,10 @@ export const deleteIdentity = (batch: WriteBatch): void => {
 }
 
 export interface CommandLog {
-  /** For a failed write that has no caller. Default: a warning. In a group each lost term makes such writes fail. */
+  /**
+   * For a failed write that has no caller. Default: a warning. In a group, such writes fail whenever the leadership is
+   * lost.
+   */
   readonly logFailure?: (text: string) => Effect.Effect<void>
   /** Atomic. Durable on return with `sync`; otherwise a crash can lose the latest writes. */
   write(commands: ReadonlyArray<Command>, options: { readonly sync: boolean }): Effect.Effect<void, SchedulerError>

@@ -12,7 +12,7 @@ import { schedulerError } from "../common/SchedulerError.ts"
 import { allocSplitIds } from "../records/IdAllocator.ts"
 import { checkBootstrapped, type Parts, whenBootstrapped } from "../state/Parts.ts"
 
-/** Most new regions per ask-split. */
+/** The maximum number of new regions per ask-split request. */
 export const splitCountMax = 1_000
 
 /** True if `right` starts where `left` ends. */
@@ -23,9 +23,9 @@ export const makeRegionReports = (parts: Parts) => {
   const { cluster, events, ids, operators } = parts
 
   /**
-   * Rejected are an unknown region, one with an older version or conf_ver, and one with the known epoch but another range
-   * or other peers. A newer epoch is accepted, because the heartbeat with this epoch may arrive later, on another stream.
-   * This is safe: the store checks the epoch again when it proposes and applies the split.
+   * A region is rejected if it is unknown, if it has an older version or conf_ver, or if it has the known epoch but
+   * another range or other peers. A newer epoch is accepted, because the heartbeat with this epoch may arrive later, on
+   * another stream. This is safe: the store checks the epoch again when it proposes and applies the split.
    */
   const whyNotSplit = (region: metapb.Region) => {
     const known = cluster.regions.get(region.id)

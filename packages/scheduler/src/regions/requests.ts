@@ -17,7 +17,7 @@ import { openMergeGate } from "../state/MergeGate.ts"
 import { checkBootstrapped, type Parts } from "../state/Parts.ts"
 import { makeScatterRequests } from "./scatterRequests.ts"
 
-/** Most keys per `splitRegions`. */
+/** The maximum number of keys per `splitRegions` request. */
 export const requestItemsMax = 10_000
 const splitPollMs = 50
 const splitDesc = "split-region"

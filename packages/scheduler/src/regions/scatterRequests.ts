@@ -11,7 +11,7 @@ import { nothing } from "../operators/Operator.ts"
 import { alreadySpread, type Scatterer, scatterDesc } from "../operators/scatter.ts"
 import { checkBootstrapped, type Parts } from "../state/Parts.ts"
 
-/** Most regions per request, and most regions that wait for a retry. */
+/** The maximum number of regions per request, and of regions that wait for a retry. */
 const regionsMax = 10_000
 /** How long a region is retried. */
 const waitMaxMs = 3_000
@@ -39,7 +39,7 @@ export const makeScatterRequests = (parts: Parts, scatterer: Scatterer) => {
   })
 
   return {
-    /** Unknown regions fail, and regions that would have to wait while too many others do. */
+    /** Unknown regions fail. So do regions that would have to wait while too many others are waiting. */
     scatterRegions: Effect.fnUntraced(function* (regionIds: ReadonlyArray<RegionId>, group: string) {
       yield* checkBootstrapped(parts)
       if (regionIds.length > regionsMax) {

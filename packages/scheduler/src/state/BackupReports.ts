@@ -28,7 +28,7 @@ export const loadBackupReports = Effect.fnUntraced(function* (records: Records, 
   let reports = parseRecord(yield* records.getRecord(recordKey))
   let savedMs = 0
   const oneAtATime = Semaphore.makeUnsafe(1)
-  // A write must not be interrupted: the memory would stay behind the record.
+  // A write must not be interrupted: the state in memory would lag behind the record.
   const change = <A, E>(effect: Effect.Effect<A, E>) => oneAtATime.withPermit(Effect.uninterruptible(effect))
   const save = Effect.fnUntraced(function* (next: ReadonlyArray<BackupReport>) {
     yield* records.putRecord(recordKey, Buffer.from(JSON.stringify(next)))

@@ -1,6 +1,6 @@
 /**
- * Before the first merge is ordered, a record says that the cluster needs stores that can merge. From then on an older store is
- * refused when it registers. Until then an upgrade can be taken back.
+ * Before the first merge is ordered, a record says that the cluster needs stores that can merge. From then on an older
+ * store is refused when it registers. Until then an upgrade can be rolled back.
  */
 import type { metapb } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -9,7 +9,10 @@ import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts
 import { count, listOf } from "../common/words.ts"
 import { type Affected, findRegionProblems } from "../problems/regionProblems.ts"
 
-/** A store that sent a heartbeat lately, and whose place the process wants. If it sends another one, the answer is `refusal`. */
+/**
+ * A store that sent a heartbeat recently, and whose id or address the process wants. If that store sends another
+ * heartbeat, the process gets `refusal`.
+ */
 export interface Rival {
   readonly store: StoreInfo
   readonly refusal: SchedulerError

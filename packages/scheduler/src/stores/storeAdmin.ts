@@ -206,7 +206,10 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     }
   })
 
-  /** Without a sync: a lower mark after a power loss only lets a very recent copy pass. */
+  /**
+   * Without a sync: a lower mark after a power loss only means that a very recent copy of the directory goes
+   * undetected.
+   */
   const saveRun = Effect.fnUntraced(function* (storeId: StoreId) {
     const run = cluster.store(storeId)?.run
     if (run !== undefined) yield* log.write([{ type: "storeRun", storeId, run }], { sync: false })
@@ -300,8 +303,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
       })
       if (run !== undefined && store.run !== undefined && isMarkBehind(store.run, run))
         yield* changing(saveRun(stats.storeId))
-      // The first heartbeat since the start, or after a silence. If the scheduler restarted before the timer saves its time, the
-      // store would count as silent since the time before.
+      // The first heartbeat since the start, or after a silence. If the scheduler restarted before the timer saves its
+      // time, the store would count as silent since its previously saved time.
       if (store.stats === undefined || heardTimes.isLate(stats.storeId)) yield* heardTimes.save
       return { state: nodeStateOf(store.meta.state) }
     }),

@@ -1,10 +1,11 @@
 /**
- * A time in Unix milliseconds in which differences are elapsed time. It shows a reference, usually the wall clock, as long as
- * that runs evenly. Of a step of the reference it follows the part that `elapsedOf` returns. The rest becomes a gap.
+ * A time in Unix milliseconds whose differences are elapsed time. It follows a reference, usually the wall clock, as
+ * long as the reference runs evenly. When the reference jumps, this time follows only the part of the step that
+ * `elapsedOf` returns. The rest becomes a gap.
  */
 import type { Clock } from "effect"
 
-/** Smaller steps and gaps are noise of reading two clocks. They are followed. */
+/** Smaller steps and gaps are noise from reading two clocks, and are simply followed. */
 export const noiseMs = 100
 
 export interface SteadyClockOptions {

@@ -10,7 +10,7 @@ import { monotonicMsOf } from "./SteadyClock.ts"
 
 /** After a step, open reads and backups have this long to end or to renew their holds on old versions. */
 export const settleMs = 10 * 60_000
-/** Steps within this time are remembered as one, which bounds their number. */
+/** Steps within this interval are merged into one, which bounds their number. */
 const joinMs = 10_000
 
 export class Steps {

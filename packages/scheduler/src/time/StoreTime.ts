@@ -1,10 +1,11 @@
 /**
- * The time by which a store sets and judges the TTLs of raw keys: the scheduler's. So all stores agree, whatever their own
- * clocks show, and without an answer of the scheduler the time goes on by the monotonic clock.
+ * The time by which a store sets and judges the TTLs of raw keys: the scheduler's. So all stores agree, whatever their
+ * own clocks show, and without an answer from the scheduler the time advances with the monotonic clock.
  *
- * The scheduler's time can jump ahead while this machine's clock does not: if its own clock is wrong, or if it is a PD. And older releases wrote
- * expiries by the wall clock, while their timestamps could be far ahead of it. In both cases the store keeps its time, so that
- * no key ends early, and approaches the scheduler's slowly. The record `store/time` keeps that gap over a restart.
+ * The scheduler's time can jump ahead while this machine's clock does not: if its own clock is wrong, or if it is a PD.
+ * And older releases wrote expiries by the wall clock, while their timestamps could be far ahead of it. In both cases
+ * the store keeps its time, so that no key ends early, and approaches the scheduler's slowly. The record `store/time`
+ * keeps that gap over a restart.
  */
 import { type EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { physicalMsOf } from "@reefkv/wire"
@@ -17,10 +18,10 @@ const recordKey = new TextEncoder().encode("store/time")
 const checkEveryMs = 1_000
 /** The scheduler is asked this often, and at once after a jump of the wall clock. */
 const askEveryMs = 10_000
-/** A timestamp that took longer says too little about the present. */
+/** A timestamp whose request took longer than this is too old to tell the current time. */
 const answerMsMax = 1_000
 const saveEveryMs = 60_000
-/** A gap of an hour to the scheduler is made up in about four days. */
+/** A gap of an hour to the scheduler's time is closed in about four days. */
 const catchUpRate = 0.01
 
 /** Stored as JSON. */
@@ -77,7 +78,10 @@ export const makeEmbeddedTime = Effect.fnUntraced(function* (
   return () => time.nowMs()
 })
 
-/** Returns the time in Unix milliseconds. Until the scheduler has answered, it goes on from the record by the wall clock. */
+/**
+ * Returns the time in Unix milliseconds. Until the scheduler has answered, the time continues from the saved record,
+ * using the wall clock.
+ */
 export const makeStoreTime = Effect.fnUntraced(function* <E>(
   engine: EngineService,
   timestamp: Effect.Effect<bigint, E>
@@ -93,15 +97,16 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   let answeredAtMs: number | undefined
   const schedulerMs = () => origin + monotonicMsOf(clock)
   const isClockRight = () => Math.abs(wallMs() - schedulerMs()) < notableGapMs
-  /** The most that the scheduler's time was ahead of this machine's clock while the store followed it. */
+  /** The largest lead of the scheduler's time over this machine's clock while the store followed the scheduler. */
   let followedOffsetMs = 0
   const time = new SteadyClock({
     clock,
     referenceMs: schedulerMs,
     aheadMs: saved.aheadOfSchedulerMs,
     catchUpRate,
-    // Answers differ by their delay. A first answer that differs more means that one of the two clocks was set during the
-    // stop: this one if it is before the record, and otherwise the earlier time counts.
+    // Answers differ by their network delay. If the first answer differs by more, one of the two clocks was set while
+    // the store was stopped. If this machine's clock is before the saved record, it is the one that was set. Otherwise
+    // the earlier time counts.
     elapsedOf: (stepMs) =>
       Math.abs(stepMs) < notableGapMs || (answeredAtMs === undefined && (isSetBack || stepMs < 0)) ? stepMs : 0
   })
@@ -112,7 +117,8 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
     origin = physicalMsOf(answer.value) - monotonicMsOf(clock)
     time.read()
     const clockOffsetMs = schedulerMs() - wallMs()
-    // If this clock has made the scheduler's step too, their machines were paused. It may be as wrong as it was before.
+    // If this machine's clock has made the same step as the scheduler's, both machines were paused. The clock may still
+    // be as wrong as it was before.
     const hasSteppedToo = time.aheadMs < 0 && clockOffsetMs < followedOffsetMs + notableGapMs
     if (isClockRight() || hasSteppedToo) time.aheadMs = 0
     else if (time.aheadMs === 0) followedOffsetMs = Math.max(followedOffsetMs, clockOffsetMs)

@@ -1,16 +1,19 @@
 /**
- * Timestamps: `physical` in Unix milliseconds, and `logical`, a counter of 18 bits. They rise strictly over all callers,
- * clock jumps and restarts. TTLs, delays and leases are differences of timestamps, so `physical` advances by elapsed time.
+ * Timestamps: `physical` in Unix milliseconds, and `logical`, a counter of 18 bits. They rise strictly over all
+ * callers, clock jumps and restarts. TTLs, delays and leases are differences of timestamps, so `physical` advances by
+ * elapsed time.
  *
- * - Clock set: `physical` is the time of a SteadyClock. It follows a step forward (Steps.ts), and runs on after a step back.
- *   It then stays ahead of the wall clock by the *clock offset*, and a date is `physical` minus that offset.
- * - Drift: the small steps that correct it leave the offset alone, or they would add up. After one back, the time stands still.
- * - Restart: a timestamp is allocated only if it is below a limit on disk, and after a restart new ones start at this limit.
- *   `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the limit;
- *   starting there at once would shorten every TTL by the rest of the window.
- * - The window below the limit grows with the age of the process. So one that crashes again and again waits little.
+ * - Clock set: `physical` is the time of a SteadyClock. It follows a step forward (Steps.ts), and runs on after a step
+ *   back. It then stays ahead of the wall clock by the *clock offset*, and a date is `physical` minus that offset.
+ * - Drift: the small steps that correct it leave the offset alone, or they would add up. After a small step back, the
+ *   time stands still.
+ * - Restart: a timestamp is allocated only if it is below a limit on disk, and after a restart new ones start at this
+ *   limit. `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the
+ *   limit; starting there at once would shorten every TTL by the rest of the window.
+ * - The window below the limit grows with the age of the process. So a process that crashes repeatedly waits little.
  * - When half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the disk.
- * - Idle store: background work that needs no present time uses `nextSaved`, which stays below the limit and so writes nothing.
+ * - Idle store: background work that needs no current time uses `nextSaved`, which stays below the limit and so writes
+ *   nothing.
  * - Restore: `raise` moves the time ahead in one step. That adds to the clock offset.
  * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
  */
@@ -38,7 +41,9 @@ const raisedMsMax = Date.UTC(3_000, 0)
 
 /** The window of a process that has just started. */
 const windowMsMin = 100
-/** A short window only shortens the wait after a crash. At its end, a read without a promise gets no timestamp. */
+/**
+ * A short window only shortens the wait after a crash. At the end of a window, a synchronous read gets no timestamp.
+ */
 const volatileWindowMs = 60_000
 /** True if the records end with the process, so that no restart waits for the limit. */
 export const IsVolatile = Context.Reference<boolean>("@reefkv/scheduler/IsVolatile", { defaultValue: () => false })
@@ -50,7 +55,7 @@ const unsavedGapMsMax = 250
 export interface Tso {
   /** Allocates `count` consecutive timestamps of one millisecond and returns the largest. */
   next(count: number): Effect.Effect<Timestamp, SchedulerError>
-  /** As `next`, at once. Undefined if that is not possible: `next` waits, or says why it fails. */
+  /** A synchronous `next`. Undefined if that is not possible: `next` waits, or says why it fails. */
   nextUnsafe(count: number): Timestamp | undefined
   /** All later timestamps are greater than `above`, also after a restart. TTLs, delays and leases lose the skipped time. */
   raise(above: bigint): Effect.Effect<void, SchedulerError>
@@ -72,7 +77,7 @@ export interface Tso {
   readonly checkClock: Effect.Effect<void, SchedulerError>
   /** Saves each next limit before callers need it. Without this fiber the first caller beyond the limit saves it. */
   readonly saveEarly: Effect.Effect<never>
-  /** Ends the allocation, and gives back the rest of the window. */
+  /** Ends the allocation, and releases the rest of the window. */
   readonly close: Effect.Effect<void>
 }
 
@@ -89,7 +94,7 @@ export const makeTso = Effect.fnUntraced(function* (
   const resumed = resume(persisted, wallMs(), Math.max(oldWindowMs, saveAheadMs()))
   const steps = new Steps(clock, elapsedOf)
   let { skippedMs } = resumed
-  /** The time stands at `heldMs` until the clock has made up a small step back. */
+  /** The time stays at `heldMs` until the clock has caught up after a small step back. */
   let heldMs = resumed.heldMs ?? 0
   let latestMs = wallMs() + resumed.aheadMs
   const time: SteadyClock = new SteadyClock({

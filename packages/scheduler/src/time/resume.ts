@@ -1,11 +1,11 @@
 /**
- * The time at which a scheduler goes on after a restart. Only the wall clock can say how long it was stopped. While the time is
- * ahead of that clock, a stop looks like a correction of the clock, and a correction must not count:
+ * The time at which a scheduler continues after a restart. Only the wall clock can say how long it was stopped. While
+ * the time is ahead of that clock, a stop looks like a correction of the clock, and a correction must not count:
  *
  * - If the clock has reached the time, the offset is gone.
  * - A clock offset within the skipped time comes from a clock that was ahead, or from a restore. The stop counts.
- * - A greater offset means that the clock has lost measured time, as after a boot in 1970. Only a quick restart counts, because a TTL
- *   that ends late loses no data.
+ * - A greater offset means that the clock has lost measured time, as after a boot in 1970. Only a quick restart counts,
+ *   because a TTL that ends late loses no data.
  */
 import type { Persisted } from "../records/persist.ts"
 import { notableGapMs } from "./gap.ts"
@@ -16,9 +16,9 @@ export const restartMsMax = 60_000
 export interface Resumed {
   /** How far the time is ahead of the wall clock. */
   readonly aheadMs: number
-  /** All time that has counted without being measured, with this stop. */
+  /** The total time that has counted as elapsed without being measured, including this stop. */
   readonly skippedMs: number
-  /** The time stands here at first, because the clock is a little behind, as that of a new leader can be. */
+  /** The time stays at this value at first, because the clock is slightly behind, as a new leader's clock can be. */
   readonly heldMs?: number
   /** Set if the wall clock may have been set while the scheduler was stopped, so that the length of the stop is not known. */
   readonly isStopUnknown: boolean

@@ -27,9 +27,9 @@ class Wait {
   hindrance: Hindrance = { reason: "", obstacles: [] }
   /** How the last operator for this change ended, if it failed. */
   failure: string | undefined
-  /** The work that was left at the last look, for a change of a whole store. */
+  /** The work that was left at the last check, for a change of a whole store. */
   left = Number.POSITIVE_INFINITY
-  /** Undefined unless the change had stalled at the last look. */
+  /** Undefined unless the change had stalled at the last check. */
   stalledSinceMs: number | undefined
   private progressMs: number
   private blockedSinceMs: number | undefined
@@ -39,7 +39,7 @@ class Wait {
     this.progressMs = nowMs
   }
 
-  /** `progressMs`: the last progress that this look has seen, if any. */
+  /** `progressMs`: the last progress that this check has seen, if any. */
   look({ config, nowMs }: ClusterView, hindrance: Hindrance, progressMs = hindrance.progressMs): void {
     this.hindrance = hindrance
     this.progressMs = Math.max(this.progressMs, progressMs ?? this.progressMs)
@@ -103,7 +103,7 @@ export class Stalls {
     const wanted = this.ofRegions.get(region.meta.id)?.wanted ?? checkCatchUp(view, region)?.wanted
     if (wanted === undefined || operator.plan.regionId !== region.meta.id) return
     const wait = this.waitOf(view, region, wanted)
-    // The steps of a further attempt are no progress: it may fail at the same point.
+    // The steps of another attempt do not count as progress, because it may fail at the same point.
     this.look(
       view,
       wait,

@@ -105,7 +105,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     if (!haltScheduling) yield* ids.ensure(patrolBatch + peerIdsReady)
     const batch = cluster.regions.tree.slice(cursor, patrolBatch)
     cursor = batch.length < patrolBatch ? 0 : cursor + patrolBatch
-    // While scheduling is halted the patrol only looks, so that the status can name what waits.
+    // While scheduling is halted the patrol only inspects regions, so that the status can report the waiting changes.
     let view = haltScheduling ? withoutRandomness(options.view()) : options.view()
     isPatrolBusy = false
     for (const region of batch) {
@@ -216,7 +216,10 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
         .pipe(Effect.tapError(() => Effect.sync(() => cluster.restoreRegionChanges(changes))))
     })
 
-  /** Sleeps in parts, because the interval can be changed meanwhile: one that was set too long must not outlast its correction. */
+  /**
+   * Sleeps in parts, because the interval can be changed meanwhile: if an overlong interval is corrected, the old value
+   * must not keep the timer asleep.
+   */
   const pause = Effect.fnUntraced(function* (intervalMs: () => number) {
     for (let sleptMs = 0; sleptMs < intervalMs(); ) {
       const partMs = Math.min(intervalMs() - sleptMs, sleepMsMax)

@@ -9,7 +9,7 @@ import { openMergeGate } from "../state/MergeGate.ts"
 import type { Parts } from "../state/Parts.ts"
 
 export const mergeIterationMs = 200
-/** An iteration starts one merge for each so many of `mergeScheduleLimit`. */
+/** The number of merges that an iteration starts is `mergeScheduleLimit` divided by this. */
 const limitPerStart = 8
 
 export interface MergePatrol {
@@ -19,7 +19,7 @@ export interface MergePatrol {
 
 export const makeMergePatrol = (parts: Parts): MergePatrol => {
   const { cluster, config, ids, operators } = parts
-  /** A key and no position, because each merge moves the later regions by one. */
+  /** A key rather than a position, because each merge shifts the later regions by one. */
   let from: Uint8Array = new Uint8Array(0)
   let diagnostic = notSmall
   let hasReason = false
