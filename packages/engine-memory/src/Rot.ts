@@ -1,7 +1,7 @@
 /**
  * Simulated corruption of a MemoryDisk, detected by the same checksums as in SQLite files. Only corrupted arrays have a
- * checksum here, since all others are right. The checksum belongs to the array: a key that is written again has a new array
- * and is right again, while an older snapshot still reads the corrupt one.
+ * checksum here, since all others are intact. The checksum belongs to the array: a key that is written again has a new
+ * array and is intact again, while an older snapshot still reads the corrupt one.
  */
 import {
   type ColumnFamily,

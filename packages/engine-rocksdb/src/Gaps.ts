@@ -1,16 +1,18 @@
 /**
- * Key ranges in which RocksDB's latest state has no row. RocksDB keeps a marker for each deleted row until a merge drops it, and a seek
- * passes these one by one. A table whose first rows were deleted would pay for that in every scan. So a slow seek is remembered, and the
- * next scan starts behind it. The time only decides which gaps are kept; results never depend on it.
+ * Key ranges in which RocksDB's latest state has no row. RocksDB keeps a marker for each deleted row until a merge
+ * drops it, and a seek skips these markers one by one. A table whose first rows were deleted would pay for that in
+ * every scan. So a slow seek is remembered, and the next scan starts after it. The time only decides which gaps are
+ * kept; results never depend on it.
  *
- * Invariant: a row in a gap is also in a memtable, which readers see first. `onCommitted` shortens the gaps before a memtable is dropped.
+ * Invariant: a row in a gap is also in a memtable, which readers see first. `onCommitted` shortens the gaps before a
+ * memtable is dropped.
  */
 import { allFamilies, type ColumnFamily, type KeyRange, type ScanOptions } from "@reefkv/engine"
 import { restOfScan } from "@reefkv/engine/internal"
 import type { MemTable } from "@reefkv/engine/table"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 
-/** For each family. The gap that was used least recently is forgotten. */
+/** The maximum number of gaps per family. The least recently used gap is forgotten. */
 const gapsMax = 16
 
 /** An empty end is +∞. */
@@ -23,14 +25,14 @@ const beginsIn = ({ end, reverse, start }: ScanOptions, gap: KeyRange): boolean 
 
 export class Gaps {
   private readonly slowSeekMs: number
-  /** The gap that was used last is the first. */
+  /** The most recently used gap comes first. */
   private readonly families = new Map<ColumnFamily, Array<KeyRange>>(allFamilies.map((cf) => [cf, []]))
 
   constructor(slowSeekMs: number) {
     this.slowSeekMs = slowSeekMs
   }
 
-  /** The scan without a gap in which it begins. Undefined if nothing is left. */
+  /** If the scan begins in a gap, returns the scan without that gap. Undefined if nothing is left. */
   narrow(cf: ColumnFamily, options: ScanOptions): ScanOptions | undefined {
     const gaps = this.families.get(cf)!
     const at = gaps.findIndex((gap) => beginsIn(options, gap))

@@ -16,7 +16,10 @@ import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
 
 /** Rows of one event-loop tick: about 2 ms. A memtable with fewer is committed on the calling thread. */
 const rowsPerYield = 512
-/** A commit can meet a checkpoint that changes RocksDB's own memtables; then it is repeated, at most this often. */
+/**
+ * A commit can collide with a checkpoint that changes RocksDB's own memtables; then it is retried, at most this many
+ * times.
+ */
 const commitsMax = 5
 
 const noKey = new Uint8Array(0)
@@ -29,7 +32,7 @@ export interface MemTableCommitOptions {
   /** The number of the memtable's last batch in the journal. */
   readonly lastBatch: number
   readonly tombstones: Tombstones
-  /** Sweeps as much as a write with so many operations. */
+  /** Sweeps as much as a write with this many operations. */
   readonly sweepOps: number
   readonly swept: Swept
   /** False: everything happens in `start`. */
@@ -132,7 +135,7 @@ function* fill(
   { tombstones: before, filter, lastBatch, rows, sweepOps, swept, memtable }: MemTableCommitOptions
 ): Attempt["steps"] {
   let tombstones = before
-  // It comes first, because it would lose the keys that are only staged.
+  // This comes first, because clearing the filter later would lose the keys that are only staged.
   filter.clearIfStale()
   rows.setStamp(tombstones.number)
   // A sweep reads two rows for each operation.

@@ -1,17 +1,17 @@
 /**
- * Range deletes. A range delete does not read or write the rows of its range: it only stores a range tombstone. The library's
- * binding has no range delete that belongs to a batch.
+ * Range deletes. A range delete does not read or write the rows of its range: it only stores a range tombstone. The
+ * library's binding has no range delete that belongs to a batch.
  *
- * Each row has a stamp: the number of range deletes before it was written. A row is dead if a range tombstone covers its key and
- * has a higher number than the row. Reads pass over dead rows, which are deleted a few at a time (Sweeper.ts),
+ * Each row has a stamp: the number of range deletes before it was written. A row is dead if a range tombstone covers
+ * its key and has a higher number than the row. Reads skip dead rows, which are deleted a few at a time (Sweeper.ts),
  * until the range is clean and its record is deleted.
  *
  *    1. put a, put b     stamps 0, 0
  *    2. delete [a, c)    tombstone [a, c), number 1
  *    3. put b            stamp 1: b is alive, a is dead
  *
- * The range tombstones of a family do not overlap, because a new one has the highest number and replaces what it covers. The list
- * is never changed, only replaced, so that a snapshot keeps that of its own time.
+ * The range tombstones of a family do not overlap, because a new one has the highest number and replaces what it
+ * covers. The list is never changed, only replaced, so that a snapshot keeps that of its own time.
  */
 import { successor } from "@reefkv/engine/tree"
 

@@ -1,11 +1,12 @@
 /**
- * Decides the steps by which the engine gives disk space back. RocksDB merges files only when more are written, so deleted rows
- * would keep their space in a store that writes little.
+ * Decides the steps by which the engine reclaims disk space. RocksDB merges files only when more are written, so
+ * deleted rows would keep their space in a store that writes little.
  *
  * 1. The rows under range tombstones are deleted (Sweeper.ts).
- * 2. When a good part of the rows is deleted or replaced, a pass merges the files, one file of the lowest level at a time.
- * 3. Long values are in blob files, which stay until none of their values is needed. When much of them is garbage, a pass moves the
- *    rest, if the disk has room for that.
+ * 2. When a large part of the rows is deleted or replaced, a pass merges the files, one file of the lowest level at a
+ *    time.
+ * 3. Long values are in blob files, which stay until none of their values is needed. When much of them is garbage, a
+ *    pass moves the rest, if the disk has room for that.
  */
 import { statfsSync } from "node:fs"
 import type { EngineError, Reclaim } from "@reefkv/engine"
@@ -15,12 +16,15 @@ import { blobsOf, fileEndsOf, rowsInFiles } from "./fileFacts.ts"
 import type { Rows } from "./Rows.ts"
 import { toEngineError } from "./rocksdbError.ts"
 
-/** Less is not worth a pass. */
+/** Reclaiming less than this is not worth a pass. */
 const worthBytes = 4 * 1024 * 1024
 /** In idle steps: how often the files are asked for their deletions, and how long a store must not write to count as quiet. */
 const lookSteps = 60
 const quietSteps = 30
-/** Sweeping gives way to a pass after so many steps. If it still goes on, it does not keep up, and writes must help. */
+/**
+ * Sweeping yields to a pass after this many steps. If it is still not finished, it is not keeping up, and writes must
+ * help.
+ */
 const sweepStepsMax = 4096
 
 /** A pass begins when this share of the rows is dead. */
@@ -50,7 +54,7 @@ export class Reclaimer {
   readonly since = { puts: 0, deletes: 0, deletedBytes: 0 }
   /** False while writes have to sweep. */
   keepsUp = false
-  /** The last pass has left many in the lowest level, because a snapshot still needed their rows. */
+  /** The last pass has left many deletions in the lowest level, because a snapshot still needed their rows. */
   private hasLeftDeletions = false
   private sweepSteps = 0
   private idleSteps = 0

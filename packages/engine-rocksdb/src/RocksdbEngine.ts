@@ -61,7 +61,7 @@ import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
 
 export interface RocksdbEngineHandle extends EngineService, Syncing {
-  /** One step of giving disk space back. */
+  /** One step of reclaiming disk space. */
   readonly reclaim: Reclaim
   /** Waits for a running write and sync, and closes the files. A second close does nothing. */
   readonly close: Effect.Effect<void>
@@ -74,7 +74,7 @@ export interface RocksdbEngineHandle extends EngineService, Syncing {
 const journalShare = 7 / 8
 /** While RocksDB's files are small, so are their merges. Then an earlier flush keeps the journal small too. */
 const journalBytesMin = 4 * 1024 * 1024
-/** A step of its own sweeps as much as a write with so many operations: about 10 ms. */
+/** A separate sweep step does as much as a write with this many operations: about 10 ms. */
 const sweepOps = 1024
 /** With more range tombstones writes help to sweep, because each write and read searches them. */
 const rangesMax = 2048
@@ -227,7 +227,7 @@ class RocksdbEngineState {
     if (this.latest.scanning > 0 || this.cached.scanning > 0)
       throw new Error("Engine.write inside a scan of the latest state")
     const ops = batch.takeOps()
-    // A memtable cannot take a part of a batch back.
+    // A memtable cannot undo part of a batch.
     if (!ops.every(hasBytes)) throw new TypeError("keys and values are bytes")
     try {
       if (this.rows.failure !== undefined) this.rows.resume()

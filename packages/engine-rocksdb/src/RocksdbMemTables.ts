@@ -28,7 +28,9 @@ export interface RocksdbMemTablesOptions {
   readonly isDelayed: () => boolean
 }
 
-/** Each operation stages so many rows of the frozen memtable, which is then ready before the next one is half full. */
+/**
+ * Each operation stages this many rows of the frozen memtable, which is then ready before the next one is half full.
+ */
 const rowsPerOp = 2
 /** RocksDB delays a commit in proportion to its size, and a write would wait for seconds behind a whole memtable. */
 const delayedShare = 1 / 32

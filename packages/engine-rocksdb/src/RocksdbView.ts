@@ -30,7 +30,7 @@ export interface Shortcuts {
   readonly gaps: Gaps
 }
 
-/** A scan that meets this many dead rows in a row tries to jump over the rest of them. */
+/** A scan that finds this many consecutive dead rows tries to jump over the rest. */
 const deadRowsToJump = 8
 
 export class RocksdbView implements FileView {
@@ -69,7 +69,7 @@ export class RocksdbView implements FileView {
     const filter = this.shortcuts?.filter
     return keys.map((start) => {
       if (filter?.lacks(start)) return undefined
-      // Without this bound, a seek for an absent key would pass all deleted rows that follow it.
+      // Without this bound, a seek for an absent key would step over all deleted rows that follow it.
       const end = afterVersions(start)
       let first: FileRow | undefined
       this.cursor(cf, { start, end, limit: 1 }, (row) => {
@@ -84,7 +84,7 @@ export class RocksdbView implements FileView {
   cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
     if (options.end.length > 0 && compare(options.start, options.end) >= 0) return
     const state = this.state()
-    // After a jump the scan goes on between narrower bounds.
+    // After a jump the scan continues between narrower bounds.
     let left: ScanOptions | undefined = options
     while (left !== undefined) left = this.scanPart(state, cf, left, visit)
   }

@@ -131,7 +131,7 @@ export class Rows {
         maxWriteBufferNumber: writeBuffersMax,
         // History of flushed memtables is only for conflicts between transactions; here one thread writes.
         maxWriteBufferSizeToMaintain: 1,
-        // Costs a tenth less than to look for conflicts at each commit.
+        // Costs 10% less than checking for conflicts at each commit.
         pessimistic: true,
         parallelismThreads: backgroundThreads,
         infoLogLevel: 2

@@ -9,7 +9,7 @@ import type { Rows, Stage } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 import type { Tombstones } from "./tombstoneRecords.ts"
 
-/** Rows that a write reads at least, if there are range tombstones: about 50 µs. */
+/** The minimum number of rows that a write reads if there are range tombstones: about 50 µs. */
 const rowsPerWrite = 64
 /** Beginning with a range costs as much as this many rows. */
 const rangeCost = 8

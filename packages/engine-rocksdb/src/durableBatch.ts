@@ -11,7 +11,7 @@ import { codeOf, ensureFile } from "@reefkv/disk/internal"
 
 const durableName = "data.durable"
 
-/** The number stands twice, so that a changed byte is not taken for another number. */
+/** The number is written twice, so that a changed byte is not mistaken for another number. */
 const textOf = (batch: number): string => `${String(batch).padStart(16, "0")}\n`.repeat(2)
 
 /** Returns 0 if the file is absent or invalid. */

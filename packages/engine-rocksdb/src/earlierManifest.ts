@@ -11,9 +11,10 @@ const numbersOf = (names: ReadonlyArray<string>, pattern: RegExp): ReadonlyArray
   names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)
 
 /**
- * Points CURRENT at the earlier MANIFEST after such a power loss, and returns a function that undoes that. RocksDB writes tables and
- * its OPTIONS file only after the sync. So if one of these is newer than the missing MANIFEST, that was in use and has been deleted. Then
- * nothing is changed, because RocksDB would open with older data and delete the newer tables.
+ * Points CURRENT at the earlier MANIFEST after such a power loss, and returns a function that undoes that. RocksDB
+ * writes tables and its OPTIONS file only after the sync. So if one of these is newer than the missing MANIFEST, that
+ * MANIFEST was in use and has been deleted. Then nothing is changed, because RocksDB would open with older data and
+ * delete the newer tables.
  */
 export const useEarlierManifest = (folder: string): (() => void) | undefined => {
   const path = join(folder, "CURRENT")

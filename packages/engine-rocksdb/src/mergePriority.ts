@@ -1,7 +1,7 @@
 /**
- * Lets RocksDB merge files with the CPU time that requests leave. A merge that waits takes more files at once, which is less work in
- * all. If merges fall too far behind, RocksDB delays writes. Source: rocksdb `Env::LowerThreadPoolCPUPriority`, which the binding
- * does not offer.
+ * Lets RocksDB merge files with the CPU time that requests leave. A merge that waits takes more files at once, which is
+ * less work in total. If merges fall too far behind, RocksDB delays writes. Source: rocksdb
+ * `Env::LowerThreadPoolCPUPriority`, which the binding does not offer.
  */
 import { readdirSync, readFileSync } from "node:fs"
 import { constants, setPriority } from "node:os"

@@ -50,7 +50,7 @@ export interface OpenedDirectory {
 /** `folders` are the parts that the caller opens. Throws EngineError. */
 export const openDirectory = (binding: Binding, directory: string, folders: ReadonlyArray<Folder>): OpenedDirectory => {
   let lock = 0
-  /** A look into the directory, or an open that is refused, leaves it as it was. */
+  /** A peek at the directory, or a refused open, leaves it unchanged. */
   let undoRepair: (() => void) | undefined
   const release = () => {
     try {
@@ -107,8 +107,8 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
 const creationFile = /^(LOCK|LOG(\.old\.\d+)?|IDENTITY|CURRENT|MANIFEST-\d+|OPTIONS-\d+|\d+\.log|.+\.dbtmp)$/
 
 /**
- * After a crash during the creation, the binding can refuse the folder for good: it needs an OPTIONS file, which RocksDB writes last.
- * A store that has only lost its marker stays as it is, because it has `pair` or files with rows.
+ * After a crash during the creation, the binding can refuse the folder permanently: it needs an OPTIONS file, which
+ * RocksDB writes last. A store that has only lost its marker stays as it is, because it has `pair` or files with rows.
  */
 const discardUnfinishedCreation = (folder: string): void => {
   const names = readdirSync(folder)

@@ -26,7 +26,7 @@ const openFamily = (db: Database, written: DigestedRows, cf: ColumnFamily) => {
   let columns: Array<Uint8Array | number> = []
   let run: { readonly start: Uint8Array; rows: number; sum: number } | undefined
   return {
-    /** The row may wait until the end of `write`. */
+    /** The row may be buffered until the end of `write`. */
     put: (key: Uint8Array, value: Uint8Array): void => {
       const sum = rowSum(key, value)
       run ??= { start: key, rows: 0, sum: 0 }

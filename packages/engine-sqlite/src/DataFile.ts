@@ -1,4 +1,7 @@
-/** All connections to `data.db`: for `latest`, for snapshots, and those of the worker threads. They end when the file is replaced. */
+/**
+ * All connections to `data.db`: for `latest`, for snapshots, and those of the worker threads. They are closed when the
+ * file is replaced.
+ */
 import { fileIdentity } from "@reefkv/disk/internal"
 import type { EngineError } from "@reefkv/engine"
 import type { Statement } from "better-sqlite3"
@@ -31,7 +34,7 @@ export class DataFile {
   private readonly identity: ReturnType<typeof fileIdentity>
   private readonly makeWorker: () => FileWorker
   private readonly begin: Statement<[]>
-  /** A commit would throw after a read that has met a corrupt page. */
+  /** A commit would throw after a read that has hit a corrupt page. */
   private readonly rollback: Statement<[]>
   /** True while the connection has an open read transaction. */
   private isReading = false
@@ -67,8 +70,9 @@ export class DataFile {
   }
 
   /**
-   * Reads of `latest` share one read transaction until the file has a new memtable, because a transaction per read costs twice
-   * as much. Whether it sees the memtable that the worker is writing does not matter: that one is also in memory.
+   * Reads of `latest` share one read transaction until another memtable has been written to the file, because a
+   * transaction per read costs twice as much. Whether it sees the memtable that the worker is writing does not matter:
+   * that one is also in memory.
    */
   beginRead(): void {
     const refusal = this.owner.refusal()

@@ -10,8 +10,8 @@ import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type Worker
 import { writerStatements } from "./writerStatements.ts"
 
 /**
- * Possible paths of the worker's program, relative to this file: beside it in the source tree, or below the common folder
- * of all entries in an executable made by `bun build --compile`.
+ * Possible paths of the worker's program, relative to this file: beside it in the source tree, or below the common
+ * folder of all entries in an executable built by `bun build --compile`.
  */
 const programs = [
   "./checkpointWorker.ts",
@@ -83,7 +83,7 @@ export class FileWorker {
     worker.postMessage(request)
   }
 
-  /** Like `request`, for short work that is not worth the start of a thread. */
+  /** Like `request`, for short work that is not worth starting a thread. */
   requestWithoutStart(work: Work & Pick<WorkerRequest, "digests">, done: Done): void {
     if (this.hasThread) this.request(work, done)
     else done(this.answerHere({ ...work, id: this.nextId++ }))
@@ -94,7 +94,10 @@ export class FileWorker {
     this.start()
   }
 
-  /** From now on requests run on the calling thread if no thread was started: starting one takes longer than a small memtable. */
+  /**
+   * From now on requests run on the calling thread if no thread was started: starting one takes longer than writing a
+   * small memtable.
+   */
   startNoThread(): void {
     if (this.worker === undefined) this.enabled = false
   }

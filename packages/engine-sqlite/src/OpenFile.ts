@@ -1,4 +1,7 @@
-/** The first connection to a store's file, which is also the last one: what it does after a crash, and at the end. */
+/**
+ * The first connection to a store's file, which is also the last to close. It handles recovery after a crash, and the
+ * final checkpoint.
+ */
 import { statSync } from "node:fs"
 import { type ByteRange, lockDescriptor } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
@@ -39,8 +42,9 @@ export class OpenFile {
   }
 
   /**
-   * The process before may have ended between a commit and its sync, or because that sync failed. In the second case the pages are
-   * only in the system's memory, and no sync writes them again. A checkpoint does, into the file.
+   * The previous process may have ended between a commit and its sync, or because that sync failed. In the second case
+   * the pages are only in the system's memory, and no sync writes them again. A checkpoint does write them again, into
+   * the database file.
    */
   private rewriteOldLog(): void {
     this.db.pragma("wal_checkpoint(TRUNCATE)")
@@ -48,8 +52,8 @@ export class OpenFile {
   }
 
   /**
-   * Repeats one of SQLite's POSIX locks, which a copy of the directory releases. Without them a SQLite tool takes itself for the only
-   * user: it resets the `-shm` file, and deletes the write-ahead log at its end.
+   * Duplicates one of SQLite's POSIX locks, because copying the directory releases those. Without them, a SQLite tool
+   * assumes that it is the only user: it resets the `-shm` file, and deletes the write-ahead log when it exits.
    */
   private keepLock(path: string, range: ByteRange): void {
     const lock = lockDescriptor(path, "shared", range)

@@ -7,7 +7,10 @@
  * A column that was not asked for has no length and the type "null". A long value has a length, but no bytes. A dot stands for no row.
  */
 
-/** The value is undefined if it was not asked for, if it is long, or if it is corrupt and no blob. So is a key that is no blob. */
+/**
+ * The value is undefined if it was not requested, if it is long, or if it is corrupt and not a blob. A key that is not
+ * a blob is undefined too.
+ */
 export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, value: Uint8Array | undefined]
 
 /** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
@@ -21,7 +24,10 @@ const [blobInitial, integerInitial] = [0x62, 0x69]
 
 export class PackedRows {
   readonly bytes: Uint8Array
-  /** The row that `advance` has passed. Its value begins at `keyEnd`. The sum is -1 if it is negative, as only a corrupt one is. */
+  /**
+   * The row that `advance` read last. Its value begins at `keyEnd`. The sum is -1 if it is negative, which only a
+   * corrupt sum can be.
+   */
   sum = 0
   keyStart = 0
   keyEnd = 0
@@ -39,7 +45,7 @@ export class PackedRows {
     this.bytes = new Uint8Array(this.buffer, this.offset, blob.length)
   }
 
-  /** Passes the "!" that stands before the neighbours of an absent key, if it is next. */
+  /** Consumes the "!" that precedes the neighbours of an absent key, if it comes next. */
   takeMiss(): boolean {
     if (this.bytes[this.at] !== miss) return false
     this.at++
@@ -57,7 +63,7 @@ export class PackedRows {
     ]
   }
 
-  /** Passes the next row without allocating. Returns false for a dot, and at the end of the blob. */
+  /** Reads the next row without allocating. Returns false for a dot, and at the end of the blob. */
   advance(): boolean {
     const { bytes } = this
     if (this.at >= bytes.length) return false
@@ -101,7 +107,7 @@ export class PackedRows {
     return length
   }
 
-  /** Passes a result of SQLite's `typeof`. All of them have four letters, except "integer". */
+  /** Consumes a result of SQLite's `typeof`. All of them have four letters, except "integer". */
   private isBlob(): boolean {
     const initial = this.bytes[this.at]
     this.at += initial === integerInitial ? 7 : 4

@@ -33,7 +33,7 @@ interface Reader {
   readonly begin: Statement<[]>
   /** Reads one row, because SQLite fixes the state of a transaction at its first read. */
   readonly touch: Statement<[]>
-  /** A commit would throw after a read that has met a corrupt page. */
+  /** A commit would throw after a read that has hit a corrupt page. */
   readonly rollback: Statement<[]>
   users: number
 }

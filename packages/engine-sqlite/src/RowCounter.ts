@@ -14,7 +14,7 @@ import { scanInPieces } from "./RowScans.ts"
 type Sums = readonly [count: number, bytes: number | null, last: Uint8Array | null]
 type SizeRow = readonly [key: Uint8Array, bytes: number]
 
-/** `skip` passes at most this many keys of a memtable for each row of the file. */
+/** `skip` skips at most this many keys of a memtable for each row of the file. */
 const writtenPerRowMax = 2
 
 export class RowCounter implements SizeSource {
@@ -33,7 +33,10 @@ export class RowCounter implements SizeSource {
     return this.measure(cf, key, undefined, 1).last
   }
 
-  /** See `Skip`. The first key that a memtable has among the passed rows stands for all of its keys there: new, replaced or deleted. */
+  /**
+   * See `Skip`. The first key that a memtable has among the skipped rows stands for all of its keys there: new,
+   * replaced or deleted.
+   */
   skip(cf: ColumnFamily, { end, start }: KeyRange, count: number): Skipped | undefined {
     const last = this.keyAfter(cf, start, count - 1)
     if (last === undefined || (end.length > 0 && compareBytes(last, end) >= 0)) return undefined

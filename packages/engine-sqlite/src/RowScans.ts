@@ -19,14 +19,16 @@ type Joined = readonly [neighbours: Uint8Array, rows: Uint8Array | null]
 
 const nothing = new Uint8Array(0)
 
-/** Rows that are read from the file at once: at first, because many scans stop early, and later. */
+/**
+ * The number of rows that are read from the file at once: few at first, because many scans stop early, and more later.
+ */
 const firstRowsMax = 128
 const pieceRowsMax = 512
 
 /** Reads a range in growing pieces. `read` returns the last key of its piece, or undefined if the scan has stopped or the range has ended. */
 export const scanInPieces = (options: ScanOptions, read: (piece: ScanOptions) => Uint8Array | undefined): void => {
   let rest: ScanOptions | undefined = options
-  // Of the expected rows. A scan needs more if a memtable hides some.
+  // The number of expected rows that remain. A scan needs more if a memtable hides some.
   let left = options.limit
   for (
     let limit = Math.min(options.limit, firstRowsMax);

@@ -5,7 +5,7 @@ import type { Database, Statement } from "better-sqlite3"
 import { seekRows } from "./generated/statements.ts"
 import { PackedRows } from "./PackedRows.ts"
 
-/** Keys of one statement. It bounds the memory of the result. */
+/** The maximum number of keys per statement. It bounds the memory of the result. */
 export const seeksMax = 128
 /** A place among the joined keys is the position, counted from 1, times this number, plus the length. */
 const positionFactor = 2 ** 24
@@ -34,7 +34,7 @@ export class RowSeeks {
     return new PackedRows(this.ofOne[cf].get(bound)!)
   }
 
-  /** From one to `seeksMax` keys. The results have their order. */
+  /** From one to `seeksMax` keys. The results are in the order of the keys. */
   many(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): PackedRows {
     if (keys.length === 1) return this.one(cf, keys[0]!)
     // One byte more, because `substr` of an empty blob is NULL.

@@ -50,7 +50,7 @@ import { failureOf } from "./workerProtocol.ts"
 export interface SqliteEngineHandle extends EngineService, Syncing {
   /** Writes everything that was written until now to the file, where other programs can read it. */
   readonly flush: Effect.Effect<void, EngineError>
-  /** One step of giving disk space back. */
+  /** One step of reclaiming disk space. */
   readonly reclaim: Reclaim
   /** Writes everything to the file and closes it. A second close does nothing. */
   readonly close: Effect.Effect<void>
@@ -75,7 +75,7 @@ const recover = (db: Database, path: string, memtables: ReadonlyArray<JournalMem
   return { lastBatch: progress.lastBatch, pairId, journal: new Journal(path, pairId, memtables) }
 }
 
-/** The check of a smaller file takes less of this thread's time than the start of another thread. */
+/** Checking a smaller file takes less of this thread's time than starting another thread. */
 const checkedHereBytesMax = 2 * 1024 * 1024
 
 /** The part of the memory for versions that filters absent keys. By default that serves three million keys. */
@@ -101,11 +101,13 @@ class SqliteEngineState {
   private readonly mutex = Semaphore.makeUnsafe(1)
   /** Why the file cannot be written any more. */
   private fileFailure: EngineError | undefined
-  /** Copies that are requested. They get no journal, so the file must have whole memtables meanwhile. */
+  /**
+   * The number of requested copies. A copy gets no journal, so the file must contain only whole memtables meanwhile.
+   */
   private copies = 0
   private pageChecks = 0
   private survivesDamage: Parameters<NonNullable<EngineService["onDamage"]>>[0] = () => false
-  /** No space of a damaged file is given back: that would overwrite rows which a salvage can save. */
+  /** No space is reclaimed in a damaged file: that would overwrite rows which a salvage can save. */
   private isDamaged = false
   /** The result of a failed check of pages. It stays until the file is rebuilt, because later writes can make a page look intact. */
   private pageDamage: EngineError | undefined
@@ -156,7 +158,7 @@ class SqliteEngineState {
         mayCommitPart: (memtable) =>
           this.copies === 0 &&
           (this.mayBlock ? this.journal.syncMemTable(memtable) : this.journal.failed === undefined),
-        // The log can only be used again from its beginning if no transaction reads from it.
+        // The write-ahead log can only be reused from its beginning if no transaction reads from it.
         onCheckpointed: () => this.file.endRead()
       },
       recovered
@@ -499,5 +501,5 @@ class SqliteEngineState {
   }
 }
 
-/** Between 0 and 1, by the random id of a store. */
+/** A number between 0 and 1, derived from the store's random id. */
 const shareOf = (pairId: string): number => ((Number.parseInt(pairId.slice(0, 2), 16) || 0) + 32) / (255 + 32)

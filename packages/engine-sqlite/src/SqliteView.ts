@@ -82,7 +82,7 @@ export class SqliteView implements FileView {
   private readonly exact: RowSeeks
   private readonly from: RowSeeks
   private readonly scans: RowScans
-  /** Families that have no row in this transaction; mostly the locks, which reads of transactional keys look for. */
+  /** Families that have no row in this transaction; usually the locks, which reads of transactional keys look for. */
   private readonly empty = new Set<ColumnFamily>()
 
   /** `check` runs before each read. It throws if the view is closed, and begins a transaction if needed. */
@@ -221,7 +221,7 @@ export class SqliteView implements FileView {
     for (let before = 0, beforeEnd = 0; rows.advance(); before = rows.keyStart, beforeEnd = rows.keyEnd) {
       const { hasKey, keyEnd, keyStart, sum, valueEnd } = rows
       if (!hasKey) throw damagedFile(`a key of ${cf}`, this.path)
-      // A corrupt key fails the scan only if that goes so far.
+      // A corrupt key fails the scan only if the scan reaches it.
       if (
         numbers.length > 0 &&
         direction * compareKeysIn(view, before, beforeEnd, keyStart, keyEnd) >= 0 &&

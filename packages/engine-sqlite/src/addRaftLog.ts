@@ -1,4 +1,7 @@
-/** Makes the directory of an engine alone that of a store, with an empty log. The caller must know that it never had a log. */
+/**
+ * Turns the directory of a standalone engine into that of a store, by adding an empty log. The caller must know that it
+ * never had a log.
+ */
 import { existsSync } from "node:fs"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"

@@ -1,12 +1,12 @@
 /**
- * The lock on a store's file: an empty file `*.lock` beside it. The system releases the lock when the process ends, also after a
- * crash. The file stays.
+ * The lock on a store's file: an empty file `*.lock` beside it. The system releases the lock when the process ends,
+ * also after a crash. The file stays.
  *
- * The lock belongs to a descriptor (`lockDescriptor`), so the program may read and copy its open directory. It conflicts with an
- * exclusive transaction of SQLite on that file, which is how earlier releases lock it.
+ * The lock belongs to a descriptor (`lockDescriptor`), so the program may read and copy its open directory. It
+ * conflicts with an exclusive transaction of SQLite on that file, which is how earlier releases lock it.
  *
- * Without such locks that transaction is the lock. On Windows it is as good. Elsewhere a copy releases it, so on Linux (Node on musl,
- * or without its optional package) `lockOwner.ts` keeps other processes out.
+ * Without such locks that transaction is the lock. On Windows it is just as good. Elsewhere a copy releases it, so on
+ * Linux (Node on musl, or without its optional package) `lockOwner.ts` keeps other processes out.
  */
 import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
 import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv/disk/internal"

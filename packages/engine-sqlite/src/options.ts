@@ -75,11 +75,12 @@ const tableBytesMax = 256 * mib
 
 /** How a store divides its memory for caches and memtables (`[storage] cache-size`). The shares add up to at most all of it. */
 export const sharesOf = (bytes: number) => ({
-  // The system has the file in memory too.
+  // The operating system caches the file too.
   cacheBytes: (bytes * 3) / 64,
   rowCacheBytes: bytes / 8,
   versionCacheBytes: (bytes * 3) / 16,
-  // And half as much for the next memtable. Each changes most pages of a large index, so fewer and larger ones are much cheaper.
+  // The next memtable gets half as much again. Each memtable changes most pages of a large index, so fewer and larger
+  // memtables are much cheaper.
   tableBytes: Math.min((bytes * 3) / 8, tableBytesMax),
   entryCacheBytes: (bytes * 3) / 64,
   workerCacheBytes: bytes / 64,
@@ -98,7 +99,7 @@ export const defaults = {
   syncThread: true
 } as const
 
-/** A write-ahead log that has grown is cut back to this size when it is used again from its beginning. */
+/** A write-ahead log that has grown is truncated to this size when it is reused from its beginning. */
 export const walBytesOf = (capacityBytes: number): number =>
   Math.ceil(Math.min(256 * mib, capacityBytes / 32 || 256 * mib))
 

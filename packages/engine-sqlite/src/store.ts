@@ -61,7 +61,7 @@ export const makeSqliteStore = (options: SqliteOptions): Effect.Effect<SqliteSto
     return { raftLog: yield* raftLog(options, opened), engine: yield* engine(options, opened) }
   })
 
-/** Opens a part that gives its disk space back by itself. Without this the caller decides when `reclaim` runs. */
+/** Opens a part that reclaims its disk space automatically. Without this the caller decides when `reclaim` runs. */
 const reclaiming = <Part extends Syncing & { readonly reclaim: Reclaim }>(
   make: (options: SqliteOptions) => Effect.Effect<Part, EngineError, Scope.Scope>,
   options: SqliteOptions

@@ -68,7 +68,7 @@ const checkUnchanged = (directory: string, roles: ReadonlyArray<FileRole>) => {
 }
 
 /**
- * Even a reader creates SQLite's log, and builds the log's index anew after a crash. So the index is moved aside, and the
+ * Even a reader creates SQLite's log, and rebuilds the log's index after a crash. So the index is moved aside, and the
  * returned function restores both. No process writes meanwhile, because the caller has the lock.
  */
 export const keepLogFiles = (path: string): (() => void) => {

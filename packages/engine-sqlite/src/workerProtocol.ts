@@ -71,7 +71,7 @@ type Outcome =
   /** An error, sent between threads as code and message. */
   | { readonly type: "failed"; readonly code: string; readonly message: string }
 
-/** Any request can come upon rows that differ from their digest. */
+/** Any request can find rows that differ from their digest. */
 export type WorkerAnswer = { readonly id: number; readonly found?: ReadonlyArray<Finding> } & Outcome
 
 /** The error of a failed request, as it was thrown. */
@@ -91,7 +91,7 @@ export class FileServant {
   private sourceChecker: RangeChecker | undefined
   private context: DigestContext | undefined
   private readonly found: Array<Finding> = []
-  /** Requests may have been sent before the store heard of a failed sync. They fail too. */
+  /** Requests may have been sent before the store learned of a failed sync. They fail too. */
   private syncFailure: unknown
 
   constructor(db: Database, path: string, statements: () => WriterStatements) {
@@ -229,7 +229,8 @@ export class FileServant {
       return this.withDraft(this.draft, (draft) => draft.copyNext(deleted, (copied) => this.vouchFor(copied)))
     } catch (cause) {
       this.dropDraft()
-      // Under another code: a failed sync of the draft, or a corrupt key that it has met, must not stop the engine.
+      // Rethrow without the error code: a failed sync of the draft, or a corrupt key that it has found, must not stop
+      // the engine.
       throw new Error(`copying the data to a smaller file: ${cause instanceof Error ? cause.message : String(cause)}`)
     }
   }

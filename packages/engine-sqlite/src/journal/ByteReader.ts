@@ -1,4 +1,4 @@
-/** Reads what a ByteWriter has written, from the first byte on. Throws RangeError behind the last one. */
+/** Reads what a ByteWriter has written, from the first byte on. Throws RangeError after the last byte. */
 export class ByteReader {
   private readonly bytes: Uint8Array
   private readonly view: DataView

@@ -1,11 +1,11 @@
 const firstBytes = 16 * 1024
 
-/** A buffer that one large record has made larger than this is not used again. */
+/** A buffer that a large record has grown beyond this size is not reused. */
 import { isBytes } from "@reefkv/engine"
 
 const keptBytesMax = 4 * 1024 * 1024
 
-/** Builds a record of little-endian numbers and bytes, in a buffer that grows and is used again after `reset`. */
+/** Builds a record of little-endian numbers and bytes, in a buffer that grows and is reused after `reset`. */
 export class ByteWriter {
   protected bytes: Uint8Array
   protected view: DataView

@@ -112,7 +112,7 @@ export const incompleteJournal = (path: string, format: RecordFormat, number?: n
 export const hasRecords = (path: string, { recordsAt }: RecordFormat): boolean =>
   sides.some((side) => {
     const file = journalPath(path, side)
-    // Space behind the last record is filled with zeros.
+    // Space after the last record is filled with zeros.
     return existsSync(file) && readFileSync(file).some((byte, at) => at >= recordsAt && byte !== 0)
   })
 

@@ -13,7 +13,7 @@ import { Effect } from "effect"
 import { toEngineError } from "../sqliteError.ts"
 import type { FileNames } from "./FileNames.ts"
 
-/** A disk that syncs in less time on average may block the calling thread. */
+/** A disk whose syncs take less than this on average may block the calling thread. */
 const quickMs = 2
 /** The weight of the last sync in the average. */
 const averageWeight = 1 / 8

@@ -12,18 +12,18 @@ export interface RecordFileOptions {
   readonly format: RecordFormat
   readonly pairId: string
   /**
-   * The file has space behind its last record, and is never truncated: a sync of a file that grows also waits for the journal of
-   * the file system. Only for a format that is overwritten.
+   * The file has preallocated space after its last record, and is never truncated: a sync of a file that grows also
+   * waits for the journal of the file system. Only for a format that is overwritten.
    */
   readonly keepsSpace: boolean
   /** The first part of the message after a failed sync. */
   readonly syncing: string
 }
 
-/** Space that is allocated at once: as much as the file has, within these bounds. */
+/** The space that is preallocated at once: the file's current size, within these bounds. */
 const spaceBytesMin = 64 * 1024
 const spaceBytesMax = 4 * 1024 * 1024
-/** Written again and again to allocate space. */
+/** Written repeatedly to preallocate space. */
 const zeros = new Uint8Array(spaceBytesMin)
 
 export class RecordFile {
@@ -50,7 +50,7 @@ export class RecordFile {
     }
   }
 
-  /** Drops all records; the next one will be `first`. What the file has must be durable in the SQLite file. */
+  /** Drops all records; the next one will be `first`. The file's current records must be durable in the SQLite file. */
   start(first: number): void {
     const { format, keepsSpace, pairId } = this.options
     const { bytes, head } = format.headOf(pairId, first)
@@ -63,8 +63,8 @@ export class RecordFile {
   }
 
   /**
-   * Continues after `bytes`, the beginning of the file as it was read. They are written again: if a sync of the process before has
-   * failed, they are only in the system's memory, and no sync would write them.
+   * Continues after `bytes`, the beginning of the file as it was read. They are written again: if a sync of the
+   * previous process has failed, they are only in the system's memory, and no sync would write them.
    */
   resume(bytes: Uint8Array, head: JournalHead): void {
     this.write(bytes, 0)
@@ -96,7 +96,7 @@ export class RecordFile {
     return Math.max(this.length, this.allocated)
   }
 
-  /** Frees the space from about `bytes` on. What the file has must be durable in the SQLite file. */
+  /** Frees the space from about `bytes` on. The file's current records must be durable in the SQLite file. */
   truncate(bytes: number): void {
     const kept = Math.max(spaceBytesMin, Math.floor(bytes))
     if (kept >= this.diskBytes) return
@@ -148,7 +148,7 @@ export class RecordFile {
     const bytes = Buffer.alloc(to - from)
     for (let done = 0; done < bytes.length; ) {
       const count = readSync(this.fd, bytes, done, bytes.length - done, from + done)
-      // Behind the last record there may be no byte up to the place of the next one.
+      // The file may end after the last record, before the position of the next one.
       if (count === 0 && bytes.length - done < alignment) break
       if (count === 0) throw damagedFile(`the end of ${options.title}`, this.path)
       done += count

@@ -1,19 +1,20 @@
 /**
- * The bytes of a journal file, and the rule by which it is read after a crash. Numbers are little-endian, and the parts in brackets
- * are only in files that are overwritten:
+ * The bytes of a journal file, and the rule by which it is read after a crash. Numbers are little-endian, and the parts
+ * in brackets are only in files that are overwritten:
  *
  *   head     4 characters magic · u32 format version · 32 characters pair id of the store ·
  *            [f64 number of the first record] · u32 CRC-32 of these
  *   record   [u32 CRC-32 of the head] · u32 length of the content · u32 CRC-32 of all that follows ·
  *            f64 number · [f64 number of the last durable record] · content
  *
- * A file is used again and again. Either it is truncated, and the records follow the head without a gap. Or it is overwritten, which
- * keeps its space allocated. Then the head is at byte 0 and again at byte 512, and records begin at multiples of eight from byte
- * 1024 on. The head's CRC-32 is different each time, so a record from before is not taken for a new one, nor are bytes that a
- * client has put into one.
+ * A file is reused many times. Either it is truncated, and the records follow the head without a gap. Or it is
+ * overwritten, which keeps its space allocated. Then the head is at byte 0 and again at byte 512, and records begin at
+ * multiples of eight from byte 1024 on. The head's CRC-32 is different each time, so an old record is not mistaken for
+ * a new one, nor are bytes that a client has put into one.
  *
- * The records of a file end before the first one that is incomplete or does not have the next number: a crash leaves such a one. A
- * corrupt record looks the same, unless a record after it says that it was durable. Then the store must not open.
+ * The records of a file end before the first one that is incomplete or does not have the next number: a crash leaves
+ * such a record. A corrupt record looks the same, unless a record after it says that it was durable. Then the store
+ * must not open.
  */
 import { crc32 } from "@reefkv/checksum"
 import { damagedFile, EngineError } from "@reefkv/engine"
@@ -23,7 +24,7 @@ export interface RecordFormatOptions {
   readonly magic: string
   /** The newest version that this program reads, and the one that it writes. */
   readonly version: number
-  /** For messages: what the journal is called, and the SQLite file that it stands in front of. */
+  /** For messages: what the journal is called, and the SQLite file that it belongs to. */
   readonly title: string
   readonly database: string
   readonly isOverwritten: boolean
@@ -33,7 +34,7 @@ export interface RecordFormatOptions {
 
 /** One use of a file. */
 export interface JournalHead {
-  /** The common mark of its records. */
+  /** The salt that all its records share. */
   readonly salt: number
   /** The number of its first record, if the head has it. */
   readonly first: number | undefined
@@ -208,7 +209,7 @@ export class RecordFormat {
     if (!this.options.isOverwritten) return false
     const mark = Buffer.alloc(4)
     mark.writeUInt32LE(head.salt)
-    // Most of a file can be behind its last record, and the runtime searches it much faster than a loop.
+    // Most of a file can lie after its last record, and the runtime searches it much faster than a loop.
     for (let later = bytes.indexOf(mark, at); later >= 0; later = bytes.indexOf(mark, later + 1)) {
       if (later % this.alignment !== 0 || this.readRecord(bytes, later, head) === undefined) continue
       if (bytes.readDoubleLE(later + this.durableAt) >= number) return true

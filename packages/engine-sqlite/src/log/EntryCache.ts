@@ -1,4 +1,7 @@
-/** Bounds the memory of the newest entries of all groups, which each `GroupIndex` keeps. The oldest appends leave first. */
+/**
+ * Bounds the memory of the newest entries of all groups, which each `GroupIndex` keeps. The oldest appends are evicted
+ * first.
+ */
 import type { LogEntry } from "@reefkv/engine"
 import { cacheBytesOf, type GroupIndex } from "./GroupIndex.ts"
 

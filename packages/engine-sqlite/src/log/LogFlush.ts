@@ -21,14 +21,17 @@ import type { JournalPart, LogJournal } from "./LogJournal.ts"
 import type { LogWorker } from "./LogWorker.ts"
 import type { RaftFile } from "./RaftFile.ts"
 
-/** An append moves this much, and some of its own size more: so the older file is moved before the current one has doubled. */
+/**
+ * An append moves this many bytes, plus an amount that grows with its own size. So the older file is moved before the
+ * current one has doubled.
+ */
 const stepBytes = 64 * 1024
 const bytesPerAppended = 4
 /** At the end the files are moved in pieces of this size. */
 const pieceBytes = 4 * 1024 * 1024
 /** Rows that are deleted with each step. */
 const deadRowsPerStep = 1_024
-/** Looking at a group takes as long as reading so much of a file. */
+/** Inspecting a group takes as long as reading this many bytes of a file. */
 const skippedBytesPerGroup = 256
 /** The largest file, as a multiple of the size at which it is full. */
 const fileGrowthMax = 2
@@ -92,7 +95,7 @@ export class LogFlush {
     return this.journal.length >= this.fileBytes * fileGrowthMax
   }
 
-  /** Why the journal cannot take another record. Tries again before: the disk may have space now. */
+  /** Why the journal cannot take another record. Retries first, because the disk may have space now. */
   refusal(): EngineError | undefined {
     if (this.syncFailure !== undefined) return this.syncFailure
     if (!this.isFull || this.failure === undefined) return undefined
@@ -162,7 +165,7 @@ export class LogFlush {
     })
   }
 
-  /** The older file must be free. If it throws, the current file goes on. */
+  /** The older file must be free. If it throws, the current file stays in use. */
   startNext(): void {
     const move = this.moveOfCurrent()
     this.journal.startNext()
@@ -178,7 +181,8 @@ export class LogFlush {
   private moveNext(move: Move, bytes: number): void {
     const { changed, file, journal, log } = this
     const { lastMoved, nextSeq, part } = move
-    // A record that is still needed may be followed by many that are not. The search for the next one passes all groups.
+    // A record that is still needed may be followed by many that are not. The search for the next one visits all
+    // groups.
     const maySkip = log.groups.size * skippedBytesPerGroup < bytes
     const { next, records } = part.read(
       move.at === undefined || maySkip ? Math.max(move.at ?? 0, this.firstNeeded(move)) : move.at,

@@ -72,7 +72,7 @@ export class JournalPart {
 }
 
 export interface LogJournalOptions {
-  /** That of `raft.db`. */
+  /** The path of `raft.db`. */
   readonly path: string
   readonly pairId: string
   /** The number of the last record that `raft.db` has. */
@@ -92,7 +92,7 @@ export class LogJournal {
   /** Since the start. */
   appendedBytes = 0
 
-  /** Replaces the files of before, whose records must be durable in `raft.db`. */
+  /** Replaces the existing files, whose records must be durable in `raft.db`. */
   constructor({ keepsSpace, last, pairId, path }: LogJournalOptions) {
     this.last = last
     this.firstOfFile = last + 1
@@ -121,7 +121,7 @@ export class LogJournal {
     return this.files.sizeBytes
   }
 
-  /** With the space behind their records. */
+  /** Includes the preallocated space after their records. */
   get diskBytesOfFiles(): { readonly current: number; readonly other: number } {
     return { current: this.current.file.diskBytes, other: this.other?.file.diskBytes ?? 0 }
   }

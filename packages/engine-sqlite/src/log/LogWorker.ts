@@ -1,10 +1,12 @@
 /**
  * The checkpoints of `raft.db`. Most entries are compacted before they reach the file, so it often stays tiny, and a
- * worker thread would take more memory than all caches of the log. While the file and its write-ahead log are small, the
- * pages stay in that log, and a thread of the runtime's pool syncs it. From then on a `FileWorker` does the work.
+ * worker thread would take more memory than all caches of the log. While the file and its write-ahead log are small,
+ * the pages stay in that log, and a thread of the runtime's pool syncs it. Once they are larger, a `FileWorker` does
+ * the work.
  *
- * The calling thread commits to `raft.db`, and SQLite syncs in the first commit after a checkpoint (`restartWal`). If that thread must
- * not block, the worker makes this commit itself. The calling thread does not write meanwhile, because it would wait for the lock.
+ * The calling thread commits to `raft.db`, and SQLite syncs in the first commit after a checkpoint (`restartWal`). If
+ * that thread must not block, the worker makes this commit itself. The calling thread does not write meanwhile, because
+ * it would wait for the lock.
  */
 import { closeSync } from "node:fs"
 import { openForSync, syncDataLater } from "@reefkv/disk"

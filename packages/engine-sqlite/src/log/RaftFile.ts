@@ -180,7 +180,7 @@ export class RaftFile {
     }
     const { damage, firstSeq, state, truncated } = group
     const sum = groupSum(groupId, truncated, firstSeq, state)
-    // A right checksum would make a corrupt state look right.
+    // A valid checksum would make a corrupt state look valid.
     const written = damage === undefined ? sum : sum + 1 - 2 * (sum % 2)
     this.statements.replaceGroup.run(groupId, truncated.index, truncated.term, firstSeq, written, state ?? null)
   }

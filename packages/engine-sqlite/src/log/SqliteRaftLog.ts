@@ -46,13 +46,16 @@ import type { LogChange } from "./logChange.ts"
 import { RaftFile } from "./RaftFile.ts"
 
 export interface SqliteRaftLogHandle extends RaftLogService, Syncing {
-  /** One step of giving disk space back. */
+  /** One step of reclaiming disk space. */
   readonly reclaim: Reclaim
   /** Writes everything to `raft.db`, waits for the worker and closes the files. A second close does nothing. */
   readonly close: Effect.Effect<void>
 }
 
-/** The most entries of a small append. With more, requests arrive that this thread can receive during the sync. */
+/**
+ * The maximum number of entries in a small append. With more, further requests are arriving, which this thread can
+ * receive during the sync.
+ */
 const smallAppendEntries = 4
 const nothing = { marks: [], destroyed: [], appends: [] } as const
 
@@ -170,7 +173,8 @@ class SqliteRaftLogState {
     const { file, groups } = this
     const { mismatches } = file.digests
     const changed = new Set<number>()
-    // The rows are given anew. Those of the records were the same, unless rows at the end of the file have been deleted.
+    // The row numbers are assigned again. They equal those in the records, unless rows at the end of the file have been
+    // deleted.
     const again = records.map((record) => {
       const seq = this.nextSeq
       const change =

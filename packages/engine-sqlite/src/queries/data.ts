@@ -136,7 +136,7 @@ export const rowSums = statement(
   flag("hasEnd")
 )
 
-/** The key so many rows after a start. Reads only the index. */
+/** The key a given number of rows after a start key. Reads only the index. */
 export const keyAfter = statement((cf: ColumnFamily) => {
   const table = tableOf[cf]
   return build

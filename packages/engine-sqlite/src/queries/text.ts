@@ -11,7 +11,7 @@ export const dialect = new SQLiteSyncDialect()
 /** Builds queries without a connection. */
 export const build = drizzle.mock()
 
-/** A parameter. They are bound in the order in which they stand in the statement. */
+/** A parameter. They are bound in the order in which they appear in the statement. */
 export const param = sql.raw("?")
 /** For a LIMIT or OFFSET that is just a parameter, SQLite prepares the statement again at each call. */
 export const countParam = sql.raw("+?") as unknown as Placeholder

@@ -14,8 +14,8 @@ export const familyTable = <Name extends string>(name: Name) =>
   })
 
 /**
- * Its values may be large, so they stand in the order of their writes, with an index for their keys. A new value then does not write
- * a page for each scattered key: the index has a few pages for the keys of many.
+ * Its values may be large, so they are stored in the order of their writes, with an index for their keys. A new value
+ * then does not write a page for each scattered key: the index has a few pages for the keys of many.
  */
 const valuesTable = <Name extends string>(name: Name) =>
   sqliteTable(name, {

@@ -8,7 +8,10 @@ const columnsOf = (table: SQLiteTable): ReadonlyArray<SQLiteColumn> => Object.va
 const list = (parts: ReadonlyArray<SQL>): SQL => sql.join([...parts], sql.raw(", "))
 const named = ({ name }: { readonly name: string }): SQL => sql`${sql.identifier(name)}`
 
-/** Each table is STRICT. One whose key is no integer is WITHOUT ROWID: its rows are in the tree of the key, with no second one. */
+/**
+ * Each table is STRICT. One whose key is not an integer is WITHOUT ROWID: its rows are in the tree of the key, with no
+ * second tree.
+ */
 export const createTable = (table: SQLiteTable): string => {
   const { checks, columns, foreignKeys, indexes, name, primaryKeys, uniqueConstraints } = getTableConfig(table)
   const hasMore =

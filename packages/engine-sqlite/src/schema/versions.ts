@@ -46,7 +46,7 @@ export const dataVersions: Versions = [
       columnFamilies.map((cf) => [`cf_${cf}`, { sum: call("row_sum", tableOf[cf].key, tableOf[cf].value) }])
     )
   }),
-  // The values of `cf_default` stand in the order of their writes.
+  // The values of `cf_default` are stored in the order of their writes.
   () => dataVersion(columnFamilies.map((cf) => tableOf[cf])),
   // The raw families.
   () => dataVersion(Object.values(tableOf))

@@ -1,5 +1,5 @@
 /**
- * Decides the steps by which the engine gives disk space back:
+ * Decides the steps by which the engine reclaims disk space:
  *
  * 1. A memtable is written before it is full, if that frees pages of the file or much of the journal.
  * 2. The file shrinks: at once if it has little data, otherwise by moving pages from its end, or by a copy (Draft.ts).
@@ -31,9 +31,9 @@ import { type FileSpace, isLogOversized, isWorthShrinking, sizeOf, spaceOf, wort
 import { syncBeforeReplacing } from "./replaceByDraft.ts"
 
 const mib = 1024 * 1024
-/** They choose the way in which a file shrinks. Tests lower them, to take each way with little data. */
+/** These limits select how a file shrinks. Tests lower them, to exercise each method with little data. */
 export const shrinkLimits = {
-  /** A file with no more data is written anew in one step. */
+  /** A file with at most this much data is rewritten in one step. */
   vacuumBytesMax: 8 * mib,
   /** With more free pages, a copy takes less time than SQLite's searches among them. */
   searchedBytesMax: 1024 * mib
@@ -44,9 +44,9 @@ const isCopyQuicker = ({ freeBytes, usedBytes }: FileSpace): boolean =>
   freeBytes > Math.min(shrinkLimits.searchedBytesMax, Math.max(64 * mib, 2 * usedBytes))
 /** A smaller store keeps its memtable, and needs no thread. */
 const smallBytes = 4 * mib
-/** A memtable is written after so many idle steps at the latest: a small value may have replaced a large one. */
+/** A memtable is written after at most this many idle steps, because a small value may have replaced a large one. */
 const memtableStepsMax = 60
-/** A memtable with so many writes for each of its keys is cheap to write. */
+/** A memtable with this many writes per key is cheap to write. */
 const writesPerKeyMax = 4
 
 export interface DataReclaimerParts {
@@ -132,7 +132,7 @@ export class DataReclaimer {
       this.memtable = { firstBatch: active.firstBatch, steps: 0, deletedBefore: this.deletedAtStep }
     this.deletedAtStep = deletedBytes()
     if (memtables.frozen !== undefined) return true
-    // Steps that work follow each other closely, so the first look at a memtable only counts.
+    // Steps that do work follow each other closely, so the first step that sees a memtable only counts itself.
     if (active.isEmpty || this.memtable.steps++ === 0) return false
     const deleted = this.deletedAtStep - this.memtable.deletedBefore
     if (deleted > (isShort ? worthBytes : Math.max(worthBytes, usedBytes / 8))) return true

@@ -26,7 +26,7 @@ export const removeDraft = (path: string): void => {
 const stepBytes = 2 * 1024 * 1024
 /** What a row costs besides its bytes. */
 const rowBytes = 256
-/** In `store_info` of the draft: the family and the key, in hex, at which the copy goes on. */
+/** In `store_info` of the draft: the family and the key, in hex, at which the copy continues. */
 const positionName = "copy_from"
 
 type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array]
@@ -64,7 +64,7 @@ export class Draft {
       db = connect(draftPath(path), { cacheBytes: defaults.workerCacheBytes, readonly: false })
       if (fits(db, source, statements, mayBeNew)) return new Draft(db, source, path, statements)
     } catch {
-      // As a draft that does not fit.
+      // Treat it like a draft that does not fit.
     }
     db?.close()
     removeDraft(path)
@@ -120,7 +120,7 @@ export class Draft {
       .prepare<Array<Uint8Array>, Row>(end === undefined ? texts.rowsFrom : texts.rowsOfRange)
       .raw()
     for (const [key, sum, value] of end === undefined ? rows.iterate(start) : rows.iterate(start, end)) {
-      // In the copy a corrupt key would stand at another place, where reads of the true key do not notice it.
+      // In the copy a corrupt key would be at another position, where reads of the true key do not notice it.
       if (!(key instanceof Uint8Array && isSumOfKey(sum, key)))
         throw Object.assign(new Error("a key is corrupt: its checksum does not match"), { code: "SQLITE_CORRUPT" })
       if (left.bytes <= 0) return key

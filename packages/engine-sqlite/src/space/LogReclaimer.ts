@@ -1,7 +1,7 @@
 /**
- * Decides the steps by which the raft log gives disk space back. Appends alone use a file of the journal again only when it is full,
- * and nothing shrinks without them. With these steps the journal has the size of a few seconds of appends, and `raft.db` that of its
- * entries.
+ * Decides the steps by which the raft log reclaims disk space. Without these steps, a journal file is reused only once
+ * appends have filled it, and nothing shrinks while there are no appends. With these steps the journal has the size of
+ * a few seconds of appends, and `raft.db` that of its entries.
  */
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
@@ -21,13 +21,15 @@ import {
 } from "./fileSpace.ts"
 
 const mib = 1024 * 1024
-/** The journal changes its file at this size, or later if many groups would have to be written. */
+/** The journal switches files at this size, or later if many groups would have to be written. */
 const changeBytes = 4 * mib
 const changeBytesPerGroup = 4096
-/** A file of the journal may keep twice the space that the appends of so many idle steps have taken, and `spareBytes`. */
+/** A journal file may keep twice the space that the appends of this many idle steps have taken, plus `spareBytes`. */
 const recentSteps = 10
 const spareBytes = mib
-/** The entries of the older file are moved when few are left, or after so many idle steps. Log GC can take a minute. */
+/**
+ * The entries of the older file are moved when few are left, or after this many idle steps. Log GC can take a minute.
+ */
 const moveStepsMin = 3
 const moveStepsMax = 90
 /** These steps run on the calling thread, and take some milliseconds each. */

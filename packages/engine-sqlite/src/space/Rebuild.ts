@@ -13,7 +13,7 @@ import type { DataReclaimer } from "./DataReclaimer.ts"
 
 /** Steps of the copy that follow each other without a pause, about 128 MiB. */
 const copiesPerStep = 64
-/** The finished copy waits for open snapshots during so many steps, about a minute. */
+/** The finished copy waits for open snapshots for this many steps, about a minute. */
 const waitStepsMax = 60
 
 export interface RebuildParts {
@@ -51,7 +51,7 @@ export class Rebuild {
     this.parts.memtables.pause()
   }
 
-  /** Lets flushes go on with the file as it is. */
+  /** Lets flushes continue with the file as it is. */
   stop(): void {
     if (!this.isDue) return
     this.isDue = false

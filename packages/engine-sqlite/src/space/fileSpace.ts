@@ -1,4 +1,7 @@
-/** The free pages of a SQLite file, and the ways to give them back. Runs on the worker thread too, so it must not import Effect. */
+/**
+ * The free pages of a SQLite file, and the ways to reclaim them. Runs on the worker thread too, so it must not import
+ * Effect.
+ */
 import { statfsSync, statSync } from "node:fs"
 import type { Database } from "better-sqlite3"
 import { busyTimeoutMs, pageBytes } from "../options.ts"
@@ -8,7 +11,7 @@ const mib = 1024 * 1024
 export interface FileSpace {
   readonly usedBytes: number
   readonly freeBytes: number
-  /** True with `auto_vacuum = INCREMENTAL`: SQLite can move pages. A file without it must be written anew to get it. */
+  /** True with `auto_vacuum = INCREMENTAL`: SQLite can move pages. A file without it must be rewritten to get it. */
   readonly isIncremental: boolean
 }
 
@@ -30,7 +33,7 @@ export const capacityOf = (path: string): number => {
   return blocks * bsize
 }
 
-/** Less is not worth a thread and some syncs. */
+/** Reclaiming less than this is not worth a thread and several syncs. */
 export const worthBytes = mib
 
 /** A few free pages stay, because the next writes would make the file grow again. */
@@ -51,7 +54,7 @@ export const shrink = (db: Database, bytes: number): void => {
   db.exec(`PRAGMA incremental_vacuum(${Math.floor(Math.max(stepPagesMin, Math.min(bytes / pageBytes, affordable)))})`)
 }
 
-/** Writes a file with little data anew, in one transaction, and makes it incremental. */
+/** Rewrites a file with little data, in one transaction, and makes it incremental. */
 export const vacuum = (db: Database): void => {
   db.exec("PRAGMA auto_vacuum = INCREMENTAL; VACUUM")
 }

@@ -1,4 +1,7 @@
-/** Puts a whole draft (Draft.ts) in the place of `data.db`. After a crash one of the two is there, and both have the same batches. */
+/**
+ * Replaces `data.db` with a complete draft (Draft.ts). After a crash one of the two is there, and both have the same
+ * batches.
+ */
 import { close, closeSync, constants, existsSync, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
 import { dirname } from "node:path"
 import { openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/disk/internal"
@@ -32,8 +35,9 @@ export const syncBeforeReplacing = async (path: string): Promise<boolean> => {
 }
 
 /**
- * This process must have no connection to either file. Throws if another program has one. With `syncs` false, the caller has had true
- * from `syncBeforeReplacing` since its last commit, and syncs the directory before its next one.
+ * This process must have no connection to either file. Throws if another program has one. With `syncs` false,
+ * `syncBeforeReplacing` must have returned true since the caller's last commit, and the caller must sync the directory
+ * before its next commit.
  */
 export const replaceByDraft = (path: string, syncs = true): void => {
   const draft = draftPath(path)

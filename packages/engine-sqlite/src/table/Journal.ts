@@ -1,15 +1,16 @@
 /**
- * The journal: every batch is written here before it is in a memtable, and read when the store is opened after a
- * crash. So a killed process loses nothing, and a sync makes all earlier batches durable.
+ * The journal: every batch is written here before it is in a memtable, and read when the store is opened after a crash.
+ * So a killed process loses nothing, and a sync makes all earlier batches durable.
  *
  * There are at most two memtables, and each has a file of its own, which starts again with the next memtable. A record
  * (journal/RecordFormat.ts) has the number of a batch and its operations (opsCodec.ts).
  *
- * The SQLite file has the number of the last batch that it contains. `readJournal` returns the batches after it, and ends at
- * the first one that is missing or incomplete. So it does not matter which file reached the disk first, and records of memtables
- * that were written to the SQLite file are ignored.
+ * The SQLite file has the number of the last batch that it contains. `readJournal` returns the batches after it, and
+ * ends at the first one that is missing or incomplete. So it does not matter which file reached the disk first, and
+ * records of memtables that were written to the SQLite file are ignored.
  *
- * After a crash the batches become memtables again, and the files go on: writing them to SQLite first would take seconds.
+ * After a crash the batches become memtables again, and the journal files stay in use: writing them to SQLite first
+ * would take seconds.
  */
 import { existsSync } from "node:fs"
 import type { EngineError, WriteOp } from "@reefkv/engine"

@@ -24,7 +24,10 @@ const piecesAhead = 2
 /** Syncs of the raft log wait behind the sync of a part. */
 const piecesPerPart = 2
 
-/** Shared memory is freed only when both threads have collected it, and the worker rarely does. So flushes use the same again. */
+/**
+ * Shared memory is freed only when both threads have collected it, and the worker rarely does. So flushes reuse the
+ * same buffers.
+ */
 export const makePieceBuffers = (): ReadonlyArray<SharedArrayBuffer> =>
   Array.from({ length: piecesAhead }, () => new SharedArrayBuffer(pieceBytes + pieceBytes / 8))
 
@@ -32,7 +35,7 @@ export interface MemTableFlushOptions {
   readonly buffers: ReadonlyArray<SharedArrayBuffer>
   readonly worker: Pick<FileWorker, "request">
   readonly memtable: NumberedMemTable
-  /** Asked before the end of each part. After false the transaction goes on. */
+  /** Asked before the end of each part. If it returns false, the transaction continues. */
   readonly mayCommitPart: () => boolean
   /** Called after each piece, with the share of the memtable that is written. */
   readonly onProgress: (share: number) => void
@@ -79,7 +82,7 @@ export const flushMemTable = (options: MemTableFlushOptions): void => {
   for (const cf of allFamilies)
     for (const { end, start } of memtable.families[cf].ranges.ranges) ranges.deleteRange(cf, start, end)
   const ops = ranges.written().slice()
-  // Without a thread `request` answers before it returns, and each part would add to the stack.
+  // Without a thread `request` answers before it returns, and each part would deepen the call stack.
   let isAsking = false
   let isDue = false
   const clear = (): void => {

@@ -24,7 +24,10 @@ interface KeyRow {
 type RareStatement = "sumsOfRange" | "sumsFrom" | "rowsFrom" | "rowsOfRange"
 type Sums = readonly [rows: number, bytes: number | null, last: unknown]
 
-/** Deleted ranges with more than this go in steps, so that the write-ahead log stays small. Long values are not written to it. */
+/**
+ * Deleted ranges with more than this are cleared in steps, so that the write-ahead log stays small. Long values are not
+ * written to it.
+ */
 const clearRowsMax = 8192
 const clearBytesMax = 64 * 1024 * 1024
 

@@ -18,9 +18,10 @@ import { NumberedMemTable } from "./NumberedMemTable.ts"
 import { readOps } from "./opsCodec.ts"
 
 /**
- * Sizes of the active memtable, in `tableBytes`, up to which writes are admitted during a flush: before its first piece is in the
- * file, before its last one, and after that. The worker is silent before the first piece, because it runs the checkpoint of the
- * previous memtable, and after the last piece, because it commits. Without room for these times, all writes would wait for their end.
+ * Sizes of the active memtable, in `tableBytes`, up to which writes are admitted during a flush: before its first piece
+ * is in the file, before its last one, and after that. The worker reports no progress before the first piece, because
+ * it runs the checkpoint of the previous memtable, and after the last piece, because it commits. Without room for these
+ * times, all writes would wait for their end.
  */
 const sizeFirst = 0.05
 const sizeWritten = 0.45
@@ -61,7 +62,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   private progress = 0
   private isUnlimited = false
   private pauses = 0
-  /** Those of the last flush, if it has succeeded. After a failure the worker may still read them. */
+  /** The buffers of the last flush, if it succeeded. After a failure the worker may still read them. */
   private spareBuffers: ReadonlyArray<SharedArrayBuffer> | undefined
 
   /** `journal` has the memtables after a crash, the newest first. They are copied, and must not be kept: they hold whole files. */
