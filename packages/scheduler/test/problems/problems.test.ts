@@ -72,6 +72,12 @@ describe("problems", () => {
     expect(rest.map(({ storeIds }) => storeIds)).toEqual([[2], [3]])
   })
 
+  test("half of the voters are no quorum", () => {
+    const world = three().store(3, { stats: roomy, silentMs })
+    world.region({ stores: [1, 3] })
+    expect(problemsOf(world)[0]).toMatchObject({ kind: "no-quorum", storeIds: [3] })
+  })
+
   test("a silent learner takes no quorum away", () => {
     const world = three().store(2, { stats: roomy, silentMs }).store(3, { stats: roomy, silentMs })
     world.region({ stores: [1], learners: [2, 3] })

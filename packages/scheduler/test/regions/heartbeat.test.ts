@@ -162,6 +162,8 @@ describe("one region", () => {
           [{ ...first, startKey: bytes("b"), endKey: bytes("a") }, {}, "starts at or after its end"],
           [{ ...first, peers: [makePeer(3, 1), makePeer(4, 1)] }, {}, "two peers on store 1"],
           [first, { leader: makePeer(77, 102) }, "not one of its peers"],
+          [first, { leader: { ...first.peers[0], id: 77 } }, "not one of its peers"],
+          [first, { leader: { ...first.peers[0], storeId: 102 } }, "not one of its peers"],
           [first, { leader: undefined }, "not one of its peers"]
         ]
         for (const [region, extra, text] of cases) {
