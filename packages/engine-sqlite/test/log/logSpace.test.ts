@@ -101,3 +101,18 @@ test("a program that compacts and closes at once gets its space back", () =>
       expectEntries(yield* open(directory), 1, 51, 80)
     })
   ))
+
+test("a raft.db that keeps too many entries for one VACUUM shrinks in steps", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const first = yield* open(directory)
+      yield* append(first, 1, 60)
+      yield* first.close
+      const log = yield* open(directory)
+      yield* compact(log, 1, 25)
+      for (let i = 0; i < 30; i++) yield* second(log)
+      expect(statSync(join(directory, "raft.db")).size).toBeLessThan(3 * mb)
+      expectEntries(log, 1, 36, 60)
+    })
+  ))

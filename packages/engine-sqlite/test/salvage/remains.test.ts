@@ -73,3 +73,29 @@ test("SQLite's index names the keys of a lost page of values", () =>
       expect(found).toEqual([{ type: "key", key: Buffer.of(7) }])
     })
   ))
+
+test("values of every size around SQLite's limits for overflow pages are read whole", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* temporaryDirectory
+      const sizes = [
+        0,
+        20_000,
+        ...[980, 4_035, 5_070, 8_130].flatMap((from) => Array.from({ length: 30 }, (_, i) => from + i))
+      ]
+      const rows = sizes.map((size, i) => ({
+        type: "row",
+        key: Buffer.of(i),
+        value: Buffer.alloc(size, `${i} of 13 bytes`)
+      }))
+      const batch = new WriteBatch()
+      for (const cf of ["default", "write"] as const) for (const { key, value } of rows) batch.put(cf, key, value)
+      yield* Effect.scoped(
+        Effect.flatMap(makeSqliteStore({ directory }), ({ engine }) => engine.write(batch, { sync: false }))
+      )
+      const remains = sqliteRemains(directory)
+      const found = [[...remains.read("default")], [...remains.read("write")]]
+      remains.close()
+      expect(found).toEqual([rows, rows])
+    })
+  ))
