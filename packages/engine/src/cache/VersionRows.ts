@@ -144,7 +144,7 @@ export class VersionRows {
 
   /** `derived` was computed from the first row, or is undefined if that row has changed. */
   keepDerived(known: KnownVersions, derived: Derived | undefined): void {
-    this.bytes += (derived?.bytes ?? 0) - (known.derived?.bytes ?? 0)
+    if (this.isKept(known)) this.bytes += (derived?.bytes ?? 0) - (known.derived?.bytes ?? 0)
     known.derived = derived
     if (derived !== undefined) this.makeRoom()
   }
@@ -152,7 +152,7 @@ export class VersionRows {
   /** The next row of the engine after the known ones. */
   add(known: KnownVersions, row: TreeEntry): void {
     known.rows.push(row)
-    this.bytes += sizeOf(row)
+    if (this.isKept(known)) this.bytes += sizeOf(row)
     this.makeRoom()
   }
 
@@ -177,6 +177,11 @@ export class VersionRows {
     if (known.derive === undefined || known.rows[0] === first) return undefined
     this.keepDerived(known, undefined)
     return known
+  }
+
+  /** Making room can evict the key that a caller is working on. Its memory has been subtracted then. */
+  private isKept(known: KnownVersions): boolean {
+    return this.recent.get(known.hash) === known || this.older.get(known.hash) === known
   }
 
   private onHit(known: KnownVersions): KnownVersions {

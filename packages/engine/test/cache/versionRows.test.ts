@@ -1,4 +1,6 @@
 import { expect, spyOn, test } from "bun:test"
+import fc from "fast-check"
+import { hashOf } from "../../src/cache/hashOf.ts"
 import { newKeysMax, VersionRows, versionsMax } from "../../src/cache/VersionRows.ts"
 
 const none = () => undefined
@@ -46,4 +48,52 @@ test("a load of new keys does not fill the cache, and a key that is asked for ag
   for (let i = 0; i < 100; i++) rows.of(versioned(wanted), none)
   expect(rows.at(wanted)).toBeDefined()
   expect(keys.filter((key) => rows.at(key) !== undefined).length).toBeLessThan(1.1 * newKeysMax)
+})
+
+test("the count of bytes stays exact, so that the cache neither outgrows its limit nor shrinks over time", () => {
+  const keyOf = (n: number) => (n < 8 ? Uint8Array.of(n) : Uint8Array.of((n - 8) ^ 160, 0, 0, 0))
+  expect(hashOf(keyOf(9), 4)).toBe(hashOf(keyOf(1), 1))
+  const bytesMax = 3_000
+  const step = fc.record({ what: fc.nat(40), n: fc.nat(10), version: fc.nat(3), size: fc.nat(300) })
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 100, maxLength: 100 }), (steps) => {
+      const cache = new VersionRows(bytesMax)
+      for (const { n, size, version, what } of steps) {
+        const row = { key: Uint8Array.of(...keyOf(n), 0, 0, 0, 0, 0, 0, 0, version), value: new Uint8Array(size) }
+        if (what === 0) cache.onWrite({ type: "deleteFrom", cf: "write", start: row.key })
+        else if (what < 8) cache.onWrite({ type: "delete", cf: "write", key: row.key })
+        else if (what < 20) cache.onWrite({ type: "put", cf: "write", ...row })
+        else if (what < 34) cache.of(row.key, () => (what < 26 ? undefined : row))
+        else {
+          const known = cache.at(keyOf(n))
+          if (known !== undefined) cache.keepDerived(Object.assign(known, { derive: none }), { bytes: size })
+        }
+        let bytes = 0
+        for (const { derived, key, rows } of [...cache.recent.values(), ...cache.older.values()]) {
+          bytes += 150 + key.length + (derived?.bytes ?? 0)
+          for (const { key, value } of rows) bytes += 120 + key.length + value.length
+        }
+        expect(cache.bytes).toBe(bytes)
+        // A new key is added after room was made.
+        expect(bytes).toBeLessThan(bytesMax + 600)
+      }
+    }),
+    { numRuns: 30 }
+  )
+})
+
+test("a key that its own growth has evicted no longer changes the count of bytes", () => {
+  const cache = new VersionRows(1_000)
+  const row = (version: number, size: number) => ({
+    key: Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0, version),
+    value: new Uint8Array(size)
+  })
+  const known = cache.of(row(5, 0).key, () => row(5, 10))
+  known.derive = none
+  cache.keepDerived(known, { bytes: 100 })
+  cache.onWrite({ type: "put", cf: "write", ...row(4, 1_000) })
+  expect([cache.at(known.key), cache.bytes]).toEqual([undefined, 0])
+  cache.add(known, row(6, 10))
+  cache.keepDerived(known, { bytes: 100 })
+  expect(cache.bytes).toBe(0)
 })
