@@ -1,7 +1,7 @@
 /** Clients of the raw API can write large values to the family of the locks. The rows in memory must stay small. */
 import { expect, test } from "bun:test"
 import { FewRows } from "../../src/cache/FewRows.ts"
-import type { ReadView } from "../../src/index.ts"
+import { EngineError, type ReadView } from "../../src/index.ts"
 
 const mib = 1024 * 1024
 const keyOf = (i: number) => Uint8Array.of(i)
@@ -43,4 +43,29 @@ test("writes of large values end it; replaced and deleted ones do not count", ()
   expect(rows.in(view)?.size).toBe(1)
   for (let i = 0; i < 10; i++) rows.onWrite(put(i, mib))
   expect(rows.in(view)).toBeUndefined()
+})
+
+test.each([
+  ["a range delete", [{ type: "deleteFrom", cf: "lock", start: keyOf(0) }]],
+  ["4096 deletes", Array(4_096).fill({ type: "delete", cf: "lock", key: keyOf(0) })]
+])("a family that was too large is read again only after %s", (_, ops) => {
+  const rows = new FewRows("lock")
+  expect(rows.in(viewOf(100, mib).view)).toBeUndefined()
+  const { view } = viewOf(2, 1)
+  for (const op of ops.slice(1)) rows.onWrite(op)
+  expect(rows.in(view)).toBeUndefined()
+  rows.onWrite(ops[0])
+  expect(rows.in(view)?.size).toBe(2)
+})
+
+test("a corrupt row ends the caching and fails no read of other rows, but an I/O error is thrown", () => {
+  const failing = (reason) => ({
+    scan: () => {
+      throw new EngineError({ reason, message: reason })
+    }
+  })
+  const rows = new FewRows("lock")
+  expect(() => rows.in(failing("io"))).toThrow(EngineError)
+  expect(rows.in(failing("corrupt"))).toBeUndefined()
+  expect(rows.in(viewOf(2, 1).view)).toBeUndefined()
 })

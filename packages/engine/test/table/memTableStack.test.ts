@@ -60,3 +60,24 @@ test("if a resumed caller repeats a failed flush, the other waiting writes wait 
   await Effect.runPromise(second)
   expect(stack.active.keys).toBe(1)
 })
+
+test("a failed flush rejects the writes that wait for room, and only such a write or a caller repeats it", async () => {
+  const stack = new Stack()
+  const error = new EngineError({ reason: "disk-full", message: "no space" })
+  stack.write(put("a", "1"))
+  const flushed = stack.flush()
+  stack.room = false
+  const waiting = stack.admit(() => Effect.void)
+  stack.endFlush(Effect.fail(error))
+  for (const result of [flushed, waiting]) expect(Effect.runSync(Effect.flip(result))).toBe(error)
+  stack.room = true
+  stack.write(put("b", "2"))
+  expect(stack.isFlushing).toBe(false)
+  stack.room = false
+  const next = stack.admit(() => Effect.void)
+  expect(stack.isFlushing).toBe(true)
+  stack.room = true
+  stack.endFlush(undefined)
+  await Effect.runPromise(next)
+  expect(stack.frozen).toBeUndefined()
+})
