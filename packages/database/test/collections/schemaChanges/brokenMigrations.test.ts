@@ -184,7 +184,7 @@ describe("a backfill", () => {
 
   test.each([
     ["price.cents", z.object({ price: z.object({ cents: z.int() }) }), (cents) => ({ price: { cents } }), "price"],
-    ["price [ct]", z.object({ "price [ct]": z.int() }), (cents) => ({ "price [ct]": cents }), "price [ct]"]
+    ["price.ct", z.object({ "price.ct": z.int() }), (cents) => ({ "price.ct": cents }), "price.ct"]
   ])("refuses a row that has no entry in the index on %s", async (index, value, rowOf, field) => {
     await using world = await shop()
     const up = (row) => (row.name === "tea" ? {} : rowOf(toCents(row).cents))

@@ -162,9 +162,9 @@ test("a stale read is reported if it erases a field, and not if another program 
 
 test("surplus input is not reported for an equal field that the row keeps in another place", async () => {
   const table = tableOf(user.extend({ work: address.optional() }), { index: ["name"] })
-  await raw().put([1], ada)
+  await raw().put([1], { ...ada, plan: "paid" })
   await table.put([1], { ...ada, work: { city: "Rome", country: "DE" } })
-  expect([await raw().get(1), dropped()]).toEqual([{ ...ada, work: { city: "Rome" } }, []])
+  expect([await raw().get(1), dropped()]).toEqual([{ ...ada, work: { city: "Rome" } }, ["plan"]])
 })
 
 test("the object of a read is reported in another collection, and a copy or surplus input is not", async () => {
