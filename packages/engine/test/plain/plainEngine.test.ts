@@ -135,3 +135,26 @@ test("a snapshot that fails to close prevents neither the release of others nor 
   await expect(closing).rejects.toThrow('closing a snapshot of the engine "map" failed: busy')
   expect(calls).toEqual(["release", "release", "sync", "close"])
 })
+
+test("a write during the last sync of a close is refused, because no sync would follow it", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [started, device] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+      const sync = () => {
+        started.resolve()
+        return device.promise
+      }
+      const scope = yield* Scope.make()
+      const engine = yield* Scope.provide(
+        open(() => ({ sync })),
+        scope
+      )
+      yield* engine.write(onePut(), { sync: false })
+      const closing = yield* Effect.forkChild(Scope.close(scope, Exit.void))
+      yield* Effect.promise(() => started.promise)
+      const late = yield* Effect.result(engine.write(onePut(), { sync: false }))
+      device.resolve()
+      yield* Fiber.join(closing)
+      expect(late.failure?.reason).toBe("closed")
+    })
+  ))

@@ -1,0 +1,62 @@
+/** A program that opens stores again and again must not run out of file descriptors. */
+import { expect, test } from "bun:test"
+import { readdirSync, readlinkSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { WriteBatch } from "@reefkv/engine"
+import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
+import { Effect } from "effect"
+import { BulkLoad } from "../src/BulkLoad.ts"
+import { makeSqliteStore } from "../src/index.ts"
+import { peekSqlite } from "../src/peek.ts"
+import { sqliteRemains } from "../src/salvage/data.ts"
+import { logRemains } from "../src/salvage/log.ts"
+import { newPath } from "./temporary.ts"
+
+const pathOf = (fd: string): string => {
+  try {
+    return readlinkSync(`/proc/self/fd/${fd}`)
+  } catch (error) {
+    // The descriptor was closed after the listing.
+    if (error.code === "ENOENT") return ""
+    throw error
+  }
+}
+
+/** Without deleted journals, which another thread closes a moment later. */
+const openFilesIn = (directory: string) =>
+  readdirSync("/proc/self/fd")
+    .map(pathOf)
+    .filter((path) => path.startsWith(directory) && !/journal\d \(deleted\)$/.test(path))
+
+test.skipIf(process.platform !== "linux")("no file stays open after a close, a tool or a refused open", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const open = makeSqliteStore({ directory, checkpointWorker: false, logJournalBytes: 4_096 })
+      const work = Effect.gen(function* () {
+        const { engine, raftLog } = yield* open
+        for (let i = 1; i <= 4; i++) yield* raftLog.append([{ groupId: 1, entries: entriesFrom(i, i, 1, 3_000) }])
+        yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(2)), { sync: true })
+        yield* engine.flush
+        yield* engine.snapshot
+        expect(openFilesIn(directory)).toContain(join(directory, "data.db"))
+      })
+      const refusedOpen = Effect.gen(function* () {
+        writeFileSync(join(directory, "data.db"), Buffer.alloc(8_192, 7))
+        expect(yield* failureReason(open)).toBe("corrupt")
+      })
+      const steps = {
+        work,
+        peek: peekSqlite(directory, "store"),
+        load: Effect.sync(() => new BulkLoad(directory).close({ checkpoint: true })),
+        dataRemains: Effect.sync(() => sqliteRemains(directory).close()),
+        logRemains: Effect.sync(() => [...logRemains(directory)]),
+        refusedOpen
+      }
+      for (const [name, step] of Object.entries(steps)) {
+        yield* Effect.scoped(step)
+        expect([name, ...openFilesIn(directory)]).toEqual([name])
+      }
+    })
+  )
+)
