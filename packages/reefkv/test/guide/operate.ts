@@ -59,9 +59,8 @@ test(
     await using guide = readerOf("operate.md")
     const node = await startMachines(guide)
     const [{ id }] = JSON.parse(await guide.runCommands("reefkv ctl --pd 10.0.0.1:2379 --json regions"))
-    const [status = "", look = ""] = await guide.read("Inspect the cluster", (text) =>
-      text.replace("region 2 ", `region ${id} `)
-    )
+    const [status = "", look = ""] = await guide.read("Inspect the cluster")
+    await guide.runCommands(`reefkv ctl raft region ${id}`)
     expect(status).toMatch(/^All is well\.\n(.+\n)*\nstores {4}3 of 3 send heartbeats/)
     expect(look).toEndWith("stored\nhello\n")
     guide.turnTo("monitoring.md")
