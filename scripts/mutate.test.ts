@@ -48,7 +48,7 @@ const candidate = (file: string, cpuMs = 1_000, isNear = true) => ({ file, cpuMs
 
 test("the budget limits only the tests of other packages", () => {
   const all = [candidate("a", 6, false), candidate("b", 6, false), candidate("c", 99)]
-  expect(withinBudget(all, 10).map(({ file }) => file)).toEqual(["a", "c"])
+  expect(withinBudget(all, 5).map(({ file }) => file)).toEqual(["a", "c"])
 })
 
 test("a test that fails without the bug is not counted, and the files after it still run", async () => {

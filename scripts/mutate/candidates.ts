@@ -56,11 +56,13 @@ export const candidatesOf = (
     .sort((a, b) => a.cpuMs * weightOf(a.file) - b.cpuMs * weightOf(b.file))
 }
 
-/** All files of the bug's package, and the first others that fit into the budget. */
+/** All files of the bug's package, and the first others until the budget is used up. */
 export const withinBudget = (candidates: ReadonlyArray<Candidate>, budgetMs: number): ReadonlyArray<Candidate> => {
   let leftMs = budgetMs
   return candidates.filter(({ cpuMs, isNear }) => {
-    if (!isNear) leftMs -= cpuMs
-    return isNear || leftMs >= 0
+    if (isNear) return true
+    const hasRoom = leftMs > 0
+    leftMs -= cpuMs
+    return hasRoom
   })
 }
