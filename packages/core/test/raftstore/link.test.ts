@@ -20,3 +20,17 @@ test("one outage is no loss, but one that returns soon is", () => {
   expect(lostPercentAfter(10, 7, 100, 7, 10)).toBe(0)
   expect(lostPercentAfter(10, 7, 10, 7, 10)).toBe(19)
 })
+
+test("a link that loses only the probes of this store is reported as unconfirmed", () => {
+  const [here, there] = [new Link(1), new Link(2)]
+  const afterRounds = (fromMs: number, isArriving: boolean) => {
+    for (let nowMs = fromMs; nowMs < fromMs + 3_000; nowMs += 300) {
+      const probe = here.nextProbe(nowMs)
+      if (isArriving) there.onProbe(probe, nowMs, 0)
+      here.onProbe(there.nextProbe(nowMs), nowMs, 0)
+    }
+    return here.report(2, 300).unconfirmedMs
+  }
+  expect(afterRounds(300, true)).toBe(0)
+  expect(afterRounds(3_300, false)).toBeGreaterThan(2_000)
+})

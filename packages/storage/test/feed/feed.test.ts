@@ -368,6 +368,15 @@ feedTest("a client that leaves while a batch is written does not hold up the nex
   expect(reader.read()).toEqual(["INITIALIZED", "resolved 90"])
 })
 
+feedTest("after the last client has left, the feed no longer observes writes", async (world, reader, pass) => {
+  const observer = observerOf(world)
+  reader.register(0)
+  await pass(1)
+  const whileWatched = observer()
+  reader.input.request(ChangeDataRequest.create({ requestId: 7, request: { case: "deregister", value: {} } }))
+  expect(observer()).not.toBe(whileWatched)
+})
+
 feedTest("range deletions end only the registrations that ask for them", async (world, reader, pass) => {
   await world.prewrite(10, { b: "1" })
   await world.commit(10, 20, ["b"])

@@ -220,3 +220,13 @@ test("a block that takes long ends early, also without items, and the next one g
   expect([...found.items.keys()]).toEqual(["a", "z"])
   expect(found.blocks).toBeGreaterThan(1)
 })
+
+test("a block continues after each slice of its scan, and after the many old versions of a key", async () => {
+  const world = await makeTxnWorld({ scanSliceEntries: 32 })
+  open.push(world)
+  const keys = Array.from({ length: 100 }, (_, at) => `key ${String(at).padStart(3, "0")}`)
+  await write(world, 10, Object.fromEntries(keys.map((key) => [key, "v"])))
+  for (let version = 1; version <= 20; version++) await write(world, 10 + 2 * version, { [keys[0]!]: "v" })
+  const { count, items } = await ask(world, { ts: 99n })
+  expect([count, decodeItems(items)[0].map(({ key }) => text(key))]).toEqual([keys.length, keys])
+})

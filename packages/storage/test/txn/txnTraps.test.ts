@@ -133,3 +133,19 @@ test("a prewrite whose writes are in txn_file_chunks is refused, because they wo
   expect(await w.scan(20)).toEqual([])
   await w.close()
 })
+
+test("the lock of an insert is refused only if the key has a value", async () => {
+  const w = await makeTxnWorld()
+  await w.prewrite(1, { present: "v", deleted: "v" })
+  await w.commit(1, 2, ["present", "deleted"])
+  await w.prewrite(3, { deleted: undefined })
+  await w.commit(3, 4, ["deleted"])
+  const errorsOf = async (key: string) => {
+    const mutation = Mutation.create({ op: Op.PessimisticLock, key: bytes(key), assertion: kvrpcpb.Assertion.NotExist })
+    return (await w.lock(10, key, { mutations: [mutation] })).errors
+  }
+  expect(await errorsOf("new")).toEqual([])
+  expect(await errorsOf("deleted")).toEqual([])
+  expect(await errorsOf("present")).toMatchObject([{ alreadyExist: { key: bytes("present") } }])
+  await w.close()
+})

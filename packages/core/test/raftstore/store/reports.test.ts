@@ -118,3 +118,29 @@ test("the store's heartbeat: regions, used space that grows, and traffic", () =>
       })
     })
   ))
+
+test("a new leader of the scheduler gets a heartbeat of each region at once", () =>
+  runTest(
+    Effect.gen(function* () {
+      let onNewLeader = () => {}
+      let heartbeats = 0
+      const store = yield* startOneStore({
+        config: { regionHeartbeatIntervalMs: 60_000 },
+        scheduler: (client) => ({
+          ...client,
+          onNewLeader: (listener) => {
+            onNewLeader = listener
+          },
+          regionHeartbeat: (heartbeat) => {
+            heartbeats++
+            client.regionHeartbeat(heartbeat)
+          }
+        })
+      })
+      yield* store.forMs(300)
+      const before = heartbeats
+      onNewLeader()
+      yield* store.forMs(20)
+      expect(heartbeats).toBe(before + 1)
+    })
+  ))

@@ -118,10 +118,12 @@ const until = (what: string, holds: () => boolean, boundMs = 5_000): Effect.Effe
   })
 
 /** A scheduler on a disk of its own, and a client of it. */
-export const localScheduler = Effect.gen(function* () {
-  const scheduler = yield* makeScheduler({}).pipe(Effect.provideService(Engine, makeMemoryEngine()))
-  return yield* makeLocalClient(scheduler)
-}).pipe(Effect.orDie)
+export const localSchedulerWith = (options: Parameters<typeof makeScheduler>[0]) =>
+  Effect.gen(function* () {
+    const scheduler = yield* makeScheduler(options).pipe(Effect.provideService(Engine, makeMemoryEngine()))
+    return yield* makeLocalClient(scheduler)
+  }).pipe(Effect.orDie)
+export const localScheduler = localSchedulerWith({})
 
 /** Starts the store; it leads its region when this returns. */
 export const startOneStore = Effect.fnUntraced(function* (

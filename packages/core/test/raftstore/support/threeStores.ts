@@ -5,12 +5,13 @@
 import { metapb, type raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TransportError, type TransportService } from "../../../src/index.ts"
-import { localScheduler, type OneStore, type OneStoreOptions, startOneStore } from "./oneStore.ts"
+import { localSchedulerWith, type OneStore, type OneStoreOptions, startOneStore } from "./oneStore.ts"
 
 type Message = raft_serverpb.RaftMessage
 
 export const startThreeStores = Effect.fnUntraced(function* (options: OneStoreOptions = {}) {
-  const cluster = yield* localScheduler
+  // Without balancers, the leaders stay where the test puts them.
+  const cluster = yield* localSchedulerWith({ config: { schedulers: [] } })
   const stores: Array<OneStore> = []
   const routerOf = (id: number | undefined) => stores.find(({ storeId }) => storeId === id)?.router
   const deliver = (message: Message) => routerOf(message.toPeer?.storeId)?.onRaftMessages([message])

@@ -209,3 +209,15 @@ describe("5.2 the queue of proposals", () => {
     )
   })
 })
+
+test("an admin command that has timed out is not answered again when its entry is applied", () => {
+  const { answers, queue } = new Fixture()
+  const tags: Array<string> = []
+  queue.push({ type: "admin", index: 6, term: 2, deadlineMs: 100, answer: ({ _tag }) => void tags.push(_tag) })
+  queue.onTime(100, answers)
+  const applied = queue.takeApplied(6, 2, answers)
+  if (applied?.type !== "admin") throw new Error("the proposal is gone")
+  answers.admin(applied, { _tag: "AdminDone", regions: [] })
+  answers.flush()
+  expect(tags).toEqual(["UndeterminedResult"])
+})

@@ -1,0 +1,30 @@
+import { expect, test } from "bun:test"
+import { EngineError } from "@reefkv/engine"
+import { metapb } from "@reefkv/wire"
+import { Effect } from "effect"
+import { startOneStore } from "../support/oneStore.ts"
+import { runTest } from "../support/run.ts"
+
+test("a failed estimate of a region's size is ignored only for corrupt data that no other replica can replace", () =>
+  runTest(
+    Effect.gen(function* () {
+      let failure: EngineError | undefined
+      const store = yield* startOneStore({
+        engine: (real) => ({
+          ...real,
+          approximateSize: (range) => {
+            if (failure !== undefined) throw failure
+            return real.approximateSize(range)
+          }
+        })
+      })
+      const alone = store.region("k")
+      const replicated = { ...alone, peers: [...alone.peers, metapb.Peer.create({ id: 900, storeId: 90 })] }
+      failure = new EngineError({ reason: "corrupt", message: "a bad page" })
+      expect(store.state.sizeOf(alone).bytes).toBe(0)
+      expect(() => store.state.sizeOf(replicated)).toThrow(EngineError)
+      failure = new EngineError({ reason: "io", message: "a failed read" })
+      expect(() => store.state.sizeOf(alone)).toThrow(EngineError)
+      failure = undefined
+    })
+  ))
