@@ -1,6 +1,18 @@
 /**
  * `bun packages/reefkv/test/salvage/main.ts [FLAGS]` runs the damage trials, and exits with 1 if one violates the invariant of
- * verdict.ts. docs/contributing.md describes the flags.
+ * verdict.ts. The defaults of the flags are below.
+ *
+ *   --seed        Chooses the sample's writes and the damage. A seed repeats the embedded trials; the files of the three
+ *                 nodes vary between runs.
+ *   --rows        The size of the sample.
+ *   --lost        The most trials in which one changed page of a SQLite file gets its old content back. The default
+ *                 tries every such page.
+ *   --misplaced   The most trials in which one page gets the content of another.
+ *   --trials      Trials with random damage, such as a flipped bit or a truncated file.
+ *   --node-pages  Lost writes on three nodes. Half as many pages are misplaced there.
+ *   --wait-ms     How long a trial waits for a report that is due.
+ *   --port        The first of the three nodes' ports. Without it, free ports are used.
+ *   --only        Runs only the trials whose title contains this text, such as "page 12 of store/data.db".
  */
 
 import { join } from "node:path"
