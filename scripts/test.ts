@@ -2,7 +2,7 @@
  * `bun run test`: the checks, and the tests of the tier `quick` on all cores (tiers.ts). `bun run test:system`: the tier
  * `system`. Other arguments are passed on to `bun test` (a folder, a name), which then runs what they select, of any tier.
  * `--changed` runs only the quick tests that the changes since their last recorded run can affect.
- * `--conformance` adds the real clients that build quickly. The last line counts tests.
+ * `--conformance` adds the short run of the real clients. The last line counts tests.
  */
 
 import { mkdtempSync, rmSync } from "node:fs"
