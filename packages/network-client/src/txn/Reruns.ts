@@ -133,7 +133,7 @@ export class Reruns {
     // A key of a mutation is a view, which would keep the values of the lost run in memory.
     this.repeated = isTooMany ? [] : again.map(({ key }) => own(key))
     contention.advice = isTooMany
-      ? `Each run writes the same ${again.length} keys, but a transaction can wait in rerunLock for at most ${repeatedKeysMax}. Split it into smaller transactions`
+      ? `Each run writes the same ${again.length} keys, but a transaction can lock at most ${repeatedKeysMax} keys before it runs again. Split it into smaller transactions`
       : undefined
   }
 
