@@ -13,13 +13,13 @@ const splitKeysOf = (keyAt: (n: number) => number) => {
   })
 }
 
-test("even traffic divides near its middle from the second window on, also in batches as long as the stride", () => {
+test("even traffic gets a split key near its middle from the second window on, even if batches are as long as the stride", () => {
   const [first, ...later] = splitKeysOf((n) => n % 50)
   expect(first).toBeUndefined()
   for (const key of later) expect(Math.abs(key - 25)).toBeLessThan(10)
 })
 
-test("two hot keys divide between them", () => {
+test("the split key of two hot keys lies between them", () => {
   expect(splitKeysOf((n) => (n % 2 === 0 ? 7 : 900)).at(-1)).toBe(900)
 })
 

@@ -28,27 +28,29 @@ const withBusyThread = (binding, closes) => {
   return { ...binding, RocksDatabase, registryStatus }
 }
 
-test.each([0, 1, 3])("files that replace a closed store are read, after %d closes that met a thread", (closes) =>
-  runScoped(
-    Effect.gen(function* () {
-      const binding = yield* loadBinding()
-      const [directory, other] = [yield* temporaryDirectory, yield* temporaryDirectory]
-      const fill = (library, directory, value) => {
-        const engine = openRocksdbEngine(library, { directory })
-        const written = engine.write(new WriteBatch().put("default", bytes(1), value), { sync: true })
-        return Effect.andThen(written, engine.close)
-      }
-      yield* fill(binding, other, bytes(2))
-      yield* fill(withBusyThread(binding, closes), directory, bytes(1))
-      expect(binding.registryStatus().map(({ path }) => path)).not.toContain(join(directory, "data"))
+test.each([0, 1, 3])(
+  "files that replace a closed store are read, after %d closes that raced with a RocksDB thread",
+  (closes) =>
+    runScoped(
+      Effect.gen(function* () {
+        const binding = yield* loadBinding()
+        const [directory, other] = [yield* temporaryDirectory, yield* temporaryDirectory]
+        const fill = (library, directory, value) => {
+          const engine = openRocksdbEngine(library, { directory })
+          const written = engine.write(new WriteBatch().put("default", bytes(1), value), { sync: true })
+          return Effect.andThen(written, engine.close)
+        }
+        yield* fill(binding, other, bytes(2))
+        yield* fill(withBusyThread(binding, closes), directory, bytes(1))
+        expect(binding.registryStatus().map(({ path }) => path)).not.toContain(join(directory, "data"))
 
-      rmSync(directory, { recursive: true })
-      cpSync(other, directory, { recursive: true })
-      const engine = openRocksdbEngine(binding, { directory })
-      yield* Effect.addFinalizer(() => engine.close)
-      expect(engine.latest.get("default", bytes(1))).toEqual(bytes(2))
-    })
-  )
+        rmSync(directory, { recursive: true })
+        cpSync(other, directory, { recursive: true })
+        const engine = openRocksdbEngine(binding, { directory })
+        yield* Effect.addFinalizer(() => engine.close)
+        expect(engine.latest.get("default", bytes(1))).toEqual(bytes(2))
+      })
+    )
 )
 
 test("a close waits for a running checkpoint, and then closes RocksDB", () =>

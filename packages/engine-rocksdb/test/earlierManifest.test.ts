@@ -26,7 +26,7 @@ const filesIn = (directory: string) =>
 const valueIn = (directory: string) =>
   Effect.scoped(Effect.map(makeRocksdbStore({ directory }), ({ engine }) => engine.latest.get("default", bytes(1))))
 
-test("a look changes nothing, and the store opens from the earlier MANIFEST", () =>
+test("a peek changes nothing, and the store opens from the earlier MANIFEST", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* withoutManifest

@@ -61,7 +61,7 @@ function* accidentsOf(name: string, files: Map<string, Buffer>, old: Map<string,
 }
 
 test.each(["closed", "killed"])(
-  "no accident in a file of a %s store goes unnoticed",
+  "no fault in a file of a %s store goes unnoticed",
   (state) =>
     runScoped(
       Effect.gen(function* () {

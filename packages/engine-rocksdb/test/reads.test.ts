@@ -178,7 +178,7 @@ test("getMany and scans return rows of every size, also beyond the buffers that 
     })
   ))
 
-test("a scan starts behind the deleted rows that an earlier one has passed, and finds rows that are put there", () =>
+test("a scan starts after the deleted rows that an earlier scan has skipped, and finds rows that are put there", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...direct, slowSeekMs: 0 })

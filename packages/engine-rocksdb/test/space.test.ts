@@ -88,7 +88,7 @@ test("space that RocksDB frees by a merge of its own counts as reclaimed", () =>
     })
   ))
 
-test("rows that a snapshot has kept during a pass go after its end", () =>
+test("rows that a snapshot kept during a merge pass are removed after the snapshot is released", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...flushing })

@@ -31,7 +31,7 @@ engineConformance("rocksdb while it delays writes", {
   runs: 0.5
 })
 
-test("reads and snapshots during a delayed commit have its whole table, and earlier snapshots nothing of it", () =>
+test("reads and snapshots during a delayed commit see its whole memtable, and earlier snapshots see none of it", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* open({ stalled: true, conflicts: 0, broken: undefined })
@@ -52,7 +52,7 @@ test("reads and snapshots during a delayed commit have its whole table, and earl
     })
   ))
 
-test("behind a delayed commit and a full table writes wait in their order, and the thread goes on", () =>
+test("behind a delayed commit and a full memtable, writes wait in order without blocking the thread", () =>
   runScoped(
     Effect.gen(function* () {
       const faults: Faults = { stalled: true, conflicts: 0, broken: undefined }
@@ -106,7 +106,7 @@ test("a close waits for delayed commits, and for the writes behind them", () =>
     })
   ))
 
-test("after a start the first table takes three times as much, and tables are small while RocksDB delays writes", () =>
+test("after a start the first memtable is three times as large, and memtables are small while RocksDB delays writes", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
@@ -127,7 +127,7 @@ test("after a start the first table takes three times as much, and tables are sm
     })
   ))
 
-test("without a thread for syncs, a delayed write ends in the caller's turn", () =>
+test("without a thread for syncs, a delayed write ends in the caller's event-loop tick", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* open({ stalled: true, conflicts: 0, broken: undefined }, false)
@@ -184,7 +184,7 @@ for (const stalled of [false, true]) {
     ))
 }
 
-test("after a failure of a background thread writes fail with its cause, reads work, and writes go on when it is gone", () =>
+test("after a failure of a background thread writes fail with its cause, reads work, and writes resume once the cause is gone", () =>
   runScoped(
     Effect.gen(function* () {
       const faults: Faults = { stalled: false, conflicts: 0, broken: undefined }
@@ -219,7 +219,7 @@ test("after a failure of a background thread writes fail with its cause, reads w
     })
   ))
 
-test("an engine that cannot write its table at its close warns, and does not throw", () =>
+test("an engine that cannot write its memtable at its close warns, and does not throw", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
@@ -243,7 +243,7 @@ test("an engine that cannot write its table at its close warns, and does not thr
     })
   ))
 
-test("without a binary for this machine a sentence names the engines that work", async () => {
+test("without a binary for this machine, the error names the engines that work", async () => {
   const error = await Effect.runPromise(
     Effect.flip(loadBinding(() => Promise.reject(new Error("Cannot find module '@harperfast/rocksdb-js-plan9-mips'"))))
   )

@@ -26,7 +26,7 @@ const keysOf = (view, options) => {
   return found
 }
 
-test("tables that take several turns agree with a sorted array, also in snapshots and after a start", async () => {
+test("memtables that take several event-loop ticks agree with a sorted array, also in snapshots and after a start", async () => {
   const place = fc.nat(3_000)
   const step = fc.record({
     type: fc.constantFrom("put", "put", "put", "delete", "deleteRange"),

@@ -9,7 +9,7 @@ import { temporaryDirectory } from "./temporary.ts"
 
 const pageBytes = 4_096
 
-test("a file whose page has lost a row is not written anew, which would hide the loss", () =>
+test("a file whose page has lost a row is not rewritten, which would hide the loss", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* temporaryDirectory

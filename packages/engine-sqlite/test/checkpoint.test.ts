@@ -101,7 +101,7 @@ test("if the worker thread fails, its requests run on the calling thread", () =>
     })
   ))
 
-test("a copy while the next table is written to the file has all writes before it", () =>
+test("a copy while the next memtable is written to the file has all writes before it", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* makeSqliteEngine({ directory: yield* newPath })

@@ -92,7 +92,7 @@ for (const name of ["data.db", "raft.db"]) {
       })
     ))
 
-  test(`a ${name} that is no database is corrupt`, () =>
+  test(`a ${name} that is not a database is corrupt`, () =>
     runScoped(
       Effect.gen(function* () {
         const directory = yield* filledStore

@@ -25,7 +25,7 @@ test("a column of any type or length leaves the following rows readable", () => 
   expect(rows.next()).toBeUndefined()
 })
 
-test("a key that is no blob is reported as missing", () => {
+test("a key that is not a blob is reported as missing", () => {
   const rows = new PackedRows(Buffer.from("7,2integer1blob42v8,1blob1blobkw"))
   expect([rows.next(), rows.next()].map(([key, , value]) => [textOf(key), textOf(value)])).toEqual([
     [undefined, "v"],

@@ -191,7 +191,7 @@ test(
 )
 
 test(
-  "regions whose misplaced page only a read has met are replaced in a healthy file",
+  "regions whose misplaced page only a read has found are replaced in a healthy file",
   run(function* (directory) {
     const { snapshots } = yield* fill(directory)
     const file = readFileSync(dataPath(directory))

@@ -79,7 +79,7 @@ test(
 )
 
 test(
-  "a store opened again is measured over several questions, then exactly",
+  "a store opened again is measured over several size requests, then exactly",
   () =>
     runScoped(
       Effect.gen(function* () {

@@ -34,7 +34,7 @@ test.each([
   ["new values", () => puts(every(20)), 500],
   ["deleted keys", () => deletes(every(20)), 250],
   ["deletions of absent keys", () => deletes(every(20, 1)), 500]
-])("counts right with %s in memory", async (_, batch, keys) => {
+])("counts correctly with %s in memory", async (_, batch, keys) => {
   expect(await skipAfter(batch())).toEqual([5_990, keys])
 })
 

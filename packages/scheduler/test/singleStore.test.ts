@@ -10,7 +10,7 @@ import { bootstrap, MemoryDisk, makePeer, makeRegion, makeStore, refusalOf, run,
 const startOn = (disk: MemoryDisk) =>
   Effect.provideService(makeSingleStoreScheduler, Engine, makeMemoryEngine({ disk }))
 
-test("ids, timestamps and safe points go on after a crash", () =>
+test("ids, timestamps and safe points continue after a crash", () =>
   run(
     Effect.gen(function* () {
       const disk = new MemoryDisk()

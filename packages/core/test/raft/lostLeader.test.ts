@@ -16,7 +16,7 @@ for (const load of ["busy", "idle"] as const) {
   })
 }
 
-test("a leader that is not lost after all stays: its next message restores the random timeout", () => {
+test("a leader that was wrongly reported as lost stays leader: its next message restores the random timeout", () => {
   const cluster = Cluster.of(3, { preVote: true, checkQuorum: true, voteQuietTicks: 0, random: () => 0.9 })
   cluster.campaign(1)
   const follower = cluster.node(2)

@@ -498,7 +498,7 @@ test("only the first answer of a voter counts", () => {
   expect(p.node.role).toBe("leader")
 })
 
-test("a former leader may campaign at once: its vote promise to the leader before it is over", () => {
+test("a former leader may campaign at once: its vote promise to the previous leader has expired", () => {
   const p = solo({ checkQuorum: true })
   tell(p, MessageType.heartbeat, 2, { term: 1 })
   tell(p, MessageType.timeoutNow, 2, { term: 1 })

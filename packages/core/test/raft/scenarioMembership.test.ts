@@ -353,7 +353,7 @@ describe("joint consensus", () => {
     expect(c.node(1).status().progress.get(3)!.isLearner).toBe(true)
   })
 
-  test("joint enter, restart in, leader down in: a new leader leaves it automatically", () => {
+  test("if the leader fails in a joint configuration, a restarted peer becomes leader and leaves it automatically", () => {
     const c = Cluster.of(3)
     c.add(4, confStateOf([1, 2, 3]))
     c.campaign(1)

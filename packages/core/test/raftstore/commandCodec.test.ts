@@ -135,7 +135,7 @@ describe("data entries", () => {
     )
   })
 
-  test("empty data is Raft's own", () => {
+  test("empty data decodes as an entry that Raft itself proposed", () => {
     expect(decodeCommand(new Uint8Array(0))).toEqual({ type: "empty" })
   })
 })

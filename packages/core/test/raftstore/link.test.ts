@@ -15,7 +15,7 @@ const lostPercentAfter = (...phases) => {
   return receiver.report(1, 300).lostPercent
 }
 
-test("one outage is no loss, but one that returns soon is", () => {
+test("one outage does not count as packet loss, but a second one soon after it does", () => {
   expect(lostPercentAfter(10, 7, 10)).toBe(0)
   expect(lostPercentAfter(10, 7, 100, 7, 10)).toBe(0)
   expect(lostPercentAfter(10, 7, 10, 7, 10)).toBe(19)

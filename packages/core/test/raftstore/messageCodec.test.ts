@@ -58,13 +58,13 @@ test("every field of a raft message crosses the wire", () => {
   )
 })
 
-describe("what is no raft message", () => {
-  test("none at all, or a kind of a newer store", () => {
+describe("invalid raft messages", () => {
+  test("a missing message, or a message type of a newer store", () => {
     expect(fromEraft(undefined)).toBeUndefined()
     expect(fromEraft(eraftpb.Message.create({ msgType: 19 }))).toBeUndefined()
     expect(fromEraft(eraftpb.Message.create({ msgType: -1 }))).toBeUndefined()
   })
-  test("a snapshot without metadata is none", () => {
+  test("a snapshot without metadata is dropped", () => {
     const message = eraftpb.Message.create({ msgType: 7, snapshot: { data: bytes("x"), metadata: undefined } })
     expect(fromEraft(message)?.snapshot).toBeUndefined()
   })

@@ -36,7 +36,7 @@ test("a slow network must last for two probes", () => {
   expect([0, 500, 600].map(isBehindAt)).toEqual([false, false, true])
 })
 
-test("a store that was relieved by its hand-over does not offer itself for half a minute", () => {
+test("a store that became fast by transferring its leaders does not ask for leaders for half a minute", () => {
   const pace = update(new Pace(defaultStoreConfig), { syncMs: 600 }, [5, 5])
   pace.onHandOver(0)
   expect(pace.announcedMs(1_000)).toBe(600)

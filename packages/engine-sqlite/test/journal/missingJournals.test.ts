@@ -82,7 +82,7 @@ test.each(names)("after each write to %s, a copy that lacks files has all writes
   )
 )
 
-test.each(names)("the mark of %s outlasts a second kill, and the look before an open sees it", (name) =>
+test.each(names)("the mark of %s survives a second kill, and the peek before an open sees it", (name) =>
   runScoped(
     Effect.gen(function* () {
       const { open, write } = parts[name]
@@ -146,7 +146,7 @@ test.each(names)("%s accepts writes while a viewer holds a lock, and writes its 
   )
 )
 
-test.each(names)("%s goes on if the disk has no room for the mark, and stops if its sync fails", (name) =>
+test.each(names)("%s keeps running if the disk has no room for the mark, and stops if its sync fails", (name) =>
   runScoped(
     Effect.gen(function* () {
       const { open, write } = parts[name]
@@ -174,7 +174,7 @@ const beforeRequest = (type: string, before: () => void): void => {
   })
 }
 
-test("a checkpoint that is copied while writes go on needs no journal", () =>
+test("a checkpoint that is copied during writes needs no journal", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* makeSqliteEngine({ directory: yield* newPath, checkpointWorker: false })

@@ -240,7 +240,7 @@ test("appends wait while the records of the other file are not durable yet, and 
     })
   ))
 
-test("while the second file cannot be created, the log goes on up to its limit, and later continues", () =>
+test("while the second file cannot be created, the log accepts appends up to its limit, and later recovers", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
@@ -307,7 +307,7 @@ test("a log that is compacted before its cache is full keeps nothing of old appe
     })
   ))
 
-test("raft.db never depends on a record of the journal that a power loss could take", () =>
+test("raft.db never depends on a record of the journal that a power loss could lose", () =>
   runScoped(
     Effect.gen(function* () {
       yield* Effect.addFinalizer(() => Effect.sync(() => mock.restore()))

@@ -120,7 +120,7 @@ for (const isReleased of [false, true]) {
     ))
 }
 
-test("the copy of a file goes on in the next process, and waits for snapshots before it replaces the file", () =>
+test("the copy of a file continues in the next process, and waits for snapshots before it replaces the file", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* filled(150, { isReleased: true })
@@ -150,7 +150,7 @@ test("the copy of a file goes on in the next process, and waits for snapshots be
     })
   ))
 
-test("a copy that has missed a table is made anew, and none is made without room for it", () =>
+test("a copy that has missed a memtable is restarted, and no copy is made without room for it", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* filled(150, { isReleased: true })
@@ -177,7 +177,7 @@ test("a copy that has missed a table is made anew, and none is made without room
     })
   ))
 
-test("a disk that is nearly full gets back what is otherwise too little", () =>
+test("on a nearly full disk, even small amounts of space are reclaimed", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* filled(150)

@@ -48,7 +48,7 @@ const linesOf = (table: FamilyTable, range: CursorRange, afterEach = () => {}): 
   return lines
 }
 
-test("a state of a table agrees with a sorted array, also while writes follow", () => {
+test("a state of a memtable agrees with a sorted array, also while writes follow", () => {
   fc.assert(
     fc.property(batch, batch, key, key, fc.boolean(), (first, later, start, end, reverse) => {
       const table = new NumberedMemTable(1, false)
@@ -75,7 +75,7 @@ test("a state of a table agrees with a sorted array, also while writes follow", 
   )
 })
 
-test("later tables change neither an open snapshot nor values that were read", () =>
+test("later memtables change neither an open snapshot nor values that were read", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* makeSqliteEngine({ directory: yield* newPath, checkpointWorker: false })
@@ -111,7 +111,7 @@ const crashedWithTwoTables = Effect.gen(function* () {
   return { directory, tables: () => readJournal(path, pairId, 0) }
 })
 
-test("after a crash both tables are read from the journal, and reach the file later", () =>
+test("after a crash both memtables are read from the journal, and reach the file later", () =>
   runScoped(
     Effect.gen(function* () {
       const { directory, tables } = yield* crashedWithTwoTables
@@ -128,7 +128,7 @@ test("after a crash both tables are read from the journal, and reach the file la
     })
   ))
 
-test("a large table from the journal is written with the next batch, although it is not full", () =>
+test("a large memtable from the journal is written with the next batch, although it is not full", () =>
   runScoped(
     Effect.gen(function* () {
       const { directory } = yield* crashedWithTwoTables

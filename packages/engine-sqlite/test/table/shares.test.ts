@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { defaults, sharesOf } from "../../src/options.ts"
 import { sizeMax } from "../../src/table/SqliteMemTables.ts"
 
-test("the shares of a store's caches and tables add up to its memory for them", () => {
+test("the shares of a store's caches and memtables add up to its cache size", () => {
   const bytes = 96 * 1024 * 1024
   const shares = sharesOf(bytes)
   const total = Object.values(shares).reduce((sum, share) => sum + share, shares.tableBytes * sizeMax)

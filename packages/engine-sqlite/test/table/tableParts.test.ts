@@ -71,7 +71,7 @@ test("after a crash between two parts the journal has the rest, and without it t
     })
   ))
 
-test("after a failure between two parts all readers have whole states, and the table is written again", () =>
+test("after a failure between two parts all readers have whole states, and the memtable is written again", () =>
   runScoped(
     Effect.gen(function* () {
       const { engine, snapshot } = yield* stage
@@ -86,7 +86,7 @@ test("after a failure between two parts all readers have whole states, and the t
     })
   ))
 
-test("while a copy is made, tables are committed as a whole", () =>
+test("while a copy is made, memtables are committed as a whole", () =>
   runScoped(
     Effect.gen(function* () {
       const { engine } = yield* stage

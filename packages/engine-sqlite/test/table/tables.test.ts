@@ -73,7 +73,7 @@ test("writes that are faster than the worker wait, and each piece that it has wr
     })
   ))
 
-test("a table that cannot be written is kept: writes continue until the next one is full, fail, and work again", () =>
+test("a memtable that cannot be written is kept: writes continue until the next one is full, fail, and work again", () =>
   runScoped(
     Effect.gen(function* () {
       const { answer, requests, tables, write } = stage()
@@ -109,7 +109,7 @@ test("a waiting write is applied even if the flush ends before its fiber begins 
     })
   ))
 
-test("a commit fails if pieces of its table are missing, and does not count the batches as written", () =>
+test("a commit fails if pieces of its memtable are missing, and does not count the batches as written", () =>
   runScoped(
     Effect.gen(function* () {
       const path = join(yield* temporaryDirectory, "data.db")

@@ -31,7 +31,7 @@ test("large values are not kept, and no more of them are read than the limit all
   expect(read.rows).toBeLessThan(10)
 })
 
-test("writes of large values end it; replaced and deleted ones do not count", () => {
+test("writes of large values disable the cache; replaced and deleted values do not count", () => {
   const { view } = viewOf(0, 0)
   const rows = new FewRows("lock")
   expect(rows.in(view)?.size).toBe(0)

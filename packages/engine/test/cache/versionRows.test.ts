@@ -5,7 +5,7 @@ import { newKeysMax, VersionRows, versionsMax } from "../../src/cache/VersionRow
 
 const none = () => undefined
 
-test("the limit also holds for keys that are known already and are written again and again", () => {
+test("the limit also holds for keys that are known already and are written repeatedly", () => {
   const bytesMax = 20_000
   const valueBytes = 200
   const rows = new VersionRows(bytesMax)
@@ -39,7 +39,7 @@ test("a full cache forgets its keys in one pass over them, not with a search for
   expect(count).toBeLessThan(50)
 })
 
-test("a load of new keys does not fill the cache, and a key that is asked for again and again is kept at last", () => {
+test("a load of new keys does not fill the cache, and a key that is requested repeatedly is eventually cached", () => {
   const rows = new VersionRows(2 ** 30)
   const keys = Array.from({ length: 3 * newKeysMax }, (_, i) => Uint8Array.of(i >> 8, i & 255))
   const versioned = (key: Uint8Array) => Uint8Array.of(...key, 0, 0, 0, 0, 0, 0, 0, 0)

@@ -49,7 +49,7 @@ test("a region with a small share of the load is not split, also if its store ha
   expect([5_900, 6_100].map(splitsAt)).toEqual(["nothing", "split-hot-region"])
 })
 
-test("hot leaders move to different quiet stores, and rest there", () => {
+test("hot leaders move to different quiet stores, and stay there", () => {
   const world = worldOf(three, hot(three, 1_000), hot(three, 1_000), hot(three, 1_000))
   for (const to of [2, 3]) {
     const decision = balanceHotRegion(world.view)
@@ -68,7 +68,7 @@ test("a store without replicas gets a hot leader, and the writes of a follower",
   expect(descOf(balanceHotRegion(world.view))).toBe("move-hot-peer")
 })
 
-test("the three balancers together come to rest, from any start", () => {
+test("the three balancers together converge, from any start", () => {
   const region = fc.record({
     stores: fc.shuffledSubarray([1, 2, 3, 4, 5], { minLength: 3, maxLength: 3 }),
     reads: fc.constantFrom(0, 0, 0, 300, 1_000, 5_000),
@@ -96,7 +96,7 @@ test("the three balancers together come to rest, from any start", () => {
   )
 })
 
-test("the load outlasts a change of the leader, and is unknown after a split", () => {
+test("the load survives a change of the leader, and is unknown after a split", () => {
   const regions = new Regions()
   const peers = [makePeer(11, 1), makePeer(12, 2)]
   const report = (meta, seconds, keysRead, extra = {}) => {
@@ -161,7 +161,7 @@ test("a hot leader goes to the store that has CPU time, although another one has
   ])
 })
 
-test("a follower moves only from a full thread to a store with room", () => {
+test("a follower moves only from a store with a saturated thread to one with spare CPU time", () => {
   const writes = { writeLoad: 900 }
   const decide = (third, fourth) => {
     const world = worldOf([1, 2, 3, 4], hot(three, 0, writes), hot([2, 1, 3], 0, writes))

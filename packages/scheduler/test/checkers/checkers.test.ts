@@ -62,7 +62,7 @@ describe("replica checker", () => {
     ["two to one, of the voter", { stores: [3], learners: [1] }, 1, "1 voter, 0 learner"],
     ["two to one, of the learner", { stores: [1], learners: [3] }, 1, "1 voter, 0 learner"],
     ["five to four", { stores: [1, 2, 3, 4, 5] }, 4, "3 voter, 1 learner"]
-  ])("Offline: without another store, a region goes on without the node's replica: %s", (_, peers, left, roles) => {
+  ])("Offline: without another store, a region continues without the node's replica: %s", (_, peers, left, roles) => {
     const world = new DecisionWorld().stores(...[1, 2, 4, 5].slice(0, left))
     world.config = { ...world.config, maxReplicas: left === 4 ? 5 : 3 }
     const { id } = world.store(3, { state: Offline, nodeAddress: "c:2379" }).region(peers).meta
@@ -215,7 +215,7 @@ describe("growth", () => {
     ])
   })
 
-  test("a learner that waits for a third store stays as it is, and is promoted with the one that comes there", () => {
+  test("a learner that waits for a third store stays as it is, and is promoted together with the new learner on that store", () => {
     const world = new DecisionWorld().stores(1, 2)
     const region = world.region({ stores: [1], learners: [2] })
     expect(words(checkRegion(world.view, region))).toBe(

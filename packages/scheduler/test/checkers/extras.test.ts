@@ -117,7 +117,7 @@ test("after a restart of the scheduler, an extra store is not forgotten before a
     })
   ))
 
-test("a permanent store stays so, also with a new volume, and an extra one can become permanent", () =>
+test("a permanent store stays permanent, also with a new volume, and an extra one can become permanent", () =>
   run(
     Effect.gen(function* () {
       const { cluster, service } = yield* scaledOut(Spare)

@@ -30,7 +30,7 @@ test("an extra store waits until all regions have reported to a new scheduler", 
   expect([waits(scalingIn(), false), waits(scalingIn(), true)]).toEqual([true, false])
 })
 
-test("a learner on a stopping store is no successor", () => {
+test("a learner on a stopping store does not count as a successor", () => {
   const world = scalingIn()
   expect(descOf(checkReplica(world.view, world.region({ stores: [1, 2, 4], learners: [3] })))).toBe("nothing")
 })
@@ -42,7 +42,7 @@ test("the leader does not go to a store that has sent the new scheduler no heart
   expect(plan.steps).toContainEqual({ type: "transferLeader", fromStoreId: 4, toStoreId: 1 })
 })
 
-test("an operator that needs a store which has begun to stop is planned anew", () =>
+test("an operator that needs a store which has begun to stop is planned again", () =>
   run(
     Effect.gen(function* () {
       const { service } = yield* startScheduler(new MemoryDisk(), { schedulers: [] })

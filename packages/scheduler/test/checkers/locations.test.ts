@@ -157,7 +157,7 @@ test("settings that name no place are refused", () => {
   expect(refusals({ locationLabels: [3] })).toContain("got 3")
 })
 
-test("a requested label outlasts restarts of scheduler and store; one that the store gives up is removed", () =>
+test("a requested label survives restarts of scheduler and store; one that the store gives up is removed", () =>
   run(
     Effect.gen(function* () {
       const disk = new MemoryDisk()

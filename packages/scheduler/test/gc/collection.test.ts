@@ -95,7 +95,7 @@ test("reads hold the safe point for a day at most, and the status says so", () =
     expect(yield* c.problems()).toMatchObject([{ kind: "safe-point-stands", advice: expect.stringContaining("reads") }])
   }))
 
-test("a running store that does not report, as one of an earlier release, holds the safe point", () =>
+test("a running store that does not report, like one of an earlier release, holds back the safe point", () =>
   inCluster(function* (c) {
     const service = yield* c.restartAt(600)
     yield* service.putStore(makeStore(100))
@@ -112,7 +112,7 @@ test.each([
     "a change at run time",
     (c) => Effect.flatMap(c.restartAt(601), (s) => s.updateConfig({ gcLifeTimeMs: 10 * minute }))
   ]
-])("a cluster of an earlier release keeps its history, says so, and is well, until %s", (_, setLifeTime) =>
+])("a cluster of an earlier release keeps its history, says so, and is healthy, until %s", (_, setLifeTime) =>
   inCluster(function* (c) {
     yield* c.service.deleteRecord("gc/automatic")
     yield* c.restartAt(600)
@@ -148,7 +148,7 @@ test.each([
   })
 )
 
-test("a question for the safe point, a backup and a refused move do not take charge", () =>
+test("a query of the safe point, a backup and a refused move do not stop automatic GC", () =>
   inCluster(function* (c) {
     const service = yield* c.restartAt(30)
     yield* service.updateGcSafePoint(0n)

@@ -180,7 +180,7 @@ describe("GC state", () => {
       })
     ))
 
-  test("gc_worker can be no barrier", () =>
+  test("gc_worker cannot be a barrier", () =>
     inWorld((service) =>
       Effect.gen(function* () {
         expect((yield* refusalOf(service.setGcBarrier("gc_worker", 5n, 5n, local))).reason).toBe("refused")

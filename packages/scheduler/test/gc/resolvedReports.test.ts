@@ -4,7 +4,7 @@ import { MemoryDisk } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 import { bootstrap, heartbeatOf, makePeer, makeStore, refusalOf, run, startScheduler } from "../support.ts"
 
-test("the cluster's one is the smallest of all stores that lead regions, and never falls", () =>
+test("the cluster's resolved timestamp is the smallest of all stores that lead regions, and never falls", () =>
   run(
     Effect.gen(function* () {
       const { service } = yield* startScheduler(new MemoryDisk(), { schedulers: [] })

@@ -104,7 +104,7 @@ test("a new archive of the option replaces the old one, and the number of other 
     expect((yield* Effect.flip(c.report({ to: "ninth", source: "follow" }))).message).toContain("forget one first")
   }))
 
-test("what is no report is refused", () => {
+test("an invalid report is refused", () => {
   expect(parseBackupReport({ ...following, more: 1 })).toEqual(following)
   const wrong = [
     { state: "x" },

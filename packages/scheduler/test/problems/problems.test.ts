@@ -23,7 +23,7 @@ const three = () => new DecisionWorld().store(1, { stats: roomy }).store(2, { st
 const texts = (world: DecisionWorld) => problemsOf(world).map(({ text }) => text)
 
 describe("problems", () => {
-  test("a healthy cluster has none", () => {
+  test("a healthy cluster has no problems", () => {
     const world = three()
     world.region({ stores: [1, 2, 3] })
     expect(problemsOf(world)).toEqual([])
@@ -49,7 +49,7 @@ describe("problems", () => {
     ])
   })
 
-  test("a store that has announced its stop is not well, although its last heartbeat is new", () => {
+  test("a store that has announced its stop is a problem, although its last heartbeat is new", () => {
     const world = three().store(3, { stats: { ...roomy, isStopping: true } })
     world.region({ stores: [1, 2, 3] })
     expect(problemsOf(world)).toMatchObject([{ kind: "silent-store", text: "store 3 is stopping" }])
@@ -78,7 +78,7 @@ describe("problems", () => {
     expect(problemsOf(world)[0]).toMatchObject({ kind: "no-quorum", storeIds: [3] })
   })
 
-  test("a silent learner takes no quorum away", () => {
+  test("a silent learner does not affect the quorum", () => {
     const world = three().store(2, { stats: roomy, silentMs }).store(3, { stats: roomy, silentMs })
     world.region({ stores: [1], learners: [2, 3] })
     expect(texts(world)).not.toContain("1 region has no quorum: reads and writes of these keys wait")

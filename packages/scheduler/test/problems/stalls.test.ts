@@ -256,15 +256,15 @@ describe("with the default times and a leader that reports its snapshot", () => 
     })
   }
 
-  test("a slow transfer is never named, even after a failure", () => {
+  test("a slow transfer is never reported, even after a failure", () => {
     expect(minutesWith(() => ({})).join("")).toBe("")
     expect(minutesWith(() => ({ failures: 1 })).join("")).toBe("")
   })
-  test("one that stands still is named after ten minutes, and one that fails after a minute", () => {
+  test("a transfer without progress is reported after ten minutes, and a failing one after a minute", () => {
     expect(minutesWith((firstMs) => ({ progressMs: firstMs })).indexOf("snapshot")).toBe(10)
     expect(minutesWith((firstMs) => ({ progressMs: firstMs, failures: 4 })).indexOf("transfer")).toBe(1)
   })
-  test("a link that is slower than the writes is named although bytes arrive", () => {
+  test("a link that is slower than the writes is reported although bytes arrive", () => {
     expect(minutesWith(() => ({ failures: 1, slowerThanWrites: true })).indexOf("slow-link")).toBe(1)
   })
 })

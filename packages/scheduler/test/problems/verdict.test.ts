@@ -91,19 +91,19 @@ describe("over time", () => {
   }
   const [well, oneSlow] = [subjectsOf(3), subjectsOf(3, { 1: slow })]
 
-  test("one bad report accuses no store", () => {
+  test("one bad report puts no store at fault", () => {
     const { run } = start()
     expect([...run(1_000, oneSlow), ...run(1_000, well), ...run(1_000, oneSlow)]).not.toContain("slow-disk")
   })
 
-  test("a disk that is a little slow is named only if that lasts", () => {
+  test("a disk that is a little slow is reported only if that lasts", () => {
     const { run } = start()
     const mild = subjectsOf(3, { 1: { syncMs: 150 } })
     expect(run(5_000, mild)).toEqual([undefined])
     expect(run(2_000, mild)).toContain("slow-disk")
   })
 
-  test("a thread that freezes is named sooner than one that may be busy", () => {
+  test("a thread that freezes is reported sooner than one that may be busy", () => {
     const kinds = (pauseMs) =>
       start()
         .run(2_000, subjectsOf(3, { 1: { pauseMs } }))
@@ -145,7 +145,7 @@ describe("over time", () => {
     expect(suspected()).toEqual([false, true])
   })
 
-  test("a disk that comes and goes stays at fault", () => {
+  test("a disk that is intermittently slow stays at fault", () => {
     const { run } = start()
     const cycle = () => [...run(5_000, oneSlow), ...run(8_000, well)]
     for (let count = 0; count < 3; count++) cycle()
@@ -210,7 +210,7 @@ describe("the lines of the status", () => {
   }
   const behind = { aheadMs: [-60_000, -60_000, -60_000, -60_000] }
 
-  test("a wrong clock is that of the minority, and a late heartbeat is none", () => {
+  test("the clock of the minority counts as wrong, and a late heartbeat does not count as a wrong clock", () => {
     const scheduler = { name: "the scheduler", machine: "m0:2379", storeIds: [] }
     expect(linesOf([{}, behind, {}], scheduler)).toEqual([
       "the clock of store 2 (m2:20160) is 60 s behind the other clocks"

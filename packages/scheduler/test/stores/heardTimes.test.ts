@@ -60,7 +60,7 @@ const killFollower = (cluster: FakeCluster, region: metapb.Region): number => {
 }
 
 describe("stores without heartbeats, over scheduler restarts", () => {
-  test("a store that is heard again directly before a restart does not count as silent since the time before", () =>
+  test("a store that sends a heartbeat right before a restart does not count as silent since its previous heartbeat", () =>
     run(
       Effect.gen(function* () {
         const { first, region, restart } = yield* makeWorld(quick)

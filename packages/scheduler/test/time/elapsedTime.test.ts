@@ -241,7 +241,7 @@ describe("the time of a store", () => {
     }
   })
 
-  test("goes on without the scheduler", () =>
+  test("advances without the scheduler", () =>
     run(
       Effect.gen(function* () {
         const { host, scheduler, start } = yield* world

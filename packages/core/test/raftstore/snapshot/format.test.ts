@@ -53,7 +53,7 @@ describe("chunks", () => {
     )
   })
 
-  test("a body with broken entries under a right checksum is refused, entry by entry", () => {
+  test("a body with broken entries under a valid checksum is refused, entry by entry", () => {
     const whole = decodeChunk(chunkOf([[1, bytes("key"), bytes("value")]]))
     if (whole.kind !== "data") throw new Error("not data")
     for (let length = 1; length < whole.body.length; length++) {
@@ -71,7 +71,7 @@ describe("chunks", () => {
     expect(decodeChunk(encodeEndChunk(9, totals))).toEqual({ kind: "end", seq: 9, totals })
   })
 
-  test("the first bytes, to hold the page of formats to", () => {
+  test("the first bytes match the documented format", () => {
     const hex = Buffer.from(chunkOf([[0, bytes("k"), bytes("v")]], 1)).toString("hex")
     expect(hex.slice(0, 28)).toBe("524b5343" + "01" + "00" + "00000001" + "0000000b")
     expect(hex.slice(28, 50)).toBe("00" + "00000001" + "6b" + "00000001" + "76")

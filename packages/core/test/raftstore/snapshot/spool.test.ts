@@ -63,7 +63,7 @@ test("the spool does not use the disk's reserve, and is written once there is ro
     })
   ))
 
-test("without room the transfer is abandoned when it has held its engine snapshot for the longest time", () =>
+test("without room the transfer is abandoned when it has held its engine snapshot for the maximum time", () =>
   runTest(
     Effect.gen(function* () {
       const { filling } = yield* start(0)

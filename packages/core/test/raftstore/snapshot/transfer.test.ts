@@ -151,7 +151,7 @@ describe("a snapshot's way", () => {
     ))
 })
 
-describe("what is refused leaves nothing behind", () => {
+describe("a refused snapshot leaves nothing behind", () => {
   const refused = (
     change: (chunks: ReadonlyArray<Uint8Array>) => ReadonlyArray<Uint8Array>
   ): Promise<{ readonly reason: string; readonly staged: Array<number> }> =>

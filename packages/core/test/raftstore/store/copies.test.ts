@@ -43,7 +43,7 @@ test("the mark rises only after the log was written, so the copy of an idle stor
     expect(markOn(disk)).toEqual({ starts: 1, steps: idle.steps + 1 })
   }))
 
-test("a copy of a running store is refused at any address, stays as it is, and the store goes on", () =>
+test("a copy of a running store is refused at any address, stays as it is, and the store keeps running", () =>
   run(function* () {
     const { cluster, copy, disk, store } = yield* withOlderCopy
     for (const [other, address] of [
@@ -66,7 +66,7 @@ test("a process ends when another one has taken over its store", () =>
     expect(yield* second.write("a")).toBe("Written")
   }))
 
-test("a process ends when it was put back with its memory", () =>
+test("a process ends if it was restored to an earlier state together with its memory", () =>
   run(function* () {
     const { store } = yield* withOlderCopy
     const { run } = store.state.services
@@ -74,7 +74,7 @@ test("a process ends when it was put back with its memory", () =>
     expect(messageOf(yield* answerOf(Effect.exit(store.stopped)))).toContain("was put back to an earlier state")
   }))
 
-test("the only store of a cluster goes on from an older copy, and the scheduler accepts its lower term", () =>
+test("the only store of a cluster continues from an older copy, and the scheduler accepts its lower term", () =>
   run(function* () {
     const { cluster, copy, disk, service, store } = yield* withOlderCopy
     yield* store.stop
@@ -86,7 +86,7 @@ test("the only store of a cluster goes on from an older copy, and the scheduler 
     expect(yield* service.regions).toHaveLength(2)
   }))
 
-test("an older copy that no other store can repair is refused with the ways out", () =>
+test("an older copy that no other store can repair is refused with advice on what to do", () =>
   run(function* () {
     const { cluster, copy, disk, store } = yield* withOlderCopy
     yield* store.admin("a", { type: "split", splitKeys: [bytes("m")] })

@@ -39,7 +39,7 @@ const valueOf = (store: OneStore, key: string): string | undefined => {
   return value === undefined ? undefined : Buffer.from(value).toString()
 }
 
-test("entries of which the survivor does not know that they are committed are kept; then it serves alone", async () => {
+test("entries that the survivor does not know to be committed are kept; then it serves alone", async () => {
   await runTest(
     Effect.gen(function* () {
       const [disk, cluster] = [new MemoryDisk(), yield* localScheduler]
@@ -147,7 +147,7 @@ test("a recovery that a stopping store has not begun is answered", async () => {
   )
 })
 
-test("a region whose stores were heard lately is left as it is, also without hibernation", async () => {
+test("a region whose stores sent messages recently is left as it is, also without hibernation", async () => {
   await runTest(
     Effect.gen(function* () {
       const store = yield* startOneStore({ config: { hibernateAfterTicks: 0 } })

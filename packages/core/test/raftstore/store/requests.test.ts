@@ -12,7 +12,7 @@ const split = (...keys: ReadonlyArray<string>): AdminRequest["command"] => ({
   splitKeys: keys.map(bytes)
 })
 
-test("a region elsewhere, another store's peer, another peer id, no command, an entry too large", () =>
+test("rejects an unknown region, another store's peer, another peer id, a missing command and an oversized entry", () =>
   runTest(
     Effect.gen(function* () {
       const store = yield* startOneStore({ config: { raftEntryMaxBytes: 9 * 1024 * 1024 } })

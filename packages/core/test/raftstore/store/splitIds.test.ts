@@ -107,7 +107,7 @@ describe("5.1 a split that waits for its ids is answered exactly once", () => {
       })
     ))
 
-  test("5.1 too few ids, or not one per peer, are refused, and the next question may do better", () =>
+  test("5.1 too few ids, or not one per peer, are refused, and the next request can succeed", () =>
     asked(
       ({ store, answers, releaseIds }) =>
         Effect.gen(function* () {
@@ -121,7 +121,7 @@ describe("5.1 a split that waits for its ids is answered exactly once", () => {
     ))
 })
 
-test("a region over its limit whose split came to nothing is split later, without a further write", () =>
+test("a region over its limit whose split failed is split later, without a further write", () =>
   runTest(
     Effect.gen(function* () {
       let refused = 0

@@ -7,7 +7,7 @@ import { runTest } from "../support/run.ts"
 
 const unavailable: SchedulerError = { _tag: "SchedulerError", reason: "unavailable", message: "the scheduler is away" }
 
-test("a store that starts while the scheduler is away waits for it, whichever call fails first", async () => {
+test("a store that starts while the scheduler is unreachable waits for it, whichever call fails first", async () => {
   // clusterId, allocId, isBootstrapped, 2 × allocId, bootstrap, 2 × putStore
   const callsOfStart = 8
   for (let failing = 1; failing <= callsOfStart; failing++) {

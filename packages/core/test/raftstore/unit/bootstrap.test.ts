@@ -123,7 +123,7 @@ describe("5.3 bootstrap", () => {
     }
   }
 
-  test("the steps above are all there are", () =>
+  test("the list above has all steps of the bootstrap", () =>
     runTest(
       Effect.gen(function* () {
         const fuse = safe()

@@ -37,12 +37,12 @@ describe("single changes", () => {
     expect(peersAfter(region(peer(1, 1), peer(4, 4, Learner)), change(AddLearnerNode, peer(4, 4)))).toBe("Unchanged")
   })
 
-  test("5.2 the id decides: an old removal does not hit the peer that came after", () => {
+  test("5.2 the id decides: an old removal does not remove a later peer", () => {
     const replaced = region(peer(1, 1), peer(2, 2), peer(33, 3))
     expect(peersAfter(replaced, change(RemoveNode, peer(3, 3)))).toBe("Unchanged")
   })
 
-  test("a store holds one peer, an id one store, a region one voter at least", () => {
+  test("a store has at most one peer, a peer id has one store, and a region has at least one voter", () => {
     expect(peersAfter(three, change(AddNode, peer(9, 3)))).toBe("Refused")
     expect(peersAfter(three, change(AddNode, peer(3, 9)))).toBe("Refused")
     expect(peersAfter(region(peer(1, 1)), change(RemoveNode, peer(1, 1)))).toBe("Refused")

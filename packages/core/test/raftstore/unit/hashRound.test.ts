@@ -31,7 +31,7 @@ test.each([
   expect(round.majority).toEqual(expected === "" ? undefined : bytes(expected))
 })
 
-test("a repeated report and the report of a stranger are no further votes", () => {
+test("a repeated report and the report of a non-member do not count as votes", () => {
   const round = roundOf("VVV")
   for (const peerId of [1, 1, 9]) round.add(peerId, bytes("a"))
   expect(round.majority).toBeUndefined()

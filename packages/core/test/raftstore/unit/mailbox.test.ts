@@ -51,7 +51,7 @@ describe("5.3 the mailbox", () => {
     expect(box.takeAll()).toEqual(["a"])
   })
 
-  test("the loop is woken once for many messages, in a turn of its own", () =>
+  test("the loop is woken once for many messages, in a later event-loop tick", () =>
     runTest(
       Effect.gen(function* () {
         const box = new Mailbox<string>(100)

@@ -24,7 +24,7 @@ const gated = Effect.gen(function* () {
 })
 
 describe("Worker", () => {
-  test("works tasks off in order, one at a time, and answers with what the handler made of each", () =>
+  test("runs tasks in order, one at a time, and answers each with the handler's result", () =>
     runTest(
       Effect.gen(function* () {
         const worker = yield* Worker.make((n: number) => (n === 2 ? Effect.fail("two") : Effect.succeed(n * 10)), {
@@ -38,7 +38,7 @@ describe("Worker", () => {
       })
     ))
 
-  test("a defect of one task is that task's answer; the worker goes on", () =>
+  test("a defect of one task is that task's answer; the worker keeps running", () =>
     runTest(
       Effect.gen(function* () {
         const worker = yield* Worker.make((n: number) => (n === 1 ? Effect.die("bug") : Effect.succeed(n)), {

@@ -24,7 +24,7 @@ describe("how far to compact", () => {
     expect(choose({ matchIndexes: [50, 30] })).toBe(30)
     expect(choose({ matchIndexes: [] })).toBe(49)
   })
-  test("not at all when it would be a handful, or nothing", () => {
+  test("not at all if there are few or no entries to truncate", () => {
     expect(choose({ matchIndexes: [14, 50] })).toBeUndefined()
     expect(choose({ matchIndexes: [15, 50] })).toBe(15)
     expect(choose({ appliedIndex: 5 })).toBeUndefined()
@@ -77,7 +77,7 @@ describe("compacting", () => {
     return { disk, engine, log }
   })
 
-  test("makes the data durable first: what the log forgets is never lost in a crash", () =>
+  test("makes the data durable first: truncated entries are never lost in a crash", () =>
     runTest(
       Effect.gen(function* () {
         const { disk, engine, log } = yield* open
@@ -105,7 +105,7 @@ describe("compacting", () => {
       })
     ))
 
-  test("passes over regions whose log is no longer what the task saw", () =>
+  test("skips regions whose log has changed since the task was submitted", () =>
     runTest(
       Effect.gen(function* () {
         const { engine, log } = yield* open

@@ -95,7 +95,7 @@ describe("raw keys", () => {
       })
     ))
 
-  test("a remnant that fits into the piece before it stays there", () =>
+  test("a small last piece is joined with the piece before it", () =>
     runTest(
       Effect.gen(function* () {
         expect((yield* check(numbered(24, 95))).splitKeys.map(text)).toEqual(["k0010"])
@@ -166,7 +166,7 @@ describe("transactional keys", () => {
       })
     ))
 
-  test("a user key that fills the whole region gives up quietly", () =>
+  test("a region that one user key fills gets no split key and no error", () =>
     runTest(
       Effect.gen(function* () {
         const data: Data = Array.from({ length: 30 }, (_, i) => ["write" as const, versioned("hot", 1000 - i), 83])
