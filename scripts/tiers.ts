@@ -15,11 +15,9 @@ const patient: ReadonlyArray<string> = [
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
   "examples/test/*.simulated.system.test.ts",
-  "packages/reefkv/test/{contention,hermitage/regions}.system.test.ts",
   "packages/engine-rocksdb/test/crash.system.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",
   "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
-  "packages/core/test/raft/gateway.system.test.ts",
   "scripts/hunt.system.test.ts",
   "packages/database/test/collections/bulk/copyFromLimit.system.test.ts",
   "packages/storage/test/recorded.system.test.ts"
@@ -35,9 +33,9 @@ const offline: ReadonlyArray<string> = [
   "{chaos,examples}/test/**",
   "packages/{archive,client,ctl,embedded,engine-rocksdb,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,restore}/**",
-  "packages/reefkv/test/cli/{directoryTools,nodeStart,nodeStores,nodes,scaleDown}.system.test.ts",
-  "packages/reefkv/test/{convert/underLoad,releases/cluster,releases/nodes}.system.test.ts",
-  "packages/reefkv/test/salvage/{salvage,trials}.system.test.ts"
+  "packages/reefkv/test/cli/{directoryTools,node*,scaleDown,stuck*,unusedFlags}.system.test.ts",
+  "packages/reefkv/test/{commitTrips,namedRights,releases/cluster,releases/nodes,wrongClock}.system.test.ts",
+  "packages/reefkv/test/{salvage/{badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
 ]
 
 /** Those tests of the hunt that download packages. It gives every other test a network of its own. */

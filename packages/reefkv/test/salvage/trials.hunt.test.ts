@@ -1,4 +1,4 @@
-/** A few of the damage trials, with a fixed seed. `bun run hunt` runs all of them. */
+/** A few of the damage trials, with a fixed seed. main.ts runs all of them. */
 import { Database } from "bun:sqlite"
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { mkdirSync, readFileSync } from "node:fs"

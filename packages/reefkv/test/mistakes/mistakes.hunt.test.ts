@@ -1,4 +1,4 @@
-/** One form of each typical mistake. `bun run hunt` tests all forms, with more seeds for the mended ones. */
+/** One form of each typical mistake. allForms.hunt.test.ts tests all forms, with more seeds for the mended ones. */
 import { mistakes } from "./programs.ts"
 import { testMistake } from "./testMistake.ts"
 
