@@ -83,3 +83,35 @@ test("a consistency check that finds a difference is incomplete if its verdict i
       expect(a.state.counters).toMatchObject({ consistencyChecks: 0, consistencyChecksIncomplete: 1 })
     })
   ))
+
+test("a snapshot brings the range deletions that its sender knows to the receiver's observers", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, c, held, hold, release } = yield* startThreeStores()
+      const deleted = { start: bytes("d"), end: bytes("e"), ts: 30n }
+      const received: Array<unknown> = []
+      a.router.observe({ deletedRangeIn: () => deleted })
+      c.router.observe({ onDeletedRange: (range) => void received.push(range) })
+      hold(({ toPeer }) => toPeer?.storeId === c.storeId)
+      for (const key of ["k", "l", "m"]) yield* a.write(key)
+      yield* a.admin("k", { type: "compactLog", index: peerOn(a).appliedIndex - 1 })
+      held.length = 0
+      release()
+      yield* c.until("C has caught up", () => c.engine.latest.get("default", bytes("m")) !== undefined)
+      expect(received).toEqual([deleted])
+    })
+  ))
+
+test("a leader reports the store whose voter does not keep up", () =>
+  runTest(
+    Effect.gen(function* () {
+      // Longer ticks make the seconds until the verdict cheaper.
+      const { a, c, hold } = yield* startThreeStores({ config: { raftTickMs: 100 } })
+      const lagging = () => a.router.health!().links.filter(({ laggingRegions }) => laggingRegions > 0)
+      hold(({ message, toPeer }) => toPeer?.storeId === c.storeId && (message?.entries.length ?? 0) > 0)
+      expect(yield* a.write("k")).toBe("Written")
+      expect(lagging()).toEqual([])
+      yield* a.forMs(5_000)
+      expect(lagging()).toMatchObject([{ storeId: c.storeId, laggingRegions: 1 }])
+    })
+  ))

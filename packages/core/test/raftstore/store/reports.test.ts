@@ -144,3 +144,12 @@ test("a new leader of the scheduler gets a heartbeat of each region at once", ()
       expect(heartbeats).toBe(before + 1)
     })
   ))
+
+test("a store with a fast disk reports PD's healthy score", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { ofStore, store } = yield* reporting({})
+      yield* store.until("a heartbeat of the store", () => ofStore.length > 0)
+      expect(ofStore.at(-1)?.slowScore).toBe(1)
+    })
+  ))

@@ -2,8 +2,10 @@ import { expect, test } from "bun:test"
 import { EngineError } from "@reefkv/engine"
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
+import { startSplitCheck } from "../../../src/raftstore/command/split.ts"
 import { startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
+import { inLoop, peerOn } from "../support/threeStores.ts"
 
 test("a failed estimate of a region's size is ignored only for corrupt data that no other replica can replace", () =>
   runTest(
@@ -26,5 +28,28 @@ test("a failed estimate of a region's size is ignored only for corrupt data that
       failure = new EngineError({ reason: "io", message: "a failed read" })
       expect(() => store.state.sizeOf(alone)).toThrow(EngineError)
       failure = undefined
+    })
+  ))
+
+test("an only copy reports the damage that its split check meets, and keeps serving", () =>
+  runTest(
+    Effect.gen(function* () {
+      let isDamaged = false
+      const store = yield* startOneStore({
+        engine: (real) => ({
+          ...real,
+          latest: Object.assign(Object.create(real.latest), {
+            scan: (cf, ...rest) => {
+              if (isDamaged && cf === "default") throw new EngineError({ reason: "corrupt", message: "a bad page" })
+              return real.latest.scan(cf, ...rest)
+            }
+          })
+        })
+      })
+      yield* store.forMs(100)
+      isDamaged = true
+      yield* inLoop(store, () => startSplitCheck(store.state, peerOn(store), "size"))
+      expect(store.events.filter(({ type }) => type === "PeerDamaged")).toMatchObject([{ isServing: true }])
+      expect(yield* store.write("k")).toBe("Written")
     })
   ))

@@ -130,3 +130,19 @@ test(
     expect(logBytes(yield* startOneStore({ ...options, seed: 2 }))).toBeLessThan(1_000)
   })
 )
+
+test(
+  "while space is short, a busy region's log stays within its share of the volume",
+  run(function* () {
+    const disk = { capacityBytes: 160_000, availableBytes: 1_500 }
+    const store = yield* startOneStore({
+      config: { diskReserveBytes: 1_000, logGcIntervalMs: 50 },
+      engine: (engine) => ({ ...engine, stats: () => ({ ...engine.stats(), ...disk }) })
+    })
+    for (let writes = 0; writes < 30; writes++) {
+      expect(yield* store.write("a", "v".repeat(2_000))).toBe("Written")
+      yield* store.forMs(20)
+    }
+    expect(logBytes(store)).toBeLessThan(20_000)
+  })
+)
