@@ -1,7 +1,7 @@
 /** The basic types that a field can have in the output of a schema. */
 import { eachElement } from "@reefkv/format/internal"
 import type { Schema } from "./Part.ts"
-import { type BasicType, type Output, statedOutputsOf } from "./statedOutputs.ts"
+import { type BasicType, basicTypesOf, type Output, statedOutputsOf } from "./statedOutputs.ts"
 
 const outputsBelow = (output: Output, step: string): ReadonlyArray<Output> => {
   if (output.type === "object") return (output.fields.get(step) ?? output.rest)()
@@ -19,10 +19,5 @@ export const basicTypesAt = (schema: Schema, path: ReadonlyArray<string>): Reado
     (parents, step) => parents.flatMap((parent) => outputsBelow(parent, step)),
     statedOutputsOf(schema)()
   )
-  const types = new Set<BasicType>()
-  for (const { type } of outputs) {
-    if (type === "unknown") return undefined
-    if (type !== "default") types.add(type)
-  }
-  return types
+  return outputs.some(({ type }) => type === "unknown") ? undefined : new Set(basicTypesOf(outputs))
 }

@@ -101,23 +101,28 @@ const zodStructure = (kind: string, def: Node, values: unknown): Part => {
 /** Only its source tells zod's own `trim` from an `overwrite` of the program. */
 const tidying = /^\(?(\w+)\)? ?=> ?\1\.(trim|toLowerCase|toUpperCase|normalize)\(\w*\)$/
 
+const overwritesIn = (def: Node): ReadonlyArray<Node> =>
+  listOf(def["checks"])
+    .map((check) => nodeAt(check, "_zod", "def"))
+    .filter(({ check }) => check === "overwrite")
+
+/** Whether the definition of a zod schema has an `overwrite` other than those that tidy a string. */
+export const hasCustomOverwrite = (def: Node): boolean => overwritesIn(def).some(({ tx }) => !tidying.test(String(tx)))
+
 /** Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
 const zod: Reader = readerWith((node) => {
   const def = nodeAt(nodeAt(node, "_zod")["def"] ?? node["_def"])
   const kind = zodKindOf(node)
   const structure = zodStructure(kind, def, nodeAt(node, "_zod")["values"])
-  const overwrites = listOf(def["checks"])
-    .map((check) => nodeAt(check, "_zod", "def"))
-    .filter(({ check }) => check === "overwrite")
   const transforms =
     kind === "transform" ||
     (kind === "effects" && nodeAt(def, "effect")["type"] !== "refinement") ||
-    overwrites.length > 0
+    overwritesIn(def).length > 0
   const part: Part = {
     ...structure,
     schema: Object(node),
     isMade: transforms || def["out"] !== undefined,
-    isTidied: kind === "string" && overwrites.every(({ tx }) => tidying.test(String(tx))),
+    isTidied: kind === "string" && !hasCustomOverwrite(def),
     mayAdd: transforms || kind === "catch" || def["transform"] !== undefined
   }
   if (node["_zod"] === undefined) return { ...part, output: undefined }

@@ -3,7 +3,16 @@
  * than the schema does, but never less: whatever is not understood here is "unknown".
  */
 import { kindOf } from "@reefkv/format/internal"
-import { called, linksOf, listOf, type Node, nodeAt, settledActions, zodKindOf } from "./libraries.ts"
+import {
+  called,
+  hasCustomOverwrite,
+  linksOf,
+  listOf,
+  type Node,
+  nodeAt,
+  settledActions,
+  zodKindOf
+} from "./libraries.ts"
 import { memoized, type Schema } from "./Part.ts"
 
 type ScalarType = "string" | "number" | "NaN" | "bigint" | "boolean" | "date" | "invalid date" | "null" | "undefined"
@@ -19,6 +28,8 @@ export type Output =
   | { readonly type: ScalarType; readonly literal?: unknown }
   /** An absent value gets a default. `make` is set if the library does not check that default. */
   | { readonly type: "default"; readonly make?: () => unknown }
+  /** Zod's `overwrite` should keep the type of the other outputs, but neither zod nor TypeScript enforces that. */
+  | { readonly type: "overwritten" }
   | ObjectOutput
   /** `items` are the first elements of a tuple, and `rest` describes all other elements. */
   | { readonly type: "array" | "map" | "set"; readonly items?: ReadonlyArray<Outputs>; readonly rest: Outputs }
@@ -43,6 +54,9 @@ export const basicTypeOf = (value: unknown): BasicType | undefined => {
   if (kind === "Date") return Number.isNaN(Number(value)) ? "invalid date" : "date"
   return kind === "Array" ? "array" : kind === "Map" ? "map" : kind === "Set" ? "set" : "object"
 }
+
+export const basicTypesOf = (outputs: ReadonlyArray<Output>): ReadonlyArray<BasicType> =>
+  outputs.flatMap(({ type }) => (type === "default" || type === "overwritten" || type === "unknown" ? [] : [type]))
 
 const unknown: ReadonlyArray<Output> = [{ type: "unknown" }]
 const anything: Outputs = () => unknown
@@ -142,7 +156,11 @@ const readerWith = (read: (node: Node) => ReadonlyArray<Output>): ((node: unknow
 /** Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
 const zod: (node: unknown) => Outputs = readerWith((node) => {
   const def = nodeAt(nodeAt(node, "_zod")["def"] ?? node["_def"])
-  const kind = zodKindOf(node)
+  const outputs = zodOutputs(zodKindOf(node), def)
+  return hasCustomOverwrite(def) ? [...outputs, { type: "overwritten" }] : outputs
+})
+
+const zodOutputs = (kind: string, def: Node): ReadonlyArray<Output> => {
   const inner = zod(def["innerType"])
   switch (kind) {
     case "object": {
@@ -196,7 +214,7 @@ const zod: (node: unknown) => Outputs = readerWith((node) => {
     default:
       return named(kind)
   }
-})
+}
 
 /** Source: valibot.dev/api, the properties of each schema. */
 const valibot: (node: unknown) => Outputs = readerWith((node) => {

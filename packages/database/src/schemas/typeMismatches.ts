@@ -6,7 +6,14 @@
 import { expandsBeyond } from "@reefkv/format/internal"
 import { isEqual } from "./compare.ts"
 import type { Schema } from "./Part.ts"
-import { type BasicType, basicTypeOf, type Output, type Outputs, statedOutputsOf } from "./statedOutputs.ts"
+import {
+  type BasicType,
+  basicTypeOf,
+  basicTypesOf,
+  type Output,
+  type Outputs,
+  statedOutputsOf
+} from "./statedOutputs.ts"
 import type { Path } from "./validated.ts"
 
 export interface TypeMismatch {
@@ -28,11 +35,16 @@ const mismatchesAt = (
 ): ReadonlyArray<TypeMismatch> => {
   // The encoding reports a cycle.
   if (parents.has(value) || outputs.some(({ type }) => type === "unknown")) return []
+  if (outputs.some(isOverwritten)) {
+    // The function may return another type, but only a failed conversion gives these two.
+    const stated = outputs.filter((one) => !isOverwritten(one))
+    return mismatchesAt(stated, value, path, parents).filter(({ found }) => found === "NaN" || found === "invalid date")
+  }
   const found = basicTypeOf(value)
   const isObject = typeof value === "object" && value !== null
   const candidates = outputs.filter((one) => one.type === found || (isObject && "isAnyObject" in one))
   if (candidates.length === 0) {
-    const expected = new Set(outputs.flatMap(({ type }) => (type === "default" || type === "unknown" ? [] : [type])))
+    const expected = new Set(basicTypesOf(outputs))
     const isOptional = expected.has("undefined")
     if (isOptional || expected.size === 0 || outputs.some((one) => isDefaultOf(one, found))) return []
     return [{ path, expected: [...expected], found }]
@@ -53,6 +65,8 @@ const mismatchesAt = (
   // An unchecked default may lack required fields too.
   return outputs.some((one) => one.type === "default" && isEqual(one.make?.(), value)) ? [] : fewest
 }
+
+const isOverwritten = ({ type }: Output): boolean => type === "overwritten"
 
 /** Zod does not check a default, so `z.number().default(NaN)` has NaN as an output. */
 const isDefaultOf = (output: Output, found: BasicType | undefined): boolean =>

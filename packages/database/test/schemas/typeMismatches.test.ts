@@ -319,6 +319,23 @@ test("valibot's wrappers can rule out null and undefined again", () => {
   expect(pathsIn(schema, {})).toEqual(["a", "b", "c"])
 })
 
+test.each([
+  ["null", z.string().check(z.overwrite((text: string | null) => text || null)), ""],
+  ["undefined", mini.string().check(mini.overwrite((text?: string) => text || undefined)), ""],
+  ["parsed JSON", z.string().overwrite((text) => JSON.parse(text)), "[1]"],
+  ["fewer fields", z.object({ a: z.int(), b: z.int() }).check(z.overwrite(({ a }) => ({ a }))), { a: 1, b: 2 }]
+])("an overwrite of zod may return %s", (_, field, input) => {
+  const schema = z.object({ field })
+  expect(pathsIn(schema, schema.parse({ field: input }))).toEqual([])
+})
+
+test("an overwrite of zod excuses neither NaN nor an invalid date, and trim excuses nothing", () => {
+  const fields = { cents: z.number().overwrite(Math.round), at: z.date().overwrite(counted), name: z.string().trim() }
+  const value = { cents: Number.NaN, at: invalidDate }
+  expect(pathsIn(z.object(fields), value)).toEqual(["cents", "at", "name"])
+  expect(pathsIn(z.object(fields).overwrite(counted), value)).toEqual(["cents", "at"])
+})
+
 test("each broken field is named by its path", () => {
   const schema = z.object({ id: z.string(), lines: z.array(z.object({ cents: z.int() })) })
   expect(pathsIn(schema, { lines: [{ cents: 1 }, { cents: Number.NaN }] })).toEqual(["id", "lines.1.cents"])
