@@ -368,6 +368,18 @@ feedTest("a client that leaves while a batch is written does not hold up the nex
   expect(reader.read()).toEqual(["INITIALIZED", "resolved 90"])
 })
 
+feedTest("a client that deregisters one request keeps its others", async (world, reader, pass) => {
+  reader.notify()
+  for (const requestId of [7, 8]) reader.register(0, { requestId })
+  await pass(1)
+  reader.read()
+  reader.input.request(ChangeDataRequest.create({ requestId: 7, request: { case: "deregister", value: {} } }))
+  await world.prewrite(10, { a: "1" })
+  await world.commit(10, 20, ["a"])
+  await pass(0)
+  expect(reader.read()).toEqual(["COMMITTED a 10-20 1"])
+})
+
 feedTest("after the last client has left, the feed no longer observes writes", async (world, reader, pass) => {
   const observer = observerOf(world)
   reader.register(0)
