@@ -41,12 +41,16 @@ export const migratedRow = async (
     return { value: await valueToStore(definition, row, join(rowsOf(collection), packed), added, computes), broken: [] }
   }
   const details = () => ({ collection, key: unpackKey(packed, keyTypes) })
-  const result = () => migrated(migrations, decodeValue(row.encoded), row.version, migrations.length, details)
-  const value = await withDefaults(schema, result(), added, true)
-  const mismatches = typeMismatchesIn(schema, value)
-  // Only rows with a mismatch pay for the comparison. It needs new copies: migrations and defaults work in place.
-  const isBroken = mismatches.length > 0 && differenceOf(decodeValue(row.encoded), result()) !== undefined
-  return { value, broken: isBroken ? mismatches : [] }
+  const migrate = () => migrated(migrations, decodeValue(row.encoded), row.version, migrations.length, details)
+  const first = await withDefaults(schema, migrate(), added, true)
+  if (typeMismatchesIn(schema, first).length === 0) return { value: first, broken: [] }
+  // Only such a row pays for a comparison with the original. It starts over, because defaults are added in place.
+  added?.splice(0)
+  const result = migrate()
+  // The row is decoded again, because a migration may change its argument.
+  const isChanged = differenceOf(decodeValue(row.encoded), result) !== undefined
+  const value = await withDefaults(schema, result, added, true)
+  return { value, broken: isChanged ? typeMismatchesIn(schema, value) : [] }
 }
 
 /** Throws CollectionError for the first of the fields, if there is one. */

@@ -81,6 +81,15 @@ describe("a repair", () => {
     ])
   })
 
+  test("does not excuse a broken result because another run changes nothing", async () => {
+    await using world = await shop()
+    let runs = 0
+    const unsteady = (row) => (row.name !== "tea" || ++runs % 3 === 1 ? toCents(row) : row)
+    await world.db.checkIndexes(products({ migrations: [unsteady] }), { repair: true })
+    const stored = products({ value: unchecked(), migrations: [(row) => row] })
+    expect(await world.db.in(stored).get("tea")).toEqual({ name: "tea", price: "4,50" })
+  })
+
   test("stores an invalid row that the migration has not changed", async () => {
     await using world = await shop()
     const value = product.extend({ stock: z.int().default(0) })
