@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, relative } from "node:path"
+import { scaled } from "../../packages/process/src/testing/deadlines.ts"
 import { exactly, withoutThreads } from "../runTests.ts"
 import type { Candidate } from "./candidates.ts"
 import type { Plant } from "./plantPreload.ts"
@@ -20,7 +21,7 @@ export interface Outcome {
 /**
  * Ends a test that waits for ever. An endless loop ends at the limit of CPU time, which does not depend on the load.
  */
-const timeoutMs = 60_000
+const timeoutMs = scaled(60_000)
 const cpuLimitSeconds = (tests: ReadonlyArray<Candidate>): number =>
   Math.ceil(10 + (3 * tests.reduce((sum, { cpuMs }) => sum + cpuMs, 0)) / 1_000)
 /** An endless loop that allocates must not take the machine's memory. Checked only on Linux. */
