@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
+import { scaled } from "../../process/src/testing/deadlines.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
 const readme = readFileSync(join(import.meta.dir, "../README.md"), "utf8")
@@ -25,6 +26,8 @@ test.each(examples.map((example, i) => [`example ${i + 1}`, example] as const))(
       .replaceAll('"@reefkv/client"', JSON.stringify(join(import.meta.dir, "../src/index.ts")))
       .replaceAll('"effect"', JSON.stringify(import.meta.resolve("effect")))
       .replaceAll("127.0.0.1:2379", address)
+      // The cluster has only just started, and the result must not depend on how busy the machine is.
+      .replaceAll(/timeoutMs: [\d_]+/g, `timeoutMs: ${scaled(60_000)}`)
       .replaceAll('"./data"', JSON.stringify(join(directory, "data")))
     writeFileSync(file, source)
     const log = spyOn(console, "log").mockImplementation(() => {})
