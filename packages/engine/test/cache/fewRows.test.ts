@@ -58,6 +58,13 @@ test.each([
   expect(rows.in(view)?.size).toBe(2)
 })
 
+test("a range delete drops the cached rows", () => {
+  const rows = new FewRows("lock")
+  expect(rows.in(viewOf(3, 1).view)?.size).toBe(3)
+  rows.onWrite({ type: "deleteFrom", cf: "lock", start: keyOf(1) })
+  expect(rows.in(viewOf(1, 1).view)?.size).toBe(1)
+})
+
 test("a corrupt row ends the caching and fails no read of other rows, but an I/O error is thrown", () => {
   const failing = (reason) => ({
     scan: () => {
