@@ -66,7 +66,9 @@ interface NewLock extends KeyResult {
 interface Request extends PrewriteOptions {
   /**
    * client-rust lists a key with CheckNotExists among the secondaries of an async commit, and may choose it as the
-   * primary key. Without a lock on that key, the commit that it has acknowledged would be rolled back.
+   * primary key. Without a lock on that key, the commit that it has acknowledged would be rolled back. A commit in one
+   * phase needs a record there too. Otherwise, after a lost reply, a later write of that key would make the repeated
+   * request fail, and the client would report a conflict for a transaction that has committed.
    */
   readonly locksCheckedKeys: boolean
   calculatesCommitTs: boolean
@@ -122,7 +124,7 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   const r: Request = {
     memory,
     commitTsMax: hasNoFallback ? TIMESTAMP_MAX : confirmedTsMax,
-    locksCheckedKeys: hasNoFallback && !request.tryOnePc,
+    locksCheckedKeys: hasNoFallback,
     txn,
     request,
     isRetry,

@@ -353,3 +353,83 @@ stageTest("an async commit that has inserted and deleted a key survives the deat
   expect(commitVersion).toBe(call.reply.minCommitTs)
   expect([await s.read("a"), await s.read("b")]).toEqual(["new", ""])
 })
+
+stageTest("a repeated one-phase commit succeeds after another write of the key that it has only checked", async (s) => {
+  const startTs = s.now()
+  const mutations = [
+    Mutation.create({ op: Op.CheckNotExists, key: bytes("a") }),
+    Mutation.create({ key: bytes("b"), value: bytes("new") })
+  ]
+  const fields = { useAsyncCommit: true, tryOnePc: true, mutations, secondaries: [bytes("a")] }
+  const lost = s.prewrite("b", startTs, fields)
+  await settle()
+  expect([await s.read("a"), await s.read("b")]).toEqual(["", "new"])
+  s.prewrite("a", s.now(), { tryOnePc: true })
+  await settle()
+  const repeated = s.prewrite("b", startTs, fields)
+  await settle()
+  expect(repeated.reply).toEqual(lost.reply)
+  expect(await s.read("a")).toBe("new")
+})
+
+stageTest("a store that is elected again during the wait commits above the reads of the other leader", async (s) => {
+  const startTs = s.now()
+  await s.readAt("other", s.now())
+  s.scheduler.isSilent = true
+  const call = s.prewrite("k", startTs, { tryOnePc: true })
+  await settle()
+  const readElsewhereTs = s.now()
+  s.world.router.loseLeadership(1)
+  while (s.scheduler.unanswered.length > 0) await s.answer()
+  expect(await s.finish("k", startTs, call)).toBeGreaterThan(readElsewhereTs)
+})
+
+stageTest("all waits of one request have one end", async (s) => {
+  const startTs = s.now()
+  await s.readAt("other", s.now())
+  s.scheduler.isSilent = true
+  const call = s.prewrite("k", startTs, { tryOnePc: true })
+  await s.pass(schedulerWaitMsMax - 100)
+  await s.readAt("other", s.now())
+  await s.answer()
+  expect(s.world.storage.stats().latchedKeys).toBe(1)
+  await s.pass(100)
+  expect(call.reply?.regionError.message).toContain("timed out waiting for a timestamp from the scheduler")
+})
+
+stageTest("a read one step ahead of the scheduler's answer delays the commit, without a busy loop", async (s) => {
+  const startTs = s.now()
+  await s.readAt("other", startTs + 2n)
+  const { asked } = s.scheduler
+  const call = s.prewrite("k", startTs, { tryOnePc: true })
+  await settle()
+  expect([call.reply, s.scheduler.asked - asked]).toEqual([undefined, 1])
+  await s.pass(50)
+  await s.finish("k", startTs, call)
+  expect(await s.read("k")).toBe("new")
+})
+
+stageTest("a read that the scheduler has confirmed delays no further commit", async (s) => {
+  const [firstTs, secondTs] = [s.now(), s.now()]
+  await s.readAt("other", s.now())
+  s.prewrite("a", firstTs, { tryOnePc: true })
+  await settle()
+  await s.read("other")
+  s.scheduler.isSilent = true
+  const call = s.prewrite("b", secondTs, { tryOnePc: true })
+  await settle()
+  await s.finish("b", secondTs, call)
+})
+
+stageTest("client-go keeps its async commit on a store with a slow clock, and locks no checked key", async (s) => {
+  s.scheduler.ms += 5_000
+  const startTs = s.now()
+  const mutations = [
+    Mutation.create({ key: bytes("a"), value: bytes("new") }),
+    Mutation.create({ op: Op.CheckNotExists, key: bytes("b") })
+  ]
+  const call = s.prewrite("a", startTs, { useAsyncCommit: true, mutations, minCommitTs: startTs + 1n })
+  await settle()
+  expect(call.reply.minCommitTs).toBeGreaterThan(startTs)
+  expect([await s.read("a"), await s.read("b")]).toEqual(["locked", ""])
+})
