@@ -62,6 +62,8 @@ for (const route of ["direct", "forwarded"]) {
           expect((yield* unary("go", method, fields)).code).toBe(GrpcCode.unavailable)
           router.refuseNext("write", undetermined)
           expect((yield* batch("own", name, method, fields)).value.regionError.undeterminedResult).toBeDefined()
+          router.refuseNext("write", undetermined)
+          expect((yield* unary("rust", method, fields)).regionError?.undeterminedResult).toBeDefined()
           router.refuseNext("write", { _tag: "NotLeader", regionId: 1, leader: undefined })
           expect((yield* batch("go", name, method, fields)).value.regionError.notLeader).toBeDefined()
           expect((yield* batch("go", name, method, fields)).value.regionError).toBeUndefined()

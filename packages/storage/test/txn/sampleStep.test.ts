@@ -46,5 +46,8 @@ test("every locked key is reported, and takes a place in the sample only if its 
   expect(await world.scan(30, { sampleStep: 2 })).toEqual(["a=old", "error", "d=old"])
   const context = { ...world.context(), committedLocks: [15n] }
   expect(await world.scan(30, { sampleStep: 2, context })).toEqual(["a=old", "c=old", "e=old"])
+  await world.prewrite(16, { c: undefined })
+  const withDelete = { ...context, committedLocks: [15n, 16n] }
+  expect(await world.scan(30, { sampleStep: 2, context: withDelete })).toEqual(["a=old", "d=old"])
   await world.close()
 })
