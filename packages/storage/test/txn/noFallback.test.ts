@@ -431,5 +431,7 @@ stageTest("client-go keeps its async commit on a store with a slow clock, and lo
   const call = s.prewrite("a", startTs, { useAsyncCommit: true, mutations, minCommitTs: startTs + 1n })
   await settle()
   expect(call.reply.minCommitTs).toBeGreaterThan(startTs)
-  expect([await s.read("a"), await s.read("b")]).toEqual(["locked", ""])
+  s.prewrite("b", s.now(), { tryOnePc: true })
+  await settle()
+  expect([await s.read("a"), await s.read("b")]).toEqual(["locked", "new"])
 })
