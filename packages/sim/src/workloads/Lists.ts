@@ -90,6 +90,10 @@ export class Lists {
   }
 }
 
+interface Writer {
+  readonly put: (key: string, value: string) => void
+}
+
 type OnEnd = (outcome: TransactionRecord["outcome"], snapshot: ReadonlyArray<Step>, steps: ReadonlyArray<Step>) => void
 
 /**
@@ -167,7 +171,7 @@ export class Reading {
       if (options.keysOnly !== true) for (const [key, value] of found) this.found(key, value)
     })
   }
-  append(txn: Transaction, key: string, values: ReadonlyArray<string>, value: string): void {
+  append(txn: Writer, key: string, values: ReadonlyArray<string>, value: string): void {
     txn.put(key, [...values, value].join(" "))
     this.written.add(key)
     this.steps.push({ type: "append", key: nameOf(key), value })

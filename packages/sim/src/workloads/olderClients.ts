@@ -1,50 +1,23 @@
 /**
  * The workload `append`, beside readers that do not know async commit. One resolves locks as TiKV's Python client does, with Cleanup.
  * The other repeats CheckTxnStatus, as the Java and Rust clients do. Their reads are checked with those of all other clients.
+ * Writers with the requests of the Rust client append to the same lists, beside a steady reader of the past.
  */
-import type { KvError, RegionReply, Routing, UnaryMethod } from "@reefkv/client/parts"
-import { makeSimTxnRouting } from "@reefkv/sim-world/internal"
-import type { CommandRequest } from "@reefkv/storage"
+import type { KvError, Routing } from "@reefkv/client/parts"
 import { type kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
-import { Effect, Exit, Result } from "effect"
+import { Effect, Result } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"
 import { append, appending } from "./append.ts"
+import { newTimestamp, send, startForeignClient } from "./foreignClient.ts"
 import { runListClients } from "./ListClient.ts"
 import type { Lists } from "./Lists.ts"
+import { startReaderOfThePast, startRustWriter } from "./rustWriters.ts"
 import { trouble } from "./trouble.ts"
 
 const { KvCheckTxnStatus, KvCleanup, KvGet, KvResolveLock } = services.Tikv.methods
-const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 const pauseMs = 5
 const lastReadMaxMs = 30_000
-
-const send = <Request extends CommandRequest, Response extends Pick<RegionReply, "regionError">>(
-  { runner }: Routing,
-  method: UnaryMethod<Request, Response>,
-  key: Uint8Array,
-  fields: Partial<Request>
-): Effect.Effect<Response, KvError> => {
-  const answer = runner.run<RegionReply & { readonly value: Response }>(
-    {
-      name: method.name,
-      key,
-      before: false,
-      write: false,
-      resend: true,
-      transport: {
-        kind: "unary",
-        send: (call, { context }, timeoutMs) =>
-          Effect.map(call(method, method.request.create({ ...fields, context }), timeoutMs), (value) => ({
-            regionError: value.regionError,
-            value
-          }))
-      }
-    },
-    settings.timeoutMs
-  )
-  return Effect.map(answer, ({ reply }) => reply.value)
-}
 
 /** Returns the commit timestamp, 0n for a rollback, or undefined if the reader must wait. */
 type FindEnd = (routing: Routing, lock: kvrpcpb.LockInfo, ts: bigint) => Effect.Effect<bigint | undefined, KvError>
@@ -72,12 +45,11 @@ const startReader = (
   findEnd: FindEnd,
   isOver: () => boolean
 ): (() => boolean) => {
-  const { clients: host, rpc, scheduler, world } = run.cluster
-  const rng = world.rng(`older client ${name}`)
+  const rng = run.world.rng(`older client ${name}`)
   const get = Effect.fnUntraced(function* (routing: Routing, key: Uint8Array) {
     for (;;) {
       yield* Effect.sleep(pauseMs)
-      const version = yield* routing.pd.timestamp(routing.runner.nowMs() + settings.timeoutMs)
+      const version = yield* newTimestamp(routing)
       const { error, notFound, value } = yield* send(routing, KvGet, key, { key, version })
       if (error === undefined) return notFound ? undefined : value
       // A delayed read can fall below the safe point.
@@ -88,9 +60,7 @@ const startReader = (
       yield* send(routing, KvResolveLock, key, { startVersion: error.locked.lockVersion, commitVersion })
     }
   })
-  const reads = Effect.gen(function* () {
-    const hostOf = (storeId: number) => run.cluster.storeOf(storeId)?.host
-    const routing = yield* makeSimTxnRouting({ host, scheduler, rpc, hostOf }, settings)
+  const reads = Effect.fnUntraced(function* (routing: Routing) {
     while (!isOver()) {
       const reading = lists.begin(name)
       const key = lists.someKey(rng)
@@ -98,16 +68,12 @@ const startReader = (
       reading.end(Result.isSuccess(result) ? "committed" : "failed")
     }
   })
-  const fiber = host.fork(Effect.scoped(reads))
-  fiber.addObserver((exit) => {
-    if (Exit.isFailure(exit)) world.fail(`${name}: ${exit.cause}`)
-  })
-  return () => fiber.pollUnsafe() !== undefined
+  return startForeignClient(run, name, reads)
 }
 
 export const olderClients: Workload = {
   name: "older-clients",
-  what: "the transactions of append, beside readers that resolve locks without knowing async commit",
+  what: "the transactions of append, beside readers that do not know async commit and writers that cannot fall back",
   options: append.options,
   play: (run) => {
     const usual = appending(run)
@@ -117,11 +83,16 @@ export const olderClients: Workload = {
       const ends = Object.entries(readers).map(([name, findEnd]) =>
         startReader(run, lists, name, findEnd, () => isOver)
       )
+      ends.push(
+        startRustWriter(run, lists, "rust 1", () => isOver),
+        startRustWriter(run, lists, "rust 2", () => isOver),
+        startReaderOfThePast(run, lists, "past", () => isOver)
+      )
       trouble(run, { acting })
       isOver = true
       run.nemesis.calm()
-      const waiting = () => (ends.every((hasEnded) => hasEnded()) ? undefined : "a reader still waits for a lock")
-      run.until("the older clients have their values", waiting, lastReadMaxMs)
+      const waiting = () => (ends.every((hasEnded) => hasEnded()) ? undefined : "a client still waits")
+      run.until("the older clients have ended", waiting, lastReadMaxMs)
     })
   }
 }

@@ -29,8 +29,8 @@ for (const seed of [3, 5, 9]) {
 // Any change of the code changes what a seed does. So these tests take as many seeds as they need, usually one or two.
 const seedsMax = 12
 
-test("readers that do not know async commit meet its locks, and undo no commit", () => {
-  let missing = ["cleanups", "statusChecks", "killedClients"]
+test("readers that do not know async commit meet its locks, and no commit of any client is undone", () => {
+  let missing = ["cleanups", "statusChecks", "killedClients", "rustAsyncCommits", "rustOnePhase"]
   for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
     const { counts, failure } = runSeed(olderClients, seed)
     expect(failure).toBeUndefined()

@@ -1,0 +1,138 @@
+/**
+ * Writers that append to lists with the requests of client-rust 0.4.0. Its prewrites have neither `min_commit_ts` nor
+ * `max_commit_ts`, and it cannot fall back to two phases, so a reply without a commit timestamp fails the run. Reads of
+ * the past make a store fall back for other clients, so a reader sends them all the time.
+ */
+import type { KvError, Routing, TxnClientService } from "@reefkv/client/parts"
+import { makeSimTxnClient, type Rng } from "@reefkv/sim-world/internal"
+import { kvrpcpb, services } from "@reefkv/wire"
+import { Effect, Result, type Scope } from "effect"
+import type { TransactionRecord } from "../checkers/isolation.ts"
+import type { Run } from "../Run.ts"
+import { newTimestamp, send, settings, startForeignClient } from "./foreignClient.ts"
+import type { Lists, Reading } from "./Lists.ts"
+
+const { KvBatchRollback, KvCommit, KvPessimisticLock, KvPrewrite } = services.Tikv.methods
+const writerPauseMs = 20
+const readerPauseMs = 10
+/** Shorter than the client's 3 s, so that locks also expire while their prewrites wait. */
+const lockTtl = 300
+const keysMax = 3
+/** Shares of transactions. */
+const pessimistic = 0.3
+const withOnePhase = 0.5
+const withAbsentKey = 0.1
+
+type Outcome = TransactionRecord["outcome"]
+
+interface Commit {
+  readonly startVersion: bigint
+  /** 0n in an optimistic transaction. */
+  readonly forUpdateTs: bigint
+  /** The first one has the primary key. */
+  readonly mutations: ReadonlyArray<kvrpcpb.Mutation>
+  readonly tryOnePc: boolean
+}
+
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
+
+/** Reads go through our own client, which resolves the locks that they meet. */
+const makeReader = ({ cluster }: Run): Effect.Effect<TxnClientService, KvError, Scope.Scope> => {
+  const { clients: host, rpc, scheduler } = cluster
+  return makeSimTxnClient({ host, scheduler, rpc, hostOf: (storeId) => cluster.storeOf(storeId)?.host }, settings)
+}
+
+const drawCommit = Effect.fnUntraced(function* (client: TxnClientService, lists: Lists, reading: Reading, rng: Rng) {
+  const snapshot = client.snapshot()
+  const mutations: Array<kvrpcpb.Mutation> = []
+  const put = (key: string, value: string): void => {
+    mutations.push(kvrpcpb.Mutation.create({ op: kvrpcpb.Op.Put, key: bytesOf(key), value: bytesOf(value) }))
+  }
+  for (const key of new Set(Array.from({ length: rng.between(1, keysMax) }, () => lists.someKey(rng)))) {
+    reading.append({ put }, key, yield* reading.get(snapshot, key), lists.newValue(key))
+  }
+  const startVersion = yield* snapshot.timestamp
+  const isPessimistic = rng.chance(pessimistic)
+  // The client sends this for a key that a transaction has inserted and deleted again.
+  if (!isPessimistic && rng.chance(withAbsentKey))
+    mutations.push(kvrpcpb.Mutation.create({ op: kvrpcpb.Op.CheckNotExists, key: bytesOf(`list-${startVersion}`) }))
+  // A lock at the start timestamp fails if the list has changed since it was read.
+  const forUpdateTs = isPessimistic ? startVersion : 0n
+  const tryOnePc = mutations.length === 1 && rng.chance(withOnePhase)
+  return { startVersion, forUpdateTs, mutations, tryOnePc } satisfies Commit
+})
+
+/** Sends one request for each key, as the client does for large values. Returns undefined after a key error. */
+const prewrite = Effect.fnUntraced(function* (run: Run, routing: Routing, commit: Commit) {
+  const { forUpdateTs, mutations, startVersion, tryOnePc } = commit
+  const [primaryLock, ...secondaries] = mutations.map(({ key }) => key) as [Uint8Array, ...Array<Uint8Array>]
+  const shared = { startVersion, forUpdateTs, primaryLock, lockTtl }
+  for (const { key } of forUpdateTs === 0n ? [] : mutations) {
+    const lock = kvrpcpb.Mutation.create({ op: kvrpcpb.Op.PessimisticLock, key })
+    const { errors } = yield* send(routing, KvPessimisticLock, key, { ...shared, mutations: [lock] })
+    if (errors.length > 0) return undefined
+  }
+  const pessimisticActions = forUpdateTs === 0n ? [] : [kvrpcpb.PrewriteRequest_PessimisticAction.DO_PESSIMISTIC_CHECK]
+  const fields = { ...shared, secondaries, pessimisticActions, tryOnePc, useAsyncCommit: true }
+  const replies = yield* Effect.forEach(
+    mutations,
+    (mutation) => send(routing, KvPrewrite, mutation.key, { ...fields, mutations: [mutation] }),
+    { concurrency: "unbounded" }
+  )
+  if (replies.some(({ errors }) => errors.length > 0)) return undefined
+  const timestamps = replies.map(({ minCommitTs, onePcCommitTs }) => (tryOnePc ? onePcCommitTs : minCommitTs))
+  if (timestamps.includes(0n)) run.world.fail(`a prewrite of ${startVersion} was answered without a commit timestamp`)
+  return timestamps.sort((a, b) => Number(a - b)).at(-1)
+})
+
+const finish = Effect.fnUntraced(function* (run: Run, routing: Routing, commit: Commit) {
+  const { mutations, startVersion, tryOnePc } = commit
+  const commitVersion = yield* prewrite(run, routing, commit)
+  if (commitVersion === undefined) {
+    for (const { key } of mutations) {
+      const { error } = yield* send(routing, KvBatchRollback, key, { startVersion, keys: [key] })
+      if (error !== undefined) return "unknown"
+    }
+    return "failed"
+  }
+  run.count(tryOnePc ? "rustOnePhase" : "rustAsyncCommits")
+  // The client has reported success by now, and only logs the errors of these requests.
+  for (const { key } of tryOnePc ? [] : mutations)
+    yield* Effect.result(send(routing, KvCommit, key, { startVersion, commitVersion, keys: [key] }))
+  return "committed"
+})
+
+/** Commits until `isOver`. Returns a function that is true when the last transaction has ended. */
+export const startRustWriter = (run: Run, lists: Lists, name: string, isOver: () => boolean): (() => boolean) => {
+  const rng = run.world.rng(`older client ${name}`)
+  const writes = Effect.fnUntraced(function* (routing: Routing) {
+    const client = yield* makeReader(run)
+    while (!isOver()) {
+      yield* Effect.sleep(writerPauseMs)
+      const reading = lists.begin(name)
+      const drawn = yield* Effect.result(drawCommit(client, lists, reading, rng))
+      const outcome: Outcome = Result.isFailure(drawn)
+        ? "failed"
+        : yield* Effect.orElseSucceed(finish(run, routing, drawn.success), () => "unknown" as const)
+      reading.end(outcome)
+    }
+  })
+  return startForeignClient(run, name, writes)
+}
+
+/** Reads with `snapshot({ timestamp })` until `isOver`. Returns a function that is true after the last read. */
+export const startReaderOfThePast = (run: Run, lists: Lists, name: string, isOver: () => boolean): (() => boolean) => {
+  const rng = run.world.rng(`older client ${name}`)
+  const reads = Effect.fnUntraced(function* (routing: Routing) {
+    const client = yield* makeReader(run)
+    while (!isOver()) {
+      yield* Effect.sleep(readerPauseMs)
+      const reading = lists.begin(name)
+      const read = Effect.flatMap(newTimestamp(routing), (timestamp) =>
+        reading.get(client.snapshot({ timestamp, fromReplicas: rng.chance(0.3) }), lists.someKey(rng))
+      )
+      reading.end(Result.isSuccess(yield* Effect.result(read)) ? "committed" : "failed")
+    }
+  })
+  return startForeignClient(run, name, reads)
+}
