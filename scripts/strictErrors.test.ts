@@ -35,6 +35,9 @@ test("other errors are matched as usual, and so is a TypeError that the test nam
   expect(call).toThrow("onEvent")
   expect(call).not.toThrow("other")
   expect(() => engine.splitKeys()).toThrow(TypeError)
+  const quoted = `migration 1 has failed: TypeError: ${messageOf(() => engine.splitKeys())}`
+  expect(quoted).toContain("has failed: TypeError")
+  await expect(Promise.reject(new Error(quoted))).rejects.toThrow(/has failed: TypeError/)
   await expect(Promise.resolve().then(call)).rejects.toThrow(/onEvent/)
   expect([1, 2]).toContain(2)
 })

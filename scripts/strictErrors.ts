@@ -24,6 +24,12 @@ const refuseBrokenCode = (received: unknown): void => {
   })
 }
 
+/** A text names the class when the product quotes the error of a program's function, such as a migration. */
+const namesClass = (expected: unknown): boolean =>
+  expected === TypeError ||
+  expected === ReferenceError ||
+  ((typeof expected === "string" || expected instanceof RegExp) && /(Type|Reference)Error/.test(String(expected)))
+
 type Matcher = (this: unknown, ...expected: ReadonlyArray<unknown>) => void
 
 interface Subject {
@@ -38,12 +44,12 @@ type StrictMatcher = (native: Matcher, self: unknown, subject: Subject, expected
 
 const ofText: StrictMatcher = (native, self, { isNot, received }, expected) => {
   // With `not`, a test searches a log for exactly such errors, or for a secret.
-  if (!isNot) refuseBrokenCode(received)
+  if (!isNot && !namesClass(expected[0])) refuseBrokenCode(received)
   Reflect.apply(native, self, expected)
 }
 
 const ofThrown: StrictMatcher = (native, self, { isNot, isOfPromise, received }, expected) => {
-  if (expected[0] === TypeError || expected[0] === ReferenceError) return Reflect.apply(native, self, expected)
+  if (namesClass(expected[0])) return Reflect.apply(native, self, expected)
   if (isOfPromise || typeof received !== "function") {
     refuseBrokenCode(received)
     return Reflect.apply(native, self, expected)
