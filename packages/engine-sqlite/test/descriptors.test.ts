@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readdirSync, readlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { WriteBatch } from "@reefkv/engine"
+import { EngineError, WriteBatch } from "@reefkv/engine"
 import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { BulkLoad } from "../src/BulkLoad.ts"
@@ -10,6 +10,7 @@ import { makeSqliteStore } from "../src/index.ts"
 import { peekSqlite } from "../src/peek.ts"
 import { sqliteRemains } from "../src/salvage/data.ts"
 import { logRemains } from "../src/salvage/log.ts"
+import { createFile, dataRole } from "../src/storeFile.ts"
 import { newPath } from "./temporary.ts"
 
 const pathOf = (fd: string): string => {
@@ -28,7 +29,7 @@ const openFilesIn = (directory: string) =>
     .map(pathOf)
     .filter((path) => path.startsWith(directory) && !/journal\d \(deleted\)$/.test(path))
 
-test.skipIf(process.platform !== "linux")("no file stays open after a close, a tool or a refused open", () =>
+test.skipIf(process.platform !== "linux")("no file stays open after a close, a tool or a failed open", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
@@ -45,12 +46,19 @@ test.skipIf(process.platform !== "linux")("no file stays open after a close, a t
         writeFileSync(join(directory, "data.db"), Buffer.alloc(8_192, 7))
         expect(yield* failureReason(open)).toBe("corrupt")
       })
+      const failedCreation = Effect.sync(() => {
+        const addDigests = () => {
+          throw new EngineError({ reason: "disk-full", message: "no space" })
+        }
+        expect(() => createFile(join(directory, "new.db"), { ...dataRole, addDigests }, "id")).toThrow(EngineError)
+      })
       const steps = {
         work,
         peek: peekSqlite(directory, "store"),
         load: Effect.sync(() => new BulkLoad(directory).close({ checkpoint: true })),
         dataRemains: Effect.sync(() => sqliteRemains(directory).close()),
         logRemains: Effect.sync(() => [...logRemains(directory)]),
+        failedCreation,
         refusedOpen
       }
       for (const [name, step] of Object.entries(steps)) {
