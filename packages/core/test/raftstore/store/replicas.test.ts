@@ -44,7 +44,7 @@ test("a replica halts if its leader sends another entry for an index that it has
       })
       const { id: regionId, regionEpoch } = region
       b.router.onRaftMessages([raft_serverpb.RaftMessage.create({ regionId, regionEpoch, fromPeer, toPeer, message })])
-      yield* b.forMs(1)
+      yield* b.until("B has halted", () => peerOn(b).damaged !== undefined)
       expect(b.router.region(regionId)?.damage).toStartWith("it has committed other entries than its leader")
     })
   ))
@@ -111,7 +111,8 @@ test("a leader reports the store whose voter does not keep up", () =>
       hold(({ message, toPeer }) => toPeer?.storeId === c.storeId && (message?.entries.length ?? 0) > 0)
       expect(yield* a.write("k")).toBe("Written")
       expect(lagging()).toEqual([])
-      yield* a.forMs(5_000)
+      yield* a.forMs(3_000)
+      yield* a.until("a voter lags", () => lagging().length > 0)
       expect(lagging()).toMatchObject([{ storeId: c.storeId, laggingRegions: 1 }])
     })
   ))

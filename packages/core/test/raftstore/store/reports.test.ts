@@ -140,7 +140,7 @@ test("a new leader of the scheduler gets a heartbeat of each region at once", ()
       yield* store.forMs(300)
       const before = heartbeats
       onNewLeader()
-      yield* store.forMs(20)
+      yield* store.until("a heartbeat of the region", () => heartbeats > before, 200)
       expect(heartbeats).toBe(before + 1)
     })
   ))

@@ -46,9 +46,10 @@ test("an only copy reports the damage that its split check meets, and keeps serv
           })
         })
       })
-      yield* store.forMs(100)
+      yield* store.until("no split check runs", () => !peerOn(store).splitCheckPending)
       isDamaged = true
       yield* inLoop(store, () => startSplitCheck(store.state, peerOn(store), "size"))
+      yield* store.until("the split check has ended", () => !peerOn(store).splitCheckPending)
       expect(store.events.filter(({ type }) => type === "PeerDamaged")).toMatchObject([{ isServing: true }])
       expect(yield* store.write("k")).toBe("Written")
     })

@@ -53,6 +53,13 @@ export const peerOn = (store: OneStore, key = "k") => store.state.peers.get(stor
 
 /** Runs `run` in a pass of the store's loop. */
 export const inLoop = (store: OneStore, run: () => void) => {
-  store.state.mailbox.put({ type: "result", run })
-  return store.forMs(1)
+  let hasRun = false
+  store.state.mailbox.put({
+    type: "result",
+    run: () => {
+      run()
+      hasRun = true
+    }
+  })
+  return store.until("the loop has taken the task", () => hasRun)
 }
