@@ -17,8 +17,8 @@ import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
 /** Rows of one event-loop tick: about 2 ms. A memtable with fewer is committed on the calling thread. */
 const rowsPerYield = 512
 /**
- * A commit can collide with a checkpoint that changes RocksDB's own memtables; then it is retried, at most this many
- * times.
+ * A commit can collide with a checkpoint that changes RocksDB's own memtables; then it is retried. This is the maximum
+ * number of attempts.
  */
 const commitsMax = 5
 

@@ -13,7 +13,10 @@ const { cacheBytes, path, statements }: WorkerFile = workerData
 const db = connect(path, { cacheBytes, readonly: false })
 const servant = new FileServant(db, path, () => statements)
 
-/** The thread keeps nothing of a request, so this takes little time. Bun would wait for tens of megabytes of garbage. */
+/**
+ * Runs after each request, because Bun would let tens of megabytes of garbage accumulate. It is fast, because the
+ * thread retains nothing from a request.
+ */
 const collectGarbage =
   typeof Bun === "undefined" ? undefined : (process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")).edenGC
 

@@ -79,8 +79,8 @@ export const sharesOf = (bytes: number) => ({
   cacheBytes: (bytes * 3) / 64,
   rowCacheBytes: bytes / 8,
   versionCacheBytes: (bytes * 3) / 16,
-  // The next memtable gets half as much again. Each memtable changes most pages of a large index, so fewer and larger
-  // memtables are much cheaper.
+  // During a flush, the next memtable needs another half of this size. Each memtable changes most pages of a large
+  // index, so fewer and larger memtables are much cheaper.
   tableBytes: Math.min((bytes * 3) / 8, tableBytesMax),
   entryCacheBytes: (bytes * 3) / 64,
   workerCacheBytes: bytes / 64,

@@ -72,7 +72,9 @@ export const peekSqlite = Effect.fnUntraced(function* (
   return peekInto(db, path, data)
 })
 
-/** Reads only the heads, unless a file that the store may need is absent. */
+/**
+ * Checks only the headers of the journal files. If a file that the store may need is missing, reads the whole journal.
+ */
 const checkJournals = (
   path: string,
   info: FileInfo,

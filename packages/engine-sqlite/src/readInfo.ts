@@ -1,9 +1,9 @@
 /**
  * Reads the table `store_info` of either file.
  *
- * In `raft.db`, `last_record` is the last journal record that `raft_group` reflects. `unmoved_records` counts the
- * records, ending with that one, whose entries are only in the journal. `next_seq` is the sequence number of the first
- * of those entries. Rows from it on are left from an interrupted transfer, and are ignored.
+ * In `raft.db`, `last_record` is the last journal record that `raft_group` reflects. The last `unmoved_records` records
+ * up to that one have their entries only in the journal. `next_seq` is the sequence number of the first of those
+ * entries. Rows from it on are left from an interrupted transfer, and are ignored.
  */
 import type { Database } from "better-sqlite3"
 import { readDigestHeader } from "./digest/digestHeader.ts"
@@ -27,7 +27,7 @@ export const readInfo = (db: Database): { readonly pairId: string | undefined; r
   const info = new Map(prepareRows<readonly [string, string]>(db, allInfo()).all())
   const number = (name: string): number => Number(info.get(name) ?? 0)
   const progress = {
-    // If the page of `store_info` is outdated, the journal continues after the copy of this number in the digests.
+    // The digests have a copy of this number, which is higher if the page of `store_info` is outdated.
     lastBatch: Math.max(number("last_batch"), readDigestHeader(db)?.lastBatch ?? 0),
     lastRecord: number("last_record"),
     lastMoved: number("last_record") - number("unmoved_records"),

@@ -14,7 +14,10 @@ import { createFiles, dataRole, type FileInfo, type FileRole, filePath, inspectF
 import { hasJournal, type JournalMemTable, readJournal } from "./table/Journal.ts"
 
 export interface OpenedDirectory {
-  /** What a crash has left in the journals. The engine and the log take theirs out, because it holds whole files in memory. */
+  /**
+   * What a crash has left in the journals. The engine and the log empty these arrays, because the items keep whole
+   * files in memory.
+   */
   readonly memtables: Array<JournalMemTable>
   readonly records: Array<JournalRecord>
   /** Releases the locks. Call it after all files are closed. */
@@ -69,7 +72,8 @@ const checkUnchanged = (directory: string, roles: ReadonlyArray<FileRole>) => {
 
 /**
  * Even a reader creates SQLite's log, and rebuilds the log's index after a crash. So the index is moved aside, and the
- * returned function restores both. No process writes meanwhile, because the caller has the lock.
+ * returned function restores the log and the index to their earlier state. No process writes meanwhile, because the
+ * caller has the lock.
  */
 export const keepLogFiles = (path: string): (() => void) => {
   const [log, index, aside] = [`${path}-wal`, `${path}-shm`, `${path}-shm.aside`]

@@ -1,8 +1,8 @@
 /**
  * Majorities of one set of voters and of the two halves of a joint configuration (Raft thesis 4.3).
  *
- * An empty set has index +Infinity and a won vote. So a configuration that is not joint can be handled as a joint one with
- * an empty outgoing half.
+ * For an empty set, the majority index is +Infinity and every vote is won. So a configuration that is not joint can be
+ * handled as a joint one with an empty outgoing half.
  */
 
 export type VoteResult = "won" | "lost" | "pending"
@@ -29,7 +29,10 @@ export function majorityValue(values: number[], count: number): number {
   return values[count - majoritySize(count)]!
 }
 
-/** Result of a vote in one set. `votes` holds true for a granted and false for a rejected vote; absent voters are open. */
+/**
+ * Result of a vote in one set. `votes` holds true for a granted and false for a rejected vote; voters without an entry
+ * have not answered yet.
+ */
 export function majorityVote(voters: ReadonlyArray<number>, votes: ReadonlyMap<number, boolean>): VoteResult {
   if (voters.length === 0) return "won"
   let granted = 0

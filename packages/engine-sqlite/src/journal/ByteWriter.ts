@@ -1,8 +1,8 @@
 const firstBytes = 16 * 1024
 
-/** A buffer that a large record has grown beyond this size is not reused. */
 import { isBytes } from "@reefkv/engine"
 
+/** A buffer that a large record has grown beyond this size is not reused. */
 const keptBytesMax = 4 * 1024 * 1024
 
 /** Builds a record of little-endian numbers and bytes, in a buffer that grows and is reused after `reset`. */

@@ -132,7 +132,7 @@ export class DataReclaimer {
       this.memtable = { firstBatch: active.firstBatch, steps: 0, deletedBefore: this.deletedAtStep }
     this.deletedAtStep = deletedBytes()
     if (memtables.frozen !== undefined) return true
-    // Steps that do work follow each other closely, so the first step that sees a memtable only counts itself.
+    // Steps that do work follow each other closely, so the first step that sees a memtable never flushes it.
     if (active.isEmpty || this.memtable.steps++ === 0) return false
     const deleted = this.deletedAtStep - this.memtable.deletedBefore
     if (deleted > (isShort ? worthBytes : Math.max(worthBytes, usedBytes / 8))) return true

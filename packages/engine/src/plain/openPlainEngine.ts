@@ -28,7 +28,7 @@ const errorOf = (kind: string, path: string, what: string, cause: unknown): Engi
   return new EngineError({ reason: reasons[String(codeOf(cause))] ?? "io", message, path, cause })
 }
 
-/** Threads of the engine can delete files and folders meanwhile. */
+/** The size of a file or folder. The engine's threads can delete files during the walk, and those count as 0. */
 const bytesIn = (path: string): number => {
   try {
     const stats = statSync(path)
@@ -55,7 +55,10 @@ class PlainService implements EngineService {
   private writes = 1
   private syncedWrites = 0
   private isClosed = false
-  /** A failed write may be half applied, and a second fsync can succeed although the first has lost data. So both are final. */
+  /**
+   * A failed write may be half applied, and a second fsync can succeed although the first has lost data. So after
+   * either failure, all later calls fail.
+   */
   private failure: EngineError | undefined
   private failedSync: EngineError | undefined
 
@@ -141,7 +144,10 @@ class PlainService implements EngineService {
     this.isClosed ? Effect.fail(closedError("engine", this.directory)) : this.syncUpTo(this.writes)
   )
 
-  /** Callers that wait together share the next sync. An interrupt cannot stop the engine's promise, so it waits too. */
+  /**
+   * Callers that wait together share the next sync. An interrupted caller also waits, because the engine's promise
+   * cannot be cancelled.
+   */
   private syncUpTo(wanted: number): Effect.Effect<void, EngineError> {
     const sync = Effect.tryPromise({
       try: async () => {

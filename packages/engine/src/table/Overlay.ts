@@ -49,7 +49,7 @@ export class Overlay {
     return this.current!.isDeleted
   }
 
-  /** Makes the value of the current entry that of `row`, without a copy. The entry must not be deleted. */
+  /** Points `row` at the current entry's value, without copying it. The entry must not be deleted. */
   pointAtValue(row: RowCursor): void {
     this.current!.pointAtValue(row)
   }

@@ -4,7 +4,7 @@
  * would accept.
  *
  * Leaders also leave the stores that the verdict avoids (health/Verdict.ts). Every request to their regions is slow
- * until then, so many of those transfers start at once, and `leaderScheduleLimit` stops them only if it is 0.
+ * until then. Those transfers therefore start in large batches, and `leaderScheduleLimit` stops them only if it is 0.
  */
 import type { StoreId } from "@reefkv/wire"
 import type { ClusterView, OperatorKind } from "../cluster/ClusterView.ts"

@@ -15,7 +15,7 @@ export interface RegionLoad {
 
 export const unknownLoad: RegionLoad = { readLoad: 0, writeLoad: 0, loadSeconds: 0 }
 
-/** The maximum weight of all earlier heartbeats relative to a new one. */
+/** In the average, all earlier heartbeats together count as at most this many seconds. */
 const loadSecondsMax = 6
 /** Intervals are whole seconds, so a shorter time gives no usable rate. A short burst must not move a region either. */
 const loadSecondsMin = 3

@@ -34,9 +34,9 @@ export interface SchedulerConfig {
   /** Most running merges that the merge checker has started; 0 turns it off. PD `merge-schedule-limit`. */
   readonly mergeScheduleLimit: number
   /**
-   * A region is merged into a neighbour only if it has at most so many bytes and keys; 0 turns the merge checker off. The two
-   * must also fit into one region of their stores, so these need no change for small regions. PD `max-merge-region-size` and
-   * `max-merge-region-keys`.
+   * A region is merged into a neighbour only if it has at most this many bytes and keys; 0 turns the merge checker off.
+   * The two must also fit into one region of their stores, so these need no change for small regions. PD
+   * `max-merge-region-size` and `max-merge-region-keys`.
    */
   readonly maxMergeRegionBytes: number
   readonly maxMergeRegionKeys: number

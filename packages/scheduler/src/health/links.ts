@@ -2,10 +2,7 @@
 import type { metapb } from "@reefkv/wire"
 import type { Fault, Floors, Subject } from "./Fault.ts"
 
-/**
- * A link counts as down after this time without a probe, or after `cutProbes` probes of a store that sends them less
- * often.
- */
+/** A link counts as down after this time without a probe, or after `cutProbes` probe intervals if that is longer. */
 const cutMsMin = 2_000
 const cutProbes = 6
 const lostPercentMin = 12

@@ -13,7 +13,10 @@ const named = (store: StoreInfo): Named => ({
   storeIds: [store.meta.id]
 })
 
-/** `stores`: without tombstones. `scheduler`: one that runs alone; a group compares the clocks of its members itself. */
+/**
+ * `stores` has no tombstones. `scheduler` is set only if it runs alone, because a group compares the clocks of its
+ * members itself.
+ */
 export const findStoreFaults = (
   stores: ReadonlyArray<StoreInfo>,
   verdict: Verdict,
@@ -32,7 +35,7 @@ export const findStoreFaults = (
   return [
     ...running.flatMap((store) => {
       const fault = verdict.faultOf(store.meta.id)
-      // A halted replica lags too, and has a line of its own.
+      // A halted replica lags too, and is reported as a separate problem.
       const isExplained = fault?.kind === "lagging-store" && (store.stats?.damagedRegionsId.length ?? 0) > 0
       return isExplained ? [] : faultProblems(store.meta.id, fault, namedOf)
     }),

@@ -1,7 +1,6 @@
 /**
- * The labels of a store come from its own settings and from an operator's requests. Those of requests are kept in a
- * record, so that they survive the store's restart. For a key that both have, the one that was given last counts, as in
- * PD.
+ * The labels of a store come from its own settings and from an operator's requests. Requested labels are kept in a
+ * record, so that they survive the store's restart. If both sources set a key, the later value wins, as in PD.
  */
 import { decode, encode, metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -1,7 +1,7 @@
 /**
- * Proposes requests to Raft. The writes that a peer accepts in one pass of the loop become one entry, or several if they are
- * larger than `batchedEntryBytesMax`. So many callers share one encoding, one append and one message per follower. An admin
- * command is an entry of its own.
+ * Proposes requests to Raft. The writes that a peer accepts in one pass of the loop become one entry, or several if
+ * they are larger than `batchedEntryBytesMax`. In this way, many callers share one encoding, one append and one message
+ * per follower. An admin command is an entry of its own.
  */
 import { epochOf, type raft_cmdpb } from "@reefkv/wire"
 import type { ProposeRefusal, ProposeResult } from "../../raft/index.ts"

@@ -4,9 +4,7 @@
  * election.
  */
 
-/**
- * A stall counts as repeated if it begins within this time of the previous one. It is then reported for the same time.
- */
+/** A stall counts as repeated if it begins within this time of the previous one. It is then reported for this long. */
 const repeatMs = 10_000
 
 export class Stalls {

@@ -233,8 +233,8 @@ export const exchangeKeepAlives = (store: StoreState): void => {
 }
 
 /**
- * The store is silent or unreachable: wakes the hibernating peers of all regions that have a peer there, because that
- * peer may be the leader.
+ * The store is silent or unreachable: wakes the hibernating peers of all regions that have a peer there, whether or not
+ * that peer is the leader.
  */
 export const wakePeersOf = (store: StoreState, storeId: StoreId): void => {
   for (const peer of store.peers.values()) {

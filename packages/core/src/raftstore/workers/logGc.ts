@@ -56,7 +56,10 @@ const forcedOverLimits = 2
 /** A region without new entries keeps at most about this much of its log, however few entries that is. */
 export const quietLogBytes = 16 * 1024
 
-/** `read`: the first of `count` entries, read with a limit of `quietLogBytes`. */
+/**
+ * True if a log of `count` entries is larger than `quietLogBytes`. `read` is the result of reading the log with that
+ * byte limit.
+ */
 export const isOverQuietSize = (read: ReadonlyArray<{ readonly data: Uint8Array }>, count: number): boolean =>
   read.length < count || (read[0]?.data.length ?? 0) > quietLogBytes
 

@@ -59,7 +59,7 @@ export const splitCheck = (
 
 /** The pause between two slices of a large region. */
 const pauseMs = 8
-/** At this multiple of its limit, a region is growing faster than a scan with pauses can read it. */
+/** Above this multiple of its limit, a region is growing faster than a scan with pauses can read it. */
 const urgentAt = 2
 
 /** A sampled size can be slightly too low. So a sampled region is split once it reaches this share of its limit. */

@@ -4,8 +4,7 @@
  *
  *   probe   "can you merge?"    all answer ─▶ PrepareMerge
  *                               timeout ────▶ refused; nothing has changed
- *   frozen  "are you frozen?"   all confirm ─▶ every store is asked for CommitMerge; the one that leads the target
- *   proposes it
+ *   frozen  "are you frozen?"   all confirm ─▶ every store is asked for CommitMerge; the target's leader proposes it
  *                               timeout ─────▶ the same for AbortMerge
  *                               one reports that the merge has failed, or all that they have no target ─▶ RollbackMerge
  *
