@@ -63,7 +63,7 @@ export class Calls implements CallOwner {
       refuse(stream, GrpcCode.unimplemented, `the server has no method ${path}`)
       return
     }
-    if (!(encoding in decompressors)) {
+    if (!Object.hasOwn(decompressors, encoding)) {
       refuse(stream, GrpcCode.unimplemented, `requests compressed with ${encoding} are not supported`)
       return
     }

@@ -152,6 +152,8 @@ describe("requests", () => {
           "grpc-status": String(GrpcCode.unimplemented),
           "grpc-accept-encoding": "identity,deflate,gzip"
         })
+        const inherited = yield* call(path, { "grpc-encoding": "constructor" }, message(requestBytes, 1))
+        expect(inherited["grpc-status"]).toBe(String(GrpcCode.unimplemented))
         const unnamed = yield* call(path, {}, message(requestBytes, 1))
         expect(unnamed["grpc-status"]).toBe(String(GrpcCode.internal))
         const broken = yield* call(path, { "grpc-encoding": "gzip" }, message(requestBytes, 1))
