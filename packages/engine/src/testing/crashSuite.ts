@@ -180,7 +180,6 @@ export const crashSuite = (name: string, harness: CrashHarness): void => {
             before.engine.write(new WriteBatch().deleteFrom("default", bytes()), { sync: true })
           )
           expect(late).toMatchObject({ failure: expect.any(EngineError) })
-          expect(dumpView(after.engine.latest)).toEqual(dumpView(after.engine.latest))
           const twin = new NaiveState()
           twin.apply(numbered(1))
           expect(dumpView(after.engine.latest)).toEqual(twin.dump())
