@@ -116,7 +116,40 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     }
   }, 120_000)
 
-  test.concurrent("a start with a wrong list, host, port or directory is refused, and changes nothing", async () => {
+  test.concurrent("nodes go on at new addresses and at each other's, and a running client follows", async () => {
+    await using machines = makeMachines()
+    const { directoryOf, start, stop } = machines
+    const [before, after] = [
+      [51, 52, 53],
+      [52, 51, 54]
+    ]
+    const nodes = await Promise.all(before.map((machine) => start(machine, before)))
+    await awaitReplicasOn(51, nodes)
+    await using kv = await connect(addressOf(51), { apiVersion: "V2" })
+    await kv.transaction((tx) => tx.put("key", "value"))
+    await Promise.all(before.map(stop))
+    const moved = await Promise.all(
+      after.map((machine, i) => start(machine, after, { directory: directoryOf(before[i]) }))
+    )
+    expect(moved.map(({ store }) => store.storeId)).toEqual(nodes.map(({ store }) => store.storeId))
+    await awaitVoters(54, [51, 52, 54])
+    expect(`${Buffer.from(await kv.transaction((tx) => tx.get("key")))}`).toBe("value")
+  }, 120_000)
+
+  test.concurrent("with TLS only a server's certificate joins", async () => {
+    await using machines = makeMachines()
+    const { directoryOf, refuses, start } = machines
+    const folder = directoryOf("certificates")
+    await makeCertificateSet(folder, { hosts: [31, 32, 33].map(hostOf), clients: ["client"], days: 365 })
+    const tls = filesIn(folder, "server")
+    const [{ clusterId }] = await Promise.all([31, 32].map((machine) => start(machine, [31, 32], { tls })))
+    await refuses("does not accept this certificate as a server's", 33, [31], { tls: filesIn(folder, "client") })
+    expect((await start(33, [31], { tls })).clusterId).toBe(clusterId)
+  }, 120_000)
+
+  // All nodes of this file share one event loop. Beside the other clusters, a peer's greeting can time out, and a later
+  // check then refuses the start with another message.
+  test("a start with a wrong list, host, port or directory is refused, and changes nothing", async () => {
     await using machines = makeMachines()
     const { directoryOf, refuses, start, stop } = machines
     await refuses("192.0.2.1 is not an address of this machine", 10, [], { host: "192.0.2.1" })
@@ -147,37 +180,6 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     await refuses(`the data directory belongs to cluster ${other.clusterId}`, 13, [11])
     expect((await api(11, "members")).members).toHaveLength(3)
     expect((await api(11, "stores")).count).toBe(3)
-  }, 120_000)
-
-  test.concurrent("nodes go on at new addresses and at each other's, and a running client follows", async () => {
-    await using machines = makeMachines()
-    const { directoryOf, start, stop } = machines
-    const [before, after] = [
-      [51, 52, 53],
-      [52, 51, 54]
-    ]
-    const nodes = await Promise.all(before.map((machine) => start(machine, before)))
-    await awaitReplicasOn(51, nodes)
-    await using kv = await connect(addressOf(51), { apiVersion: "V2" })
-    await kv.transaction((tx) => tx.put("key", "value"))
-    await Promise.all(before.map(stop))
-    const moved = await Promise.all(
-      after.map((machine, i) => start(machine, after, { directory: directoryOf(before[i]) }))
-    )
-    expect(moved.map(({ store }) => store.storeId)).toEqual(nodes.map(({ store }) => store.storeId))
-    await awaitVoters(54, [51, 52, 54])
-    expect(`${Buffer.from(await kv.transaction((tx) => tx.get("key")))}`).toBe("value")
-  }, 120_000)
-
-  test.concurrent("with TLS only a server's certificate joins", async () => {
-    await using machines = makeMachines()
-    const { directoryOf, refuses, start } = machines
-    const folder = directoryOf("certificates")
-    await makeCertificateSet(folder, { hosts: [31, 32, 33].map(hostOf), clients: ["client"], days: 365 })
-    const tls = filesIn(folder, "server")
-    const [{ clusterId }] = await Promise.all([31, 32].map((machine) => start(machine, [31, 32], { tls })))
-    await refuses("does not accept this certificate as a server's", 33, [31], { tls: filesIn(folder, "client") })
-    expect((await start(33, [31], { tls })).clusterId).toBe(clusterId)
   }, 120_000)
 
   test("a node that leads the schedulers stops its store only when another one leads", async () => {
