@@ -10,7 +10,7 @@
  * A request can arrive more than once, also after the transaction has committed. Source: tikv
  * `src/storage/txn/{actions,commands}/prewrite.rs`.
  */
-import { equalBytes, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { equalBytes, kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { freeKeys } from "./freeKeys.ts"
 import {
   aborted,
@@ -64,12 +64,7 @@ interface NewLock extends KeyResult {
 }
 
 interface Request extends PrewriteOptions {
-  /**
-   * client-rust lists a key with CheckNotExists among the secondaries of an async commit, and may choose it as the
-   * primary key. Without a lock on that key, the commit that it has acknowledged would be rolled back. A commit in one
-   * phase needs a record there too. Otherwise, after a lost reply, a later write of that key would make the repeated
-   * request fail, and the client would report a conflict for a transaction that has committed.
-   */
+  /** A mutation with CheckNotExists gets a lock. See `listsCheckedKeys`. */
   readonly locksCheckedKeys: boolean
   calculatesCommitTs: boolean
   /** The lowest commit timestamp that can be calculated, unless a pessimistic lock demands a higher one. */
@@ -93,6 +88,24 @@ export interface Checked {
 /** True if the request has a timestamp from the scheduler that shows `ts` to be in the past. See rule 4 in CommitTimestamps.ts. */
 const isNewerThan = ({ forUpdateTs, minCommitTs, reads, startVersion }: kvrpcpb.PrewriteRequest, ts: bigint): boolean =>
   ts <= startVersion || ts < minCommitTs || ts <= forUpdateTs || ts <= (reads?.checkTs ?? 0n)
+
+/** client-rust sends this `txnSize` with every prewrite. Source: `new_prewrite_request`. */
+const rustTxnSize = 2n ** 64n - 1n
+
+/**
+ * True if the transaction counts a key with CheckNotExists among its keys, as client-rust does. Without a lock on that
+ * key, an acknowledged async commit would be rolled back. A commit in one phase needs a record there too. Otherwise a
+ * later write of that key would make a repeated request report a conflict for a transaction that has committed.
+ *
+ * client-rust can omit the secondaries from a request without the primary key, and then only its `txnSize` shows this.
+ */
+const listsCheckedKeys = ({ mutations, primaryLock, secondaries, txnSize }: kvrpcpb.PrewriteRequest): boolean => {
+  if (txnSize === rustTxnSize) return true
+  const checked = mutations.filter(({ op }) => op === Op.CheckNotExists)
+  if (checked.length === 0) return false
+  const listed = new Set([primaryLock, ...secondaries].map(mapKey))
+  return checked.some(({ key }) => listed.has(mapKey(key)))
+}
 
 export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options: PrewriteOptions): Prewritten => {
   const { hasNoFallback = false, memory } = options
@@ -124,7 +137,7 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   const r: Request = {
     memory,
     commitTsMax: hasNoFallback ? TIMESTAMP_MAX : confirmedTsMax,
-    locksCheckedKeys: hasNoFallback,
+    locksCheckedKeys: hasNoFallback && listsCheckedKeys(request),
     txn,
     request,
     isRetry,

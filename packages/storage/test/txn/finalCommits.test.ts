@@ -51,8 +51,6 @@ const putTaken = async (s: Stage, ts: bigint) => {
 const checkTaken = (s: Stage) =>
   s.send("taken", KvPrewrite, {
     mutations: [kvrpcpb.Mutation.create({ op: kvrpcpb.Op.CheckNotExists, key: bytes("taken") })],
-    // As from client-go, whose checks leave no lock.
-    minCommitTs: startVersion + 1n,
     primaryLock: bytes("a"),
     startVersion,
     useAsyncCommit: true

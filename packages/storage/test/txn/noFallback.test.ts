@@ -435,3 +435,15 @@ stageTest("client-go keeps its async commit on a store with a slow clock, and lo
   await settle()
   expect([await s.read("a"), await s.read("b")]).toEqual(["locked", "new"])
 })
+
+for (const [client, txnSize, lockCount] of [
+  ["client-rust", 2n ** 64n - 1n, 1],
+  ["another client", 0n, 0]
+]) {
+  stageTest(`a check by ${client} that lists no secondaries leaves ${lockCount} locks`, async (s) => {
+    const mutations = [Mutation.create({ op: Op.CheckNotExists, key: bytes("b") })]
+    const call = s.prewrite("a", s.now(), { useAsyncCommit: true, mutations, txnSize })
+    const { locks } = await s.send(services.Tikv.methods.KvScanLock, { maxVersion: s.now(), limit: 10 })
+    expect([call.reply.errors, locks.length]).toEqual([[], lockCount])
+  })
+}
