@@ -106,8 +106,11 @@ const overwritesIn = (def: Node): ReadonlyArray<Node> =>
     .map((check) => nodeAt(check, "_zod", "def"))
     .filter(({ check }) => check === "overwrite")
 
-/** Whether the definition of a zod schema has an `overwrite` other than those that tidy a string. */
-export const hasCustomOverwrite = (def: Node): boolean => overwritesIn(def).some(({ tx }) => !tidying.test(String(tx)))
+const slugifying = /^\(?(\w+)\)? ?=> ?util\.slugify\(\1\)$/
+
+/** Whether the definition of a zod schema has an `overwrite` other than zod's own, which all return a string. */
+export const hasCustomOverwrite = (def: Node): boolean =>
+  overwritesIn(def).some(({ tx }) => !tidying.test(String(tx)) && !slugifying.test(String(tx)))
 
 /** Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
 const zod: Reader = readerWith((node) => {
@@ -122,7 +125,7 @@ const zod: Reader = readerWith((node) => {
     ...structure,
     schema: Object(node),
     isMade: transforms || def["out"] !== undefined,
-    isTidied: kind === "string" && !hasCustomOverwrite(def),
+    isTidied: kind === "string" && overwritesIn(def).every(({ tx }) => tidying.test(String(tx))),
     mayAdd: transforms || kind === "catch" || def["transform"] !== undefined
   }
   if (node["_zod"] === undefined) return { ...part, output: undefined }

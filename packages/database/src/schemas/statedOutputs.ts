@@ -127,8 +127,9 @@ const objectOf = (fields: Iterable<readonly [unknown, Outputs]>, rest: Outputs =
 const intersectionOf = (sides: ReadonlyArray<Outputs>): ReadonlyArray<Output> => {
   const all = sides.flatMap((side) => side())
   const objects = all.filter((one) => one.type === "object")
-  if (all.length !== sides.length || objects.length !== sides.length) return unknown
-  return [objectOf(objects.flatMap(({ fields }) => [...fields]))]
+  const overwrites = all.filter(({ type }) => type === "overwritten")
+  if (all.length - overwrites.length !== sides.length || objects.length !== sides.length) return unknown
+  return [objectOf(objects.flatMap(({ fields }) => [...fields])), ...overwrites]
 }
 
 /** The most wrappers, unions and lazy schemas around one value. A union that contains itself would have no end. */

@@ -348,3 +348,10 @@ test("the check ends for a cyclic value, and for schemas without an end", () => 
   const endless = () => z.union([z.number(), z.lazy(endless)])
   expect([pathsIn(common(z).lazy, cyclic), pathsIn(itself, 1), pathsIn(endless(), 1)]).toEqual([[], [], []])
 })
+
+test("zod's slugify excuses nothing, and an intersection with an overwrite still refuses NaN", () => {
+  expect(pathsIn(z.object({ slug: z.string().slugify() }), {})).toEqual(["slug"])
+  const both = z.intersection(z.object({ cents: z.number() }).overwrite(counted), z.object({ name: z.string() }))
+  expect(pathsIn(both, { cents: Number.NaN, name: "tea" })).toEqual(["cents"])
+  expect(pathsIn(both, { name: "tea" })).toEqual([])
+})
