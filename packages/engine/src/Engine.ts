@@ -134,7 +134,7 @@ export interface VerifiedStep {
   /**
    * Errors with the reason "corrupt" and with `cf`. One with `range` is a mismatch: rows in that range may be missing, outdated, or
    * back after their deletion, and reads do not notice. Its range can reach beyond the one that was asked for. One with `key` is a
-   * corrupt value, which also fails every read of it.
+   * corrupt value, which also fails every read of it. One with `range` and `isUnreadable` names rows that could not be compared.
    */
   readonly found: ReadonlyArray<EngineError>
 }
@@ -152,7 +152,11 @@ export interface Digests {
    * vouches for that read. Only a range delete clears a mismatch, for the keys that it covers.
    */
   readonly verify: (cf: ColumnFamily, range: KeyRange) => Effect.Effect<VerifiedStep, EngineError>
-  /** The mismatches that the engine has found since it was opened, without the parts that range deletes have cleared. Reads no file. */
+  /**
+   * The mismatches that the engine has found since it was opened, without the parts that range deletes have cleared. Reads no
+   * file. It also lists unreadable ranges (`isUnreadable`). Those are never stored, keep their digests, and leave the list when
+   * `verify` has compared them.
+   */
   readonly mismatches: () => ReadonlyArray<EngineError>
   /**
    * Names the keys at which the engine should start a new digest in the data families, so that a mismatch stays within one region.

@@ -81,6 +81,11 @@ export class EngineError extends Data.TaggedError("EngineError")<{
   readonly range?: { readonly start: Uint8Array; readonly end: Uint8Array } | undefined
   /** The group whose log or state is corrupt, if only that is lost. */
   readonly groupId?: number | undefined
+  /**
+   * With "corrupt": the database library could not read or parse a page, so nothing was compared. A failed read of a healthy
+   * disk looks the same, so this alone proves no damage, and a later check that passes disproves it.
+   */
+  readonly isUnreadable?: boolean | undefined
   readonly cause?: unknown
 }> {}
 
@@ -88,8 +93,8 @@ export class EngineError extends Data.TaggedError("EngineError")<{
 export const errorForEngine = (error: EngineError, kind: string | undefined): EngineError => {
   const message = adviceForEngine(error.message, kind)
   if (message === error.message) return error
-  const { cause, cf, groupId, key, path, range, reason } = error
-  return new EngineError({ reason, message, path, cf, key, range, groupId, cause })
+  const { cause, cf, groupId, isUnreadable, key, path, range, reason } = error
+  return new EngineError({ reason, message, path, cf, key, range, groupId, isUnreadable, cause })
 }
 
 export const closedError = (what: string, path?: string): EngineError =>
