@@ -121,7 +121,7 @@ export class SimMember implements SchedulerProcess {
     const { world } = this.env
     const error = Cause.squash(cause)
     const message = error instanceof Error ? error.message : String(error)
-    const isOfDisk = this.disk.mayHaveFailed && isOfEngine(error)
+    const isOfDisk = (this.disk.mayHaveFailed || this.disk.hasFailedRead) && isOfEngine(error)
     world.log(`${this.host.name} ends: ${message}`)
     this.kill(false)
     this.restartAtMs = world.nowMs + killedMs / 4

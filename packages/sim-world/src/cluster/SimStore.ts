@@ -172,7 +172,7 @@ export class SimStore {
       return
     }
     this.diskFailures++
-    if (error instanceof EngineError && error.reason === "corrupt") this.isLost = true
+    if (error instanceof EngineError && error.reason === "corrupt" && this.disk.hasRotted) this.isLost = true
     world.log(`${this.host.name} ends: its disk failed, or the scheduler does not answer`)
     this.kill(false)
   }
@@ -195,7 +195,7 @@ export class SimStore {
     const { env, host, disk } = this
     const self = this
     return Effect.gen(function* () {
-      const open: OpenDisk = yield* disk.open(host)
+      const open = yield* disk.open(host)
       const client = yield* schedulerClientOver(yield* connectToPd(host, env.scheduler(), env.net.rpc))
       const { reportResolved, ...asking } = client
       let isHandingOver = false
@@ -237,7 +237,7 @@ export class SimStore {
           const ts = env.scheduler().service?.tsoUnsafe(1)
           return ts && composeTimestamp(ts.physical, ts.logical)
         },
-        wrapRouter: (plain, handle) => self.observe(plain, handle, open),
+        wrapRouter: (plain, handle) => self.observe(plain, handle, open.reliable),
         transport: Effect.sync(() => makeTransport(host, env.net)),
         deadlocks: makeDeadlockLink({ scheduler: client, connect: connectOver(host, env.net) }),
         others: otherStoresOf(host, env.net),
@@ -296,7 +296,8 @@ const otherStoresOf = (host: Host, { hostOf, rpc }: StoreNetwork): OtherStores =
 
 const isFailureOfTheWorld = (error: unknown, disk: SimDisk): boolean => {
   if (error instanceof EngineError) {
-    return (error.reason === "io" && disk.mayHaveFailed) || (error.reason === "corrupt" && disk.hasRotted)
+    if (error.reason === "corrupt") return disk.hasRotted || disk.hasFailedRead
+    return error.reason === "io" && disk.mayHaveFailed
   }
   if (typeof error !== "object" || error === null) return false
   // The scheduler has not answered for a long time. The process ends, and is started again.

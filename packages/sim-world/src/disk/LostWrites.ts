@@ -1,6 +1,8 @@
 /**
  * The digests of a simulated disk. They keep no sums: the disk remembers which writes it has lost, and a check finds those in its
  * range. As with the SQLite engine, a restart forgets what was found, and only a range delete clears a mismatch.
+ *
+ * A digest whose rows cannot be read is listed as unreadable until a check has compared it. That is not stored either.
  */
 import {
   type ColumnFamily,
@@ -11,9 +13,10 @@ import {
   type WriteOp
 } from "@reefkv/engine"
 import { damagedRange } from "@reefkv/engine/internal"
-import { compareBytes, compareEnds, EMPTY, nextKey, rangesOverlap } from "@reefkv/wire"
+import { compareBytes, compareEnds, EMPTY, hex, nextKey, rangesOverlap } from "@reefkv/wire"
 import { Effect } from "effect"
 import { batchOf } from "./DiskCall.ts"
+import { ReadErrors } from "./ReadErrors.ts"
 
 interface Mismatch extends KeyRange {
   readonly cf: ColumnFamily
@@ -22,12 +25,33 @@ interface Mismatch extends KeyRange {
 
 const errorOf = ({ cf, end, start }: Mismatch): EngineError => damagedRange(cf, { start, end }, "simulated")
 
+const unreadableError = ({ cf, end, start }: Mismatch): EngineError =>
+  new EngineError({
+    reason: "corrupt",
+    isUnreadable: true,
+    cf,
+    range: { start, end },
+    message: `the simulated disk could not read the rows from ${hex(start)} to ${hex(end)} in ${cf}`
+  })
+
+const overlaps = (one: Mismatch, cf: ColumnFamily, { end, start }: KeyRange): boolean =>
+  one.cf === cf && rangesOverlap(one.start, one.end, start, end)
+
+/** The parts of `all` outside of a range. */
+const without = (all: ReadonlyArray<Mismatch>, cf: ColumnFamily, { end, start }: KeyRange): ReadonlyArray<Mismatch> =>
+  all.flatMap((one) => {
+    if (!overlaps(one, cf, { start, end })) return [one]
+    const before = compareBytes(one.start, start) < 0 ? [{ ...one, end: start }] : []
+    return compareEnds(end, one.end) < 0 ? [...before, { ...one, start: end }] : before
+  })
+
 export class LostWrites {
   /** A step of a check returns this long after it has read the rows. */
   stepMs = 1
   /** The ranges of all steps so far. */
   readonly verified: Array<KeyRange & { readonly cf: ColumnFamily }> = []
   private mismatches: ReadonlyArray<Mismatch> = []
+  private unreadable: ReadonlyArray<Mismatch> = []
   private readonly groups = new Set<number>()
   private boundaries: () => ReadonlyArray<Uint8Array> = () => []
 
@@ -51,7 +75,8 @@ export class LostWrites {
     for (const one of this.mismatches) one.isFound = true
   }
 
-  engineOn(engine: EngineService): EngineService {
+  engineOn(engine: EngineService, readErrors: ReadErrors = new ReadErrors()): EngineService {
+    this.unreadable = []
     for (const one of this.mismatches) one.isFound = false
     this.boundaries = () => []
     return {
@@ -67,13 +92,21 @@ export class LostWrites {
         verify: (cf, { end, start }) =>
           Effect.suspend(() => {
             this.verified.push({ cf, start, end })
+            const digests = this.digestsIn(cf, { start, end })
+            const unreadable = digests.filter((digest) => readErrors.failsCheck(cf, digest))
+            for (const digest of digests) this.unreadable = without(this.unreadable, cf, digest)
+            this.unreadable = [...this.unreadable, ...unreadable]
             const found = this.mismatches.filter(
-              (one) => one.cf === cf && rangesOverlap(one.start, one.end, start, end)
+              (one) => overlaps(one, cf, { start, end }) && !unreadable.some((digest) => overlaps(one, cf, digest))
             )
             for (const one of found) one.isFound = true
-            return Effect.as(Effect.sleep(this.stepMs), { next: undefined, found: found.map(errorOf) })
+            const errors = [...found.map(errorOf), ...unreadable.map(unreadableError)]
+            return Effect.as(Effect.sleep(this.stepMs), { next: undefined, found: errors })
           }),
-        mismatches: () => this.mismatches.filter(({ isFound }) => isFound).map(errorOf),
+        mismatches: () => [
+          ...this.mismatches.filter(({ isFound }) => isFound).map(errorOf),
+          ...this.unreadable.map(unreadableError)
+        ],
         setBoundaries: (keys) => {
           this.boundaries = keys
         }
@@ -96,13 +129,18 @@ export class LostWrites {
     }
   }
 
+  /** The digests that overlap a range. The store's own records are few, and have one digest. */
+  private digestsIn(cf: ColumnFamily, range: KeyRange): ReadonlyArray<Mismatch> {
+    const starts = [EMPTY, ...(cf === "raft" ? [] : this.boundaries().filter((key) => key.length > 0))]
+    return starts
+      .map((start, at) => ({ cf, start, end: starts[at + 1] ?? EMPTY, isFound: true }))
+      .filter((digest) => overlaps(digest, cf, range))
+  }
+
   private clear(op: WriteOp): void {
     if (op.type !== "deleteRange" && op.type !== "deleteFrom") return
     const end = op.type === "deleteRange" ? op.end : EMPTY
-    this.mismatches = this.mismatches.flatMap((one) => {
-      if (one.cf !== op.cf || !rangesOverlap(one.start, one.end, op.start, end)) return [one]
-      const before = compareBytes(one.start, op.start) < 0 ? [{ ...one, end: op.start }] : []
-      return compareEnds(end, one.end) < 0 ? [...before, { ...one, start: end }] : before
-    })
+    this.mismatches = without(this.mismatches, op.cf, { start: op.start, end })
+    this.unreadable = without(this.unreadable, op.cf, { start: op.start, end })
   }
 }

@@ -15,13 +15,14 @@ import type { World } from "../world/World.ts"
 import { batchOf, type DiskCall } from "./DiskCall.ts"
 import { type DiskFlip, flipMemory } from "./flips.ts"
 import { LostWrites } from "./LostWrites.ts"
+import { ReadErrors } from "./ReadErrors.ts"
 
 export interface DiskTimes {
   /** Longest time of an append or synced write, in milliseconds. */
   readonly syncMaxMs: number
   /** Longest time of an unsynced write. */
   readonly writeMaxMs: number
-  /** If true, engine and log have digests, and the disk can lose writes. */
+  /** If true, engine and log have digests, and the disk can lose writes and have `readErrors`. */
   readonly hasDigests?: boolean
 }
 
@@ -31,6 +32,11 @@ type Moment = "before" | "after"
 export interface OpenDisk {
   readonly engine: EngineService
   readonly raftLog: RaftLogService
+}
+
+export interface OpenDevice extends OpenDisk {
+  /** The same files without `readErrors` in reads, for checkers. */
+  readonly reliable: OpenDisk
 }
 
 const hungPollMs = 100
@@ -64,6 +70,12 @@ export class SimDisk {
   losesAll = false
   /** The writes that this device has lost. It matters only with `hasDigests`. */
   lostWrites = new LostWrites()
+  /** Reads that fail although nothing is damaged. They matter only with `hasDigests`. */
+  readonly readErrors = new ReadErrors(() => {
+    this.hasFailedRead = true
+  })
+  /** True if one of `readErrors` has hit the store since it was started. */
+  hasFailedRead = false
   /** The open engine, below its digests. */
   private files: EngineService | undefined
   private readonly world: World
@@ -122,6 +134,7 @@ export class SimDisk {
     this.armed = undefined
     this.failIn = undefined
     this.repairReads()
+    this.readErrors.clear()
     this.full = false
     this.isHung = false
     this.stallLogMs = 0
@@ -202,18 +215,27 @@ export class SimDisk {
   }
 
   /** The engine and the Raft log for one incarnation of the host. They are closed with the scope. */
-  open(host: Host): Effect.Effect<OpenDisk, never, Scope.Scope> {
+  open(host: Host): Effect.Effect<OpenDevice, never, Scope.Scope> {
+    return Effect.map(this.openReliable(host), (reliable) => {
+      if (this.times.hasDigests !== true) return { ...reliable, reliable }
+      const { readErrors } = this
+      return { engine: readErrors.engineOn(reliable.engine), raftLog: readErrors.logOn(reliable.raftLog), reliable }
+    })
+  }
+
+  private openReliable(host: Host): Effect.Effect<OpenDisk, never, Scope.Scope> {
     return Effect.map(
       Effect.acquireRelease(
         Effect.sync(() => {
           this.note({ type: "open" })
           this.mayHaveFailed = this.readsFailNow || this.failIn !== undefined
+          this.hasFailedRead = false
           const engine = makeMemoryEngine({ disk: this.disk })
           const raftLog = makeMemoryRaftLog({ disk: this.disk })
           this.files = engine
           if (this.times.hasDigests !== true) return { engine, raftLog }
           return {
-            engine: { ...this.lostWrites.engineOn(engine), close: engine.close },
+            engine: { ...this.lostWrites.engineOn(engine, this.readErrors), close: engine.close },
             raftLog: { ...this.lostWrites.logOn(raftLog), close: raftLog.close }
           }
         }),

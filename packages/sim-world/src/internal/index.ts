@@ -25,7 +25,8 @@ export {
   placeOf
 } from "../disk/flips.ts"
 export { LostWrites } from "../disk/LostWrites.ts"
-export type { WritePoint } from "../disk/SimDisk.ts"
+export type { ReadFault } from "../disk/ReadErrors.ts"
+export { SimDisk, type WritePoint } from "../disk/SimDisk.ts"
 export {
   makeSimClient,
   makeSimClients,
