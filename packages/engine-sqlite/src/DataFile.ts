@@ -85,7 +85,8 @@ export class DataFile {
     if (!this.isReading) return
     this.isReading = false
     this.view.onTransactionEnd()
-    this.rollback.run()
+    // SQLite ends the transaction itself after an I/O error.
+    if (this.opened.db.inTransaction) this.rollback.run()
   }
 
   /** True if the path leads to no file, or to another file than the open one. */

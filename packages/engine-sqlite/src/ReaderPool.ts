@@ -107,7 +107,7 @@ export class ReaderPool {
     if (refusal !== undefined) return Effect.fail(refusal)
     if (!waited && this.waiting.length > 0) return Effect.succeed(undefined)
     try {
-      const reader = this.current ?? this.begin()
+      const reader = this.current?.db.inTransaction ? this.current : this.begin()
       return Effect.succeed(reader && this.share(reader))
     } catch (cause) {
       return Effect.fail(toEngineError(cause, "opening a snapshot", this.options.path))
@@ -132,9 +132,14 @@ export class ReaderPool {
   private open(): Reader {
     const { cacheBytes, onBadPage, path } = this.options
     const db = connect(path, { cacheBytes, readonly: true })
+    // SQLite ends the transaction after an I/O error. Further reads would see later writes.
+    const check = (): void => {
+      if (!db.inTransaction)
+        throw new EngineError({ reason: "io", message: "a failed read has ended the snapshot", path })
+    }
     const reader: Reader = {
       db,
-      view: new SqliteView(db, path, () => undefined, onBadPage),
+      view: new SqliteView(db, path, check, onBadPage),
       begin: db.prepare("BEGIN"),
       touch: db.prepare(allInfo()),
       rollback: db.prepare("ROLLBACK"),
@@ -165,7 +170,7 @@ export class ReaderPool {
         this.snapshots--
         if (--reader.users > 0 || !reader.db.open) return
         reader.view.onTransactionEnd()
-        reader.rollback.run()
+        if (reader.db.inTransaction) reader.rollback.run()
         if (this.current === reader) this.current = undefined
         this.idle.push(reader)
         this.waiting.shift()?.()

@@ -78,6 +78,9 @@ const recover = (db: Database, path: string, memtables: ReadonlyArray<JournalMem
 /** Checking a smaller file takes less of this thread's time than starting another thread. */
 const checkedHereBytesMax = 2 * 1024 * 1024
 
+/** After this many failures on an unreadable page without a success between them, background work reports damage. */
+const unreadableStepsMax = 3
+
 /** The part of the memory for versions that filters absent keys. By default that serves three million keys. */
 const filterShare = 1 / 12
 
@@ -109,7 +112,8 @@ class SqliteEngineState {
   private survivesDamage: Parameters<NonNullable<EngineService["onDamage"]>>[0] = () => false
   /** No space is reclaimed in a damaged file: that would overwrite rows which a salvage can save. */
   private isDamaged = false
-  /** The result of a failed check of pages. It stays until the file is rebuilt, because later writes can make a page look intact. */
+  private unreadableSteps = 0
+  /** What a completed check of pages has found. It stays until the file is rebuilt, because later writes can make a page look intact. */
   private pageDamage: EngineError | undefined
   private closed = false
 
@@ -198,7 +202,13 @@ class SqliteEngineState {
       journal: this.journal,
       deletedBytes: () => this.sizes.deletedBytes,
       isCopied: () => this.copies + this.pageChecks > 0,
-      checkPages: Effect.suspend(() => this.checkPages()),
+      checkPages: Effect.mapError(
+        Effect.suspend(() => this.checkPages()),
+        (error) => {
+          this.isDamaged ||= error.reason === "corrupt" && this.isLasting(error)
+          return error
+        }
+      ),
       mayBlock: this.mayBlock,
       replaceFile: (syncs) => this.replaceFile(syncs),
       onReplaceFailed: (cause) => this.onReplaceFailed(cause),
@@ -222,7 +232,7 @@ class SqliteEngineState {
       },
       onFailed: (damage) => {
         // Mismatches that the copy has found lead to further deletions, and then to another attempt.
-        if (this.digests.mismatches.length === 0) this.onWorkFailed(damage, { canFlush: true })
+        if (this.digests.mismatches.length === 0) this.onDamage(damage, { canFlush: true })
       }
     })
   }
@@ -321,7 +331,11 @@ class SqliteEngineState {
           ? Effect.succeed("idle")
           : this.mark.start.pipe(
               Effect.andThen(() => this.reclaim()),
-              Effect.tap(this.mark.repeatCheckpoint)
+              Effect.tap(this.mark.repeatCheckpoint),
+              Effect.tap((result) => {
+                if (result === "worked") this.unreadableSteps = 0
+                return Effect.void
+              })
             )
       ),
       syncFailure: () => this.journal.failed ?? (isSyncFailure(this.fileFailure?.cause) ? this.fileFailure : undefined),
@@ -379,20 +393,29 @@ class SqliteEngineState {
   private onWorkFailed(cause: unknown, state: { readonly canFlush: boolean }): EngineError {
     const error = toEngineError(cause, "writing to data.db", this.path)
     if (isSyncFailure(cause)) this.fileFailure ??= error
-    else if (error.reason === "corrupt") {
-      this.isDamaged = true
-      if (!this.survivesDamage(error, state)) this.fileFailure ??= error
-      else if (!state.canFlush) this.memtables.liftLimit()
-    }
+    else if (error.reason === "corrupt" && (!state.canFlush || this.isLasting(error))) this.onDamage(error, state)
     return error
+  }
+
+  /** Counts the failure. A failed step of background work has changed nothing, and is repeated later. */
+  private isLasting({ isUnreadable }: EngineError): boolean {
+    return isUnreadable !== true || ++this.unreadableSteps >= unreadableStepsMax
+  }
+
+  private onDamage(error: EngineError, state: { readonly canFlush: boolean }): void {
+    this.isDamaged = true
+    if (!this.survivesDamage(error, state)) this.fileFailure ??= error
+    else if (!state.canFlush) this.memtables.liftLimit()
   }
 
   private checkPages(): Effect.Effect<void, EngineError> {
     const { path } = this
     const toError = (cause: unknown): EngineError => {
       const error = toEngineError(cause, "checking data.db", path)
-      this.isDamaged ||= error.reason === "corrupt"
-      if (error.reason === "corrupt") this.pageDamage = error
+      if (error.reason === "corrupt" && error.isUnreadable !== true) {
+        this.isDamaged = true
+        this.pageDamage = error
+      }
       return error
     }
     if (!this.file.opened.db.open) return Effect.fail(closedError("engine", path))

@@ -1,7 +1,11 @@
 /** SQLite's own check of a file. It finds what the checksums of rows cannot: a row that its page does not list any more. */
 import { connect } from "./connection.ts"
+import { wrongContent } from "./corruption.ts"
 
 const cacheBytes = 1024 * 1024
+
+/** The check does not throw for a page that it cannot read. It returns one of these texts of btree.c. */
+const failedRead = /unable to get the page|failed to get page|Failed to read ptrmap/
 
 /** Throws as the binding does. It opens its own connection, because the cache of another one could hide the damage. */
 export const checkPages = (path: string): void => {
@@ -11,8 +15,9 @@ export const checkPages = (path: string): void => {
     const found = String(db.pragma("integrity_check(1)", { simple: true }))
     if (found === "ok") return
     // A first line names the database.
-    const message = `a page is corrupt, so rows may be missing: ${found.split("\n").at(-1)}`
-    throw Object.assign(new Error(message), { code: "SQLITE_CORRUPT" })
+    const detail = found.split("\n").at(-1)
+    if (!failedRead.test(found)) throw wrongContent(`a page is corrupt, so rows may be missing: ${detail}`)
+    throw Object.assign(new Error(`a page is unreadable or corrupt: ${detail}`), { code: "SQLITE_CORRUPT" })
   } finally {
     db.close()
   }

@@ -1,10 +1,13 @@
 /** Maps errors of SQLite and of the file system to EngineError. */
 import { codeOf } from "@reefkv/disk"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
+import { restartAdvice } from "@reefkv/engine/internal"
+import { isCorruptPage, isUnreadablePage } from "./corruption.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
 
-const reasonOf = (code: string): EngineErrorReason => {
-  if (code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB") return "corrupt"
+const reasonOf = (cause: unknown): EngineErrorReason => {
+  const code = codeOf(cause)
+  if (isCorruptPage(cause) || code === "SQLITE_NOTADB") return "corrupt"
   if (code === "SQLITE_FULL" || code === "ENOSPC" || code === "EDQUOT" || code === "EFBIG") return "disk-full"
   if (code.startsWith("SQLITE_READONLY") || code === "SQLITE_PERM") return "read-only"
   if (code === "EROFS" || code === "EACCES" || code === "EPERM") return "read-only"
@@ -30,7 +33,7 @@ const syncAdvice =
 
 export const isSqliteOrFileError = (cause: unknown): boolean => {
   const code = codeOf(cause)
-  return code.startsWith("SQLITE_") || /^E[A-Z0-9]+$/.test(code)
+  return code.startsWith("SQLITE_") || /^E[A-Z0-9]+$/.test(code) || isCorruptPage(cause)
 }
 
 /**
@@ -41,13 +44,15 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   if (cause instanceof EngineError) return cause
   if (!isSqliteOrFileError(cause)) throw cause
   const code = codeOf(cause)
-  const reason = reasonOf(code)
+  const reason = reasonOf(cause)
+  const isUnreadable = isUnreadablePage(cause)
   const detail = cause instanceof Error ? cause.message : String(cause)
   const hint = isSyncFailure(cause) ? syncAdvice : code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : advice[reason]
   return new EngineError({
     reason,
-    message: `${what}: ${detail} (${code})${hint === undefined ? "" : `; ${hint}`}`,
+    message: `${what}: ${detail} (${code})${hint === undefined ? "" : `; ${isUnreadable ? restartAdvice : ""}${hint}`}`,
     path,
+    ...(isUnreadable && { isUnreadable }),
     cause
   })
 }

@@ -71,7 +71,7 @@ type Outcome =
   /** An error, sent between threads as code and message. */
   | { readonly type: "failed"; readonly code: string; readonly message: string }
 
-/** Any request can find rows that differ from their digest. */
+/** Any request can find rows that differ from their digest, or that cannot be read. */
 export type WorkerAnswer = { readonly id: number; readonly found?: ReadonlyArray<Finding> } & Outcome
 
 /** The error of a failed request, as it was thrown. */
@@ -165,7 +165,8 @@ export class FileServant {
     const mismatches = this.sourceChecker.mismatchesIn(range)
     if (mismatches.length === 0) return
     this.found.push(...mismatches)
-    throw new Error(`rows in ${range.cf} do not match their digest, so the file is not rewritten`)
+    const problem = mismatches.every((one) => one.isUnreadable) ? "cannot be read" : "do not match their digest"
+    throw new Error(`rows in ${range.cf} ${problem}, so the file is not rewritten`)
   }
 
   private checkpoint({ restartsWal, syncsFirst, truncates }: Extract<Work, { readonly type: "checkpoint" }>): boolean {

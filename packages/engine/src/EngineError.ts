@@ -49,6 +49,9 @@ const onlyCopyLead = "the store has no other replica, so "
 /** What to do with a damaged store. An engine does not know whether its files are the only copy, so this must be safe for both. */
 export const rejoinAdvice = rejoinLead + salvageAdvice
 
+/** Precedes the advice for a damaged store if the error `isUnreadable`. */
+export const restartAdvice = "a failed read looks the same, so check the disk and restart first. If the error returns: "
+
 /** `ctl salvage` reads the files of these engines itself. The advice for a store that does not name its engine includes it too. */
 export const isSalvageable = (kind: string | undefined): boolean => !kind || kind === "sqlite" || kind === "rocksdb"
 

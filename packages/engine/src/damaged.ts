@@ -5,6 +5,9 @@ import { EngineError, rejoinAdvice } from "./EngineError.ts"
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex")
 
+const rowsOf = (cf: ColumnFamily, { end, start }: KeyRange): string =>
+  `the rows from ${start.length === 0 ? "the first key" : hex(start)} to ${end.length === 0 ? "the last key" : hex(end)} in ${cf}`
+
 /** One value is corrupt. Only the region of this key is affected; the store continues. */
 export const damagedRow = (cf: ColumnFamily, key: Uint8Array, path?: string): EngineError =>
   new EngineError({
@@ -15,17 +18,24 @@ export const damagedRow = (cf: ColumnFamily, key: Uint8Array, path?: string): En
     ...(path === undefined ? {} : { path })
   })
 /** The rows in a range differ from their digest. `cause` says how, such as "expected 512 rows, found 498". */
-export const damagedRange = (cf: ColumnFamily, range: KeyRange, cause: string, path?: string): EngineError => {
-  const from = range.start.length === 0 ? "the first key" : hex(range.start)
-  const to = range.end.length === 0 ? "the last key" : hex(range.end)
-  return new EngineError({
+export const damagedRange = (cf: ColumnFamily, range: KeyRange, cause: string, path?: string): EngineError =>
+  new EngineError({
     reason: "corrupt",
-    message: `the disk has lost or damaged a write: the rows from ${from} to ${to} in ${cf} do not match their digest (${cause}), so rows may be missing or outdated`,
+    message: `the disk has lost or damaged a write: ${rowsOf(cf, range)} do not match their digest (${cause}), so rows may be missing or outdated`,
     cf,
     range,
     ...(path === undefined ? {} : { path })
   })
-}
+/** The rows in a range could not be compared with their digest. `cause` is the error of the database library. */
+export const unreadableRange = (cf: ColumnFamily, range: KeyRange, cause: string, path?: string): EngineError =>
+  new EngineError({
+    reason: "corrupt",
+    message: `${rowsOf(cf, range)} cannot be read (${cause}): the disk has failed a read, or a page is corrupt`,
+    cf,
+    range,
+    isUnreadable: true,
+    ...(path === undefined ? {} : { path })
+  })
 /** A scan has met intact rows in the wrong order. Only the region that it read is known to be affected. */
 export const disorderedRows = (cf: ColumnFamily, path: string): EngineError =>
   new EngineError({

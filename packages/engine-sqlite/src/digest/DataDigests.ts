@@ -1,20 +1,22 @@
 /**
- * The engine's side of the digests: sends checks to the worker, and remembers the mismatches that were found.
+ * The engine's side of the digests: sends checks to the worker, and remembers the mismatches and the unreadable
+ * ranges that were found. Only mismatches go back to the worker, which stores them.
  *
  * The file can still mismatch in a range that a memtable has deleted, such as that of a replaced replica. No read sees those rows, and
  * the flush will clear the mismatch, so such ranges are left out of every result.
  */
 import { type ColumnFamily, damagedRow, type EngineError, type KeyRange, type WriteOp } from "@reefkv/engine"
-import { damagedRange, type VerifiedStep } from "@reefkv/engine/internal"
+import { damagedRange, unreadableRange, type VerifiedStep } from "@reefkv/engine/internal"
 import type { TableState } from "@reefkv/engine/table"
 import { compareBytes } from "@reefkv/engine/tree"
 import { Effect } from "effect"
+import { isUnreadablePage } from "../corruption.ts"
 import type { FileWorker } from "../FileWorker.ts"
 import { sizeOf } from "../space/fileSpace.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { failureOf, type Work, type WorkerAnswer } from "../workerProtocol.ts"
 import { packBoundaries } from "./Boundaries.ts"
-import { type FamilyRange, type Finding, firstKey } from "./RangeDigest.ts"
+import { type FamilyRange, type Finding, findingOfError, firstKey } from "./RangeDigest.ts"
 
 type Bounds = Pick<FamilyRange, "start" | "end">
 
@@ -25,7 +27,7 @@ type Bounds = Pick<FamilyRange, "start" | "end">
 const threadFileBytesMin = 256 * 1024 * 1024
 const stepRanges = { onThread: 16, here: 1 }
 
-/** More mismatches in a family are remembered as one range that covers them all. */
+/** More findings of one kind in a family are remembered as one range that covers them all. */
 const mismatchesPerFamilyMax = 256
 
 /** Undefined is +∞. */
@@ -62,7 +64,10 @@ export class DataDigests {
   private known: ReadonlyArray<Finding> = []
   /** For each family, the start of the last scan that met a misplaced page. Its region may be deleted before a check gets there. */
   private readonly badPages = new Map<ColumnFamily, Uint8Array>()
+  /** True if all rows have a digest, or were unreadable. */
   private isComplete: boolean
+  /** True if `buildNext` has left out unreadable rows. */
+  private hasSkippedRows = false
 
   constructor(parts: DataDigestsParts) {
     this.parts = parts
@@ -72,11 +77,18 @@ export class DataDigests {
   /** Sends work to the file's worker, and remembers the mismatches that it has come upon. */
   request(work: Work, done: (answer: WorkerAnswer, found: VerifiedStep["found"]) => void): void {
     const context = beginsTransaction(work) && {
-      digests: { boundaries: packBoundaries(this.boundaries()), mismatches: this.known }
+      digests: {
+        boundaries: packBoundaries(this.boundaries()),
+        mismatches: this.known.filter((one) => !one.isUnreadable)
+      }
     }
     const send = "stepRanges" in work ? "requestWithoutStart" : "request"
     // Answers arrive in order, so every memtable that the worker has written since the check is still in memory.
-    this.parts.worker()[send]({ ...work, ...context }, (answer) => done(answer, this.onFound(answer.found ?? [])))
+    this.parts.worker()[send]({ ...work, ...context }, (answer) => {
+      if (work.type === "verify" && answer.type === "done")
+        this.forget({ ...work.range, end: answer.next ?? work.range.end }, (one) => one.isUnreadable === true)
+      done(answer, this.onFound(answer.found ?? []))
+    })
   }
 
   /** Starts the thread if the file is large, and returns the size of the next step. */
@@ -90,23 +102,25 @@ export class DataDigests {
     const { path } = this.parts
     const range = { cf, start: new Uint8Array(start), end: end.length === 0 ? undefined : new Uint8Array(end) }
     return Effect.callback((resume) => {
-      const onAnswer = (answer: WorkerAnswer, found: VerifiedStep["found"]): void =>
-        resume(
-          answer.type === "done"
-            ? Effect.succeed({ next: answer.next, found })
-            : Effect.fail(toEngineError(failureOf(answer), "checking data.db", path))
-        )
+      const onAnswer = (answer: WorkerAnswer, found: VerifiedStep["found"]): void => {
+        const cause = failureOf(answer)
+        if (answer.type === "done") resume(Effect.succeed({ next: answer.next, found }))
+        else if (!isUnreadablePage(cause)) resume(Effect.fail(toEngineError(cause, "checking data.db", path)))
+        else resume(Effect.succeed({ next: undefined, found: this.onFound([findingOfError(range, cause)]) }))
+      }
       this.request({ type: "verify", range, stepRanges: this.prepareStep() }, onAnswer)
     })
   }
 
   /** One step of computing the first digests. No flush may be under way. */
   buildNext(): Effect.Effect<"worked" | "idle", Error> {
+    if (this.hasSkippedRows && this.known.length === 0) this.isComplete = this.hasSkippedRows = false
     if (this.isComplete) return Effect.succeed("idle")
     if (this.parts.mayBlock === false) this.parts.worker().prepare()
     return Effect.callback((resume) => {
       const onAnswer = (answer: WorkerAnswer): void => {
         if (answer.type === "done") this.isComplete = answer.hasMore !== true
+        this.hasSkippedRows ||= answer.found?.some((one) => one.isUnreadable) === true
         resume(answer.type === "done" ? Effect.succeed("worked") : Effect.fail(failureOf(answer)!))
       }
       this.request({ type: "buildDigests", stepRanges: this.prepareStep() }, onAnswer)
@@ -123,7 +137,7 @@ export class DataDigests {
     this.badPages.set(cf, new Uint8Array(key))
   }
 
-  /** True if these operations delete the last mismatching rows or a bad page, and digests vouch for all other rows. */
+  /** True if these operations delete the last known finding or a bad page, and digests vouch for all other rows. */
   onWrite(ops: ReadonlyArray<WriteOp>): boolean {
     if (this.known.length === 0 && this.badPages.size === 0) return false
     let wasDamaged = this.known.length > 0
@@ -136,9 +150,15 @@ export class DataDigests {
         this.badPages.delete(op.cf)
         wasDamaged = true
       }
-      this.setKnown(this.known.flatMap((finding) => (finding.cf === op.cf ? without(finding, deleted) : [finding])))
+      this.forget({ ...deleted, cf: op.cf }, () => true)
     }
     return wasDamaged && this.known.length === 0 && this.isComplete
+  }
+
+  private forget(range: FamilyRange, matches: (finding: Finding) => boolean): void {
+    const isAffected = (finding: Finding): boolean => finding.cf === range.cf && matches(finding)
+    if (this.known.some(isAffected))
+      this.setKnown(this.known.flatMap((finding) => (isAffected(finding) ? without(finding, range) : [finding])))
   }
 
   private visiblePartsOf(finding: Finding): ReadonlyArray<Finding> {
@@ -151,16 +171,19 @@ export class DataDigests {
   }
 
   private remember(finding: Finding): void {
-    const own = this.known.filter(({ cf }) => cf === finding.cf)
+    const isSameKind = ({ cf, isUnreadable }: Finding) => cf === finding.cf && !isUnreadable === !finding.isUnreadable
+    const own = this.known.filter(isSameKind)
     if (own.some((one) => !isBelow(finding.start, one.start) && !endsLater(finding, one))) return
     if (own.length < mismatchesPerFamilyMax) {
+      // Each check of a part reports the whole range of the digest again.
+      if (finding.isUnreadable) this.forget(finding, isSameKind)
       this.setKnown([...this.known, finding])
       return
     }
     const { start } = own.reduce((a, b) => (isBelow(a.start, b.start) ? a : b), finding)
     const { end } = own.reduce((a, b) => (endsLater(a, b) ? a : b), finding)
     const all = { ...finding, start, end }
-    this.setKnown([...this.known.filter(({ cf }) => cf !== finding.cf), all])
+    this.setKnown([...this.known.filter((one) => !isSameKind(one)), all])
   }
 
   private setKnown(known: ReadonlyArray<Finding>): void {
@@ -168,7 +191,8 @@ export class DataDigests {
     this.mismatches = known.map((finding) => this.errorOf(finding))
   }
 
-  private errorOf({ cause, cf, end = firstKey, isValue, start }: Finding): EngineError {
-    return isValue ? damagedRow(cf, start, this.parts.path) : damagedRange(cf, { start, end }, cause, this.parts.path)
+  private errorOf({ cause, cf, end = firstKey, isUnreadable, isValue, start }: Finding): EngineError {
+    if (isValue) return damagedRow(cf, start, this.parts.path)
+    return (isUnreadable ? unreadableRange : damagedRange)(cf, { start, end }, cause, this.parts.path)
   }
 }

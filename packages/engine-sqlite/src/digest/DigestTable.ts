@@ -2,6 +2,7 @@
 import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database, Statement } from "better-sqlite3"
+import { wrongContent } from "../corruption.ts"
 import {
   type FamilyRange,
   familyTags,
@@ -40,8 +41,7 @@ type Parameters = Array<Uint8Array | number>
 const afterFamily = (cf: ColumnFamily): Uint8Array => Uint8Array.of(familyTags[cf] + 1)
 const afterFamilies = Uint8Array.of(255)
 
-const corruptTable = (): Error =>
-  Object.assign(new Error("the table of digests is corrupt"), { code: "SQLITE_CORRUPT" })
+const corruptTable = (): Error => wrongContent("the table of digests is corrupt")
 
 /** A corrupt page can return any type, and positions out of order. A walk over the ranges would then never end. */
 const checkedPosition = (position: unknown, side: "before" | "after", sought: Uint8Array): Uint8Array => {
@@ -172,7 +172,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     if (row === undefined) return undefined
     const [key] = row
     if (isBytes(key) && Math.sign(compareBytes(key, start)) >= Math.sign(count)) return key
-    throw Object.assign(new Error("the keys are out of order"), { code: "SQLITE_CORRUPT" })
+    throw wrongContent("the keys are out of order")
   }
 
   private row<Row>(text: string, ...parameters: Parameters): Row | undefined {

@@ -1,6 +1,7 @@
 /** Compares the rows of `data.db` with their digests, in bounded steps. */
 import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
+import { compareBytes } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { type DigestStatements, DigestTable } from "./DigestTable.ts"
 import {
@@ -8,13 +9,13 @@ import {
   type FamilyRange,
   type Finding,
   findingOf,
+  findingOfError,
   firstKey,
   mismatched,
   type RangeDigest,
   unknown
 } from "./RangeDigest.ts"
-import { sizeOf } from "./RangeSizes.ts"
-import { isCorruptPage } from "./RunningDigest.ts"
+import { lower, RangeSizes, sizeOf } from "./RangeSizes.ts"
 
 export interface CheckedStep {
   /** Undefined if the range is finished. */
@@ -28,6 +29,7 @@ const emptyRangeSize = 1 / 16
 export class RangeChecker {
   private readonly db: Database
   private readonly table: DigestTable
+  private readonly sizes: RangeSizes
   /** The long rows of the current range whose checksum is wrong, and whether that of a key is wrong too. */
   private corruptKeys: Array<Uint8Array> = []
   private hasCorruptKey = false
@@ -36,6 +38,7 @@ export class RangeChecker {
   constructor(db: Database, statements: DigestStatements) {
     this.db = db
     this.table = new DigestTable(db, statements)
+    this.sizes = new RangeSizes(this.table)
     db.function("check_row", { directOnly: true }, (key: unknown, sum: unknown, value: unknown) => {
       if (!(isBytes(key) && typeof sum === "number" && isSumOfKey(sum, key))) this.hasCorruptKey = true
       else if (!(isBytes(value) && rowSum(key, value) === sum)) this.corruptKeys.push(key)
@@ -56,18 +59,25 @@ export class RangeChecker {
       if (header === undefined) return { next: undefined, found }
       const cause = range.cf === "raft" ? this.table.headerMismatch(header) : undefined
       if (cause !== undefined) return { next: undefined, found: [findingOf(wholeFamily("raft"), cause)] }
-      let left = stepRanges
-      for (const digest of this.table.overlapping(range)) {
+      for (let left = stepRanges; range.end === undefined || compareBytes(start, range.end) < 0; ) {
         if (left <= 0) return { next: new Uint8Array(start), found }
-        found.push(...this.check(digest))
+        let digest = this.table.at(range.cf, start)
+        if (digest.rows === unknown) digest = { ...digest, start, end: lower(digest.end, range.end) }
+        try {
+          // Rows without a digest are only read, so that a range which was unreadable never passes unread.
+          if (digest.rows === unknown) digest = this.sizes.firstPiece(digest)
+          else found.push(...this.check(digest))
+        } catch (cause) {
+          found.push(findingOfError(digest, cause))
+        }
+        if (digest.end === undefined) break
         left -= Math.max(emptyRangeSize, sizeOf(digest))
-        start = digest.end ?? start
+        start = digest.end
       }
       return { next: undefined, found }
     } catch (cause) {
-      if (!isCorruptPage(cause)) throw cause
       // Without their digests, nothing vouches for the remaining rows.
-      return { next: undefined, found: [...found, findingOf({ ...range, start }, cause.message)] }
+      return { next: undefined, found: [...found, findingOfError({ ...range, start }, cause)] }
     } finally {
       // A commit would throw after a read that has met a corrupt page.
       if (this.db.inTransaction) this.db.exec("ROLLBACK")
@@ -80,19 +90,13 @@ export class RangeChecker {
   }
 
   private check(digest: RangeDigest): ReadonlyArray<Finding> {
-    if (digest.rows === unknown) return []
     if (digest.rows === mismatched) return [findingOf(digest, "found by an earlier check")]
     this.corruptKeys = []
     this.hasCorruptKey = false
-    try {
-      const difference = differenceOf(digest, this.table.measure(digest, "checkedTotals"))
-      const cause = difference ?? (this.hasCorruptKey ? "a key is corrupt" : undefined)
-      if (cause !== undefined) return [findingOf(digest, cause)]
-      return this.corruptKeys.map((key) => ({ ...findingOf({ ...digest, start: key }, "corrupt"), isValue: true }))
-    } catch (cause) {
-      if (!isCorruptPage(cause)) throw cause
-      return [findingOf(digest, cause.message)]
-    }
+    const difference = differenceOf(digest, this.table.measure(digest, "checkedTotals"))
+    const cause = difference ?? (this.hasCorruptKey ? "a key is corrupt" : undefined)
+    if (cause !== undefined) return [findingOf(digest, cause)]
+    return this.corruptKeys.map((key) => ({ ...findingOf({ ...digest, start: key }, "corrupt"), isValue: true }))
   }
 }
 

@@ -7,6 +7,7 @@
  * except `DataDigests.ts` runs on the worker thread too, so it must not import Effect.
  */
 import type { ColumnFamily } from "@reefkv/engine"
+import { isCorruptPage, isUnreadablePage } from "../corruption.ts"
 
 export interface Totals {
   /** The number of rows, or `mismatched` or `unknown`. */
@@ -78,6 +79,8 @@ export const positionOf = (cf: ColumnFamily, start: Uint8Array): Uint8Array => {
 export interface Finding extends FamilyRange {
   readonly cause: string
   readonly isValue?: boolean
+  /** The rows could not be compared. Such a finding is never stored. */
+  readonly isUnreadable?: boolean
 }
 
 /** Copies the keys, because a message between threads would contain the whole buffers that they are views of. */
@@ -87,5 +90,11 @@ export const findingOf = ({ cf, end, start }: FamilyRange, cause: string): Findi
   end: end && new Uint8Array(end),
   cause
 })
+
+/** The finding for an error that a read of `range` has thrown. Throws it again unless it is one of a corrupt page. */
+export const findingOfError = (range: FamilyRange, cause: unknown): Finding => {
+  if (!isCorruptPage(cause)) throw cause
+  return { ...findingOf(range, cause.message), isUnreadable: isUnreadablePage(cause) }
+}
 
 export const firstKey = new Uint8Array(0)

@@ -23,7 +23,7 @@ const isOversized = (totals: Totals): boolean => totals.rows > 1 && sizeOf(total
 export const isUndersized = (totals: Totals): boolean => sizeOf(totals) < 1 / 4
 
 /** Undefined is +∞. */
-const lower = (a: Uint8Array | undefined, b: Uint8Array | undefined): Uint8Array | undefined =>
+export const lower = (a: Uint8Array | undefined, b: Uint8Array | undefined): Uint8Array | undefined =>
   a === undefined || (b !== undefined && compareBytes(b, a) <= 0) ? b : a
 
 export class RangeSizes {
@@ -75,7 +75,7 @@ export class RangeSizes {
   }
 
   /** Its `end` is the same object as that of `range` if it is the whole range. */
-  private firstPiece(range: FamilyRange): RangeDigest {
+  firstPiece(range: FamilyRange): RangeDigest {
     const { cf, start } = range
     const limit = this.endInRegion(range)
     for (let count = usualRows; ; ) {

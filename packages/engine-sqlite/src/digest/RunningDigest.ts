@@ -3,11 +3,10 @@
  * change atomically, and no crash can make them differ.
  *
  * Ranges are split and merged in a transaction of their own, after the commit. A split reads rows that the write has not touched. If
- * one of their pages is corrupt, SQLite refuses to commit, and that must not cost the write.
+ * one of their pages is unreadable, SQLite refuses to commit, and that must not cost the write.
  */
-import { codeOf } from "@reefkv/disk"
 import type { ColumnFamily } from "@reefkv/engine"
-import { compareBytes } from "@reefkv/engine/tree"
+import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import type { Boundaries } from "./Boundaries.ts"
 import { type DigestStatements, DigestTable } from "./DigestTable.ts"
@@ -16,6 +15,7 @@ import {
   type FamilyRange,
   type Finding,
   findingOf,
+  findingOfError,
   firstKey,
   isCounted,
   mismatched,
@@ -33,13 +33,11 @@ export interface DigestContext {
   readonly mismatches: ReadonlyArray<FamilyRange>
 }
 
-export const isCorruptPage = (cause: unknown): cause is Error => codeOf(cause).startsWith("SQLITE_CORRUPT")
-
 const contains = ({ cf, end, start }: FamilyRange, family: ColumnFamily, key: Uint8Array): boolean =>
   cf === family && (end === undefined || compareBytes(key, end) < 0) && compareBytes(key, start) >= 0
 
 export class RunningDigest {
-  /** Mismatches that the writer has met. The caller takes them out. */
+  /** Mismatches and unreadable ranges that the writer has met. The caller takes them out. */
   readonly found: Array<Finding> = []
   private readonly db: Database
   private readonly table: DigestTable
@@ -53,7 +51,7 @@ export class RunningDigest {
   private readonly change = { ...noRows }
   /** Ranges that this transaction has made too large or too small. */
   private readonly due: Array<FamilyRange> = []
-  /** No range before this one is `unknown`. */
+  /** No range before this one is `unknown`, except those that could not be read. */
   private built: FamilyRange | undefined
 
   constructor(db: Database, statements: DigestStatements) {
@@ -74,7 +72,7 @@ export class RunningDigest {
     if (header !== undefined) {
       this.isComplete = header.isComplete
       const cause = this.table.headerMismatch(header)
-      if (cause !== undefined) this.report({ cf: "raft", start: firstKey, end: undefined }, cause)
+      if (cause !== undefined) this.report(findingOf({ cf: "raft", start: firstKey, end: undefined }, cause))
     } else if (!this.isLoading) this.startAnew()
     for (const range of this.mismatches) this.flag(range)
     this.mismatches = []
@@ -158,9 +156,9 @@ export class RunningDigest {
       if (digest.rows !== mismatched) this.table.put({ ...digest, rows: mismatched })
   }
 
-  private report(range: FamilyRange, cause: string): void {
-    this.flag(range)
-    this.found.push(findingOf(range, cause))
+  private report(mismatch: Finding): void {
+    this.flag(mismatch)
+    this.found.push(mismatch)
   }
 
   /** Call it after the changes of `store_info`, which delete the header. */
@@ -198,36 +196,35 @@ export class RunningDigest {
 
   private resize(): void {
     const due = this.due.splice(0)
-    for (let at = 0; at < due.length; ) {
-      const from = at
-      const unreadable = this.reading((read) => {
+    while (due.length > 0) {
+      let at = 0
+      const failed = this.reading((read) => {
         for (; at < due.length; at++) {
           const digest = read(this.table.at(due[at]!.cf, due[at]!.start))
           if (!isCounted(digest)) continue
           const difference = this.sizes.needsSplit(digest) ? this.sizes.split(digest) : undefined
-          if (difference !== undefined) this.report(digest, difference)
+          if (difference !== undefined) this.report(findingOf(digest, difference))
           else if (isUndersized(digest) && !this.sizes.needsSplit(digest)) this.sizes.merge(digest)
         }
       })
-      if (unreadable) due.splice(at, 1)
-      if (unreadable) at = from
+      if (failed === undefined) return
+      due.splice(Math.min(at, due.length - 1), 1)
     }
   }
 
-  /** Computes the first digests of about `stepRanges` ranges of the usual size. True if rows remain without one. */
+  /**
+   * Computes the first digests of about `stepRanges` ranges of the usual size. False if only unreadable ranges remain
+   * without one. The next call then tries those again.
+   */
   buildNext(stepRanges: number): boolean {
     this.begin()
     this.commit()
     if (this.isComplete) return false
     let { built } = this
-    const unreadable = this.reading((read) => {
+    const failed = this.reading((read) => {
       const digest = this.table.firstUnknown(built)
-      if (digest === undefined) {
-        this.isComplete = true
-        this.table.putHeader(true)
-        return
-      }
       built = digest
+      if (digest === undefined) return this.table.putHeader(this.table.firstUnknown(undefined) === undefined)
       let left = stepRanges
       for (const piece of this.sizes.piecesOf(read(digest))) {
         this.table.put(piece)
@@ -236,15 +233,15 @@ export class RunningDigest {
         if (left <= 0) return this.table.put({ ...digest, start: piece.end })
       }
     })
-    if (!unreadable) this.built = built
-    return !this.isComplete
+    this.built = failed === undefined ? built : { ...failed, start: successor(failed.start) }
+    return this.built !== undefined
   }
 
   /**
    * Runs a transaction that changes only digests. `work` passes each range to `read` before it reads its rows. If those meet a corrupt
-   * page, the transaction is rolled back, the range is reported, and the result is true.
+   * page, the transaction is rolled back, and the range is reported and returned. An unreadable range keeps its digest.
    */
-  private reading(work: (read: (digest: RangeDigest) => RangeDigest) => void): boolean {
+  private reading(work: (read: (digest: RangeDigest) => RangeDigest) => void): FamilyRange | undefined {
     let last: RangeDigest | undefined
     const transaction = this.db.transaction((run: () => void) => run()).immediate
     try {
@@ -254,12 +251,13 @@ export class RunningDigest {
           return digest
         })
       )
-      return false
+      return undefined
     } catch (cause) {
-      const range = last
-      if (range === undefined || !isCorruptPage(cause)) throw cause
-      transaction(() => this.report(range, cause.message))
-      return true
+      if (last === undefined) throw cause
+      const finding = findingOfError(last, cause)
+      if (finding.isUnreadable) this.found.push(finding)
+      else transaction(() => this.report(finding))
+      return finding
     }
   }
 }

@@ -11,6 +11,7 @@ import type { ColumnFamily } from "@reefkv/engine"
 import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
 import { connect } from "../connection.ts"
+import { wrongContent } from "../corruption.ts"
 import type { FamilyRange } from "../digest/RangeDigest.ts"
 import { defaults } from "../options.ts"
 import { MemTableWriter, type WriterStatements } from "../table/MemTableWriter.ts"
@@ -122,7 +123,7 @@ export class Draft {
     for (const [key, sum, value] of end === undefined ? rows.iterate(start) : rows.iterate(start, end)) {
       // In the copy a corrupt key would be at another position, where reads of the true key do not notice it.
       if (!(key instanceof Uint8Array && isSumOfKey(sum, key)))
-        throw Object.assign(new Error("a key is corrupt: its checksum does not match"), { code: "SQLITE_CORRUPT" })
+        throw wrongContent("a key is corrupt: its checksum does not match")
       if (left.bytes <= 0) return key
       this.writer.rows.put(cf, [key, sum, value])
       left.bytes -= rowBytes + key.length + value.length

@@ -7,6 +7,7 @@ import type { ColumnFamily, WriteOp } from "@reefkv/engine"
 import { isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database, Statement } from "better-sqlite3"
+import { wrongContent } from "../corruption.ts"
 import { DigestedRows, putsAtOnce, type RowColumns, type RowStatements } from "../digest/DigestedRows.ts"
 import { walBytesOf } from "../options.ts"
 import { capacityOf } from "../space/fileSpace.ts"
@@ -41,7 +42,7 @@ export type WriterStatements = RowStatements & {
 /** A corrupt key could end the deletion of a range early, so that rows of the range would remain. */
 const assertRight = (row: KeyRow | undefined): void => {
   if (row === undefined || (isBytes(row.key) && isSumOfKey(row.sum, row.key))) return
-  throw Object.assign(new Error("a key is corrupt: its checksum does not match"), { code: "SQLITE_CORRUPT" })
+  throw wrongContent("a key is corrupt: its checksum does not match")
 }
 
 export class MemTableWriter {

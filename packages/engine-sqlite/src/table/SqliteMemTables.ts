@@ -10,6 +10,7 @@ import type { EngineError, ReadView, WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
 import { BlockPool, Writes } from "@reefkv/engine/table"
 import { Effect } from "effect"
+import { isUnreadablePage } from "../corruption.ts"
 import type { FileWorker } from "../FileWorker.ts"
 import { failureOf } from "../workerProtocol.ts"
 import type { JournalMemTable } from "./Journal.ts"
@@ -31,6 +32,8 @@ export const sizeMax = 0.5
  * large journal at each start.
  */
 const sizeRecovered = 1 / 32
+/** A flush that meets an unreadable page is repeated at once, because its failure stops the store. */
+const flushAttemptsMax = 3
 
 export interface SqliteMemTablesOptions {
   readonly worker: Pick<FileWorker, "request" | "prepare">
@@ -134,7 +137,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
     else beforeFlush(memtable, () => this.flushNow(memtable, onEnd))
   }
 
-  private flushNow(memtable: NumberedMemTable, onEnd: (failure: FlushFailure | undefined) => void): void {
+  private flushNow(memtable: NumberedMemTable, onEnd: (failure: FlushFailure | undefined) => void, attempt = 1): void {
     const { mayCommitPart, onCheckpointed, onFlushed, toError, worker } = this.options
     const buffers = this.spareBuffers ?? makePieceBuffers()
     this.spareBuffers = undefined
@@ -149,13 +152,14 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
         this.gate.letIn()
       },
       onEnd: (cause) => {
+        if (isUnreadablePage(cause) && attempt < flushAttemptsMax) return this.flushNow(memtable, onEnd, attempt + 1)
         if (cause !== undefined) return onEnd(Effect.fail(toError(cause)))
         this.spareBuffers = buffers
         onFlushed()
         worker.request({ type: "checkpoint" }, (answer) => {
           // The memtable is durable in the write-ahead log, and the next checkpoint copies it again. Only a failed sync stops the engine.
           const failure = failureOf(answer)
-          if (failure !== undefined) toError(failure)
+          if (failure !== undefined && !isUnreadablePage(failure)) toError(failure)
           onCheckpointed()
         })
         onEnd(undefined)

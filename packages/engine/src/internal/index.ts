@@ -2,7 +2,7 @@ export { BlockingSyncs } from "../BlockingSyncs.ts"
 export { hashOf } from "../cache/hashOf.ts"
 export { type FilterSource, VersionFilter } from "../cache/VersionFilter.ts"
 export { isSumOfKeyIn, rowSumIn } from "../checksum/checksum.ts"
-export { damagedRange, disorderedRows } from "../damaged.ts"
+export { damagedRange, disorderedRows, unreadableRange } from "../damaged.ts"
 export {
   assumeMarker,
   type ConversionMark,
@@ -21,6 +21,7 @@ export {
   errorForEngine,
   isCorruption,
   isSalvageable,
+  restartAdvice,
   withOnlyCopyAdvice
 } from "../EngineError.ts"
 export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"

@@ -1,0 +1,249 @@
+/** SQLite reports a failed read like a page that it cannot parse. So a page of zeros that is restored later stands for one. */
+import { expect, spyOn, test } from "bun:test"
+import { closeSync, openSync, readFileSync, statSync, writeSync } from "node:fs"
+import { WriteBatch } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
+import { failureReason, runScoped } from "@reefkv/engine/testing"
+import Database from "better-sqlite3"
+import { Effect } from "effect"
+import { DigestedRows } from "../../src/digest/DigestedRows.ts"
+import { RowSeeks } from "../../src/RowSeeks.ts"
+import { restartWal } from "../../src/WriteAheadLog.ts"
+import {
+  check,
+  dataPath,
+  flushAsOldRelease,
+  keyOf,
+  loseWrite,
+  pageBytes,
+  putRows,
+  rangesOf,
+  reclaimAll,
+  withEngine,
+  withSql
+} from "../digestFiles.ts"
+import { temporaryDirectory } from "../temporary.ts"
+
+const run = (body) => () =>
+  runScoped(Effect.flatMap(temporaryDirectory, (directory) => Effect.gen(() => body(directory))))
+const write = (engine, batch) => engine.write(batch, { sync: false })
+const withRegions = (directory: string, use, options = {}) =>
+  withEngine(
+    directory,
+    (engine) => {
+      engine.digests.setBoundaries(() => [300, 600, 900].map(keyOf))
+      return use(engine)
+    },
+    options
+  )
+const fill = (directory: string) =>
+  withRegions(directory, (engine) => putRows(engine, "write", 0, 1_200, "the first value"))
+const second = "write key000300..key000600"
+const listed = (engine) =>
+  engine.digests.mismatches().map((error) => `${rangesOf([error])}${error.isUnreadable ? " unreadable" : ""}`)
+const marksIn = (directory: string) =>
+  withSql(directory, (db) => db.prepare("SELECT count(*) FROM row_digest WHERE rows < 0").pluck().get())
+const sqliteError = (code: string) => Object.assign(new Error("a failed read"), { code })
+
+/** Makes the leaf that has row `n` unreadable, and returns the function that ends that. */
+const breakPage = (directory: string, n = 450): (() => void) => {
+  const file = readFileSync(dataPath(directory))
+  const at = file.lastIndexOf(`the first value-${n}-`) & ~(pageBytes - 1)
+  const put = (page: Buffer) => {
+    const fd = openSync(dataPath(directory), "r+")
+    writeSync(fd, page, 0, pageBytes, at)
+    closeSync(fd)
+  }
+  put(Buffer.alloc(pageBytes))
+  return () => put(file.subarray(at, at + pageBytes))
+}
+
+test.each([false, true])("an unreadable range is listed until a check passes (worker thread: %p)", (checkpointWorker) =>
+  run(function* (directory) {
+    yield* fill(directory)
+    const restore = breakPage(directory)
+    const use = function* (engine) {
+      yield* Effect.andThen(putRows(engine, "raw", 0, 1, "starts the thread"), engine.flush)
+      expect(yield* verifyRows(engine)).toMatchObject([{ reason: "corrupt", isUnreadable: true }])
+      expect(
+        yield* Effect.flip(Effect.try({ try: () => engine.latest.get("write", keyOf(450)), catch: (e) => e }))
+      ).toMatchObject({ reason: "corrupt", isUnreadable: true })
+      yield* Effect.andThen(putRows(engine, "write", 599, 600, "meanwhile"), engine.flush)
+      yield* check(engine, { range: { start: keyOf(400), end: keyOf(410) } })
+      expect(listed(engine)).toEqual([`${second} unreadable`])
+      restore()
+      expect([yield* check(engine), listed(engine)]).toEqual([[], []])
+    }
+    yield* withRegions(directory, use, { checkpointWorker })
+    expect(marksIn(directory)).toBe(0)
+  })()
+)
+
+test(
+  "a lost write in a range that was unreadable is still found, and stays",
+  run(function* (directory) {
+    yield* fill(directory)
+    const before = readFileSync(dataPath(directory))
+    yield* withRegions(directory, (engine) => putRows(engine, "write", 590, 591, "the later value"))
+    loseWrite(directory, before, "the later value-590-")
+    const restore = breakPage(directory)
+    yield* withRegions(directory, function* (engine) {
+      yield* check(engine)
+      yield* Effect.andThen(putRows(engine, "write", 590, 591, "overwritten"), engine.flush)
+      restore()
+      yield* check(engine)
+      expect(listed(engine)).toEqual([second])
+      yield* check(engine)
+      yield* putRows(engine, "write", 0, 1, "stores the mark")
+    })
+    expect(marksIn(directory)).toBe(1)
+  })
+)
+
+test(
+  "a split that cannot read its range keeps the digest",
+  run(function* (directory) {
+    yield* fill(directory)
+    const restore = breakPage(directory)
+    yield* withEngine(directory, function* (engine) {
+      engine.digests.setBoundaries(() => [300, 500, 600].map(keyOf))
+      yield* Effect.andThen(putRows(engine, "write", 599, 600, "meanwhile"), engine.flush)
+      expect(listed(engine)).toEqual([`${second} unreadable`])
+    })
+    restore()
+    expect([marksIn(directory), yield* withEngine(directory, check)]).toEqual([0, []])
+  })
+)
+
+test(
+  "first digests leave out an unreadable range, and cover it after a check has read it",
+  run(function* (directory) {
+    yield* fill(directory)
+    flushAsOldRelease(directory, "last_batch", [1])
+    const restore = breakPage(directory)
+    yield* withRegions(directory, function* (engine) {
+      yield* reclaimAll(engine)
+      expect(listed(engine)).toEqual(["write .. unreadable"])
+      expect(yield* check(engine, { families: ["write"] })).toHaveLength(1)
+      restore()
+      expect([yield* check(engine), listed(engine)]).toEqual([[], []])
+      // The writer has cached the zeros, which it would not do after a failed read. Another's commit empties its cache.
+      withSql(directory, restartWal)
+      yield* reclaimAll(engine)
+    })
+    expect(marksIn(directory)).toBe(0)
+  })
+)
+
+test.each([false, true])("a page that stays unreadable is deleted by a rebuild (old file: %p)", (isOld) =>
+  run(function* (directory) {
+    yield* fill(directory)
+    if (isOld) flushAsOldRelease(directory, "last_batch", [1])
+    breakPage(directory)
+    const { ino } = statSync(dataPath(directory))
+    yield* withRegions(directory, function* (engine) {
+      yield* Effect.andThen(reclaimAll(engine), check(engine))
+      for (const { range } of engine.digests.mismatches()) {
+        const batch = new WriteBatch()
+        const { end, start } = range
+        yield* write(
+          engine,
+          end.length === 0 ? batch.deleteFrom("write", start) : batch.deleteRange("write", start, end)
+        )
+      }
+      yield* Effect.andThen(reclaimAll(engine), engine.flush)
+      expect(statSync(dataPath(directory)).ino).not.toBe(ino)
+      expect([yield* check(engine), listed(engine)]).toEqual([[], []])
+      yield* engine.checkPages
+    })
+  })()
+)
+
+test(
+  "a check of pages that could not read a page is not remembered",
+  run(function* (directory) {
+    yield* fill(directory)
+    yield* withRegions(directory, function* (engine) {
+      const { pragma } = Database.prototype
+      const spy = spyOn(Database.prototype, "pragma").mockImplementation(function (text, options) {
+        const failed = "*** in database main ***\nTree 5 page 9: unable to get the page. error code=8458"
+        return text.startsWith("integrity_check") ? failed : pragma.call(this, text, options)
+      })
+      const error = yield* Effect.ensuring(
+        Effect.flip(engine.checkPages),
+        Effect.sync(() => spy.mockRestore())
+      )
+      expect(error).toMatchObject({ reason: "corrupt", isUnreadable: true })
+      yield* engine.checkPages
+    })
+  })
+)
+
+test(
+  "a flush is repeated after a failed read, and stops the engine only if the page stays unreadable",
+  run(function* (directory) {
+    yield* fill(directory)
+    const restore = breakPage(directory)
+    yield* withRegions(directory, function* (engine) {
+      using put = spyOn(DigestedRows.prototype, "put").mockImplementationOnce(() => {
+        throw sqliteError("SQLITE_CORRUPT")
+      })
+      yield* Effect.andThen(putRows(engine, "write", 0, 1, "second"), engine.flush)
+      expect(put).toHaveBeenCalledTimes(2)
+      yield* putRows(engine, "write", 450, 451, "third")
+      expect(yield* Effect.flip(engine.flush)).toMatchObject({ reason: "corrupt", isUnreadable: true })
+      expect(yield* failureReason(putRows(engine, "write", 0, 1, "refused"))).toBe("corrupt")
+    })
+    restore()
+    yield* withRegions(directory, function* (engine) {
+      yield* engine.flush
+      expect(Buffer.from(engine.latest.get("write", keyOf(450))).toString()).toBe("third-450-")
+      expect(yield* check(engine)).toEqual([])
+    })
+  })
+)
+
+test.each([
+  [2, false],
+  [3, true]
+])("after %d failed reads in a row, reclaiming space reports damage: %p", (failures, isReported) =>
+  run(function* (directory) {
+    yield* withEngine(directory, function* (engine) {
+      const reports = []
+      engine.onDamage((error) => reports.push(error) > 0)
+      yield* Effect.andThen(
+        write(engine, new WriteBatch().put("raw", keyOf(1), new Uint8Array(2_000_000))),
+        engine.flush
+      )
+      yield* Effect.andThen(write(engine, new WriteBatch().delete("raw", keyOf(1))), engine.flush)
+      const { exec } = Database.prototype
+      let left = failures
+      using _ = spyOn(Database.prototype, "exec").mockImplementation(function (text) {
+        if (text.includes("VACUUM") && left-- > 0) throw sqliteError("SQLITE_CORRUPT")
+        return exec.call(this, text)
+      })
+      for (let i = 0; i < failures; i++) expect(yield* failureReason(engine.reclaim)).toBe("corrupt")
+      expect([reports.length > 0, yield* engine.reclaim]).toEqual([isReported, isReported ? "idle" : "worked"])
+    })
+  })()
+)
+
+test(
+  "a snapshot whose transaction SQLite has ended after an I/O error fails, and does not see later writes",
+  run(function* (directory) {
+    yield* fill(directory)
+    yield* withRegions(directory, function* (engine) {
+      const snapshot = yield* engine.snapshot
+      for (const view of [snapshot, engine.latest]) {
+        using _ = spyOn(RowSeeks.prototype, "one").mockImplementationOnce(function () {
+          this.db.exec("ROLLBACK")
+          throw sqliteError("SQLITE_IOERR_READ")
+        })
+        expect(() => view.get("write", keyOf(1))).toThrow("SQLITE_IOERR_READ")
+      }
+      expect((yield* engine.snapshot).get("write", keyOf(1))).toBeDefined()
+      yield* Effect.andThen(putRows(engine, "write", 1, 2, "later"), engine.flush)
+      expect(() => snapshot.get("write", keyOf(1))).toThrow("a failed read has ended the snapshot")
+    })
+  })
+)
