@@ -37,6 +37,7 @@ import { loadBackupReports } from "./state/BackupReports.ts"
 import { makeHeardTimes, silentBefore } from "./state/HeardTimes.ts"
 import { loadMergeGate } from "./state/MergeGate.ts"
 import { fromMemory, type Parts, whenBootstrapped } from "./state/Parts.ts"
+import { loadEvacuations } from "./state/savedEvacuations.ts"
 import { witnessedIds } from "./state/witnessedIds.ts"
 import { makeStoreAdmin } from "./stores/storeAdmin.ts"
 import { setStoreLabels } from "./stores/storeLabels.ts"
@@ -186,6 +187,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     changing: (effect) => oneAtATime.withPermit(effect)
   }
   const heardTimes = makeHeardTimes({ ...parts, written: persisted.heard })
+  const evacuations = yield* loadEvacuations(parts)
   const stores = makeStoreAdmin(parts, heardTimes)
   const gc = yield* makeGcMethods(parts, { tso, etcd: ownEtcd, persisted, records })
   const reports = makeRegionReports(parts)
@@ -196,7 +198,8 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     setStoreState: stores.setState,
     forgetIfLeft: stores.forgetIfLeft,
     retryScatters: requests.retryScatters,
-    saveHeardTimes: heardTimes.save
+    saveHeardTimes: heardTimes.save,
+    saveEvacuations: evacuations.save
   })
   yield* coordinator.run
 

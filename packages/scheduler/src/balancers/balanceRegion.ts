@@ -11,6 +11,7 @@ import { regionScoreOf } from "../cluster/RegionInfo.ts"
 import type { IdSet } from "../cluster/Regions.ts"
 import { isOffline, isUp, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
 import { needsSpace } from "../cluster/space.ts"
+import { marginRatio } from "../cluster/spaceFacts.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planReplace } from "../operators/plans.ts"
 import { freeSpace } from "./freeSpace.ts"
@@ -50,7 +51,17 @@ export const balanceRegion = (view: ClusterView): Decision => {
       if (found.reason !== "") reason = found.reason
     }
   }
-  return unrelieved ?? nothing(reason)
+  return unrelieved ?? nothing([reason, ...stores.flatMap((store) => whyHeld(view, store) ?? [])].join("; "))
+}
+
+/** For `ctl schedulers`, which must explain why an empty store with a free disk gets no replicas. */
+const whyHeld = (view: ClusterView, store: StoreInfo): string | undefined => {
+  const { id } = store.meta
+  if (view.isUnreliable(id)) return `store ${id} is not refilled yet, because it was silent repeatedly`
+  const peak = view.recentPeakOf(store)
+  return peak > Math.max(usedRatioOf(store), view.config.lowSpaceRatio - marginRatio)
+    ? `store ${id} is not refilled yet, because its disk was ${Math.floor(peak * 100)} % full recently`
+    : undefined
 }
 
 const pick = (

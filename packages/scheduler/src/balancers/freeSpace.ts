@@ -10,6 +10,8 @@ import { type Decision, hindered, nothing, Priority } from "../operators/Operato
 import { planReplace } from "../operators/plans.ts"
 import { sampleRegions, whyNotMovable } from "./movable.ts"
 
+export const freeSpaceDesc = "free-space"
+
 /** For the status. `view` must have no randomness. */
 export const reliefOf = (view: ClusterView, store: StoreInfo): Relief => {
   const { config } = view
@@ -68,7 +70,7 @@ export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
               `no store can take region ${id} from store ${storeId}`
             )
           : planReplace(view, region, storeId, target.meta.id, {
-              desc: "free-space",
+              desc: freeSpaceDesc,
               kind: "region",
               priority: Priority.normal
             })

@@ -4,6 +4,7 @@
  */
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
 import { Verdict } from "../health/Verdict.ts"
+import { Evacuations } from "./Evacuations.ts"
 import { metaChanged } from "./heartbeat.ts"
 import { type RegionInfo, unreportedRegion, versionOf } from "./RegionInfo.ts"
 import { Regions } from "./Regions.ts"
@@ -24,6 +25,7 @@ export class Cluster {
   hasMerged = false
   readonly regions = new Regions()
   readonly verdict = new Verdict()
+  readonly evacuations = new Evacuations()
   private readonly byId = new Map<StoreId, StoreInfo>()
   private sorted: ReadonlyArray<StoreInfo> = []
   private readonly changed = new Set<RegionId>()

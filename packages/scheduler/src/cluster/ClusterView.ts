@@ -51,6 +51,9 @@ export interface ClusterView {
   readonly avoidedIds: ReadonlyArray<StoreId>
   /** The store is not measured yet, or shows a fault that is not confirmed yet. */
   isSuspected(storeId: StoreId): boolean
+  /** For stores whose replicas had to leave: see Evacuations.ts. */
+  recentPeakOf(store: StoreInfo): number
+  isUnreliable(storeId: StoreId): boolean
   region(id: RegionId): RegionInfo | undefined
   regionsOf(storeId: StoreId): Readonly<StoreRegions>
   /** Number of leaders on the store after all running operators are done. */
@@ -119,6 +122,8 @@ export const makeView = (options: {
     livenessOf: (store) => livenessOf(store, nowMs, config),
     avoidedIds: avoidedIdsOf(cluster, config, nowMs),
     isSuspected: (storeId) => cluster.verdict.isSuspected(storeId),
+    recentPeakOf: (store) => cluster.evacuations.recentPeakOf(store, config, nowMs),
+    isUnreliable: (storeId) => cluster.evacuations.isUnreliable(storeId, nowMs),
     region: (id) => cluster.regions.get(id),
     regionsOf: (storeId) => cluster.regions.onStore(storeId),
     leaderCount: (storeId) => cluster.regions.onStore(storeId).leaders.size + influence(storeId).leaders,

@@ -166,7 +166,7 @@ export const replicaTargets = (
     possible.filter((store, at) => crowded[at] === least && whyNotReplicaTarget(view, store) === undefined)
   )
   // A small disk has the lowest score even when it is nearly full.
-  const roomy = able.filter((store) => hasSpaceFor(view, store, region))
+  const roomy = able.filter((store) => hasSpaceFor(view, store, region) && !view.isUnreliable(store.meta.id))
   return [...roomy, ...able.filter((store) => !roomy.includes(store))]
 }
 
@@ -186,9 +186,11 @@ export const targetsAsFarApart = (view: ClusterView, region: RegionInfo, storeId
     staysApart(view, rolesWithout(region), storeId, meta.id)
   )
 
-/** For an optional move, which must not leave its target short of space either. */
+/** For an optional move, whose target must also be likely to keep the replica. */
 export const moveTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
-  targetsAsFarApart(view, region, storeId).filter((store) => hasSpaceFor(view, store, region))
+  targetsAsFarApart(view, region, storeId).filter(
+    (store) => hasSpaceFor(view, store, region) && !view.isUnreliable(store.meta.id)
+  )
 
 /** Ascending by region score. The order of equal stores is random, or the first store would always be chosen. */
 export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreInfo> => {
@@ -217,7 +219,10 @@ export const findTargetHindrance = (
     if (needs?.staysApart === true && leaving !== undefined && !staysApart(view, rolesWithout(region), leaving, id)) {
       return { why: "is closer to the other replicas", obstacle: "isolation" }
     }
-    return needs?.hasRoom(store) === false ? { why: "has too little disk space", obstacle: "space" } : own
+    if (needs?.hasRoom(store) !== false) return own
+    return view.recentPeakOf(store) > view.config.lowSpaceRatio
+      ? { why: "was low on space recently", obstacle: "recent-shortage" }
+      : { why: "has too little disk space", obstacle: "space" }
   }
   const refusals = view.stores
     .filter((store) => isUp(store) && findPeer(region.meta, store.meta.id) === undefined)

@@ -9,16 +9,15 @@
  * - Any other optional move must leave its target a margin below `lowSpaceRatio`.
  *
  * So no optional move turns its target into a store that gives replicas away, and a store that has given just enough away gets
- * none back.
+ * none back. Other files can still move a disk across the limit and back, so a store that had to give replicas away is
+ * judged by its recent peak (Evacuations.ts).
  */
 import type { ClusterView } from "./ClusterView.ts"
 import type { RegionInfo } from "./RegionInfo.ts"
-import { type StoreInfo, usedRatioOf } from "./StoreInfo.ts"
-import { hasDisk, type SpaceChange } from "./spaceFacts.ts"
+import { isDiskFull, type StoreInfo, usedRatioOf } from "./StoreInfo.ts"
+import { hasDisk, marginRatio, type SpaceChange } from "./spaceFacts.ts"
 import type { Hindrance } from "./wanted.ts"
 
-/** The margin, as a share of a disk. */
-const marginRatio = 0.05
 /** A replica may take this many times the estimated space, for example because its rows compress badly. */
 const estimateErrorMax = 2
 
@@ -57,9 +56,10 @@ const leastUsedRatio = (view: ClusterView, store: StoreInfo): number => {
  * The used share of the disk with a replica of the region and all others that arrive. Space that is about to be freed
  * does not count as free.
  */
-const mostUsedRatio = (view: ClusterView, store: StoreInfo, region: RegionInfo): number => {
+const mostUsedRatio = (view: ClusterView, store: StoreInfo, region: RegionInfo, peakRatio: number): number => {
   const replicaBytes = estimateErrorMax * view.space().amplification * region.approximateBytes
-  return usedRatioOf(store) + (replicaBytes + unsettledBytes(view, store, "arrivingBytes")) / store.stats!.capacity
+  const arrivingRatio = (replicaBytes + unsettledBytes(view, store, "arrivingBytes")) / store.stats!.capacity
+  return Math.max(usedRatioOf(store), peakRatio) + arrivingRatio
 }
 
 export const isLowOnSpace = (store: StoreInfo, lowSpaceRatio: number): boolean => usedRatioOf(store) > lowSpaceRatio
@@ -76,13 +76,15 @@ export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionI
   if (!hasDisk(store)) return store.stats !== undefined
   // A small cluster on a large disk that other files have nearly filled must still be balanced.
   const margin = Math.min(marginRatio, view.space().storeBytes / store.stats!.capacity)
-  return mostUsedRatio(view, store, region) <= view.config.lowSpaceRatio - margin
+  return mostUsedRatio(view, store, region, view.recentPeakOf(store)) <= view.config.lowSpaceRatio - margin
 }
 
 /**
  * True if `target` may take the region's replica from a store that needs space. It must stay emptier than that store by the margin,
  * which also rules out a store on the same disk. The size that a store in memory reports is nominal, so it takes none.
+ * A full store may exit, so it also gives replicas to a target that may have to give them away again.
  */
 export const canRelieve = (view: ClusterView, source: StoreInfo, target: StoreInfo, region: RegionInfo): boolean =>
   hasDisk(target) &&
-  mostUsedRatio(view, target, region) <= Math.min(view.config.lowSpaceRatio, leastUsedRatio(view, source) - marginRatio)
+  mostUsedRatio(view, target, region, isDiskFull(source) ? 0 : view.recentPeakOf(target)) <=
+    Math.min(view.config.lowSpaceRatio, leastUsedRatio(view, source) - marginRatio)

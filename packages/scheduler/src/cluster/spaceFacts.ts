@@ -4,6 +4,8 @@ import { isTombstone, type StoreInfo } from "./StoreInfo.ts"
 
 /** The files of a nearly empty store are many times as large as its regions, which says nothing about a further replica. */
 const amplificationMax = 4
+/** The margin below `lowSpaceRatio`, as a share of a disk. */
+export const marginRatio = 0.05
 /** A move counts for this long after its end, because a store deletes a replica in the background and reports its disk later. */
 export const spaceSettleMs = 120_000
 

@@ -39,6 +39,8 @@ export type Obstacle =
   | "no-store"
   | "silent"
   | "space"
+  /** A store has space now, but had to give replicas away recently (Evacuations.ts). */
+  | "recent-shortage"
   | "isolation"
   | "extra"
   | "damage"

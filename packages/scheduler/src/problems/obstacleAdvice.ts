@@ -21,6 +21,8 @@ const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
       return "Start the stores that are silent or stopping."
     case "space":
       return `Free space on the stores that lack it, or add a store on another disk${where}.`
+    case "recent-shortage":
+      return "A store that was low on space takes replicas again when its disk has stayed below the limit for some time."
     case "isolation":
       return isolationLevel === ""
         ? `Add a store in a ${config.locationLabels[0] ?? "host"} that has no other replica of these regions.`

@@ -8,7 +8,7 @@
  * - operators: ends operators that time out or whose region is missing, sends steps again that had no effect
  * - stores: judges their health, reports changes of their liveness, makes a tombstone of a removed store without replicas
  * - scatter: retries regions that could not be scattered when a client asked for it
- * - two timers that persist changed regions and the times of the stores' last heartbeats
+ * - two timers that persist changed regions, and the times of the stores' last heartbeats and evacuations
  *
  * Checkers and balancers do not run before enough regions have sent a heartbeat (see `prepareRegionsRatio`): after a
  * restart the scheduler does not know yet where their leaders are.
@@ -16,6 +16,7 @@
 import { metapb, type StoreId } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { storesToEvict } from "../balancers/evictLeader.ts"
+import { freeSpaceDesc } from "../balancers/freeSpace.ts"
 import { balancers } from "../balancers/index.ts"
 import { checkRegion } from "../checkers/index.ts"
 import { isMergeEnabled } from "../checkers/merge.ts"
@@ -53,6 +54,7 @@ export interface CoordinatorOptions extends Parts {
   readonly retryScatters: Effect.Effect<void, SchedulerError>
   /** Persists the times of the stores' last heartbeats. */
   readonly saveHeardTimes: Effect.Effect<void, SchedulerError>
+  readonly saveEvacuations: Effect.Effect<void, SchedulerError>
 }
 
 export interface Coordinator {
@@ -96,7 +98,14 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
   const begin = (decision: Decision): string | undefined => {
     if (decision._tag === "Nothing") return decision.reason
     const added = operators.add(decision.plan)
-    return added._tag === "Refused" ? added.reason : undefined
+    if (added._tag === "Refused") return added.reason
+    const { plan, wanted } = decision
+    const cause = plan.desc === freeSpaceDesc ? "space" : wanted?.change === "replacement" ? "silence" : undefined
+    for (const step of plan.steps) {
+      const store = step.type === "removePeer" ? cluster.store(step.storeId) : undefined
+      if (store && cause) cluster.evacuations.onReplicaLeaving(store, cause, config(), nowMs())
+    }
+    return undefined
   }
 
   const patrol = Effect.gen(function* () {
@@ -179,6 +188,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
 
   const watchStores = Effect.gen(function* () {
     judgeStores()
+    cluster.evacuations.update((id) => cluster.store(id), config(), nowMs())
     for (const store of cluster.stores) {
       const id = store.meta.id
       const now = livenessOf(store, nowMs(), config())
@@ -258,7 +268,11 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
       )
       yield* every("stores", () => storeTickMs, watchStores)
       yield* every("scatter", () => scatterTickMs, options.retryScatters)
-      yield* every("heartbeat times", () => heardTickMs, options.saveHeardTimes)
+      yield* every(
+        "heartbeat times",
+        () => heardTickMs,
+        Effect.andThen(options.saveHeardTimes, options.saveEvacuations)
+      )
       yield* every("flush", () => config().regionFlushIntervalMs, flush(false))
     }),
     wake,
