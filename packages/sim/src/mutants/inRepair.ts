@@ -70,7 +70,7 @@ export const inRepair: MutantsByName = {
   "needed-voter-halts": {
     what: "one of two voters halts for a lost write, and its region has no quorum",
     workload: "scenario/lost-write/two-voters",
-    in: "mustKeepRunning",
+    in: "isNeededVoter",
     from: "voters.length <= 2",
     to: "false"
   },

@@ -48,12 +48,12 @@ import {
 } from "../disk/records.ts"
 import { registerLate } from "../disk/startAlone.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
-import { haltDamaged, noLog } from "../peer/damage.ts"
+import { contain, haltDamaged, noLog } from "../peer/damage.ts"
+import { decide } from "../peer/damagePolicy.ts"
 import { startClearing } from "../peer/destroy.ts"
 import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
-import { containMismatches, reportMismatch } from "../peer/mismatch.ts"
-import { isFoundByReads, surviveEngineDamage } from "../peer/onlyCopy.ts"
+import { containMismatches, surviveEngineDamage } from "../peer/mismatch.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import { verifyAtStart } from "../peer/verifyAtStart.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"
@@ -282,7 +282,7 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     peer.freeze = yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze)
     store.regions.add(peer, "restart")
     const mismatch = logMismatchOf(raftLog, region.id)
-    if (mismatch !== undefined) reportMismatch(store, peer, mismatch)
+    if (mismatch !== undefined) contain(store, peer, "lost write in the log", mismatch)
     if (isAlone || isFounding) peer.raft.campaign()
     store.touch(peer)
   }
@@ -316,9 +316,11 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
     }
     const mismatch = logMismatchOf(raftLog, regionId)
     if (mismatch !== undefined) {
-      if (!isOnlyVoter(region, store.storeId)) return mismatch.message
-      const storage = new PeerStorage(raftLog, region, apply, store.outgoing)
-      if (mayChangeMembers(storage, apply.appliedIndex)) return mismatch.message
+      const isAlone =
+        isOnlyVoter(region, store.storeId) &&
+        !mayChangeMembers(new PeerStorage(raftLog, region, apply, store.outgoing), apply.appliedIndex)
+      const role = isAlone ? "only voter" : "spare"
+      if (decide("lost write in the log", { role, isStoreNeeded: isAlone }) === "halt") return mismatch.message
     }
     return startLog(raftLog, regionId, apply).reset
   } catch (error) {
@@ -328,6 +330,13 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
     throw error
   }
 }
+
+/**
+ * True for a damage record whose cause every later read finds again, so that an only voter may run in spite of it.
+ * Releases up to 0.5 wrote such records for only voters too. They have nothing but the text.
+ */
+const isFoundByReads = (record: string): boolean =>
+  /^(the value (of|that) |entry \d+ of group \d+ is corrupt)/.test(record)
 
 /** Adds a halted peer, so that the store reports it as damaged and the scheduler can replace it. */
 const addHalted = (store: StoreState, { region, message }: DamagedRegion): Peer => {

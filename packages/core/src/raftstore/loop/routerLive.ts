@@ -27,10 +27,9 @@ import {
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
-import { containReadDamage } from "../peer/damage.ts"
+import { contain, containReadDamage, isOnlyCopy } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
-import { containMismatches, onMismatchFound, ownersOf, reportMismatch } from "../peer/mismatch.ts"
-import { isOnlyCopy, noteDamage } from "../peer/onlyCopy.ts"
+import { containMismatches, onMismatchFound, ownersOf } from "../peer/mismatch.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
 import { checkRead } from "../peer/requestChecks.ts"
 import { receive } from "../peer/snapshotFlow.ts"
@@ -151,7 +150,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       if (error.range !== undefined) return onMismatch(store, error)
       const peer = store.peers.get(regionId ?? 0)
       // Not through the mailbox: a program may end as soon as its read has failed.
-      if (peer !== undefined && isOnlyCopy(store, peer)) return noteDamage(store, peer, error)
+      if (isOnlyCopy(store, peer)) return void contain(store, peer, "corrupt value", error)
       const run = () => {
         if (!containReadDamage(store, error, regionId)) throw error
       }
@@ -200,7 +199,8 @@ const onMismatch = (store: StoreState, error: EngineError): void => {
   const listed = store.engine.digests?.mismatches()
   // Not through the mailbox: a program may end as soon as its backup has failed.
   for (const one of listed ?? [error]) {
-    for (const peer of ownersOf(store, one)) if (isOnlyCopy(store, peer)) reportMismatch(store, peer, one)
+    for (const peer of ownersOf(store, one))
+      if (isOnlyCopy(store, peer)) contain(store, peer, "lost write in rows", one)
   }
   if (listed !== undefined) onMismatchFound(store)
   else store.mailbox.offer({ type: "result", run: () => containMismatches(store, [error]) }, 1)

@@ -1,33 +1,134 @@
 /**
- * Halts a peer if its log, its data or its snapshot is corrupt, or if its data differs from the majority's, or if it has lost
- * entries that it acknowledged.
+ * Classifies the errors of reads, and executes the actions that damagePolicy.ts decides. Lost writes, which no read
+ * notices, are classified in mismatch.ts.
  *
- *   a read throws "corrupt" (client, worker, log) ─▶ the region is identified by key or group id ─▶ its peer is halted
- *     ─▶ a damage record is written beside the region's state and synced, so that the peer stays halted after a restart
- *     ─▶ each store heartbeat names the region: the scheduler replaces the peer
- *     ─▶ the peer is destroyed like any removed peer, with its damage record
+ * A halted peer rejects requests, ignores Raft messages and applies no entries:
  *
- * A halted peer rejects requests and applies no entries. It neither votes nor acknowledges entries, because the lost data may
- * be what it voted for. If no region can be identified, the store must stop (docs/decisions/0008-damage-at-rest.md).
- * A region's only voter halts only if Raft itself cannot go on (onlyCopy.ts). Lost writes, which no read notices, are in mismatch.ts.
+ * 1. The loop writes and syncs a damage record, so that the peer stays halted after a restart.
+ * 2. Each store heartbeat names the region, and the scheduler replaces the peer.
+ * 3. The peer is destroyed like any removed peer, together with its damage record.
  */
 
-import type { EngineError, RaftLogService, WriteBatch } from "@reefkv/engine"
-import { adviceForEngine, isCorruption } from "@reefkv/engine/internal"
-import type { RegionId } from "@reefkv/wire"
+import { EngineError, type RaftLogService, type WriteBatch } from "@reefkv/engine"
+import { adviceForEngine, isCorruption, withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import { metapb, type RegionId } from "@reefkv/wire"
 import { parseRegionKey, putDamage, putRegionState } from "../disk/records.ts"
+import { isOnlyVoter } from "../state/isOnlyVoter.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { type Action, decide, type Fault, type Situation } from "./damagePolicy.ts"
 import { refuseAll } from "./destroy.ts"
-import { isOnlyCopy, noteDamage } from "./onlyCopy.ts"
 import { regionNotFound } from "./requestChecks.ts"
 
-/** Halts the peer. The loop's next engine write contains its damage record. */
-export const markDamaged = (store: StoreState, peer: Peer, message: string): void => {
+// ---- the situation
+
+export const isOnlyCopy = (store: StoreState, peer: Peer | undefined): boolean =>
+  peer !== undefined && isOnlyVoter(peer.region, store.storeId)
+
+export const roleOf = (store: StoreState, peer: Peer | undefined): Situation["role"] =>
+  isOnlyCopy(store, peer) ? "only voter" : peer !== undefined && isNeededVoter(peer) ? "needed voter" : "spare"
+
+const { DemotingVoter, IncomingVoter, Voter } = metapb.PeerRole
+
+/**
+ * True if the region could lose its quorum for good if this peer halted, so that the peer could never be replaced.
+ * A peer that was needed stays so until it follows another leader. Otherwise:
+ *
+ * 1. A is the leader of A and B, and has a mismatch. It applies the conf change that adds C.
+ * 2. A halts before B has learned that the change is committed.
+ * 3. B still needs the vote of A, and is never elected.
+ */
+const isNeededVoter = (peer: Peer): boolean => {
+  if (peer.mismatch !== undefined && (peer.isLeader || peer.raft.leaderId === 0)) return true
+  // A joint configuration needs a majority of its old voters, and one of its new voters.
+  return [DemotingVoter, IncomingVoter].some((changing) => {
+    const voters = peer.region.peers.filter(({ role }) => role === Voter || role === changing)
+    return voters.length <= 2 && voters.some(({ id }) => id === peer.id)
+  })
+}
+
+// ---- classifying
+
+/** The fault and its peer. Undefined if the corrupt data is left over from a destroyed peer, and can be ignored. */
+const classify = (
+  { peers, regions }: StoreState,
+  { cf, groupId, key }: EngineError,
+  regionId: RegionId | undefined
+): readonly [Fault, Peer | undefined] | undefined => {
+  const reader = peers.get(regionId ?? 0)
+  if (groupId === undefined && cf !== undefined && cf !== "raft") {
+    if (key === undefined) return [regionId === undefined ? "corrupt file" : "corrupt value", reader]
+    // The region may have split or merged since the read.
+    const region = regions.byKey(key)
+    return region && ["corrupt value", peers.get(region.id)]
+  }
+  const record = cf === "raft" && key !== undefined ? parseRegionKey(key) : undefined
+  // The vote request that needed the removal record stays unanswered.
+  if (record?.tail === "removal") return undefined
+  const owner = peers.get(groupId ?? record?.regionId ?? 0)
+  // The store would not start again with a corrupt region state. A halt rewrites that record.
+  if (record?.tail === "state") return ["Raft cannot continue", owner]
+  return owner === undefined ? ["corrupt file", reader] : ["corrupt entry or record", owner]
+}
+
+/** For an error that has interrupted the loop. Halts the peer that owns the data. False if the store must stop. */
+export const containDamage = (store: StoreState, error: unknown): boolean => {
+  if (!isCorruption(error)) return false
+  const found = classify(store, error, undefined)
+  return found === undefined || (found[1] !== undefined && contain(store, found[1], "Raft cannot continue", error))
+}
+
+/** For a read by a client or a worker, which leaves no work half done. False if the store must stop. */
+export const containReadDamage = (store: StoreState, error: unknown, regionId: RegionId | undefined): boolean => {
+  if (!isCorruption(error)) return false
+  const found = classify(store, error, regionId)
+  if (found === undefined) return true
+  const [fault, peer] = found
+  if (fault === "Raft cannot continue") return containDamage(store, error)
+  const wasRunning = peer?.damaged === undefined
+  if (!contain(store, peer, fault, error)) return false
+  if (fault === "corrupt value" && error.key === undefined && wasRunning && peer?.damaged !== undefined) {
+    // The read has met an outdated or misplaced page. The engine must find the range of the mismatch, so that it repairs
+    // its file and the loop halts any other replica in that range. The answer only repeats the error.
+    store.offLoop(store.services.workers.scrub, { region: peer.region, allRecords: false, verifies: true }, () => {})
+  }
+  return true
+}
+
+/** Halts the peer if Raft has read a corrupt log entry. */
+export const noticeLogDamage = (store: StoreState, peer: Peer): void => {
+  const { damage } = peer.storage
+  if (damage !== undefined) markDamaged(store, peer, damage)
+}
+
+/** For a peer that cannot take part in Raft any more. */
+export const markDamaged = (store: StoreState, peer: Peer, message: string): void =>
+  void contain(store, peer, "Raft cannot continue", new EngineError({ reason: "corrupt", message }))
+
+/** A leader's heartbeat has a commit index only up to the entries that the receiver has acknowledged. */
+export const lostEntries = (acknowledged: number, lastIndex: number): string =>
+  `it has acknowledged entry ${acknowledged}, but its log ends at ${lastIndex}: the data directory is an older copy`
+
+// ---- executing
+
+/** Decides and executes. False if the store must stop. */
+export const contain = (store: StoreState, peer: Peer | undefined, fault: Fault, error: EngineError): boolean => {
+  const isStoreNeeded = fault === "corrupt file" && [...store.peers.values()].some((one) => isOnlyCopy(store, one))
+  const action = decide(fault, { role: roleOf(store, peer), isStoreNeeded })
+  if (peer !== undefined) execute(store, peer, action, error)
+  return action !== "stop the store"
+}
+
+/** Stopping the store is left to the caller. */
+export const execute = (store: StoreState, peer: Peer, action: Action, error: EngineError): void => {
   if (peer.damaged !== undefined || peer.destroyed) return
-  haltDamaged(store, peer, message)
-  store.damageDue.push(peer)
-  store.touch(peer)
+  if (action === "serve") noteDamage(store, peer, error)
+  else if (action === "keep running") reportMismatch(store, peer, error)
+  else if (action === "halt") {
+    haltDamaged(store, peer, error.message)
+    store.damageDue.push(peer)
+    store.touch(peer)
+  }
 }
 
 /** Halts the peer without writing a damage record. */
@@ -41,26 +142,48 @@ export const haltDamaged = (store: StoreState, peer: Peer, cause: string): void 
   refuseAll(store, peer, regionNotFound(peer.regionId), "the peer is damaged")
 }
 
-/** A leader's heartbeat has a commit index only up to the entries that the receiver has acknowledged. */
-export const lostEntries = (acknowledged: number, lastIndex: number): string =>
-  `it has acknowledged entry ${acknowledged}, but its log ends at ${lastIndex}: the data directory is an older copy`
+/** Serving is safe because the engine verifies every read, and because applying a write reads no data. */
+const noteDamage = (store: StoreState, peer: Peer, error: EngineError): void => {
+  if (store.servedDamage.has(peer.regionId)) return
+  store.servedDamage.set(peer.regionId, error)
+  reportServing(store, peer, withOnlyCopyAdvice(error.message, store.services.engineKind))
+}
 
-/** Halts the peer if Raft has read a corrupt log entry. */
-export const noticeLogDamage = (store: StoreState, peer: Peer): void => {
-  const { damage } = peer.storage
-  if (damage !== undefined) markDamaged(store, peer, damage)
+const reportMismatch = (store: StoreState, peer: Peer, error: EngineError): void => {
+  if (peer.mismatch !== undefined) return
+  // A mismatch in the store's records gets one event, however many regions the store has.
+  const isReported = error.cf === "raft" && hasReportedRecords(store)
+  peer.mismatch = { error, handOvers: 0, nextHandOverTick: 0 }
+  store.mismatchedPeers.add(peer)
+  if (!isReported) reportServing(store, peer, withAdvice(store, peer, error.message))
+}
+
+const hasReportedRecords = (store: StoreState): boolean => {
+  for (const { mismatch } of store.mismatchedPeers) if (mismatch?.error.cf === "raft") return true
+  return false
+}
+
+const reportServing = (store: StoreState, { id: peerId, regionId }: Peer, message: string): void => {
+  store.nextStoreHeartbeatMs = store.nowMs
+  store.emit({ type: "PeerDamaged", storeId: store.storeId, regionId, peerId, message, isServing: true })
+}
+
+const withAdvice = (store: StoreState, peer: Peer, message: string): string => {
+  if (peer.region.peers.length === 1) return withOnlyCopyAdvice(message, store.services.engineKind)
+  return isOnlyCopy(store, peer)
+    ? `${message}; the region has no other voter, so this replica keeps serving, but sends no snapshot to its learners. Keep the directory, and see docs/guide/recovery.md, "Lost writes"`
+    : `${message}; the region has no quorum without this replica, so the replica keeps voting until it is replaced`
 }
 
 /** Writes the damage records of newly halted peers. True if the batch must be synced. */
 export const writeDamage = (store: StoreState, batch: WriteBatch): boolean => {
   let written = false
   for (const peer of store.damageDue.splice(0)) {
-    // A destroyed peer needs no record, and its tombstone may be in this batch. An uninitialised peer is not created at the
-    // next start, so it needs none either.
+    // The tombstone of a destroyed peer may be in this batch. An uninitialised peer is not created at the next start.
     if (peer.destroyed || peer.destroyOrder !== undefined || !peer.isInitialized) continue
     putDamage(batch, peer.regionId, peer.damaged ?? "")
-    // The corrupt record may be the region's state. The peer still has it in memory: write it again. While a snapshot is
-    // applied, the state on disk is newer than the peer's.
+    // The corrupt record may be the region's state, so write it again from memory. While a snapshot is applied, the
+    // state on disk is newer than the peer's.
     const snapshot = store.incoming.stateOf(peer.regionId)
     if (snapshot !== "applying" && snapshot !== "inPlace") {
       putRegionState(batch, { kind: "Normal", region: peer.region, removedPeerId: 0, freeze: peer.freeze })
@@ -68,63 +191,6 @@ export const writeDamage = (store: StoreState, batch: WriteBatch): boolean => {
     written = true
   }
   return written
-}
-
-/** True if the error is corrupt data of one region: its peer is halted, and the store continues. */
-export const containDamage = (store: StoreState, error: unknown): boolean => {
-  if (!isCorruption(error)) return false
-  const { groupId, cf, key } = error
-  if (groupId !== undefined) return haltFor(store, groupId, error)
-  if (cf === undefined || key === undefined) return false
-  if (cf !== "raft") {
-    const owner = store.regions.byKey(key)
-    // Data outside all regions is left of a destroyed peer: it is deleted and never read.
-    return owner === undefined || haltFor(store, owner.id, error)
-  }
-  const parsed = parseRegionKey(key)
-  // A corrupt removal record belongs to a destroyed peer: ignore it. The vote request that needed it stays unanswered.
-  if (parsed?.tail === "removal") return true
-  return parsed !== undefined && haltFor(store, parsed.regionId, error)
-}
-
-/** As `containDamage`, for a read of a region by a client or a worker. Such a read leaves no work of the loop half done. */
-export const containReadDamage = (store: StoreState, error: unknown, regionId: RegionId | undefined): boolean => {
-  if (!isCorruption(error)) return false
-  const { cf, key } = error
-  const record = cf === "raft" && key !== undefined ? parseRegionKey(key) : undefined
-  // The halt writes this record again, without which the store would not start.
-  if (record?.tail === "state") return containDamage(store, error)
-  // The region may have split or merged since the read.
-  const owner = cf !== "raft" && key !== undefined ? store.regions.byKey(key)?.id : record?.regionId
-  const peer = store.peers.get(owner ?? regionId ?? 0)
-  if (peer !== undefined && isOnlyCopy(store, peer)) {
-    noteDamage(store, peer, error)
-    return true
-  }
-  if (containDamage(store, error)) return true
-  if (cf !== undefined && cf !== "raft" && regionId !== undefined) {
-    if (peer !== undefined && peer.damaged === undefined) haltForPage(store, peer, error)
-    return true
-  }
-  // A stop would take away the regions that no other store can serve.
-  if (![...store.peers.values()].some((one) => isOnlyCopy(store, one))) return false
-  if (peer !== undefined) markDamaged(store, peer, error.message)
-  return true
-}
-
-/** For an outdated or misplaced page that a read has met. */
-const haltForPage = (store: StoreState, peer: Peer, error: EngineError): void => {
-  markDamaged(store, peer, error.message)
-  // The engine must learn the range of the mismatch, so that it repairs its file and the loop halts any other replica in that range.
-  // The answer is not needed: it repeats the error that the peer is halted for.
-  store.offLoop(store.services.workers.scrub, { region: peer.region, allRecords: false, verifies: true }, () => {})
-}
-
-const haltFor = (store: StoreState, regionId: RegionId, error: EngineError): boolean => {
-  const peer = store.peers.get(regionId)
-  if (peer === undefined) return false
-  markDamaged(store, peer, error.message)
-  return true
 }
 
 /** An empty log for damaged peers, whose real log must not be read. */

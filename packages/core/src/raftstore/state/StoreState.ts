@@ -156,7 +156,7 @@ export class StoreState {
   /** The region of the last scrub. The next scrub takes the region with the next id. */
   lastScrubbedRegionId: RegionId = 0
   scrubbing = false
-  /** The first damage of each peer that keeps serving (peer/onlyCopy.ts). */
+  /** The first damage of each peer that keeps serving (peer/damage.ts). */
   readonly servedDamage: Map<RegionId, EngineError> = new Map()
   /** The peers with a `mismatch` (peer/mismatch.ts). */
   readonly mismatchedPeers: Set<Peer> = new Set()
@@ -164,7 +164,7 @@ export class StoreState {
   mismatchCount = 0
   /** True once the check after the start has ended (peer/verifyAtStart.ts). */
   isVerified = false
-  /** Why no client may write any more (peer/onlyCopy.ts). */
+  /** Why no client may write any more (peer/mismatch.ts). */
   writeRefusal: string | undefined
   /** Halted peers without a damage record. The loop's next engine write contains their records. */
   readonly damageDue: Array<Peer> = []

@@ -3,12 +3,12 @@
  * None of this wakes a hibernating peer.
  */
 
+import { EngineError } from "@reefkv/engine"
 import { copyBytes, findPeerById, hex, type metapb, raft_serverpb } from "@reefkv/wire"
 import { Cause } from "effect"
 import type { Entry } from "../../../raft/index.ts"
 import type { AdminCommand } from "../../codec/commandCodec.ts"
-import { containReadDamage } from "../../peer/damage.ts"
-import { containDifference } from "../../peer/mismatch.ts"
+import { contain, containReadDamage } from "../../peer/damage.ts"
 import { reportUndecided } from "../../peer/undecided.ts"
 import type { AdminOutcome, AfterApply, PeerApply } from "../../state/ApplyPass.ts"
 import type { RegionCheck, Verdict } from "../../state/ConsistencyChecks.ts"
@@ -148,7 +148,8 @@ const onVerdict = (store: StoreState, peer: Peer, verdict: Verdict | undefined):
   if (check?.region === undefined || !isEpochUnchanged(peer, check.region) || !ownsItsData(store, peer)) return
   if (check.hasMajority) {
     const hashes = `has hash ${hex(own)}, but a majority of the voters has ${hex(expected)}`
-    containDifference(store, peer, `at index ${index} the data of this replica ${hashes}`)
+    const message = `at index ${index} the data of this replica ${hashes}`
+    contain(store, peer, "minority hash", new EngineError({ reason: "corrupt", message }))
   } else {
     const hashes = `store ${store.storeId} has hash ${hex(own)}, and a leader of an older release has ${hex(expected)}`
     reportUndecided(store, peer, index, hashes)
