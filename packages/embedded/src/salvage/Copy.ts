@@ -28,7 +28,6 @@ import {
   mapKey,
   nextKey,
   prefixEnd,
-  TIMESTAMP_BYTES,
   timestampOf
 } from "@reefkv/wire"
 import { firstKeyFrom } from "@reefkv/wire/internal"
@@ -48,8 +47,6 @@ const prefixes = { raw: keyspacePrefix("raw", KEYSPACE_ID_DEFAULT), txn: keyspac
 const damagedValue = "its value is damaged"
 const otherDigest = "the rows do not match their digest, so the disk has lost or damaged a write"
 const noDigest = "damage prevents the comparison with a digest"
-/** The length of a memcomparable key is a multiple of this. */
-const groupBytes = 9
 
 /** A version or a lock. */
 interface Change {
@@ -202,7 +199,7 @@ export class Copy {
       return
     }
     // A wrong pointer or a misplaced page can lead to the rows of another table.
-    if (mode === "txn" && cf !== "default" && key.length % groupBytes !== (cf === "lock" ? 0 : TIMESTAMP_BYTES)) {
+    if (mode === "txn" && cf !== "default" && !(cf === "lock" ? isMemcomparable(key) : isVersioned(key))) {
       return void this.doubtBetween(cf, EMPTY, EMPTY)
     }
     const stored = this.storedKey(cf, mode, key)

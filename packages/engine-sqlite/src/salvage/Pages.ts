@@ -9,6 +9,7 @@ import { openIfPresent, readSectors, sizeOf } from "./sectors.ts"
 const logHeadBytes = 32
 const frameHeadBytes = 24
 const frameBytes = frameHeadBytes + pageBytes
+const freeListAt = 32
 const lastRootAt = 52
 const mapEntryBytes = 5
 const pagesPerMap = Math.floor(pageBytes / mapEntryBytes) + 1
@@ -55,6 +56,19 @@ export class Pages {
     const place = this.placesInLog.get(page)
     if (place !== undefined) return readSectors(this.log, place, pageBytes).bytes
     return readSectors(page >= 1 && page <= this.count ? this.file : undefined, (page - 1) * pageBytes, pageBytes).bytes
+  }
+
+  /** The pages on SQLite's free list. They keep their earlier content. */
+  free(): ReadonlySet<number> {
+    const free = new Set<number>()
+    for (let trunk = this.read(1).readUInt32BE(freeListAt); trunk !== 0 && !free.has(trunk); ) {
+      const page = this.read(trunk)
+      free.add(trunk)
+      const end = 8 + 4 * page.readUInt32BE(4)
+      for (let at = 8; at < end && end <= pageBytes; at += 4) free.add(page.readUInt32BE(at))
+      trunk = page.readUInt32BE(0)
+    }
+    return free
   }
 
   close(): void {

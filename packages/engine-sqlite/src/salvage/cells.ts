@@ -15,6 +15,8 @@ export interface TreePage {
   readonly cells: Array<Cell>
   /** Each child comes before the cell at the same position. */
   readonly children: Array<number>
+  /** Only in an interior page of a table with row ids: the highest id that each child but the last may have. */
+  readonly lastRowIds: Array<number>
   /** Cells and free blocks fill the page exactly, so no cell is missing. */
   isWhole: boolean
 }
@@ -86,8 +88,11 @@ const readCell = (pages: Pages, bytes: Buffer, type: number, start: number, page
     page.children.push(bytes.readUInt32BE(start))
     cursor.at += 4
   }
+  if (type === types.tableInterior) {
+    page.lastRowIds.push(readRowId(bytes, cursor))
+    return cursor.at
+  }
   const length = readVarint(bytes, cursor)
-  if (type === types.tableInterior) return cursor.at
   const rowId = type === types.tableLeaf ? readRowId(bytes, cursor) : undefined
   const most = rowId === undefined ? localBytesMax.index : localBytesMax.table
   const rest = localBytesMin + ((length - localBytesMin) % overflowBytes)
@@ -105,7 +110,7 @@ export const readTreePage = (pages: Pages, number: number): TreePage => {
   const bytes = pages.read(number)
   const head = number === 1 ? fileHeadBytes : 0
   const [type, count] = [bytes.readUInt8(head), bytes.readUInt16BE(head + 3)]
-  const page: TreePage = { cells: [], children: [], isWhole: false }
+  const page: TreePage = { cells: [], children: [], lastRowIds: [], isWhole: false }
   if (!Object.values(types).includes(type)) return page
   const pointers = head + (type < types.indexLeaf ? 12 : 8)
   const starts = new Set<number>()
@@ -126,3 +131,6 @@ export const readTreePage = (pages: Pages, number: number): TreePage => {
   page.isWhole = filled === pageBytes && starts.size === count
   return page
 }
+
+export const isInterior = (pages: Pages, number: number): boolean =>
+  [types.indexInterior, types.tableInterior].includes(pages.read(number).readUInt8(0))

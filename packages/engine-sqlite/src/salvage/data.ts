@@ -5,7 +5,7 @@ import type { Cell } from "./cells.ts"
 import { DigestComparison, type Mismatch, readDigests, type StoredDigests } from "./digests.ts"
 import { type Batches, batchesAfter } from "./journals.ts"
 import { Pages } from "./Pages.ts"
-import { findRoots, gap, type Roots, walkTree } from "./trees.ts"
+import { findRoots, gap, type Roots, type Watcher, walkTree } from "./trees.ts"
 
 export type Finding =
   | { readonly type: "row"; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -28,6 +28,13 @@ const noBound = new Uint8Array(0)
 
 /** A table with row ids has the id as its first column. */
 const columnOf = ({ columns, rowId }: Cell, at: number) => columns[rowId === undefined ? at : at + 1]
+/** For a cell whose key has passed its checksum. */
+const keyOf = (cell: Cell): Buffer => columnOf(cell, 0) as Buffer
+
+const isWholeRow = (cell: Cell): boolean => {
+  const value = columnOf(cell, 2)
+  return value instanceof Uint8Array && rowSum(keyOf(cell), value) === Number(columnOf(cell, 1))
+}
 
 function* withBounds(
   steps: Iterable<Cell | typeof gap>,
@@ -67,25 +74,34 @@ function* readFamily(
     return isSumOfKey(Number(columnOf(cell, 1)), key)
   }
   const checkedValue = (cell: Cell): Uint8Array | undefined => {
-    const key = columnOf(cell, 0)
     const value = columnOf(cell, 2)
-    if (!(key instanceof Uint8Array && value instanceof Uint8Array)) return undefined
-    const sum = Number(columnOf(cell, 1))
-    const isIntact = rowSum(key, value) === sum
-    comparison.addRow(key, sum, value, isIntact)
+    if (!(value instanceof Uint8Array)) return undefined
+    const isIntact = isWholeRow(cell)
+    comparison.addRow(keyOf(cell), Number(columnOf(cell, 1)), value, isIntact)
     return isIntact ? value : undefined
   }
   const onOutdated = () => comparison.noteOutdatedPage()
+  const walkTable = (onStray: Watcher["onStray"]) =>
+    walkTree(pages, roots.get(`table cf_${cf}`), hasKey, { onOutdated, onStray })
+  const strays = new Map<string, Cell>()
+  const steps = walkTable((cell) => isWholeRow(cell) && strays.set(keyOf(cell).toString("latin1"), cell))
   let needsIndex = false
-  for (const finding of withBounds(walkTree(pages, roots.get(`table cf_${cf}`), hasKey, onOutdated), checkedValue)) {
+  for (const finding of withBounds(steps, checkedValue)) {
     if (finding.type === "gap" && hasRowIds) needsIndex = true
     else {
       if (finding.type === "gap") comparison.addGap(finding.after, finding.before)
       yield finding
     }
   }
+  // A stray may be an old copy, so it only stands in for a missing row.
+  for (const step of strays.size > 0 ? walkTable(() => {}) : []) {
+    if (step !== gap && isWholeRow(step)) strays.delete(keyOf(step).toString("latin1"))
+  }
+  const admitted = [...strays.values()].filter((cell) => comparison.admitsStray(keyOf(cell)))
+  yield* withBounds(admitted, checkedValue)
   // Such a table is in the order of its writes, so only its index tells which keys are missing.
-  const indexed = needsIndex ? walkTree(pages, index, ({ columns }) => columns.length === 2, onOutdated) : []
+  const isEntry = ({ columns }: Cell) => columns.length === 2
+  const indexed = needsIndex ? walkTree(pages, index, isEntry, { onOutdated, onStray() {} }) : []
   for (const finding of withBounds(indexed, () => undefined)) {
     if (finding.type === "gap") comparison.addGap(finding.after, finding.before)
     else comparison.addIndexed(finding.key)

@@ -70,6 +70,7 @@ interface Tally {
   /** The rows that SQLite's index lists. It is read only if the table has a gap. */
   indexed: number
   hasGap: boolean
+  hasStray: boolean
 }
 
 /** Adds up the rows of one family, which may come in any order. */
@@ -81,24 +82,31 @@ export class DigestComparison {
     const tag = familyTags[cf]
     const own = all.filter(({ position }) => position[0] === tag)
     const ranges = own.map(({ position, totals }) => ({ start: position.subarray(1), expected: totals }))
-    if (all.length > 0 && ranges[0]?.start.length !== 0) {
+    if (all.length === 0) ranges.push({ start: noBound, expected: { ...noRows, rows: unknown } })
+    else if (ranges[0]?.start.length !== 0) {
       const before = all.findLast(({ position }) => (position[0] ?? 0) < tag)
       ranges.unshift({ start: noBound, expected: before?.totals && noRows })
     }
-    this.tallies = ranges.map((range) => ({ ...range, found: { ...noRows }, otherSum: 0, indexed: 0, hasGap: false }))
+    const nothing = { otherSum: 0, indexed: 0, hasGap: false, hasStray: false }
+    this.tallies = ranges.map((range) => ({ ...range, ...nothing, found: { ...noRows } }))
   }
 
   /** `sum` is the row's stored checksum. */
   addRow(key: Uint8Array, sum: number, value: Uint8Array, isIntact: boolean): void {
-    const tally = this.tallies[this.indexOf(key)]
-    if (tally === undefined) return
+    const tally = this.tallyOf(key)
     addTotals(tally.found, { rows: 1, bytes: key.length + value.length, sum: weightOf(sum) }, 1)
     if (!isIntact) tally.otherSum += weightOf(rowSum(key, value)) - weightOf(sum)
   }
 
   addIndexed(key: Uint8Array): void {
-    const tally = this.tallies[this.indexOf(key)]
-    if (tally !== undefined) tally.indexed++
+    this.tallyOf(key).indexed++
+  }
+
+  /** False if the range is complete without this row. Otherwise the row may be a deleted one, unless the digest counts it. */
+  admitsStray(key: Uint8Array): boolean {
+    const tally = this.tallyOf(key)
+    tally.hasStray = !matchesDigest(tally)
+    return tally.hasStray
   }
 
   /** Rows between these keys are unreadable. An empty key is no bound. */
@@ -119,6 +127,10 @@ export class DigestComparison {
     }
   }
 
+  private tallyOf(key: Uint8Array): Tally {
+    return this.tallies[this.indexOf(key)]!
+  }
+
   private indexOf(key: Uint8Array): number {
     let low = 0
     for (let high = this.tallies.length; high - low > 1; ) {
@@ -130,14 +142,16 @@ export class DigestComparison {
   }
 }
 
-const mismatchOf = (
-  { expected, found, hasGap, indexed, otherSum }: Tally,
-  hasOutdatedPage: boolean
-): Mismatch["type"] | undefined => {
+const matchesDigest = ({ expected, found, otherSum }: Tally): boolean =>
+  expected !== undefined &&
+  [0, otherSum].some((more) => differenceOf(expected, { ...found, sum: (found.sum + more) >>> 0 }) === undefined)
+
+const mismatchOf = (tally: Tally, hasOutdatedPage: boolean): Mismatch["type"] | undefined => {
+  const { expected, found, hasGap, hasStray, indexed } = tally
+  if (matchesDigest(tally)) return undefined
+  if (hasStray) return "differs"
   if (expected === undefined) return "unverified"
   if (!isCounted(expected)) return expected.rows === unknown ? undefined : "differs"
-  const matches = (sum: number) => differenceOf(expected, { ...found, sum: sum >>> 0 }) === undefined
-  if (matches(found.sum) || matches(found.sum + otherSum)) return undefined
   if (found.rows >= expected.rows) return "differs"
   if (hasOutdatedPage || (!hasGap && indexed !== expected.rows)) return "lacksRows"
   return found.rows === 0 ? undefined : "unverified"

@@ -1,9 +1,11 @@
 /** Reads files on a disk that has unreadable sectors. */
-import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs"
+import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs"
 import { codeOf } from "@reefkv/disk"
 
 /** The operating system reads whole blocks of this size, so one bad sector makes its block unreadable. */
 const blockBytes = 4096
+/** A read can fail once although its sectors are intact, for example while a cable or a network volume reconnects. */
+const readAttemptsMax = 3
 
 export interface ReadBytes {
   /** Bytes that the file lacks, or that the disk cannot read, are zeros. No checksum accepts those. */
@@ -12,7 +14,9 @@ export interface ReadBytes {
   readonly holes: ReadonlyArray<readonly [start: number, end: number]>
 }
 
-export const openIfPresent = (path: string): number | undefined => (existsSync(path) ? openSync(path, "r") : undefined)
+/** `existsSync` would take an I/O error for a missing file. */
+export const openIfPresent = (path: string): number | undefined =>
+  statSync(path, { throwIfNoEntry: false }) && openSync(path, "r")
 export const sizeOf = (fd: number | undefined): number => (fd === undefined ? 0 : fstatSync(fd).size)
 
 /** After the first I/O error it continues block by block, so that it loses only the unreadable blocks. */
@@ -20,7 +24,7 @@ export const readSectors = (fd: number | undefined, at: number, length: number):
   const bytes = Buffer.alloc(length)
   const holes: Array<readonly [number, number]> = []
   let hasFailed = false
-  for (let done = 0; fd !== undefined && done < length; ) {
+  for (let done = 0, attempts = 0; fd !== undefined && done < length; ) {
     const blockEnd = Math.min(length, done + blockBytes - ((at + done) % blockBytes))
     const end = hasFailed ? blockEnd : length
     try {
@@ -30,10 +34,11 @@ export const readSectors = (fd: number | undefined, at: number, length: number):
     } catch (cause) {
       if (codeOf(cause) !== "EIO") throw cause
       hasFailed = true
-      if (end > blockEnd) continue
+      if (end > blockEnd || ++attempts < readAttemptsMax) continue
       holes.push([done, end])
       done = end
     }
+    attempts = 0
   }
   return { bytes, holes }
 }

@@ -5,7 +5,7 @@ import Database from "better-sqlite3"
 import { createLogDigests } from "../generated/statements.ts"
 import { migrate } from "../migrate.ts"
 import { type FileRole, raftRole } from "../storeFile.ts"
-import { type Cell, type Column, readTreePage } from "./cells.ts"
+import { type Cell, type Column, isInterior, readTreePage } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
 
 /** Rows may be missing between the cells before and after it. */
@@ -23,15 +23,44 @@ const compareCells = (a: Cell, b: Cell): number => {
   return a.rowId === undefined || b.rowId === undefined ? -1 : a.rowId - b.rowId
 }
 
-/**
- * Yields the cells that pass `isIntact` in the order of their keys, and a gap wherever others may have been. It calls `onOutdated` for
- * a well-formed page that fits its place only in part. Such a page is probably an older version, so the cells that fit may be old too.
- */
+interface Owners {
+  /** The free pages, and those that an intact interior page lists. */
+  readonly accounted: ReadonlySet<number>
+  /** The pages on whose parent the pointer map and that parent agree. */
+  readonly agreed: ReadonlySet<number>
+}
+const knownOwners = new WeakMap<Pages, Owners>()
+
+/** Reads the whole file once. It decides between a page and the pointer map, either of which may be outdated. */
+const ownersIn = (pages: Pages): Owners => {
+  const known = knownOwners.get(pages)
+  if (known !== undefined) return known
+  const free = pages.free()
+  const owners = { accounted: new Set(free), agreed: new Set<number>() }
+  for (let number = 3; number <= pages.count; number++) {
+    const page = !free.has(number) && isInterior(pages, number) ? readTreePage(pages, number) : undefined
+    for (const child of page?.isWhole ? page.children : []) {
+      owners.accounted.add(child)
+      if (pages.children.get(number)?.includes(child)) owners.agreed.add(child)
+    }
+  }
+  knownOwners.set(pages, owners)
+  return owners
+}
+
+export interface Watcher {
+  /** A well-formed page fits its place only in part. It is probably an older version, so the cells that fit may be old too. */
+  readonly onOutdated: () => void
+  /** An intact cell that is not yielded, because it does not fit its place. SQLite may still return it. Calls can repeat. */
+  readonly onStray: (cell: Cell) => void
+}
+
+/** Yields the cells that pass `isIntact` in the order of their keys, and a gap wherever others may have been. */
 export function* walkTree(
   pages: Pages,
   root: number | undefined,
   isIntact: (cell: Cell) => boolean,
-  onOutdated?: () => void
+  watcher?: Watcher
 ): Generator<Step> {
   /** Yields the steps of a leaf together. A key outside `low` and `high` belongs to a page that was written to a wrong place. */
   function* walk(number: number, path: ReadonlyArray<number>, low?: Cell, high?: Cell): Generator<ReadonlyArray<Step>> {
@@ -40,21 +69,35 @@ export function* walkTree(
     const fits = (cell: Cell) =>
       isIntact(cell) && (!low || compareCells(low, cell) < 0) && (!high || compareCells(cell, high) < 0)
     const cells = page.cells.map((cell) => (fits(cell) ? cell : undefined))
-    const mapped = pages.hasPointerMap ? (pages.children.get(number) ?? []) : page.children
+    const strays = page.cells.filter((cell, i) => cells[i] === undefined && isIntact(cell))
+    for (const cell of strays) watcher?.onStray(cell)
+    const isListed = (child: number) => page.children.includes(child)
+    // An outdated map still names children that have moved or were freed.
+    const mapped = (pages.hasPointerMap ? (pages.children.get(number) ?? []) : page.children).filter(
+      (child) => !page.isWhole || isListed(child) || !ownersIn(pages).accounted.has(child)
+    )
     const below = [...path, number]
     const isEmpty = path.length > 0 && cells.length + page.children.length === 0
-    const hasAllChildren = mapped.every((child) => page.children.includes(child))
-    const hasStranger = page.cells.some((cell, i) => cells[i] === undefined && isIntact(cell))
-    if (page.isWhole && cells.some(Boolean) && (hasStranger || !hasAllChildren)) onOutdated?.()
+    const hasAllChildren = mapped.every(isListed)
+    if (page.isWhole && cells.some(Boolean) && (strays.length > 0 || !hasAllChildren)) watcher?.onOutdated()
     if (page.isWhole && !isEmpty && hasAllChildren) {
       if (page.children.length === 0) return yield cells.map((cell) => cell ?? gap)
+      // These ids have no checksum, so they must not exclude rows that would then be lost.
+      const rowIds = watcher === undefined ? [] : page.lastRowIds
+      const bounds = rowIds.length > 0 ? rowIds.map((id) => ({ rowId: id + 0.5, columns: [] })) : cells
       for (const [i, child] of page.children.entries()) {
-        yield* walk(child, below, cells[i - 1] ?? low, cells[i] ?? high)
+        yield* walk(child, below, bounds[i - 1] ?? low, bounds[i] ?? high)
         if (i < cells.length) yield [cells[i] ?? gap]
       }
       return
     }
-    // The page cannot be trusted, so its children are those of the pointer map, and their keys give the order.
+    // The page cannot be trusted, so its children are those of the pointer map, and their keys give the order. But SQLite follows
+    // the page's own pointers, and may return the rows behind them.
+    for (const child of page.children.filter((one) => !mapped.includes(one) && !ownersIn(pages).agreed.has(one))) {
+      if (watcher !== undefined) {
+        for (const steps of walk(child, below)) for (const step of steps) if (step !== gap) watcher.onStray(step)
+      } else if (page.isWhole) mapped.push(child)
+    }
     const parts: Array<{ first: Cell; child?: number }> = cells.flatMap((first) => (first ? { first } : []))
     for (const child of mapped) {
       for (const steps of walk(child, below, low, high)) {
