@@ -11,6 +11,7 @@
  * leadership moves in the same way.
  */
 import { isVoter, metapb } from "@reefkv/wire"
+import type { HandOvers, Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { startTransferIfReady, transferLeader, waitingTransfer } from "./transferLeader.ts"
 
@@ -42,25 +43,27 @@ export const handOverIfSlow = (store: StoreState): void => {
   }
 }
 
-/** If every voter has a mismatch, the leadership must not be passed around forever. */
-const mismatchHandOversMax = 3
+/** If every voter is damaged, the leadership must not be passed around forever. */
+const damageHandOversMax = 3
 
-/** Called at each tick. A leader whose rows may be wrong (peer/mismatch.ts) transfers its region to another voter. */
-export const handOverIfMismatched = (store: StoreState): void => {
-  for (const peer of store.mismatchedPeers) {
-    const { mismatch } = peer
-    if (mismatch === undefined || mismatch.handOvers === mismatchHandOversMax || store.tick < mismatch.nextHandOverTick)
-      continue
-    if (!peer.isLeader || peer.destroyed || peer.damaged !== undefined || peer.destroyOrder !== undefined) continue
-    const [target, ...others] = peer.region.peers.filter(
-      (one) => one.id !== peer.id && isVoter(one) && one.role !== metapb.PeerRole.DemotingVoter
-    )
-    if (target === undefined) continue
-    mismatch.handOvers++
-    // A transfer waits up to one election timeout for its target, and takes up to another.
-    mismatch.nextHandOverTick = store.tick + 2 * store.config.electionTicks
-    transferLeader(store, peer, target, () => {}, others)
-  }
+/** Called at each tick. A leader whose rows may be wrong, or have failed a check, transfers its region to another voter. */
+export const handOverIfDamaged = (store: StoreState): void => {
+  for (const peer of store.mismatchedPeers) if (peer.mismatch !== undefined) handOver(store, peer, peer.mismatch)
+  for (const [peer, recheck] of store.rechecks)
+    if (peer !== undefined && recheck.failures > 0) handOver(store, peer, recheck)
+}
+
+const handOver = (store: StoreState, peer: Peer, attempts: HandOvers): void => {
+  if (attempts.handOvers === damageHandOversMax || store.tick < attempts.nextHandOverTick) return
+  if (!peer.isLeader || peer.destroyed || peer.damaged !== undefined || peer.destroyOrder !== undefined) return
+  const [target, ...others] = peer.region.peers.filter(
+    (one) => one.id !== peer.id && isVoter(one) && one.role !== metapb.PeerRole.DemotingVoter
+  )
+  if (target === undefined) return
+  attempts.handOvers++
+  // A transfer waits up to one election timeout for its target, and takes up to another.
+  attempts.nextHandOverTick = store.tick + 2 * store.config.electionTicks
+  transferLeader(store, peer, target, () => {}, others)
 }
 
 export const campaignDelayTicks = ({ config, pace }: StoreState): number => (pace.isBehind ? config.electionTicks : 0)

@@ -18,7 +18,6 @@
  * Source: tikv raftstore `on_prepare_split_region`, `validate_batch_split`, `exec_batch_split`, `on_ready_split_region`.
  */
 
-import { EngineError } from "@reefkv/engine"
 import {
   compareBytes,
   copyBytes,
@@ -39,6 +38,7 @@ import { isDualStore } from "../disk/dataFamilies.ts"
 import { logMismatchOf } from "../disk/logMismatch.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
+import { isProvenDamage } from "../disk/unreadable.ts"
 import { containReadDamage, isOnlyCopy, markDamaged, noLog } from "../peer/damage.ts"
 import { heartbeatNow, sendRegionHeartbeat } from "../peer/heartbeats.ts"
 import { onRaftMessage } from "../peer/receive.ts"
@@ -394,7 +394,7 @@ const damageOfChild = (store: StoreState, regionId: RegionId): string | undefine
     startLog(store.services.raftLog, regionId, initialApplyState)
     return store.peers.get(regionId)?.damaged ?? logMismatchOf(store.services.raftLog, regionId)?.message
   } catch (error) {
-    if (error instanceof EngineError && error.reason === "corrupt" && error.groupId === regionId) return error.message
+    if (isProvenDamage(error) && error.groupId === regionId) return error.message
     throw error
   }
 }

@@ -85,6 +85,8 @@ export type StoreEvent =
       readonly message: string
       /** The peer is not halted, because no other replica can replace it. */
       readonly isServing?: true
+      /** Pages could not be read, but no wrong data was found. The damage ends if they become readable again. */
+      readonly isUnreadable?: true
     })
 
 export interface StoreEventSink {

@@ -3,8 +3,9 @@
  * mark is stored as the state of group 0 of the Raft log, which no region uses. An older copy lacks votes and entries,
  * so the mark is written to the same file as those, in the same sync.
  */
-import { EngineError, type GroupAppend, type RaftLogService } from "@reefkv/engine"
+import type { GroupAppend, RaftLogService } from "@reefkv/engine"
 import { decode, encode, metapb, type StoreMark } from "@reefkv/wire"
+import { isProvenDamage } from "./unreadable.ts"
 
 export const markGroupId = 0
 
@@ -22,7 +23,7 @@ export const readStoredRun = (raftLog: Pick<RaftLogService, "group">): StoredRun
     const { forgottenBelow, starts, steps } = decode(metapb.StoreRun, state)
     return { forgottenBelow, starts, steps }
   } catch (error) {
-    if (error instanceof EngineError && error.reason === "corrupt" && error.groupId === markGroupId) return noMark
+    if (isProvenDamage(error) && error.groupId === markGroupId) return noMark
     throw error
   }
 }

@@ -31,6 +31,7 @@ import { SchedulerClient, type SchedulerError } from "../contract/SchedulerClien
 import { validateStoreConfig } from "../contract/StoreConfig.ts"
 import { Transport } from "../contract/Transport.ts"
 import { type BootstrapError, checkFilesBelongTogether } from "../disk/bootstrap.ts"
+import { type DamageRecord, parseDamage } from "../disk/damageRecord.ts"
 import { enterCluster } from "../disk/enterCluster.ts"
 import { logMismatchOf } from "../disk/logMismatch.ts"
 import { unownedRanges } from "../disk/ownedData.ts"
@@ -47,13 +48,15 @@ import {
   readRegionState
 } from "../disk/records.ts"
 import { registerLate } from "../disk/startAlone.ts"
+import { asUnreadable, isProvenDamage } from "../disk/unreadable.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
-import { contain, haltDamaged, noLog } from "../peer/damage.ts"
+import { contain, containReadDamage, haltDamaged, noLog } from "../peer/damage.ts"
 import { decide } from "../peer/damagePolicy.ts"
 import { startClearing } from "../peer/destroy.ts"
 import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
 import { containMismatches, surviveEngineDamage } from "../peer/mismatch.ts"
+import { checkAtStart } from "../peer/recheck.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import { verifyAtStart } from "../peer/verifyAtStart.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"
@@ -162,7 +165,9 @@ export const startStore = Effect.fnUntraced(function* (
     run
   })
   if (bootstrapped !== undefined) store.emit({ type: "StoreBootstrapped", storeId, region: bootstrapped })
-  const withFittingAdvice = Effect.mapError((error: EngineError) => errorForEngine(error, self.engine))
+  const withFittingAdvice = Effect.mapError((error: EngineError) =>
+    errorForEngine(error.isUnreadable === true ? asUnreadable(error) : error, self.engine)
+  )
   yield* diskFailures(load(store, options.isFounding === true)).pipe(withFittingAdvice)
   yield* readEngine(() => checkDiskRoom(store))
 
@@ -251,11 +256,24 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   const { regions: whole, damaged } = yield* finishInterrupted(store, states)
   const resets = []
   const finished: Array<metapb.Region> = []
+  const foundByChecks: Array<readonly [EngineError, RegionId]> = []
+  const checkRecords = yield* Effect.cached(checkAtStart(store, undefined))
   for (const region of whole) {
     if (store.services.run.hasForgotten(findPeer(region, store.storeId)?.id ?? Number.POSITIVE_INFINITY)) {
       // Without a damage record: the scheduler decides this at each start.
       addHalted(store, { region, message: "the data directory is an older copy, which may lack votes and entries" })
       continue
+    }
+    const record = yield* readEngine(() => recordedHalt(store, region))
+    if (record !== undefined) {
+      // The check precedes the peer, so that a resumed peer starts exactly as it would after a crash.
+      const mayResume = record.kind === "halt until readable" && (yield* checkRecords) !== undefined
+      const errors = mayResume ? yield* checkAtStart(store, region) : undefined
+      if (errors === undefined) {
+        damaged.push({ region, ...record })
+        continue
+      }
+      for (const error of errors) foundByChecks.push([error, region.id])
     }
     const found = yield* readEngine(() => damageOrReset(store, region))
     if (typeof found === "string") damaged.push({ region, message: found })
@@ -288,6 +306,7 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   }
   for (const one of damaged) store.damageDue.push(addHalted(store, one))
   engine.digests?.setBoundaries(() => store.boundaries())
+  for (const [error, regionId] of foundByChecks) if (!containReadDamage(store, error, regionId)) return yield* error
   containMismatches(store)
   for (const { groupId, message } of raftLog.mismatches?.() ?? []) {
     if (!store.peers.has(groupId ?? 0)) yield* Effect.logWarning(`${message}; no replica uses this log. Check the disk`)
@@ -298,16 +317,19 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   for (const range of unowned) startClearing(store, range)
 })
 
+/** The damage record that keeps the region's peer from running, if there is one. */
+const recordedHalt = ({ engine, storeId }: StoreState, region: metapb.Region): DamageRecord | undefined => {
+  const text = readDamage(engine.latest, region.id)
+  return text === undefined || (isOnlyVoter(region, storeId) && isFoundByReads(text)) ? undefined : parseDamage(text)
+}
+
 /**
- * A string is the reason why the region's peer must not run: it was damaged before, or its apply state or log is corrupt, or its
- * log has lost a write that another voter may rely on.
- * Otherwise returns the reset that the log needs before the peer may run, if any.
+ * A string is the reason why the region's peer must not run: its apply state or log is corrupt, or its log has lost a
+ * write that another voter may rely on. Otherwise returns the reset that the log needs before the peer may run, if any.
  */
 const damageOrReset = (store: StoreState, region: metapb.Region): string | GroupAppend | undefined => {
   const regionId = region.id
   const { engine, raftLog } = store.services
-  const known = readDamage(engine.latest, regionId)
-  if (known !== undefined && !(isOnlyVoter(region, store.storeId) && isFoundByReads(known))) return known
   try {
     const apply = readApplyState(engine.latest, regionId) ?? initialApplyState
     // A peer writes its term to the log before it applies anything. An only peer has made no promises to other peers.
@@ -316,17 +338,16 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
     }
     const mismatch = logMismatchOf(raftLog, regionId)
     if (mismatch !== undefined) {
-      const isAlone =
-        isOnlyVoter(region, store.storeId) &&
-        !mayChangeMembers(new PeerStorage(raftLog, region, apply, store.outgoing), apply.appliedIndex)
+      const storage = new PeerStorage(raftLog, region, apply, store.outgoing)
+      const isAlone = isOnlyVoter(region, store.storeId) && !mayChangeMembers(storage, apply.appliedIndex)
+      // A failed read must not lead to a final halt.
+      if (storage.failedRead !== undefined) throw storage.failedRead
       const role = isAlone ? "only voter" : "spare"
       if (decide("lost write in the log", { role, isStoreNeeded: isAlone }) === "halt") return mismatch.message
     }
     return startLog(raftLog, regionId, apply).reset
   } catch (error) {
-    if (error instanceof EngineError && error.reason === "corrupt" && (error.groupId ?? error.key) !== undefined) {
-      return error.message
-    }
+    if (isProvenDamage(error) && (error.groupId ?? error.key) !== undefined) return error.message
     throw error
   }
 }
@@ -339,13 +360,13 @@ const isFoundByReads = (record: string): boolean =>
   /^(the value (of|that) |entry \d+ of group \d+ is corrupt)/.test(record)
 
 /** Adds a halted peer, so that the store reports it as damaged and the scheduler can replace it. */
-const addHalted = (store: StoreState, { region, message }: DamagedRegion): Peer => {
+const addHalted = (store: StoreState, { region, message, kind }: DamagedRegion): Peer => {
   const meta = findPeer(region, store.storeId)
   if (meta === undefined) throw new Error(`${formatRegion(region)} is stored here but has no peer on this store`)
   const storage = new PeerStorage(noLog, region, nothingApplied, store.outgoing)
   const peer = store.makePeer({ region, meta, storage, voteQuietTicks: undefined })
   store.regions.add(peer, "restart")
-  haltDamaged(store, peer, message)
+  haltDamaged(store, peer, message, kind)
   store.touch(peer)
   return peer
 }
@@ -384,7 +405,7 @@ const stagedOrDamage = (engine: EngineService, regionId: RegionId): StagedSnapsh
   } catch (error) {
     if (error instanceof SnapshotFormatError) return unreadable(error)
     // A corrupt manifest damages only this region.
-    if (error instanceof EngineError && error.reason === "corrupt" && error.key !== undefined) return error.message
+    if (isProvenDamage(error) && error.key !== undefined) return error.message
     throw error
   }
 }
@@ -393,6 +414,7 @@ const stagedOrDamage = (engine: EngineService, regionId: RegionId): StagedSnapsh
 interface DamagedRegion {
   readonly region: metapb.Region
   readonly message: string
+  readonly kind?: DamageRecord["kind"]
 }
 
 /**
@@ -449,7 +471,7 @@ const isLeftOver = (raftLog: LogReads, regionId: RegionId): boolean => {
   try {
     return (raftLog.group(regionId)?.lastIndex ?? 0) > 0
   } catch (error) {
-    if (!(error instanceof EngineError) || error.reason !== "corrupt" || error.groupId !== regionId) throw error
+    if (!isProvenDamage(error) || error.groupId !== regionId) throw error
     return raftLog.term(regionId, 0) === undefined
   }
 }

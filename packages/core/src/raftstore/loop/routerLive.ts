@@ -27,6 +27,7 @@ import {
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
+import { isProvenDamage } from "../disk/unreadable.ts"
 import { contain, containReadDamage, isOnlyCopy } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
 import { containMismatches, onMismatchFound, ownersOf } from "../peer/mismatch.ts"
@@ -149,11 +150,13 @@ export const makeRouter = (store: StoreState): RouterService => {
     onDamage: (error, regionId) => {
       if (error.range !== undefined) return onMismatch(store, error)
       const peer = store.peers.get(regionId ?? 0)
-      // Not through the mailbox: a program may end as soon as its read has failed.
-      if (isOnlyCopy(store, peer)) return void contain(store, peer, "corrupt value", error)
       const run = () => {
         if (!containReadDamage(store, error, regionId)) throw error
       }
+      if (error.isUnreadable === true)
+        return void store.mailbox.putOnce(`unreadable ${peer?.id}`, { type: "result", run })
+      // Not through the mailbox: a program may end as soon as its read has failed.
+      if (isOnlyCopy(store, peer)) return void contain(store, peer, "corrupt value", error)
       // If the mailbox is full, the report is dropped: the next read of the corrupt key reports it again.
       store.mailbox.offer({ type: "result", run }, 1)
     },
@@ -198,7 +201,7 @@ const onMismatch = (store: StoreState, error: EngineError): void => {
   if (store.phase !== "running") return
   const listed = store.engine.digests?.mismatches()
   // Not through the mailbox: a program may end as soon as its backup has failed.
-  for (const one of listed ?? [error]) {
+  for (const one of (listed ?? [error]).filter(isProvenDamage)) {
     for (const peer of ownersOf(store, one))
       if (isOnlyCopy(store, peer)) contain(store, peer, "lost write in rows", one)
   }

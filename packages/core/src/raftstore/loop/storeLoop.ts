@@ -45,7 +45,7 @@ import { recover } from "../command/recover.ts"
 import { startTransferIfReady } from "../command/transferLeader.ts"
 import { markAppend, readStoredRun } from "../disk/mark.ts"
 import { noteCommit } from "../peer/commitNotices.ts"
-import { containDamage, noticeLogDamage, writeDamage } from "../peer/damage.ts"
+import { containDamage, containMessageFailure, noticeLogDamage, writeDamage } from "../peer/damage.ts"
 import { refuseAll, writeTombstone } from "../peer/destroy.ts"
 import { wake } from "../peer/hibernate.ts"
 import { onLeadership } from "../peer/leadership.ts"
@@ -181,8 +181,10 @@ const endPass = (
     // `collect` never takes the Ready of a damaged peer. If the peer were touched again for it, the loop would never wait.
     if (peer.destroyed || peer.damaged !== undefined || peer.destroyOrder?.isByTarget) continue
     answerReads(store, peer)
-    // Do not touch the peer for a backlog that it cannot apply, or the loop would never wait.
-    if (peer.raft.hasReady() || mayApply(store, peer)) store.touch(peer)
+    // Do not touch the peer for entries that it cannot read or apply, or the loop would never wait. The next tick does.
+    if (peer.storage.failedRead !== undefined) noticeLogDamage(store, peer)
+    else if (peer.raft.hasReady()) store.touch(peer)
+    if (mayApply(store, peer)) store.touch(peer)
   }
   store.flushOutbox()
   store.answers.flush()
@@ -205,6 +207,7 @@ const dispatchSafely = (store: StoreState, message: StoreMessage): void => {
   try {
     dispatch(store, message)
   } catch (error) {
+    if (message.type === "raft" && containMessageFailure(store, error)) return
     if (!containDamage(store, error)) throw error
     refuseSnapshot(store, message, "the peer is damaged")
   }

@@ -5,7 +5,7 @@ import { proposeCompactLog } from "../command/compactLog.ts"
 import { startCheckIfDue } from "../command/consistency/periodic.ts"
 import { driveRounds } from "../command/consistency/rounds.ts"
 import { announceStop } from "../command/gracefulStop.ts"
-import { campaignDelayTicks, handOverIfMismatched, handOverIfSlow } from "../command/handOver.ts"
+import { campaignDelayTicks, handOverIfDamaged, handOverIfSlow } from "../command/handOver.ts"
 import { onHeldTime } from "../command/heldRequests.ts"
 import { measureIfWorth, measureOneQuiet, slowMeasureMs } from "../command/measure.ts"
 import { driveMerge } from "../command/merge/rounds.ts"
@@ -17,6 +17,7 @@ import { heartbeatNow } from "../peer/heartbeats.ts"
 import { exchangeKeepAlives, hibernateIfIdle, runSlowCheck, wakeOthers } from "../peer/hibernate.ts"
 import { pollMismatches } from "../peer/mismatch.ts"
 import { measureHealth } from "../peer/probes.ts"
+import { startRecheck } from "../peer/recheck.ts"
 import { scrubNext } from "../peer/scrubNext.ts"
 import { askSchedulerIfStale } from "../peer/stalePeer.ts"
 import { heartbeatWhileStuck, onStoreHeartbeatDue } from "../peer/storeHeartbeats.ts"
@@ -105,7 +106,8 @@ export const onTick = (store: StoreState): void => {
   }
   handOverIfSlow(store)
   pollMismatches(store)
-  handOverIfMismatched(store)
+  startRecheck(store)
+  handOverIfDamaged(store)
   exchangeKeepAlives(store)
   measureHealth(store)
   announceStop(store)

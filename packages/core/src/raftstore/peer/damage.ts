@@ -1,18 +1,22 @@
 /**
  * Classifies the errors of reads, and executes the actions that damagePolicy.ts decides. Lost writes, which no read
- * notices, are classified in mismatch.ts.
+ * notices, are classified in mismatch.ts, and failed reads are repeated in recheck.ts.
  *
  * A halted peer rejects requests, ignores Raft messages and applies no entries:
  *
  * 1. The loop writes and syncs a damage record, so that the peer stays halted after a restart.
  * 2. Each store heartbeat names the region, and the scheduler replaces the peer.
  * 3. The peer is destroyed like any removed peer, together with its damage record.
+ *
+ * A halt changes neither the peer's log nor its data. So to the other peers, a halted peer looks like a crashed one.
  */
 
 import { EngineError, type RaftLogService, type WriteBatch } from "@reefkv/engine"
 import { adviceForEngine, isCorruption, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { metapb, type RegionId } from "@reefkv/wire"
+import { formatDamage, type HaltKind } from "../disk/damageRecord.ts"
 import { parseRegionKey, putDamage, putRegionState } from "../disk/records.ts"
+import { asUnreadable, isFailedRead, isUnreadable } from "../disk/unreadable.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -74,12 +78,28 @@ const classify = (
 /** For an error that has interrupted the loop. Halts the peer that owns the data. False if the store must stop. */
 export const containDamage = (store: StoreState, error: unknown): boolean => {
   if (!isCorruption(error)) return false
+  if (error.isUnreadable === true) {
+    const owner = store.peers.get(error.groupId ?? 0)
+    return owner !== undefined && contain(store, owner, "unreadable page blocks Raft", asUnreadable(error))
+  }
   const found = classify(store, error, undefined)
   return found === undefined || (found[1] !== undefined && contain(store, found[1], "Raft cannot continue", error))
 }
 
+/**
+ * For an error in the handling of Raft messages. True if the messages can be dropped. The loop reads the engine's records
+ * before it changes anything for a message, and an error from inside a Raft node names its group (PeerStorage.ts).
+ */
+export const containMessageFailure = (store: StoreState, error: unknown): boolean =>
+  isUnreadable(error) && !store.peers.has(error.groupId ?? 0) && contain(store, undefined, "failed read", error)
+
 /** For a read by a client or a worker, which leaves no work half done. False if the store must stop. */
 export const containReadDamage = (store: StoreState, error: unknown, regionId: RegionId | undefined): boolean => {
+  if (isFailedRead(error)) {
+    const peer = store.peers.get(regionId ?? 0)
+    // If the peer was destroyed since the read, its rows need no check.
+    return (peer === undefined && regionId !== undefined) || contain(store, peer, "failed read", error)
+  }
   if (!isCorruption(error)) return false
   const found = classify(store, error, regionId)
   if (found === undefined) return true
@@ -95,10 +115,13 @@ export const containReadDamage = (store: StoreState, error: unknown, regionId: R
   return true
 }
 
-/** Halts the peer if Raft has read a corrupt log entry. */
+/** Acts on the errors that Raft's reads of the log have met. */
 export const noticeLogDamage = (store: StoreState, peer: Peer): void => {
-  const { damage } = peer.storage
+  const { damage, failedRead } = peer.storage
   if (damage !== undefined) markDamaged(store, peer, damage)
+  if (failedRead === undefined) return
+  peer.storage.failedRead = undefined
+  contain(store, peer, "failed read", failedRead)
 }
 
 /** For a peer that cannot take part in Raft any more. */
@@ -111,34 +134,53 @@ export const lostEntries = (acknowledged: number, lastIndex: number): string =>
 
 // ---- executing
 
-/** Decides and executes. False if the store must stop. */
+/** Decides and executes. Without a peer, the fault is the store's own. False if the store must stop. */
 export const contain = (store: StoreState, peer: Peer | undefined, fault: Fault, error: EngineError): boolean => {
   const isStoreNeeded = fault === "corrupt file" && [...store.peers.values()].some((one) => isOnlyCopy(store, one))
   const action = decide(fault, { role: roleOf(store, peer), isStoreNeeded })
-  if (peer !== undefined) execute(store, peer, action, error)
+  if (action === "check again") scheduleRecheck(store, peer)
+  else if (peer !== undefined) execute(store, peer, action, error)
   return action !== "stop the store"
+}
+
+const scheduleRecheck = ({ nowMs, rechecks }: StoreState, peer: Peer | undefined): void => {
+  if (rechecks.has(peer) || peer?.damaged !== undefined || peer?.isInitialized === false) return
+  rechecks.set(peer, { failures: 0, dueMs: nowMs, handOvers: 0, nextHandOverTick: 0 })
 }
 
 /** Stopping the store is left to the caller. */
 export const execute = (store: StoreState, peer: Peer, action: Action, error: EngineError): void => {
-  if (peer.damaged !== undefined || peer.destroyed) return
-  if (action === "serve") noteDamage(store, peer, error)
-  else if (action === "keep running") reportMismatch(store, peer, error)
-  else if (action === "halt") {
-    haltDamaged(store, peer, error.message)
-    store.damageDue.push(peer)
-    store.touch(peer)
-  }
+  if (peer.destroyed || action === "check again" || action === "stop the store") return
+  if (action !== "serve" && action !== "keep running") halt(store, peer, action, error.message)
+  else if (peer.damaged !== undefined) return
+  else if (action === "serve") noteDamage(store, peer, error)
+  else reportMismatch(store, peer, error)
 }
 
+const halt = (store: StoreState, peer: Peer, kind: HaltKind, message: string): void => {
+  if (peer.damaged === undefined) {
+    // After a rollback, 0.7 rewrites the region state of a halted peer without its freeze, so that peer must not resume.
+    const isFinal = peer.freeze !== undefined || (kind === "halt until readable" && hasProvenMismatch(peer))
+    haltDamaged(store, peer, message, isFinal ? "halt" : kind)
+  } else if (peer.haltKind !== "halt" && peer.haltKind !== kind) {
+    // A second cause makes the halt final.
+    peer.damaged = adviceForEngine(message, store.services.engineKind)
+    peer.haltKind = "halt"
+  } else return
+  store.damageDue.push(peer)
+  store.touch(peer)
+}
+
+const hasProvenMismatch = ({ mismatch }: Peer): boolean => mismatch !== undefined && !isUnreadable(mismatch.error)
+
 /** Halts the peer without writing a damage record. */
-export const haltDamaged = (store: StoreState, peer: Peer, cause: string): void => {
+export const haltDamaged = (store: StoreState, peer: Peer, cause: string, kind: HaltKind = "halt"): void => {
   const message = adviceForEngine(cause, store.services.engineKind)
   peer.damaged = message
+  peer.haltKind = kind
   store.counters.peersDamaged++
-  store.emit({ type: "PeerDamaged", storeId: store.storeId, regionId: peer.regionId, peerId: peer.id, message })
+  report(store, peer, { message, ...(kind === "halt until readable" && { isUnreadable: true }) })
   store.damagedRegionIds.add(peer.regionId)
-  store.nextStoreHeartbeatMs = store.nowMs
   refuseAll(store, peer, regionNotFound(peer.regionId), "the peer is damaged")
 }
 
@@ -146,26 +188,36 @@ export const haltDamaged = (store: StoreState, peer: Peer, cause: string): void 
 const noteDamage = (store: StoreState, peer: Peer, error: EngineError): void => {
   if (store.servedDamage.has(peer.regionId)) return
   store.servedDamage.set(peer.regionId, error)
-  reportServing(store, peer, withOnlyCopyAdvice(error.message, store.services.engineKind))
+  reportServing(store, peer, error, withOnlyCopyAdvice(error.message, store.services.engineKind))
 }
 
 const reportMismatch = (store: StoreState, peer: Peer, error: EngineError): void => {
-  if (peer.mismatch !== undefined) return
+  if (hasProvenMismatch(peer) || (peer.mismatch !== undefined && isUnreadable(error))) return
   // A mismatch in the store's records gets one event, however many regions the store has.
-  const isReported = error.cf === "raft" && hasReportedRecords(store)
+  const isReported = error.cf === "raft" && hasReportedRecords(store, error)
   peer.mismatch = { error, handOvers: 0, nextHandOverTick: 0 }
   store.mismatchedPeers.add(peer)
-  if (!isReported) reportServing(store, peer, withAdvice(store, peer, error.message))
+  if (!isReported) reportServing(store, peer, error, withAdvice(store, peer, error.message))
 }
 
-const hasReportedRecords = (store: StoreState): boolean => {
-  for (const { mismatch } of store.mismatchedPeers) if (mismatch?.error.cf === "raft") return true
+const hasReportedRecords = (store: StoreState, error: EngineError): boolean => {
+  for (const { mismatch } of store.mismatchedPeers) {
+    if (mismatch?.error.cf === "raft" && isUnreadable(mismatch.error) === isUnreadable(error)) return true
+  }
   return false
 }
 
-const reportServing = (store: StoreState, { id: peerId, regionId }: Peer, message: string): void => {
+const reportServing = (store: StoreState, peer: Peer, error: EngineError, message: string): void =>
+  report(store, peer, { message, isServing: true, ...(isUnreadable(error) && { isUnreadable: true }) })
+
+/** Emits the event, and sends a store heartbeat at the next tick. */
+const report = (
+  store: StoreState,
+  { id: peerId, regionId }: Peer,
+  details: { readonly message: string; readonly isServing?: true; readonly isUnreadable?: true }
+): void => {
   store.nextStoreHeartbeatMs = store.nowMs
-  store.emit({ type: "PeerDamaged", storeId: store.storeId, regionId, peerId, message, isServing: true })
+  store.emit({ type: "PeerDamaged", storeId: store.storeId, regionId, peerId, ...details })
 }
 
 const withAdvice = (store: StoreState, peer: Peer, message: string): string => {
@@ -181,7 +233,7 @@ export const writeDamage = (store: StoreState, batch: WriteBatch): boolean => {
   for (const peer of store.damageDue.splice(0)) {
     // The tombstone of a destroyed peer may be in this batch. An uninitialised peer is not created at the next start.
     if (peer.destroyed || peer.destroyOrder !== undefined || !peer.isInitialized) continue
-    putDamage(batch, peer.regionId, peer.damaged ?? "")
+    putDamage(batch, peer.regionId, formatDamage({ kind: peer.haltKind, message: peer.damaged ?? "" }))
     // The corrupt record may be the region's state, so write it again from memory. While a snapshot is applied, the
     // state on disk is newer than the peer's.
     const snapshot = store.incoming.stateOf(peer.regionId)

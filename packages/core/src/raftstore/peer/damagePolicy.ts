@@ -2,8 +2,9 @@
  * Decides what a store does about damage. damage.ts and mismatch.ts only classify errors and execute these actions.
  * docs/reference/damage.md shows the same table, and explains each fault and action.
  */
+import type { HaltKind } from "../disk/damageRecord.ts"
 
-export type Action = "serve" | "keep running" | "halt" | "stop the store"
+export type Action = "check again" | "serve" | "keep running" | HaltKind | "stop the store"
 
 export interface Situation {
   /** A voter is needed if its region could lose its quorum for good without it. A learner is always spare. */
@@ -16,6 +17,10 @@ export interface Situation {
 type Row = readonly [onlyVoter: Action, neededVoter: Action, spare: Action, insteadOfStop?: Action]
 
 const table = {
+  "failed read": ["check again", "check again", "check again"],
+  "unreadable page": ["keep running", "keep running", "halt until readable"],
+  "unreadable page blocks Raft": ["halt until readable", "halt until readable", "halt until readable"],
+  "unreadable records": ["keep running", "stop the store", "stop the store", "halt until readable"],
   "corrupt value": ["serve", "halt", "halt"],
   "lost write in rows": ["keep running", "keep running", "halt"],
   "minority hash": ["keep running", "keep running", "halt"],

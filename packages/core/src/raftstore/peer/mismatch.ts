@@ -37,21 +37,31 @@ export const onMismatchFound = (store: StoreState): void =>
 export const containMismatches = (store: StoreState, mismatches = mismatchesOf(store.engine)): void => {
   store.mismatchCount = mismatches.length
   const affected = new Map<Peer, EngineError>()
-  for (const error of mismatches) for (const peer of ownersOf(store, error)) affected.set(peer, error)
-  const ofRecords = mismatches.find(({ cf }) => cf === "raft")
+  let ofRecords: EngineError | undefined
+  for (const error of mismatches) {
+    const owners = ownersOf(store, error)
+    if (error.isUnreadable === true) {
+      for (const peer of error.cf === "raft" ? [undefined] : owners) contain(store, peer, "failed read", error)
+    } else if (error.cf === "raft") ofRecords ??= error
+    else for (const peer of owners) affected.set(peer, error)
+  }
   if (ofRecords !== undefined) containRecords(store, "lost write in records", ofRecords)
   for (const peer of store.mismatchedPeers) {
     const { error } = peer.mismatch!
-    // Only the engine's list can show that a mismatch is gone.
-    const isLasting = error.range === undefined || store.engine.digests === undefined
-    // The peer may have become spare since. It then halts for good, because its log may be the cause.
-    if (!peer.destroyed && isLasting) contain(store, peer, "minority hash", error)
-    else if (peer.destroyed || (!affected.has(peer) && ofRecords === undefined)) {
-      peer.mismatch = undefined
-      store.mismatchedPeers.delete(peer)
-    }
+    if (peer.destroyed) endReport(store, peer)
+    else if (error.isUnreadable === true) {
+      if (!store.rechecks.has(error.cf === "raft" ? undefined : peer)) endReport(store, peer)
+    } else if (error.range === undefined || store.engine.digests === undefined) {
+      // No list shows when this mismatch ends. As with a minority hash, the peer halts for good once it is spare.
+      contain(store, peer, "minority hash", error)
+    } else if (!affected.has(peer) && ofRecords === undefined) endReport(store, peer)
   }
   for (const [peer, error] of affected) contain(store, peer, "lost write in rows", error)
+}
+
+const endReport = (store: StoreState, peer: Peer): void => {
+  peer.mismatch = undefined
+  store.mismatchedPeers.delete(peer)
 }
 
 /** The peers that have rows in the range of the mismatch, and will keep them. */
@@ -64,13 +74,14 @@ export const ownersOf = (store: StoreState, { cf, range }: EngineError): Readonl
 }
 
 /** A lost record can belong to any region, so the fault concerns every peer. Throws if the store must stop. */
-const containRecords = (store: StoreState, fault: Fault, error: EngineError): void => {
+export const containRecords = (store: StoreState, fault: Fault, error: EngineError): void => {
   // A needed voter that has reported a mismatch already may be an only voter whose learners are becoming voters.
   const isOnly = (peer: Peer): boolean =>
     isOnlyCopy(store, peer) || (peer.mismatch !== undefined && roleOf(store, peer) === "needed voter")
   const peers = [...store.peers.values()]
   const isStoreNeeded = peers.some(isOnly)
   if (decide(fault, { role: "spare", isStoreNeeded }) === "stop the store") {
+    if (error.isUnreadable === true) throw error
     const { message, path } = error
     throw new EngineError({ reason: "corrupt", message: `${message}; ${rejoinAdvice}`, path, cause: error })
   }

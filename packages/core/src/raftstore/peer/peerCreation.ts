@@ -14,7 +14,6 @@
  *
  * Source: tikv `check_msg`, `check_msg_with_peer_id`, `maybe_create_peer`.
  */
-import { EngineError } from "@reefkv/engine"
 import {
   cloneRegion,
   epochOf,
@@ -30,6 +29,7 @@ import { MessageType, makeMessage } from "../../raft/index.ts"
 import { fromEraft, mayCreatePeer, toRaftMessage } from "../codec/messageCodec.ts"
 import { logMismatchOf } from "../disk/logMismatch.ts"
 import { nothingApplied, type RegionState, readRegionState, readRemoval } from "../disk/records.ts"
+import { isProvenDamage } from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -112,7 +112,7 @@ const createOrHalt = (store: StoreState, regionId: number, to: metapb.Peer): Pee
     if (mismatch !== undefined) throw mismatch
     return createUninitialized(store, regionId, to)
   } catch (error) {
-    if (!(error instanceof EngineError) || error.reason !== "corrupt" || error.groupId === undefined) throw error
+    if (!isProvenDamage(error) || error.groupId === undefined) throw error
     const peer = createUninitialized(store, regionId, to, noLog)
     haltDamaged(store, peer, error.message)
     return peer

@@ -1,5 +1,6 @@
 /** Submits one replica after the other to the scrub worker, in the order of their region ids. */
 import { Cause } from "effect"
+import { isFailedRead } from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { containReadDamage } from "./damage.ts"
@@ -27,6 +28,9 @@ export const scrubNext = (store: StoreState): void => {
     if (peer?.destroyed && answer._tag === "Done") return
     const found = answer._tag === "Done" ? answer.value : [Cause.squash(answer.cause)]
     for (const error of found) if (!containReadDamage(store, error, peer?.regionId)) throw error
+    // The error of a failed read does not say whether it was in the replica or in the store's records.
+    const failed = found.find(isFailedRead)
+    if (task.allRecords && failed !== undefined) containReadDamage(store, failed, undefined)
     if (peer === undefined || found.length > 0) return
     // A value may have been overwritten, or an entry truncated. Rows that a page has lost fail no scan, so that report stays.
     const known = store.servedDamage.get(peer.regionId)

@@ -100,7 +100,8 @@ const whyFailed = (answer: WorkerAnswer<number, unknown>): string | undefined =>
 
 const onSendFailed = (store: StoreState, peer: Peer, error: unknown): void => {
   if (!isCorruption(error) || peer.destroyed) return
-  peer.nextSnapshotMs = store.nowMs + damagePauseMs
+  // After a failed read, the next snapshot waits for a check instead.
+  if (error.isUnreadable !== true) peer.nextSnapshotMs = store.nowMs + damagePauseMs
   if (error.range === undefined) containReadDamage(store, error, peer.regionId)
   else containMismatches(store)
 }

@@ -14,7 +14,8 @@ const keys = { log: ascii.encode("store/safe-points/log"), snapshot: ascii.encod
 export class AppliedSafePoints {
   private readonly view: () => ReadView
   private readonly onRaised: (points: ReadonlyArray<SafePoint>) => void
-  private loaded: Map<number, bigint> | undefined
+  private readonly loaded = new Map<number, bigint>()
+  private isLoaded = false
 
   constructor(view: () => ReadView, onRaised: (points: ReadonlyArray<SafePoint>) => void) {
     this.view = view
@@ -33,17 +34,20 @@ export class AppliedSafePoints {
   }
 
   private load(): Map<number, bigint> {
-    if (this.loaded !== undefined) return this.loaded
-    const loaded = new Map<number, bigint>()
+    const { loaded } = this
+    if (this.isLoaded) return loaded
+    let isLoaded = true
     for (const key of Object.values(keys)) {
       try {
         raiseIn(loaded, decodeSafePoints(this.view().get("raft", key) ?? new Uint8Array()))
       } catch (error) {
         // A damaged record must not stop the store: the scheduler has the same safe points, and the next deletes write it again.
         if (!(error instanceof EngineError && error.reason === "corrupt")) throw error
+        // The next call reads again.
+        if (error.isUnreadable === true) isLoaded = false
       }
     }
-    this.loaded = loaded
+    this.isLoaded = isLoaded
     return loaded
   }
 }

@@ -16,6 +16,7 @@ import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { StoreEvent } from "../contract/StoreEvent.ts"
+import type { HaltKind } from "../disk/damageRecord.ts"
 import type { ConfChangePosition, Freeze } from "../disk/records.ts"
 import type { KeySampler } from "./KeySampler.ts"
 import type { PeerStorage } from "./PeerStorage.ts"
@@ -70,6 +71,12 @@ export interface WantedTransfer {
   readonly term: number
   readonly commit: number
   readonly sinceTick: number
+}
+
+/** The attempts of a damaged leader to transfer its leadership; see command/handOver.ts. */
+export interface HandOvers {
+  handOvers: number
+  nextHandOverTick: number
 }
 
 /** See hibernate.ts. */
@@ -162,8 +169,10 @@ export class Peer {
   destroyed = false
   /** Why the peer was halted; see damage.ts. */
   damaged: string | undefined
-  /** Set while the peer runs although its rows or its log differ from their digests; see mismatch.ts. */
-  mismatch: { readonly error: EngineError; handOvers: number; nextHandOverTick: number } | undefined
+  /** Says whether the halt can end. Meaningless without `damaged`. */
+  haltKind: HaltKind = "halt"
+  /** Set while the peer runs although its rows or its log are wrong or unreadable; see mismatch.ts. */
+  mismatch: ({ readonly error: EngineError } & HandOvers) | undefined
   /** The peer sends no snapshot before this time, because the last one failed on damaged data. */
   nextSnapshotMs = 0
   /** Index of the last split or merge step that this leader proposed; `hasLease` is false while it is committed but not applied. */

@@ -22,6 +22,7 @@ import { decode, encode, eraftpb, type metapb, type PeerId, type RegionId, type 
 import { type Entry, emptyBytes, entryBytes, type HardState, type Snapshot, type Storage } from "../../raft/index.ts"
 import { confStateOf } from "../codec/confState.ts"
 import type { ApplyState } from "../disk/records.ts"
+import { isProvenDamage, isUnreadable } from "../disk/unreadable.ts"
 
 /** Entries kept in memory per peer, in bytes; older ones are read from the log. */
 export const entryCacheBytesMax = 512 * 1024
@@ -102,6 +103,10 @@ export class PeerStorage implements Storage {
   private readonly raftLog: LogReads
   /** Set when an entry that Raft reads is corrupt. Raft gets "unavailable", and the loop halts the peer (damage.ts). */
   damage: string | undefined
+  /** Set when a read of entries has failed, until the loop has noticed it. Raft gets "unavailable", and reads again later. */
+  failedRead: EngineError | undefined
+  /** The first index of the last read that has failed. */
+  private failedIndex = 0
   /** Replaced each time a pass is published, never changed. All 0 while the peer is uninitialised. */
   applyState: ApplyState
   private last: number
@@ -154,7 +159,18 @@ export class PeerStorage implements Storage {
     if (index > this.last) return "unavailable"
     const cached = this.cached(index)
     if (cached !== undefined) return cached.term
-    return this.raftLog.term(this.regionId, index) ?? "unavailable"
+    try {
+      return this.raftLog.term(this.regionId, index) ?? "unavailable"
+    } catch (error) {
+      // Raft would take "unavailable" for another term. So its step is left half done, and the error must name the peer.
+      if (!isUnreadable(error)) throw error
+      const { message, path, reason } = error
+      throw new EngineError({ reason, message, path, groupId: this.regionId, isUnreadable: true, cause: error })
+    }
+  }
+  /** True if the next entry to apply could not be read. */
+  get failsToApply(): boolean {
+    return this.failedIndex === this.applyState.appliedIndex + 1
   }
   entries(from: number, to: number, maxBytes: number): ReadonlyArray<Entry> | "compacted" | "unavailable" {
     if (from < this.firstIndex()) return "compacted"
@@ -232,12 +248,18 @@ export class PeerStorage implements Storage {
     this.cacheBytes = 0
   }
 
-  /** Undefined if an entry is corrupt; `damage` is then set. */
+  /** Undefined if an entry is corrupt or unreadable. `damage` or `failedRead` is then set. */
   private readLog(from: number, to: number, maxBytes: number): ReadonlyArray<Entry> | undefined {
     try {
       return this.raftLog.entries(this.regionId, from, to, maxBytes)
     } catch (error) {
-      if (!(error instanceof EngineError) || error.reason !== "corrupt" || error.groupId === undefined) throw error
+      if (!(error instanceof EngineError)) throw error
+      if (isUnreadable(error)) {
+        this.failedRead = error
+        this.failedIndex = from
+        return undefined
+      }
+      if (!isProvenDamage(error) || error.groupId === undefined) throw error
       this.damage = error.message
       return undefined
     }

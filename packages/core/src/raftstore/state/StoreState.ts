@@ -47,7 +47,7 @@ import { Mailbox } from "./Mailbox.ts"
 import { Neighbours } from "./Neighbours.ts"
 import { OpenWrites } from "./OpenWrites.ts"
 import { OutgoingSnapshots } from "./OutgoingSnapshots.ts"
-import { Peer, type PeerOptions, raftConfigOf } from "./Peer.ts"
+import { type HandOvers, Peer, type PeerOptions, raftConfigOf } from "./Peer.ts"
 import { AnswerBox } from "./proposals.ts"
 import { Regions } from "./Regions.ts"
 import type { Run } from "./Run.ts"
@@ -79,6 +79,13 @@ export interface HashDue {
   readonly region: metapb.Region
   readonly check: RegionCheck
   readonly isPeriodic: boolean
+}
+
+/** A check that is due after a failed read (peer/recheck.ts). */
+export interface Recheck extends HandOvers {
+  /** The number of checks that have failed in a row. */
+  failures: number
+  dueMs: number
 }
 
 export type StorePhase = "starting" | "running" | "stopped"
@@ -162,6 +169,10 @@ export class StoreState {
   readonly mismatchedPeers: Set<Peer> = new Set()
   /** The number of mismatches that the engine listed when the loop last acted on them. */
   mismatchCount = 0
+  /** The key undefined stands for the store's own records. */
+  readonly rechecks: Map<Peer | undefined, Recheck> = new Map()
+  /** No recheck starts before this time. Infinite while one runs. */
+  nextRecheckMs = 0
   /** True once the check after the start has ended (peer/verifyAtStart.ts). */
   isVerified = false
   /** Why no client may write any more (peer/mismatch.ts). */
@@ -255,7 +266,9 @@ export class StoreState {
 
   private withholdsSnapshot(regionId: RegionId): boolean {
     const peer = this.peers.get(regionId)
-    return peer !== undefined && (peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs)
+    if (peer === undefined) return false
+    const isUnchecked = this.rechecks.has(peer) || this.rechecks.has(undefined)
+    return isUnchecked || peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs
   }
 
   /** The keys at which regions start or end, ascending. The rows of an incoming snapshot are written before its region is published. */
@@ -270,7 +283,7 @@ export class StoreState {
     try {
       return RegionSize.estimate(this.engine.approximateSize({ start: region.startKey, end: region.endKey }))
     } catch (error) {
-      if (!isCorruption(error) || !isOnlyVoter(region, this.storeId)) throw error
+      if (!isCorruption(error) || !(error.isUnreadable === true || isOnlyVoter(region, this.storeId))) throw error
       // The region can serve without a size. A read or the scrub reports the damage.
       return RegionSize.estimate({ bytes: 0, keys: 0 })
     }

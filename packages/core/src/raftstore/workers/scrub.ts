@@ -4,12 +4,14 @@
  * replicas, a task reads all records of the store. A task also compares the same rows with their digests.
  */
 
-import { type ColumnFamily, EngineError, type EngineService, type KeyRange, type RaftLogService } from "@reefkv/engine"
+import type { ColumnFamily, EngineError, EngineService, KeyRange, RaftLogService } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
 import { type metapb, nextKey, type RegionId } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import { recordsRange } from "../disk/records.ts"
+import { isProvenDamage, isUnreadable } from "../disk/unreadable.ts"
 import { scanPause } from "./scanPause.ts"
 import { verifyInBackground } from "./verifyInBackground.ts"
 
@@ -19,6 +21,8 @@ export interface ScrubTask {
   readonly allRecords: boolean
   /** Also compares the rows with their digests. The result does not list the mismatches, because the engine does. */
   readonly verifies?: boolean
+  /** The check after a failed read. It takes no pauses, and fails unless it has compared all rows with their digests. */
+  readonly isRecheck?: boolean
 }
 
 /** Bytes of the log that are read before other fibers run. */
@@ -37,7 +41,7 @@ const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) 
 export const scrub = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService,
-  { region, allRecords, verifies = false }: ScrubTask,
+  { region, allRecords, isRecheck = false, verifies = false }: ScrubTask,
   sliceEntries: number
 ): Effect.fn.Return<ReadonlyArray<EngineError>, EngineError> {
   const found: Array<EngineError> = []
@@ -58,18 +62,25 @@ export const scrub = Effect.fnUntraced(function* (
             last = key
           })
         } catch (error) {
-          if (!(error instanceof EngineError) || error.reason !== "corrupt" || error.key === undefined) throw error
+          if (!isProvenDamage(error) || error.key === undefined) throw error
           found.push(error)
           return nextKey(error.key)
         }
         return visited < sliceEntries || last === undefined ? undefined : nextKey(last)
       })
       const tookMs = Number(clock.monotonicTimeNanosUnsafe() - startNanos) / 1e6
-      yield* scanPause(entries, Math.min(pauseMsMax, Math.max(pauseMsMin, tookMs / timeShare - tookMs)))
+      yield* scanPause(isRecheck ? 0 : entries, Math.min(pauseMsMax, Math.max(pauseMsMin, tookMs / timeShare - tookMs)))
     }
   })
-  if (verifies) {
-    const range = region && { start: region.startKey, end: region.endKey }
+  const range = region && { start: region.startKey, end: region.endKey }
+  if (isRecheck) {
+    const compared = yield* verifyRows(
+      engine,
+      range ? { families: dataFamiliesOf(engine), range } : { families: ["raft"] }
+    )
+    const unreadable = compared.find(isUnreadable)
+    if (unreadable !== undefined) return yield* unreadable
+  } else if (verifies) {
     const unreadable =
       (allRecords ? yield* verifyInBackground(engine, { families: ["raft"] }) : undefined) ??
       (range && (yield* verifyInBackground(engine, { families: dataFamiliesOf(engine), range })))

@@ -45,6 +45,8 @@ export interface StoreWorkers {
   readonly clearGarbage: Worker<KeyRange, void, EngineError>
   readonly hash: Worker<HashTask, HashResult, EngineError>
   readonly scrub: Worker<ScrubTask, ReadonlyArray<EngineError>, EngineError>
+  /** A second scrub worker, so that the check after a failed read does not wait for a slow scrub. */
+  readonly recheck: StoreWorkers["scrub"]
 }
 
 /**
@@ -62,6 +64,7 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
   self: metapb.Store
 ): Effect.fn.Return<StoreWorkers, never, Scope.Scope> {
   const waits = { capacity: tasksMax, overflow: "refuse" } as const
+  const scrubWorker = Worker.make((task: ScrubTask) => scrub(engine, raftLog, task, config.scanSliceEntries), waits)
   return {
     splitCheck: yield* Worker.make((task: SplitCheckTask) => splitCheck(engine, task, config), waits),
     logGc: yield* Worker.make((tasks: ReadonlyArray<LogGcTask>) => compactLogs(engine, raftLog, tasks), waits),
@@ -98,6 +101,7 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
         ),
       waits
     ),
-    scrub: yield* Worker.make((task: ScrubTask) => scrub(engine, raftLog, task, config.scanSliceEntries), waits)
+    scrub: yield* scrubWorker,
+    recheck: yield* scrubWorker
   }
 })

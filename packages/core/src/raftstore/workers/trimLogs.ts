@@ -3,7 +3,8 @@
  * the logs of a program that only ever runs for a moment would grow forever. No other replica needs the entries, so no
  * command is proposed.
  */
-import { EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
+import { type EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
+import { isCorruption } from "@reefkv/engine/internal"
 import type { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
@@ -35,13 +36,13 @@ export const trimLogs = Effect.fnUntraced(function* (
   yield* compactLogs(files.engine, files.raftLog, tasks)
 })
 
-/** Damage in one region is left to its peer, which halts when it reads the damaged data. */
+/** A failed read, or damage in one region, is left to the peer or the scrub that meets it next. */
 const trimmedUnlessDamaged = (files: Files, config: StoreConfig, region: metapb.Region): ApplyState | undefined => {
   try {
     return trimmed(files, config, region)
   } catch (error) {
-    const isOfRegion = error instanceof EngineError && (error.groupId ?? error.key) !== undefined
-    if (isOfRegion && error.reason === "corrupt") return undefined
+    if (isCorruption(error) && (error.isUnreadable === true || (error.groupId ?? error.key) !== undefined))
+      return undefined
     throw error
   }
 }

@@ -2,6 +2,7 @@
 import type { Workload } from "../../Workload.ts"
 import { weakOptions, workloadsOf } from "./calm.ts"
 import { damage } from "./damage/detection.ts"
+import { failedReads } from "./damage/failedReads.ts"
 import { lostQuorum } from "./damage/lostQuorum.ts"
 import { lostWrites } from "./damage/lostWrites.ts"
 import { majority } from "./damage/majority.ts"
@@ -94,6 +95,7 @@ const files = [
   severalLeaders,
   stalledReaders,
   damage,
+  failedReads,
   lostWrites,
   majority,
   olderCopies,

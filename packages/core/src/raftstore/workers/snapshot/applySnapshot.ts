@@ -31,6 +31,7 @@ import {
   stagedRange
 } from "../../disk/records.ts"
 import { putTombstone, type Tombstone } from "../../disk/tombstone.ts"
+import { failedChecksMax, isProvenDamage, isUnreadable, retryDelayMs } from "../../disk/unreadable.ts"
 import { decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
 import type { StagedSnapshot } from "./stage.ts"
 import { findMismatch } from "./verify.ts"
@@ -69,7 +70,7 @@ export const applySnapshot = Effect.fnUntraced(function* (
     yield* Effect.yieldNow
   }
   const chunks = stagedRange(regionId)
-  const mismatch = engine.digests && (yield* findMismatch(engine, ["raft"], chunks))
+  const mismatch = engine.digests && (yield* retryUnreadable(findMismatch(engine, ["raft"], chunks)))
   if (mismatch !== undefined) return yield* new SnapshotFormatError({ message: mismatch.message })
 
   const { index, term } = snapshot.metadata
@@ -85,13 +86,21 @@ export const applySnapshot = Effect.fnUntraced(function* (
   return applyState
 })
 
+/** The replacement cannot be undone, so a read that keeps failing stops the store. Its next start repeats all steps. */
+const retryUnreadable = <A>(read: Effect.Effect<A, EngineError>, attempt = 1): Effect.Effect<A, EngineError> =>
+  Effect.catch(read, (error) =>
+    isUnreadable(error) && attempt < failedChecksMax
+      ? Effect.delay(retryUnreadable(read, attempt + 1), retryDelayMs(attempt))
+      : Effect.fail(error)
+  )
+
 const readChunk = (
   engine: EngineService,
   staged: StagedSnapshot,
   seq: number
 ): Effect.Effect<WriteBatch, EngineError | SnapshotFormatError> =>
   Effect.flatMap(
-    readEngine(() => engine.latest.get("raft", stagedChunkKey(staged.regionId, seq))),
+    retryUnreadable(readEngine(() => engine.latest.get("raft", stagedChunkKey(staged.regionId, seq)))),
     (bytes) => {
       try {
         if (bytes === undefined) throw new SnapshotFormatError({ message: `staged chunk ${seq} is missing` })
@@ -108,7 +117,7 @@ const readChunk = (
   ).pipe(
     // A corrupt chunk concerns only this peer, which another snapshot can replace. It must not stop the store.
     Effect.mapError((error) =>
-      error._tag === "EngineError" && error.reason === "corrupt" && error.key !== undefined
+      isProvenDamage(error) && error.key !== undefined
         ? new SnapshotFormatError({ message: `staged chunk ${seq}: ${error.message}` })
         : error
     )
@@ -141,7 +150,7 @@ export const clearRange = Effect.fnUntraced(function* (
   }
 })
 
-/** The n-th key of the range, or undefined if it has fewer keys. */
+/** The n-th key of the range, or undefined if it has fewer keys. Keys that cannot be read are deleted in one piece. */
 const nthKey = (
   engine: EngineService,
   cf: ColumnFamily,
@@ -156,4 +165,4 @@ const nthKey = (
       found += 1
     })
     return found < n ? undefined : last
-  })
+  }).pipe(Effect.catch((error) => (isUnreadable(error) ? Effect.undefined : Effect.fail(error))))

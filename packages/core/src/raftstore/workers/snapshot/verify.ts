@@ -5,14 +5,22 @@ import type { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
 import { recordsRange, storeRecordsRange } from "../../disk/records.ts"
+import { isUnreadable } from "../../disk/unreadable.ts"
 
-/** The first mismatch in the range. Corrupt values are left out, because they fail the reads that need them. */
+/**
+ * The first mismatch in the range. Without one, fails if some rows could not be compared. Corrupt values are left out,
+ * because they fail the reads that need them.
+ */
 export const findMismatch = (
   engine: EngineService,
   families: ReadonlyArray<ColumnFamily>,
   range: KeyRange
 ): Effect.Effect<EngineError | undefined, EngineError> =>
-  Effect.map(verifyRows(engine, { families, range }), (found) => found.find((error) => error.range !== undefined))
+  Effect.flatMap(verifyRows(engine, { families, range }), (found) => {
+    const mismatch = found.find((error) => error.range !== undefined && error.isUnreadable !== true)
+    const unreadable = found.find(isUnreadable)
+    return mismatch === undefined && unreadable !== undefined ? Effect.fail(unreadable) : Effect.succeed(mismatch)
+  })
 
 /** Fails if there is a mismatch in what a snapshot is made of: the region's rows and records, and the store's safe points. */
 export const verifyRegion = Effect.fnUntraced(function* (

@@ -14,7 +14,7 @@ import { isDamaged, isWholeWithout, victim } from "./replacement.ts"
 const { Learner } = metapb.PeerRole
 
 /** The scrub is off unless `store` turns it on. */
-const withDigests = (store: Partial<StoreConfig> = {}, stores = 3): CalmChange => ({
+export const withDigests = (store: Partial<StoreConfig> = {}, stores = 3): CalmChange => ({
   stores,
   disk: { hasDigests: true },
   store: { scrubIntervalMs: 0, ...store }
@@ -30,7 +30,7 @@ const perform = (s: Steps, store: SimStore, effect: Effect.Effect<unknown, unkno
 }
 
 /** Waits for the end of the check after the start, so that this check does not find the loss. */
-const loseRow = (s: Steps, store: SimStore, key: string, cf: ColumnFamily = "default"): void => {
+export const loseRow = (s: Steps, store: SimStore, key: string, cf: ColumnFamily = "default"): void => {
   s.until("the check after the start has ended", () => store.running!.handle.isVerified)
   if (cf === "default") s.holds(store, key, s.get(key))
   perform(s, store, store.disk.loseWrite(cf, bytesOf(key), cf === "default" ? bytesOf("older") : undefined))
@@ -38,19 +38,19 @@ const loseRow = (s: Steps, store: SimStore, key: string, cf: ColumnFamily = "def
 
 const reportsOf = (s: Steps): number => s.countOf("PeerDamaged")
 
-const mustBeReplaced = (s: Steps, key: string, peerId: number, value: string): void => {
+export const mustBeReplaced = (s: Steps, key: string, peerId: number, value: string): void => {
   s.haltScheduling(false)
   s.until("another peer has taken its place", () => isWholeWithout(s, key, peerId), 20_000)
   for (const store of s.membersOf(s.region(key))) s.holds(store, key, value)
 }
 
 /** Leaves the leader as the only replica of the key's region. */
-const keepLeader = (s: Steps, key: string): SimStore => {
+export const keepLeader = (s: Steps, key: string): SimStore => {
   for (const follower of s.followers(key)) s.removePeer(key, follower)
   return victim(s, s.leader(key).store)
 }
 
-const isReported = (store: SimStore, regionId: number): boolean =>
+export const isReported = (store: SimStore, regionId: number): boolean =>
   store.running?.handle.lastHeartbeat?.damagedRegionsId.includes(regionId) === true
 
 export const lostWrites: Scenarios = {

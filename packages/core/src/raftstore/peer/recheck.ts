@@ -1,0 +1,84 @@
+/**
+ * Checks a replica, or the store's records, again after a failed read. A check reads all rows, log entries and records
+ * of the replica, and compares the rows with their digests. A check that passes leaves no trace of the failed read.
+ * Until then the replica sends no snapshot. After `failedChecksMax` failed checks in a row, the fault counts as damage.
+ */
+import { EngineError } from "@reefkv/engine"
+import type { metapb } from "@reefkv/wire"
+import { Cause, Effect } from "effect"
+import { asUnreadable, failedChecksMax, isFailedRead, retryDelayMs, retryMsMax } from "../disk/unreadable.ts"
+import type { Peer } from "../state/Peer.ts"
+import type { Recheck, StoreState } from "../state/StoreState.ts"
+import { type ScrubTask, scrub } from "../workers/scrub.ts"
+import { contain, containReadDamage } from "./damage.ts"
+import { containMismatches, containRecords } from "./mismatch.ts"
+
+/** The store pauses this many times as long as its last check took, so that reads that keep failing cannot occupy it. */
+const pauseFactor = 4
+
+/** Without a region, the task checks the store's records. */
+const taskOf = (region: metapb.Region | undefined): ScrubTask => ({
+  region,
+  allRecords: region === undefined,
+  isRecheck: true
+})
+
+/** Called at each tick. Starts the check that has been due longest. Only one runs at a time. */
+export const startRecheck = (store: StoreState): void => {
+  const { nowMs, rechecks } = store
+  if (rechecks.size === 0 || nowMs < store.nextRecheckMs) return
+  let next: readonly [Peer | undefined, Recheck] | undefined
+  for (const [peer, recheck] of rechecks) {
+    if (peer?.destroyed || peer?.damaged !== undefined) rechecks.delete(peer)
+    else if (peer !== undefined && store.incoming.replacesData(peer.regionId)) continue
+    else if (recheck.dueMs <= (next?.[1].dueMs ?? nowMs)) next = [peer, recheck]
+  }
+  if (next === undefined) return
+  const [peer, recheck] = next
+  store.nextRecheckMs = Number.POSITIVE_INFINITY
+  store.offLoop(store.services.workers.recheck, taskOf(peer?.region), (answer) => {
+    store.nextRecheckMs = store.nowMs + Math.min(retryMsMax, pauseFactor * (store.nowMs - nowMs))
+    if (answer._tag === "Cancelled" || peer?.destroyed) return
+    const found = answer._tag === "Done" ? answer.value : [Cause.squash(answer.cause)]
+    if (found.some(isInconclusive)) {
+      recheck.dueMs = store.nowMs + retryMsMax
+      return
+    }
+    for (const error of found) {
+      if (!isFailedRead(error) && !containReadDamage(store, error, peer?.regionId)) throw error
+    }
+    const failure = found.find(isFailedRead)
+    if (failure === undefined) rechecks.delete(peer)
+    else onFailed(store, peer, recheck, failure)
+    // Acts on the mismatches that the check has found, and ends the report of a replica that is readable again.
+    containMismatches(store)
+  })
+}
+
+/** A full disk, for example, keeps the engine from checking, and says nothing about the rows. */
+const isInconclusive = (error: unknown): boolean =>
+  error instanceof EngineError && error.reason !== "corrupt" && !isFailedRead(error)
+
+const onFailed = (store: StoreState, peer: Peer | undefined, recheck: Recheck, error: EngineError): void => {
+  recheck.dueMs = store.nowMs + retryDelayMs(++recheck.failures)
+  // A frozen peer could not resume after a halt (`execute` in damage.ts). It serves no reads, so wait for its merge.
+  if (recheck.failures < failedChecksMax || peer?.freeze !== undefined) return
+  if (peer === undefined) containRecords(store, "unreadable records", asUnreadable(error, "raft"))
+  else {
+    const fault = peer.storage.failsToApply ? "unreadable page blocks Raft" : "unreadable page"
+    contain(store, peer, fault, asUnreadable(error, "default"))
+  }
+}
+
+/**
+ * The same check at the store's start, before the region has a peer. Returns the corrupt values and entries that it has
+ * found, or undefined if it could not read everything. The engine lists the mismatches.
+ */
+export const checkAtStart = (
+  { config, services }: StoreState,
+  region: metapb.Region | undefined
+): Effect.Effect<ReadonlyArray<EngineError> | undefined> =>
+  Effect.match(scrub(services.engine, services.raftLog, taskOf(region), config.scanSliceEntries), {
+    onSuccess: (found) => (found.some(isFailedRead) ? undefined : found),
+    onFailure: () => undefined
+  })
