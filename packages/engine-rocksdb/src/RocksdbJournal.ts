@@ -9,7 +9,7 @@
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { syncDirectory } from "@reefkv/disk"
-import { damagedFile, EngineError, rejoinAdvice, type WriteOp } from "@reefkv/engine"
+import { damagedFile, type EngineError, type WriteOp } from "@reefkv/engine"
 import { hasJournalMark, setJournalMark } from "@reefkv/engine/internal"
 import type { MemTable } from "@reefkv/engine/table"
 import {
@@ -22,7 +22,7 @@ import {
   removeJournal
 } from "@reefkv/engine-sqlite/internal"
 import { Effect, Exit, Semaphore } from "effect"
-import { readDurableBatch, writeDurableBatch } from "./durableBatch.ts"
+import { missingBatches, readDurableBatch, writeDurableBatch } from "./durableBatch.ts"
 import type { Rows, Stage } from "./Rows.ts"
 import { ownSpace } from "./spaces.ts"
 import { dataFolder } from "./storeDirectory.ts"
@@ -62,10 +62,7 @@ export const replayJournal = (directory: string, rows: Rows, memtable: MemTable)
   const files = readJournal(path, storeId, lastBatch)
   const found = files.reduce((sum, { batches }) => sum + batches.length, lastBatch)
   const durable = readDurableBatch(directory)
-  if (found < durable) {
-    const message = `RocksDB's files and the journal end at batch ${found}, but batch ${durable} was durable, so the MANIFEST or the journal is outdated or incomplete; ${rejoinAdvice}`
-    throw new EngineError({ reason: "corrupt", message, path })
-  }
+  if (found < durable) throw missingBatches(directory, found, durable)
   for (const { batches } of files.toReversed()) for (const batch of batches) memtable.write(readOps(batch))
   return { lastBatch, storeId, files }
 }

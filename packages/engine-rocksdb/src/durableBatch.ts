@@ -8,6 +8,7 @@
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from "node:fs"
 import { join } from "node:path"
 import { codeOf, ensureFile } from "@reefkv/disk/internal"
+import { EngineError, rejoinAdvice } from "@reefkv/engine"
 
 const durableName = "data.durable"
 
@@ -21,6 +22,18 @@ export const readDurableBatch = (directory: string): number => {
   const batch = Number.parseInt(text, 10)
   return batch > 0 && text === textOf(batch) ? batch : 0
 }
+
+/** An older copy that was put back over the directory looks exactly like lost writes, so only the user can tell. */
+export const missingBatches = (directory: string, found: number, durable: number): EngineError =>
+  new EngineError({
+    reason: "corrupt",
+    message:
+      `RocksDB's files and the journal end at batch ${found}, but batch ${durable} was durable, according to ${durableName}. ` +
+      "There are two possible causes. If you have put an older copy back over this directory, " +
+      `${durableName} is a leftover of the later run: delete ${join(directory, durableName)}. ` +
+      `Otherwise the MANIFEST or the journal is outdated or incomplete: keep ${durableName}, and ${rejoinAdvice}`,
+    path: join(directory, durableName)
+  })
 
 export const removeDurableBatch = (directory: string): void => rmSync(join(directory, durableName), { force: true })
 

@@ -6,6 +6,12 @@ import { closeSync } from "node:fs"
 import { dirname } from "node:path"
 import { codeOf, isSyncError, openForSync, syncData, syncDirectory } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
+import { pageBytes } from "./options.ts"
+import { sizeOf, truncateLog } from "./space/fileSpace.ts"
+
+export const walHeadBytes = 32
+export const frameHeadBytes = 24
+export const frameBytes = frameHeadBytes + pageBytes
 
 /** True for a failed sync, by SQLite or by the store. The disk may have lost acknowledged data, whatever later syncs say. */
 export const isSyncFailure = (cause: unknown): boolean =>
@@ -51,10 +57,19 @@ export class WriteAheadLog {
   }
 }
 
-/** Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has kept a part of it from being copied. */
+/**
+ * Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has kept that from finishing.
+ *
+ * A log of one frame, which is the mark of an open store, is also emptied. Otherwise a copy of the running store would have that
+ * frame, and a later copy of the closed store over it would not open (walMisfit.ts). A longer log keeps its space for the next flush.
+ */
 export const checkpointFully = (db: Database): boolean => {
   const [{ busy, checkpointed, log }] = db.pragma("wal_checkpoint(PASSIVE)") as [
     Record<"busy" | "checkpointed" | "log", number>
   ]
-  return busy === 0 && checkpointed === log
+  if (busy !== 0 || checkpointed !== log) return false
+  const wal = `${db.name}-wal`
+  if (sizeOf(wal) !== walHeadBytes + frameBytes) return true
+  truncateLog(db)
+  return sizeOf(wal) === 0
 }

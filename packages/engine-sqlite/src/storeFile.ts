@@ -18,6 +18,7 @@ import { type FileSchema, migrate } from "./migrate.ts"
 import { busyTimeoutMs, pageBytes } from "./options.ts"
 import { type Progress, readInfo } from "./readInfo.ts"
 import { toEngineError } from "./sqliteError.ts"
+import { walMisfit } from "./walMisfit.ts"
 
 /** The differences between the two files of a store. */
 export interface FileRole extends FileSchema {
@@ -58,6 +59,17 @@ const corrupt = (path: string, message: string): EngineError =>
     path
   })
 
+const misfitLog = (wal: string, { name }: FileRole, misfit: string): EngineError =>
+  new EngineError({
+    reason: "corrupt",
+    message:
+      `${name}-wal does not fit ${name} (${misfit}). There are two possible causes. ` +
+      `If you have copied a stopped database over other files, ${name}-wal can be a leftover of those: ` +
+      `copy the database again into an empty directory, or delete ${wal} if the original has no such file. ` +
+      `Otherwise the disk has lost or damaged a write: keep ${name}-wal, and ${rejoinAdvice}`,
+    path: wal
+  })
+
 /**
  * Returns undefined if the file does not exist, and throws EngineError if it cannot be opened in this role. It only reads, but
  * SQLite may create a write-ahead log and its index for that.
@@ -74,6 +86,9 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
   if (holdsLock) assertWritable(path, role)
   let db: Database.Database | undefined
   try {
+    // Without the lock, the file's owner may be writing. It has made this check itself.
+    const misfit = holdsLock && walSize > 0 ? walMisfit(path) : undefined
+    if (misfit !== undefined) throw misfitLog(wal, role, misfit)
     prepareLogFiles(path)
     db = new Database(path, { readonly: true, timeout: busyTimeoutMs })
     return infoOf(db, path, role)

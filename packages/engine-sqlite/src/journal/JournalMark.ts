@@ -6,7 +6,8 @@
  * mark never has to be cleared, and it cannot be wrong after a crash, or after an older release that ignores it has opened the store.
  *
  * A new mark is written at the first sync of each journal file, so that the loss of either file is noticed. If the previous mark did not
- * count any more, a checkpoint follows, because people also copy a database without its write-ahead log. After a start that takes three syncs.
+ * count any more, a checkpoint follows, because people also copy a database without its write-ahead log. After a start that takes three syncs,
+ * and leaves the write-ahead log empty.
  */
 import { syncFile } from "@reefkv/disk/internal"
 import Database from "better-sqlite3"

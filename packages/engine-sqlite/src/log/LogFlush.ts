@@ -170,6 +170,7 @@ export class LogFlush {
     const move = this.moveOfCurrent()
     this.journal.startNext()
     this.older = move
+    this.worker.beforeFirstWrite((failure) => this.errorOf(failure, "syncing raft.db"))
   }
 
   private moveOfCurrent(): Move {

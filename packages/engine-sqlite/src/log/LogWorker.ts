@@ -6,7 +6,8 @@
  *
  * The calling thread commits to `raft.db`, and SQLite syncs in the first commit after a checkpoint (`restartWal`). If
  * that thread must not block, the worker makes this commit itself. The calling thread does not write meanwhile, because
- * it would wait for the lock.
+ * it would wait for the lock. After the start, that commit is put off until `raft.db` is about to be written, so that
+ * the write-ahead log stays empty until then.
  */
 import { closeSync } from "node:fs"
 import { openForSync, syncDataLater } from "@reefkv/disk"
@@ -22,7 +23,11 @@ export class LogWorker {
   private readonly mayBlock: boolean
   private usesPool: boolean
   private fd: number | undefined
+  /** Work is under way that `worker` does not know of. */
   private isSyncing = false
+  private isRestarting = false
+  /** Set while the write-ahead log is empty since the start. Makes the worker for `beforeFirstWrite`. */
+  restarter: (() => FileWorker) | undefined
   private afterSync: (() => void) | undefined
   /** A second sync would succeed and prove nothing. */
   private syncFailure: unknown
@@ -43,7 +48,23 @@ export class LogWorker {
 
   /** True while the calling thread must not write to `raft.db`. */
   get holdsFile(): boolean {
-    return !this.mayBlock && this.worker.busy
+    return !this.mayBlock && (this.worker.busy || this.isRestarting)
+  }
+
+  /** Restarts the write-ahead log if that is still to be done, on a thread that then ends. Calls `onFailure` if a sync fails. */
+  beforeFirstWrite(onFailure: Done): void {
+    const worker = this.restarter?.()
+    if (worker === undefined) return
+    this.restarter = undefined
+    this.isSyncing = this.isRestarting = true
+    worker.request({ type: "checkpoint", restartsWal: true }, (answer) =>
+      worker.close(() => {
+        this.isSyncing = this.isRestarting = false
+        if (answer.type === "failed") onFailure(failureOf(answer))
+        this.onCheckpointed()
+        this.afterSync?.()
+      })
+    )
   }
 
   /** Keeps the write-ahead log short, and with `truncates` its file too. Calls `done` once, possibly within the call. */

@@ -245,8 +245,12 @@ export class RaftFile {
 
   /** Does the syncs that the next commit would otherwise do. */
   restartWal(): void {
-    this.opened.wal.open()
+    this.syncWalName()
     restartWal(this.db)
+  }
+
+  syncWalName(): void {
+    this.opened.wal.open()
   }
 
   /** Makes all commits durable, on the calling thread. */

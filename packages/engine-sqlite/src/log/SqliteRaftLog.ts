@@ -81,6 +81,7 @@ class SqliteRaftLogState {
   private readonly journal: LogJournal
   private readonly mark: JournalMark
   private readonly worker: LogWorker
+  private readonly makeWorker: () => FileWorker
   private readonly flush: LogFlush
   private readonly reclaimer: LogReclaimer
   private readonly reclaimAtCloseMs: number
@@ -128,8 +129,8 @@ class SqliteRaftLogState {
       throw cause
     }
     const hasWorker = options.checkpointWorker ?? defaults.checkpointWorker
-    const worker = new FileWorker(path, file.db, hasWorker)
-    this.worker = new LogWorker(path, worker, hasWorker && this.syncsOnThread, this.mayBlock)
+    this.makeWorker = () => new FileWorker(path, file.db, hasWorker)
+    this.worker = new LogWorker(path, this.makeWorker(), hasWorker && this.syncsOnThread, this.mayBlock)
     this.flush = new LogFlush(this, file, this.journal, this.worker, journalBytes)
     this.reclaimer = new LogReclaimer({
       file,
@@ -228,12 +229,21 @@ class SqliteRaftLogState {
       try: () => {
         if (this.closed || this.flush.syncFailure !== undefined || this.worker.holdsFile) return
         this.mark.update(appended)
-        if (!this.mayBlock && !this.isMarked) this.file.restartWal()
+        if (!this.mayBlock && !this.isMarked) this.prepareCommits()
         this.isMarked = true
       },
       catch: (cause) => this.flush.errorOf(cause, "syncing raft.db")
     })
     return Effect.andThen(synced, mark)
+  }
+
+  /** Keeps the next commit from syncing on this thread. Most starts write nothing to `raft.db` before the journal switches files. */
+  private prepareCommits(): void {
+    if (this.reclaimer.hasFileWork || this.flush.neededOfOlder() !== undefined) this.file.restartWal()
+    else {
+      this.file.syncWalName()
+      this.worker.restarter = this.makeWorker
+    }
   }
 
   /** A step can need a durable journal, so before the sync it would have to sync on this thread. */

@@ -64,6 +64,12 @@ export class LogReclaimer {
     return spaceOf(file.db).freeBytes + (flush.neededOfOlder() === undefined ? journal.diskBytesOfFiles.other : 0)
   }
 
+  /** True if a step may write to `raft.db` before the journal has switched files. */
+  get hasFileWork(): boolean {
+    const { file } = this.parts
+    return file.hasDeadRows || isWorthShrinking(spaceOf(file.db))
+  }
+
   readonly step: Reclaim = Effect.callback((resume) => {
     const step = (): void => resume(this.stepNow())
     if (this.parts.mayBlock) step()
