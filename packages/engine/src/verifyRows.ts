@@ -13,6 +13,10 @@ export interface VerifyOptions {
   readonly inBackground?: boolean
   /** Called as soon as a step has found damage, since a check in the background can take minutes. */
   readonly onFound?: (error: EngineError) => void
+  /** Called after each step, before `onFound`. */
+  readonly onStep?: (step: VerifiedStep) => void
+  /** Runs before each pause. No pause follows the last step. */
+  readonly beforePause?: Effect.Effect<void>
 }
 
 /** A check in the background takes this share of a core and of the disk's time. */
@@ -27,7 +31,7 @@ const allKeys: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 /** Returns everything that the steps have found. An engine without digests has nothing to report. */
 export const verifyRows = Effect.fnUntraced(function* (
   { digests }: Pick<EngineService, "digests">,
-  { families = allFamilies, inBackground = false, onFound, range = allKeys }: VerifyOptions = {}
+  { beforePause, families = allFamilies, inBackground = false, onFound, onStep, range = allKeys }: VerifyOptions = {}
 ): Effect.fn.Return<ReadonlyArray<EngineError>, EngineError> {
   const found: Array<EngineError> = []
   if (digests === undefined) return found
@@ -37,14 +41,16 @@ export const verifyRows = Effect.fnUntraced(function* (
     for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
       const startNanos = clock.monotonicTimeNanosUnsafe()
       const step: VerifiedStep = yield* digests.verify(cf, { start, end: range.end })
+      onStep?.(step)
       for (const error of step.found) {
         found.push(error)
         onFound?.(error)
       }
       start = step.next
       if (inBackground) pauseMs += (Number(clock.monotonicTimeNanosUnsafe() - startNanos) / 1e6) * (1 / timeShare - 1)
-      if (pauseMs < pauseMsMin) yield* Effect.yieldNow
+      if (pauseMs < pauseMsMin || (start === undefined && cf === families.at(-1))) yield* Effect.yieldNow
       else {
+        if (beforePause !== undefined) yield* beforePause
         yield* Effect.sleep(Math.min(pauseMs, pauseMsMax))
         pauseMs = 0
       }

@@ -5,9 +5,9 @@
  * so it reports the mismatch and keeps running. Its limit of ids may be outdated, so it skips all ids that it can have allocated.
  * An outdated limit of timestamps does no harm unless the clock was set back, because timestamps follow the clock.
  */
-import type { EngineError, EngineService } from "@reefkv/engine"
-import { type VerifyOptions, verifyRows } from "@reefkv/engine/internal"
-import { Effect } from "effect"
+import { allFamilies, type EngineError, type EngineService } from "@reefkv/engine"
+import { resumedCheck, type VerifyOptions, verifyRows } from "@reefkv/engine/internal"
+import { Deferred, Effect } from "effect"
 import type { SchedulerError } from "../common/SchedulerError.ts"
 import type { IdAllocator } from "./IdAllocator.ts"
 import { idWindowRange } from "./persist.ts"
@@ -26,13 +26,24 @@ export const findDamage = (engine: EngineService, options?: VerifyOptions): Effe
         : Effect.as(Effect.logWarning(`the scheduler's records were not verified: ${error.message}`), undefined)
   })
 
-/** Checks all records soon after the call, and then at intervals. Returns the first damage. */
+/**
+ * Checks all records soon after the call, from where the previous run stopped, and then at intervals. Returns the first damage at
+ * once, because the process may end before the check does.
+ */
 export const untilRecordsDamaged = Effect.fnUntraced(function* (engine: EngineService) {
-  for (let waitMs = verifyAfterMs; ; waitMs = verifyEveryMs) {
-    yield* Effect.sleep(waitMs)
-    const damage = yield* findDamage(engine, { inBackground: true })
-    if (damage !== undefined) return damage
+  const found = yield* Deferred.make<EngineError>()
+  const onFound = (damage: EngineError | undefined): void => {
+    if (damage !== undefined) Deferred.doneUnsafe(found, Effect.succeed(damage))
   }
+  const verify = (options?: VerifyOptions): Effect.Effect<void> =>
+    Effect.map(findDamage(engine, { ...options, inBackground: true, onFound }), onFound)
+  const firstCheck = yield* resumedCheck(engine, allFamilies)
+  yield* Effect.sleep(verifyAfterMs)
+  const checks = Effect.andThen(
+    firstCheck((_, options) => verify(options)),
+    Effect.forever(Effect.delay(verify(), verifyEveryMs))
+  )
+  return yield* Effect.raceFirst(Deferred.await(found), checks)
 })
 
 /**

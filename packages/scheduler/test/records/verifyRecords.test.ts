@@ -4,10 +4,10 @@ import { Engine, EngineError, type EngineService } from "@reefkv/engine"
 import { damagedRange } from "@reefkv/engine/internal"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { EMPTY, pdpb } from "@reefkv/wire"
-import { Effect, Logger } from "effect"
+import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import { makeScheduler, makeSingleStoreScheduler } from "../../src/index.ts"
-import { layerNotices } from "../../src/internal/index.ts"
+import { layerNotices, untilRecordsDamaged } from "../../src/internal/index.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
 import { bootstrap, run } from "../support.ts"
 
@@ -85,5 +85,27 @@ test("a backup learns of a mismatch from its own request, and other requests sti
       outcome = mismatch
       yield* ask(false)
       expect((yield* Effect.flip(ask(true))).message).toStartWith("the data is damaged: ")
+    })
+  ))
+
+test("a scheduler that is restarted often resumes its check, and finds the mismatch again at once", () =>
+  run(
+    Effect.gen(function* () {
+      const range = { start: Uint8Array.of(5), end: Uint8Array.of(6) }
+      const lost = damagedRange("default", range, "expected 9 rows, found 8")
+      const verify = (cf, { end, start: [key = 0] }) => {
+        const isLast = cf !== "default" || key === 9 || key + 1 >= end[0] || end.length > 1
+        const found = cf === "default" && key === 5 ? [lost] : []
+        return Effect.delay(Effect.succeed({ next: isLast ? undefined : Uint8Array.of(key + 1), found }), 20)
+      }
+      const engine = { ...withDigests(makeMemoryEngine(), () => undefined) }
+      engine.digests = { ...engine.digests, verify }
+      const found = []
+      for (let runs = 0; runs < 8; runs++) {
+        const fiber = yield* Effect.forkChild(Effect.map(untilRecordsDamaged(engine), () => found.push(runs)))
+        yield* TestClock.adjust(1_100)
+        yield* Fiber.interrupt(fiber)
+      }
+      expect(found).toEqual([5, 6, 7])
     })
   ))

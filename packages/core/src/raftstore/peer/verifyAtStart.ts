@@ -1,5 +1,9 @@
-/** Compares all rows of the store with their digests once, in the background, soon after the store has started. */
-import type { ColumnFamily, EngineError, KeyRange } from "@reefkv/engine"
+/**
+ * Compares all rows of the store with their digests once, in the background, soon after the store has started. The store's own
+ * records come first. The check of the data then resumes where the previous run stopped (resumedCheck.ts of the engine package).
+ */
+import type { ColumnFamily, EngineError } from "@reefkv/engine"
+import { resumedCheck, type VerifyOptions } from "@reefkv/engine/internal"
 import { nextKey, type RegionId } from "@reefkv/wire"
 import { Effect } from "effect"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
@@ -12,24 +16,27 @@ import { onMismatchFound } from "./mismatch.ts"
 const verifyAfterMs = 1_000
 
 export const verifyAtStart = Effect.fnUntraced(function* (store: StoreState) {
+  const checkData = yield* resumedCheck(store.engine, dataFamiliesOf(store.engine))
   yield* Effect.sleep(verifyAfterMs)
-  const verify = (cf: ColumnFamily, range?: KeyRange, regionId?: RegionId) =>
+  const verify = (cf: ColumnFamily, options?: VerifyOptions, regionId?: RegionId) =>
     verifyInBackground(store.engine, {
       families: [cf],
-      ...(range && { range }),
+      ...options,
       onFound: (error) => (error.range === undefined ? report(store, error, regionId) : onMismatchFound(store))
     })
   // The records come first, because a mismatch in them concerns every region.
   const ofRecords = yield* verify("raft")
   if (ofRecords !== undefined) report(store, ofRecords, store.regions.all()[0]?.id)
-  for (const cf of dataFamiliesOf(store.engine)) {
-    if ((yield* verify(cf)) === undefined) continue
-    // An unreadable page has ended the check. Find the regions that have such pages, and check the others.
-    for (const { endKey, id, startKey } of [...store.regions.all()]) {
-      const unreadable = yield* verify(cf, { start: startKey, end: endKey }, id)
-      if (unreadable !== undefined) report(store, unreadable, id)
-    }
-  }
+  yield* checkData(
+    Effect.fnUntraced(function* (cf, options) {
+      if ((yield* verify(cf, options)) === undefined) return
+      // An unreadable page has ended the check. Find the regions that have such pages, and check the others.
+      for (const { endKey, id, startKey } of [...store.regions.all()]) {
+        const unreadable = yield* verify(cf, { range: { start: startKey, end: endKey } }, id)
+        if (unreadable !== undefined) report(store, unreadable, id)
+      }
+    })
+  )
   store.mailbox.put({
     type: "result",
     run: () => {
