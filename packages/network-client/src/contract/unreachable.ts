@@ -29,10 +29,14 @@ export const storeProblem = (storeId: StoreId, address: string, error?: GrpcErro
 /** The most stores that one error names. */
 const storesNamedMax = 3
 
-/** Several results of `storeProblem`, and the setting that helps. */
-export const unreachableStores = (problems: ReadonlyArray<string>): string => {
+/** Several results of `storeProblem`, and what helps. `haveAnswered`: all these addresses have worked for this client. */
+export const unreachableStores = (problems: ReadonlyArray<string>, haveAnswered = false): string => {
   const more = problems.length > storesNamedMax ? `; ${problems.length - storesNamedMax} more stores fail too` : ""
-  return `${problems.slice(0, storesNamedMax).join("; ")}${more}. ${advice(problems.length === 1 ? "the store" : "such a store")}`
+  const isOne = problems.length === 1
+  const help = haveAnswered
+    ? `${isOne ? "The store has" : "These stores have"} answered before: check \`reefkv ctl status\`, and this client's network`
+    : advice(isOne ? "the store" : "such a store")
+  return `${problems.slice(0, storesNamedMax).join("; ")}${more}. ${help}`
 }
 
 /** `member` has answered, and has named `leader`. */

@@ -338,8 +338,9 @@ export class Dispatcher implements CallOwner {
 
   onDue(call: Call, nowMs: number): void {
     if (call.settled) return
+    const { locator, stores } = this.options
     if (nowMs < call.deadlineMs) this.checkAttempt(call, nowMs)
-    else this.fail(call, "deadline", endAtDeadline(call, this.options.locator, this.options.stores.isEmbedded === true))
+    else this.fail(call, "deadline", endAtDeadline(call, locator, stores.isEmbedded === true, stores.hasAnswered))
   }
 
   /** The attempt has had no answer for a while. It continues if its store is only slow. */

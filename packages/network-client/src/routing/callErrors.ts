@@ -1,7 +1,7 @@
 /** Builds the error of a failed call, and classifies errors of gRPC for the Dispatcher. */
 
 import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
-import { isOverLimit, printable } from "@reefkv/wire"
+import { isOverLimit, printable, type StoreId } from "@reefkv/wire"
 import { timeoutText } from "@reefkv/wire/internal"
 import { isNotConnected, isUnknownHost } from "../contract/grpcTexts.ts"
 import { KvError, type KvErrorCode, type KvErrorReason } from "../contract/KvError.ts"
@@ -41,7 +41,12 @@ export const failureOf = (
 }
 
 /** Withdraws the last attempt of a call whose time is over, and returns a text that says what the call was waiting for. */
-export const endAtDeadline = (call: Call, locator: Locator, isEmbedded: boolean): string => {
+export const endAtDeadline = (
+  call: Call,
+  locator: Locator,
+  isEmbedded: boolean,
+  hasAnswered?: (id: StoreId) => boolean
+): string => {
   const isQueued = call.ticket !== undefined
   // The store has never answered on this lane. Unary calls have a fiber instead of a lane.
   const isSilent = call.fiber !== undefined || (isQueued && call.lane?.heard === 0)
@@ -53,9 +58,12 @@ export const endAtDeadline = (call: Call, locator: Locator, isEmbedded: boolean)
   const unreached = [...(call.unreached?.values() ?? [])]
   const last = call.trouble === "" || unreached.includes(call.trouble) ? "" : `; last: ${call.trouble}`
   const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
+  const haveAnswered = [...(call.unreached?.keys() ?? [])].every((id) => hasAnswered?.(id) === true)
   // An embedded store has no address that its user could correct.
   const stores =
-    unreached.length === 0 ? "" : `: ${isEmbedded ? "the store did not answer" : unreachableStores(unreached)}`
+    unreached.length === 0
+      ? ""
+      : `: ${isEmbedded ? "the store did not answer" : unreachableStores(unreached, haveAnswered)}`
   return `timed out after ${timeoutText(Math.round(call.timeoutMs))} (${tried}${last})${stores}`
 }
 

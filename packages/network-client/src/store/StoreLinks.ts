@@ -46,6 +46,7 @@ export class StoreLinks {
   readonly direct: StoreConnection
   /** By the id of the store that gets the requests. */
   private readonly routes = new Map<StoreId, Route>()
+  private hasAnsweredCall = false
   private readonly channels: ReadonlyArray<Channel>
   private readonly options: {
     readonly defer: Defer
@@ -67,6 +68,14 @@ export class StoreLinks {
     let open = 0
     for (const { lanes } of this.routes.values()) for (const lane of lanes) open += lane.waiting
     return open
+  }
+
+  /** True if anything has ever arrived from this address, which shows that this client can reach it. */
+  get hasAnswered(): boolean {
+    const routes = [...this.routes.values()]
+    return (
+      this.hasAnsweredCall || routes.some(({ lanes }) => lanes.some((lane) => lane.heard > 0 || lane.features !== 0))
+    )
   }
 
   /** The connection to another store through this one. */
@@ -124,7 +133,11 @@ export class StoreLinks {
     }
     const channel = channels[0] as Channel
     const loopTickEnd = Effect.callback<void>((resume) => defer(() => resume(Effect.void)))
-    const call: StoreCall = (...args) => Effect.andThen(loopTickEnd, grpcCall(channel)(...args))
+    const noteAnswer = <Answer>(answer: Answer): Answer => {
+      this.hasAnsweredCall = true
+      return answer
+    }
+    const call: StoreCall = (...args) => Effect.andThen(loopTickEnd, Effect.map(grpcCall(channel)(...args), noteAnswer))
     const connection = { storeId, address, call, feed: grpcFeed(channel), lane }
     this.routes.set(storeId, { connection, lanes })
     return connection

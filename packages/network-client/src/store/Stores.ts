@@ -61,6 +61,8 @@ export interface Stores {
   readonly onSilence?: (id: StoreId) => void
   /** Requests that still wait for a connection to the store fail now, as not sent. */
   readonly giveUpConnecting?: (id: StoreId) => void
+  /** True if the store has ever answered this client at its present address. */
+  readonly hasAnswered?: (id: StoreId) => boolean
   readonly stats: () => Pick<ClientStats, "openRequests" | "lookUps">
   /** The store answers each request unless its connection ends, and there is no other one. So an attempt is never given up for its time. */
   readonly answersAll?: boolean
@@ -213,6 +215,7 @@ export const makeStores = Effect.fnUntraced(function* (
     },
     onSilence: (id) => detours.check(id),
     giveUpConnecting: (id) => entries.get(id)?.links.giveUpConnecting(),
+    hasAnswered: (id) => entries.get(id)?.links.hasAnswered === true,
     stats: () => {
       let openRequests = 0
       for (const { links } of entries.values()) openRequests += links.openRequests

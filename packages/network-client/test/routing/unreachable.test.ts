@@ -68,6 +68,26 @@ for (const options of [{}, { apiVersion: "V1" }] as const) {
     ))
 }
 
+test("a store that has answered at its address gets no advice about that address", () =>
+  run(
+    Effect.gen(function* () {
+      const cluster = yield* makeFakeCluster({ stores: 1 })
+      const store = cluster.stores.get(1) as FakeStore
+      const { raw } = yield* makeNetworkClient({ endpoints: cluster.pd?.address ?? "", apiVersion: "V1" })
+      yield* raw.get("k")
+      yield* store.stop
+      const get = yield* Effect.forkChild(Effect.flip(raw.get("k", { timeoutMs: 60_000 })))
+      for (let turns = 0; (raw.stats().retries.connectionLost ?? 0) < 3; turns++) {
+        yield* turn
+        if (turns % 10 === 0) yield* TestClock.adjust(5)
+      }
+      yield* TestClock.adjust(60_000)
+      const { message } = yield* Fiber.join(get)
+      expect(message).toContain("The store has answered before: check `reefkv ctl status`")
+      expect(message).not.toContain("advertise-addr")
+    })
+  ))
+
 test("the answers of followers do not hide a leader that cannot be reached", () =>
   run(
     Effect.gen(function* () {
