@@ -44,7 +44,9 @@ const parts = <A>(
       ({ release }) => Effect.sync(release)
     )
     // The data is complete without it, so a failure at the end is only reported.
-    yield* Effect.addFinalizer(() => Effect.catch(attempt(options, directory.adoptFiles), Effect.logWarning))
+    yield* Effect.addFinalizer(() =>
+      Effect.catch(attempt(options, directory.adoptFiles), ({ message }) => Effect.logWarning(message))
+    )
     const other = yield* others
     const engine = yield* Effect.acquireRelease(
       attempt(options, () => openRocksdbEngine(binding, options)),

@@ -6,13 +6,14 @@ import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { terminalLine } from "@reefkv/wire"
 import { Memory } from "@reefkv/wire/internal/memory"
-import { Console, Effect, Layer } from "effect"
+import { Console, Effect, Layer, type Scope } from "effect"
 import { Command } from "effect/cli"
 import { attendBackup } from "./backup/attendBackup.ts"
 import { furtherStoreArgument, receiveFurtherStore, runFurtherStore, tellNodeOfServing } from "./node/furtherStores.ts"
 import { startNodeWith } from "./node/startNode.ts"
 import { keepMemoryTarget } from "./runtime/memoryTarget.ts"
 import { layerProcessLog } from "./runtime/processLog.ts"
+import { explainingVanished, type Watch } from "./runtime/vanishedDirectory.ts"
 import { tellReach } from "./security/security.ts"
 import { memberProcess, SchedulerServer, type SchedulerValues, schedulerProcess } from "./servers/schedulerProcess.ts"
 import { StoreServer, type StoreValues, storeProcess } from "./servers/storeProcess.ts"
@@ -28,7 +29,10 @@ const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
 const storeLine = ({ address, clusterId, statusAddress, storeId }: StoreServer["Service"]): string =>
   `store ${storeId} of cluster ${clusterId} listening on ${address}${statusAddress === undefined ? "" : `, status on ${statusAddress}`}`
 
-const serveStore = Effect.fnUntraced(function* ({ storage }: StoreValues, announce: Effect.Effect<void>) {
+const serveStore = Effect.fnUntraced(function* (
+  { storage }: StoreValues,
+  announce: Effect.Effect<void, never, Scope.Scope>
+) {
   const server = yield* StoreServer
   yield* Console.log(terminalLine(storeLine(server)))
   yield* announce
@@ -46,7 +50,11 @@ export const storeCommand = (env: Env) =>
     (values, adjustments) => {
       const reach = Effect.suspend(() => tellReach(values.security, [values.server.addr, values.server.statusAddr]))
       return logAdjustments(adjustments).pipe(
-        Effect.andThen(Effect.provide(serveStore(values, reach), storeProcess(values))),
+        Effect.andThen(
+          explainingVanished(values.storage.dataDir, (watch) =>
+            Effect.provide(serveStore(values, Effect.andThen(watch, reach)), storeProcess(values))
+          )
+        ),
         Effect.provide(layerProcessLog(values.log))
       )
     },
@@ -56,10 +64,12 @@ export const storeCommand = (env: Env) =>
 /** For `reefkv node --stores`, which starts it, and which tells who can connect. */
 export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
   Effect.flatMap(receiveFurtherStore, ({ nodeAddress, tenure, values }) =>
-    Effect.andThen(tellNodeOfServing, serveStore(values, Effect.void)).pipe(
-      Effect.provide(storeProcess(values, nodeAddress, tenure)),
-      Effect.provide(layerProcessLog(values.log))
-    )
+    explainingVanished(values.storage.dataDir, (watch) =>
+      Effect.provide(
+        Effect.andThen(tellNodeOfServing, serveStore(values, watch)),
+        storeProcess(values, nodeAddress, tenure)
+      )
+    ).pipe(Effect.provide(layerProcessLog(values.log)))
   )
 )
 
@@ -71,21 +81,24 @@ const announceScheduler = (server: SchedulerServer["Service"], dashboardFiles: D
 
 /** `dashboardFiles`: the page, which an app provides. */
 export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]) => {
-  const announce = (values: SchedulerValues, server: SchedulerServer["Service"]) =>
-    attendBackup(values, server.advertiseAddress).pipe(
+  const announce = (values: SchedulerValues, server: SchedulerServer["Service"], watch: Watch) =>
+    watch.pipe(
+      Effect.andThen(attendBackup(values, server.advertiseAddress)),
       Effect.andThen(announceScheduler(server, dashboardFiles)),
       Effect.andThen(tellReach(values.security, [values.server.addr]))
     )
-  const serveAlone = (values: SchedulerValues) =>
+  const serveAlone = (values: SchedulerValues, watch: Watch) =>
     Layer.launch(
       Layer.provide(
-        Layer.effectDiscard(Effect.flatMap(SchedulerServer, (server) => announce(values, server))),
+        Layer.effectDiscard(Effect.flatMap(SchedulerServer, (server) => announce(values, server, watch))),
         schedulerProcess(values, dashboardFiles)
       )
     )
-  const serveInGroup = (values: SchedulerValues) =>
+  const serveInGroup = (values: SchedulerValues, watch: Watch) =>
     Effect.provide(
-      Effect.flatMap(MemberServer, (server) => Effect.scoped(Effect.andThen(announce(values, server), server.failed))),
+      Effect.flatMap(MemberServer, (server) =>
+        Effect.scoped(Effect.andThen(announce(values, server, watch), server.failed))
+      ),
       memberProcess(values, dashboardFiles)
     )
   return configCommand(
@@ -96,7 +109,13 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
     (values, adjustments) =>
       Effect.gen(function* () {
         yield* logAdjustments(adjustments)
-        return yield* values.server.initialCluster.length === 0 ? serveAlone(values) : serveInGroup(values)
+        return yield* explainingVanished(values.storage.dataDir, (watch) =>
+          Effect.gen(function* () {
+            return yield* values.server.initialCluster.length === 0
+              ? serveAlone(values, watch)
+              : serveInGroup(values, watch)
+          })
+        )
       }).pipe(
         Effect.provideService(Memory, planOfMemory(values.storage.memory)),
         Effect.provide(layerProcessLog(values.log))
@@ -113,21 +132,26 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
     nodeKeys,
     env,
     (values, adjustments) =>
-      Effect.gen(function* () {
-        yield* logAdjustments(adjustments)
-        const { address, clusterId, failed, listenAddress, store } = yield* startNodeWith(
-          values,
-          dashboardFiles,
-          runFurtherStore
-        )
-        const lines = [`node of cluster ${clusterId} listening on ${address}`, storeLine(store)]
-        const scheme = values.security.certPath === "" ? "http" : "https"
-        if (dashboardFiles !== undefined) lines.push(`dashboard at ${scheme}://${address}/dashboard/`)
-        yield* Console.log(lines.map(terminalLine).join("\n"))
-        yield* tellReach(values.security, [listenAddress])
-        yield* keepMemoryTarget(values.storage.cacheBytes)
-        return yield* failed
-      }).pipe(Effect.scoped, Effect.provide(layerProcessLog(values.log))),
+      explainingVanished(
+        values.node.dataDir,
+        Effect.fnUntraced(function* (watch: Watch) {
+          yield* logAdjustments(adjustments)
+          const { address, clusterId, failed, listenAddress, store } = yield* startNodeWith(
+            values,
+            dashboardFiles,
+            runFurtherStore
+          )
+          yield* watch
+          const lines = [`node of cluster ${clusterId} listening on ${address}`, storeLine(store)]
+          const scheme = values.security.certPath === "" ? "http" : "https"
+          if (dashboardFiles !== undefined) lines.push(`dashboard at ${scheme}://${address}/dashboard/`)
+          yield* Console.log(lines.map(terminalLine).join("\n"))
+          yield* tellReach(values.security, [listenAddress])
+          yield* keepMemoryTarget(values.storage.cacheBytes)
+          return yield* failed
+        }, Effect.scoped),
+        ["scheduler", "store"]
+      ).pipe(Effect.provide(layerProcessLog(values.log))),
     {
       ...memoryAlias,
       "node.data-dir": "data",

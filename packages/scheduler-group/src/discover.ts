@@ -160,7 +160,7 @@ const found = Effect.fnUntraced(function* (
   if (storeClusterId !== undefined) {
     return yield* new GroupError({
       foreign: "store",
-      message: `this node's store belongs to cluster ${storeClusterId}, but no peer has the scheduler's data of that cluster. Put the data back, or rebuild it: start the nodes that have their stores with \`--recovery.cluster-id ${storeClusterId}\`. For a new cluster, start with an empty directory`
+      message: `this node's store belongs to cluster ${storeClusterId}, but no peer has the scheduler's data of that cluster. Put the data back, or rebuild it: start the nodes that have their stores with \`--recovery.cluster-id ${storeClusterId}\`. For a new cluster, start with an empty directory. See docs/guide/recovery.md, "A data directory has vanished"`
     })
   }
   yield* becomeReady(member)

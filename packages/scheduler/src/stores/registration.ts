@@ -65,7 +65,7 @@ export const whyNotGiveUp = (
   if (lost.total > 0) {
     const advice = old.meta.isVolatile
       ? `Its data was in memory. ${lostMemoryAdvice(cluster, [id])}`
-      : `Start the node with its old directory. If that is lost, the newest writes may be lost too: see \`ctl unsafe remove-failed-stores ${id}\`, and start the node again`
+      : `Start the node with its old directory. If that is lost, the newest writes may be lost too: see \`ctl unsafe remove-failed-stores ${id}\`, and start the node again. See also docs/guide/recovery.md, "A data directory has vanished"`
     return schedulerError(
       "refused",
       `node ${nodeAddress} had store ${id}, and ${count(lost, "region has", "regions have")} no quorum without it. ${advice}`
@@ -143,7 +143,7 @@ export const whyNotAtAddress = (cluster: Cluster, store: metapb.Store): Schedule
   if (clash === undefined || (run !== undefined && (run.isProbe || run.starts > 0 || cluster.store(id) !== undefined)))
     return undefined
   return duplicate(
-    `address ${address} belongs to store ${clash.meta.id}: remove that store first (if its data is lost: \`ctl remove-store ${clash.meta.id} --lost\`), or give store ${id} another address`
+    `address ${address} belongs to store ${clash.meta.id}: remove that store first (if its data is lost: \`ctl remove-store ${clash.meta.id} --lost\`), or give store ${id} another address. If this is store ${clash.meta.id} and its disk is not mounted, remove nothing: see docs/guide/recovery.md, "A data directory has vanished"`
   )
 }
 
