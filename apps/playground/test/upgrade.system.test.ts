@@ -16,6 +16,22 @@ const guide = readFileSync(join(root, "docs/guide/upgrade.md"), "utf8")
 const chapter = guide.slice(guide.indexOf("## Rolling upgrade"), guide.indexOf("## Grow from one scheduler"))
 const blocks = Array.from(chapter.matchAll(/```sh\n(.*?)```/gs), ([, commands = ""]) => commands)
 
+/** Runs shell commands, with `reefkv` on the path. */
+const shellFor = (cluster) => {
+  const { directory } = cluster.workplace
+  const program = join(directory, "reefkv")
+  const reefkv = commandOf(join(root, "packages/reefkv/src/cli/reefkv.ts"))
+  writeFileSync(program, `#!/bin/sh\nexec "${reefkv.join('" "')}" "$@"\n`)
+  chmodSync(program, 0o755)
+  const env = { ...process.env, PATH: `${directory}:${process.env["PATH"]}`, REEFKV_PD: cluster.scheduler.address }
+  return async (commands: string, expectedCode = 0) => {
+    const shell = Bun.spawn(["sh", "-ec", commands], { env, stdout: "pipe", stderr: "inherit" })
+    const [output, code] = await Promise.all([new Response(shell.stdout).text(), shell.exited])
+    expect(code, output).toBe(expectedCode)
+    return output
+  }
+}
+
 test("all processes are replaced as the guide says, and no call fails", async () => {
   const [check = "", awaitWell = "", ...others] = blocks
   expect(others).toEqual([])
@@ -27,18 +43,7 @@ test("all processes are replaced as the guide says, and no call fails", async ()
     engine: "sqlite",
     storeFlags: { "storage.api-version": "v2" }
   })
-  const { directory } = cluster.workplace
-  const program = join(directory, "reefkv")
-  const reefkv = commandOf(join(root, "packages/reefkv/src/cli/reefkv.ts"))
-  writeFileSync(program, `#!/bin/sh\nexec "${reefkv.join('" "')}" "$@"\n`)
-  chmodSync(program, 0o755)
-  const env = { ...process.env, PATH: `${directory}:${process.env["PATH"]}`, REEFKV_PD: cluster.scheduler.address }
-  const run = async (commands: string) => {
-    const shell = Bun.spawn(["sh", "-ec", commands], { env, stdout: "pipe", stderr: "inherit" })
-    const [output, code] = await Promise.all([new Response(shell.stdout).text(), shell.exited])
-    expect(code, output).toBe(0)
-    return output
-  }
+  const run = shellFor(cluster)
 
   const awaitRestartOf = (member) => run(awaitWell.replace("10.0.0.1:20180", member.statusAddress ?? member.address))
 
@@ -58,3 +63,15 @@ test("all processes are replaced as the guide says, and no call fails", async ()
   expect(failures).toEqual([])
   expect(await moneyIn(kv)).toBe(allMoney)
 }, 300_000)
+
+test("the wait ends although the disks are low on space, but not while a store is stopped", async () => {
+  await using cluster = await startCluster({ stores: 3, engine: "sqlite" })
+  const run = shellFor(cluster)
+  await run("reefkv ctl config low-space-ratio 0")
+  const [store] = cluster.stores
+  await store.stop()
+  await run("reefkv ctl status --for-restart", 1)
+  await store.restart()
+  expect(await run(blocks[1].replace("10.0.0.1:20180", store.statusAddress))).toContain("% full")
+  await run("reefkv ctl status", 1)
+}, 120_000)

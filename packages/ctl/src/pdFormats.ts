@@ -115,6 +115,7 @@ export const ClusterHealth = Schema.Struct({
     Schema.Struct({
       kind: Schema.optional(Schema.String),
       machine: Schema.optional(Schema.String),
+      change: Schema.optional(Schema.String),
       related_kinds: Schema.optional(Schema.Array(Schema.String)),
       severity: Schema.Literals(["critical", "warning"]),
       text: Schema.String,

@@ -78,7 +78,7 @@ export class GroupHealth {
     this.verdict.update(subjects, floors, nowMs)
   }
 
-  problems(): ReadonlyArray<Problem> {
+  problems(isNode: (address: string) => boolean): ReadonlyArray<Problem> {
     const { verdict, view } = this
     const namedOf = (id: number): Named => {
       const { address = "", name = `${id}` } = view.member(id) ?? {}
@@ -88,7 +88,7 @@ export class GroupHealth {
     const running = view.members().flatMap(({ id }) => (isSilent(id) ? [] : [id]))
     const reportOf = (id: number) => (id === view.self.id ? this.report() : this.answers.get(id)?.report)
     return [
-      ...view.problems(),
+      ...view.problems(isNode),
       ...running.flatMap((id) => faultProblems(id, verdict.faultOf(id), namedOf)),
       ...running.flatMap((id) => noticeProblems(namedOf(id), reportOf(id)?.notices)),
       ...unmeasuredProblems(running.filter((id) => !verdict.isMeasured(id)).map(namedOf))

@@ -172,7 +172,8 @@ export class GroupView {
     return isHealthy && this.silentMs(id) < silenceMs
   }
 
-  problems(): ReadonlyArray<Problem> {
+  /** `isNode` says whether the member at an address is part of a node, or a separate scheduler. */
+  problems(isNode: (address: string) => boolean): ReadonlyArray<Problem> {
     const voters = this.voters()
     const isAtRisk = (voters.filter((member) => this.answers(member)).length - 1) * 2 <= voters.length
     return this.members()
@@ -185,8 +186,7 @@ export class GroupView {
           count: 1,
           machine: address,
           text: isAtRisk ? `${text}: if one more stops, the cluster has no scheduler` : text,
-          advice:
-            "Start it again, with an empty directory if its data is lost, or remove it with `ctl remove-node` (a separate scheduler: `ctl member remove`).",
+          advice: `Start it again, with an empty directory if its data is lost, or remove it with \`ctl ${isNode(address) ? `remove-node ${address}` : `member remove ${name}`}\`.`,
           storeIds: [],
           regionIds: []
         }

@@ -84,10 +84,10 @@ export const makeTermScheduler = Effect.fnUntraced(function* <A>(
     Effect.forkScoped
   )
   health.config = scheduler.config
-  const folded = Effect.map(Effect.andThen(health.update, scheduler.problems), (all) =>
-    foldProblems([...health.problems(), ...clockProblems(member), ...all])
-  )
-  const problems = Effect.zipWith(folded, nodes, (all, now) => [...all, ...zoneProblems(now, view.members())])
+  const problems = Effect.zipWith(Effect.andThen(health.update, scheduler.problems), nodes, (all, now) => {
+    const ofMembers = health.problems((address) => now.storesAt(address).length > 0)
+    return [...foldProblems([...ofMembers, ...clockProblems(member), ...all]), ...zoneProblems(now, view.members())]
+  })
   const served = yield* serve({ ...scheduler, problems, removeStore: removals.removeStore })
   return { served, membership, removals, nodes }
 })

@@ -3,6 +3,7 @@
 import { bytesText, plural } from "@reefkv/backup/internal/data"
 import { overviewOfQueues, type QueueOverview } from "@reefkv/format/internal/browse"
 import { terminalLine } from "@reefkv/wire"
+import { allowsRestart } from "@reefkv/wire/internal"
 import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Console, Effect, Option } from "effect"
 import { Command } from "effect/cli"
@@ -10,6 +11,7 @@ import { findApiVersion } from "../apiVersion.ts"
 import { backupLine } from "../backupLine.ts"
 import { CtlError } from "../CtlError.ts"
 import { clientsOf } from "../client.ts"
+import { switchFlag } from "../flags.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
 import { needsLook, queueLines } from "../queueLines.ts"
 import { clusterHealth, print, root } from "../root.ts"
@@ -123,18 +125,24 @@ const serves = (health: ClusterHealth | DirectoryHealth): boolean =>
 
 export const status = Command.make(
   "status",
-  {},
-  Effect.fnUntraced(function* () {
+  {
+    forRestart: switchFlag(
+      "for-restart",
+      "Exit with 0 also if the only problems are warnings that need not delay the restart of a process, such as those about disk space, backups or clocks"
+    )
+  },
+  Effect.fnUntraced(function* ({ forRestart }) {
     const { data } = yield* root
     const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* clusterHealth
     const queues = serves(health) ? yield* readQueues : []
     yield* print({ ...health, ...(queues.length > 0 && { queues }) }, () =>
       "stores" in health ? show(health, queues) : showDirectory(health, queues)
     )
-    if (!health.is_well) return yield* new CtlError({ message: "" })
+    const passes = health.is_well || (forRestart && health.problems.every(allowsRestart))
+    if (!passes) return yield* new CtlError({ message: "" })
   })
 ).pipe(
   Command.withDescription(
-    "Show the cluster's problems and what to do about them, and the queues that are stuck. With --data, show the damage, the continuous backup and the queues of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
+    "Show the cluster's problems and what to do about them, and the queues that are stuck. With --data, show the damage, the continuous backup and the queues of a directory. The exit code is 0 if nothing has failed (warnings about the cluster's layout do not count), 1 after a failure, and 3 if the cluster does not answer"
   )
 )

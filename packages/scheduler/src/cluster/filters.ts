@@ -220,6 +220,7 @@ export const findTargetHindrance = (
       return { why: "is closer to the other replicas", obstacle: "isolation" }
     }
     if (needs?.hasRoom(store) !== false) return own
+    if (store.stats?.isInMemory === true) return { why: "keeps its data in memory", obstacle: "space" }
     return view.recentPeakOf(store) > view.config.lowSpaceRatio
       ? { why: "was low on space recently", obstacle: "recent-shortage" }
       : { why: "has too little disk space", obstacle: "space" }

@@ -62,6 +62,8 @@ export interface Problem {
   readonly regionIds: ReadonlyArray<RegionId>
   /** The address of the node that has it, or of a store or scheduler in a process of its own. */
   readonly machine?: string
+  /** Of a `stalled-change`: the kind of the change, such as `placement` or `repair`. */
+  readonly change?: string
   /** If this problem combines several problems with one cause, all of those problems. */
   readonly parts?: ReadonlyArray<Problem>
 }

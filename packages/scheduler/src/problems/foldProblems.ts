@@ -3,8 +3,9 @@
  * scheduler, and replicas that are down.
  */
 
+import { allowsRestart } from "@reefkv/wire/internal"
 import type { Problem, ProblemKind } from "../contract/Problem.ts"
-import { hostOf, isRisk, thisMachine } from "./machineRisks.ts"
+import { hostOf, thisMachine } from "./machineRisks.ts"
 
 /** A machine has one of these at a time. The first names the cause best. */
 const faultKinds: ReadonlyArray<ProblemKind> = [
@@ -66,7 +67,8 @@ export const foldProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Pr
     groups.find((group) => group.some(({ kind, storeIds }) => faultKinds.includes(kind) && storeIds.includes(id)))
   const causes = down?.storeIds.map(causeOf) ?? []
   const isExplained = causes.length > 0 && !causes.includes(undefined)
-  const hasFailure = all.some((problem) => problem.kind !== "unmeasured" && !isRisk(problem))
+  // A rolling restart waits for the measurement, so a warning that it does not wait for must not hide that.
+  const hasFailure = all.some((problem) => problem.kind !== "unmeasured" && !allowsRestart(problem))
   return groups
     .filter(([first]) => !(isExplained && first === down) && !(hasFailure && first?.kind === "unmeasured"))
     .map((group) => merge(down !== undefined && isExplained && group === causes[0] ? [...group, down] : group))

@@ -16,7 +16,7 @@ const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
     case "step":
       return "Repair the other problems first. If there are none, see `ctl operators` and the log of the region's leader."
     case "no-store":
-      return `Add a store${where}, or start one that is silent.`
+      return `Add a store${where}.`
     case "silent":
       return "Start the stores that are silent or stopping."
     case "space":
@@ -55,7 +55,7 @@ const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
 /** Each obstacle concerns another store, so removing one of them is usually enough. */
 export const obstacleAdvice = (obstacles: ReadonlyArray<Obstacle>, config: SchedulerConfig): string =>
   obstacles.length === 0
-    ? adviceOn("no-store", config)
+    ? "`ctl schedulers` shows what the scheduler is waiting for."
     : [...new Set(obstacles.map((obstacle) => adviceOn(obstacle, config)))].join(" ")
 
 /** A reason can have a clause for each store of a large cluster. */

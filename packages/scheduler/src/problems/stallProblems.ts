@@ -36,6 +36,7 @@ const problemOf = (stalls: ReadonlyArray<Stall>, config: SchedulerConfig): Probl
   return {
     kind: "stalled-change",
     severity: problemSeverities["stalled-change"],
+    change,
     count: stalls.length,
     text: terminalLine(`${titleOf(change, store)} has made no progress for ${duration(forMs)}${where}: ${cause}`),
     advice:

@@ -1,17 +1,13 @@
 /** The texts and advice for stores that are silent or unknown, share an address, or are too few. */
-import { isExtra } from "../cluster/extras.ts"
-import { isOffline, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { duration, listOf } from "../common/words.ts"
-import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { Problem } from "../contract/Problem.ts"
-import type { Liveness } from "../contract/SchedulerService.ts"
 import { problem } from "./problem.ts"
 import type { Survey } from "./Survey.ts"
+import { silenceAdvice } from "./silenceAdvice.ts"
 import { machineOf } from "./storeFaults.ts"
 
 export function* findSilentStores(survey: Survey): Iterable<Problem> {
-  const { config, livenessOf, members, nowMs, staying, unlessHeldUp } = survey
-  const { noQuorum } = survey.regions
+  const { livenessOf, members, nowMs } = survey
   for (const store of members) {
     const liveness = livenessOf(store)
     if (liveness === "alive") {
@@ -28,19 +24,10 @@ export function* findSilentStores(survey: Survey): Iterable<Problem> {
       continue
     }
     const silentMs = nowMs - store.heardMs + store.silentBeforeMs
-    const others = staying.filter((other) => other !== store && livenessOf(other) === "alive").length
-    const outlook =
-      others < config.maxReplicas && !isOffline(store)
-        ? "Its replicas stay where they are, because no other store is free for them."
-        : unlessHeldUp(
-            isOffline(store) ? "removal" : "replacement",
-            whatHappens(store, liveness, config, silentMs),
-            store.meta.id
-          )
     yield problem(
       "silent-store",
       `store ${store.meta.id} has sent no heartbeat for ${duration(silentMs)}`,
-      `${silenceAdvice(store, noQuorum.stores.includes(store.meta.id))} ${outlook}`,
+      silenceAdvice(survey, store, silentMs),
       { storeIds: [store.meta.id], machine: machineOf(store) }
     )
   }
@@ -80,19 +67,4 @@ export function* findTooFewStores({ config, staying }: Survey): Iterable<Problem
       `Start ${more} more ${more === 1 ? "store" : "stores"}, or lower max-replicas.`
     )
   }
-}
-
-const silenceAdvice = ({ meta }: StoreInfo, isNeededForQuorum: boolean): string => {
-  if (!meta.isVolatile) return `Start it again, or check the network to ${meta.address}.`
-  const ifStopped = isNeededForQuorum
-    ? "its data is lost, because it was in memory"
-    : "run the same command: its data was in memory, so it joins with a new id and gets new replicas"
-  return `Check the network to ${meta.address}. If the store has stopped, ${ifStopped}.`
-}
-
-const whatHappens = (store: StoreInfo, liveness: Liveness, config: SchedulerConfig, silentMs: number): string => {
-  if (liveness === "down" || isOffline(store) || isExtra(store.meta))
-    return "Its replicas are being replaced on other stores."
-  const leftMs = Math.max(0, config.maxStoreDownMs - silentMs)
-  return `Without it, its replicas are replaced on other stores in ${duration(leftMs)}.`
 }

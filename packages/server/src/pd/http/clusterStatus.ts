@@ -65,7 +65,7 @@ export const clusterStatusJson = ({
       schedulers.map(({ address }) => address),
       members.map(({ store }) => store)
     ),
-    problems: problems.map(({ advice, kind, machine, parts = [], regionIds, severity, storeIds, text }) => ({
+    problems: problems.map(({ advice, change, kind, machine, parts = [], regionIds, severity, storeIds, text }) => ({
       kind,
       severity,
       text,
@@ -73,6 +73,7 @@ export const clusterStatusJson = ({
       store_ids: storeIds,
       region_ids: regionIds,
       machine,
+      ...(change !== undefined && { change }),
       related_kinds: [...new Set(parts.map((part) => part.kind))].filter((other) => other !== kind)
     })),
     schedulers: schedulers.map(({ address, isSilent, name, role }) => ({ name, address, role, is_silent: isSilent })),
