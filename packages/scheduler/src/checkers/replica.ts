@@ -100,7 +100,9 @@ const decide = (view: ClusterView, region: RegionInfo): Decision => {
   }
   // Down replicas first: they bring the region closer to losing its quorum.
   for (const trouble of ["down", "damaged", "offline", "away"] as const) {
-    const peer = peers.find((one) => replicaTrouble(view, region, one) === trouble)
+    const affected = peers.filter((one) => replicaTrouble(view, region, one) === trouble)
+    // A damaged replica that follows the leader may be needed for the quorum, so it is replaced last.
+    const peer = (trouble === "damaged" ? affected.find((one) => !isFollowing(region, one)) : undefined) ?? affected[0]
     if (peer === undefined) continue
     return wanting({ change: changeOf[trouble], storeId: peer.storeId }, replace(view, region, peer, trouble))
   }
@@ -186,9 +188,9 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
     learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin("repair")
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
   if (isLearner(peer)) return planRemove(view, region, peer.storeId, words(`remove-extra-${trouble}-replica`))
-  // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one. This does
-  // not weaken the region, because a damaged peer neither votes nor acknowledges.
-  if (trouble === "damaged" && othersAreGood(view, region, peer)) {
+  // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one. That costs
+  // no intact copy, and the other voters keep the quorum.
+  if (trouble === "damaged" && othersCanVote(view, region, peer)) {
     return planRemove(view, region, peer.storeId, words("remove-damaged-replica"))
   }
   return hindered(
@@ -201,17 +203,17 @@ const successor = (view: ClusterView, region: RegionInfo): metapb.Peer | undefin
   return usable.find((peer) => !isPending(region, peer.id)) ?? usable[0]
 }
 
-const othersAreGood = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boolean => {
+const isFollowing = (region: RegionInfo, { id }: metapb.Peer): boolean =>
+  downSecondsOf(region, id) === undefined && !isPending(region, id)
+
+/** True if all other voters follow an intact leader. A replica with damaged rows does so if the region needs its vote. */
+const othersCanVote = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boolean => {
   const others = region.meta.peers.filter((one) => one.id !== peer.id && isVoter(one))
-  return (
-    others.length > 0 &&
-    others.every(
-      (one) =>
-        replicaTrouble(view, region, one) === undefined &&
-        downSecondsOf(region, one.id) === undefined &&
-        !isPending(region, one.id)
-    )
-  )
+  const isIntact = (one: metapb.Peer): boolean => replicaTrouble(view, region, one) === undefined
+  const hasIntactLeader = others.some((one) => one.id === region.leader?.id && isIntact(one))
+  const mayVote = (one: metapb.Peer): boolean =>
+    isIntact(one) || (hasIntactLeader && replicaTrouble(view, region, one) === "damaged")
+  return others.length > 0 && others.every((one) => mayVote(one) && isFollowing(region, one))
 }
 
 /**

@@ -35,7 +35,7 @@ export function* findNoQuorum({ isOutOfService, livenessOf, members, metaOf, reg
         ? `${steps.join(" ")} If they are lost for good: docs/guide/recovery.md, "Go on without a quorum".`
         : noQuorum.stores.some(isOutOfService)
           ? `Repair ${listOf(noQuorum.stores.filter(isOutOfService).map(addressOf))}: see the next lines.`
-          : 'Too many of their replicas are damaged or on removed stores. Restore them from a backup. If one replica is intact, you can continue with it instead: docs/guide/recovery.md, "Go on without a quorum".',
+          : 'Too many of their replicas are damaged or on removed stores. Replicas with damaged rows vote again and are rebuilt, so wait a few minutes. If nothing changes, restart their stores, or restore a backup. If one replica is intact, you can continue with it instead: docs/guide/recovery.md, "Go on without a quorum".',
       { count: noQuorum.total, storeIds: noQuorum.stores, regionIds: noQuorum.regionIds }
     )
   }

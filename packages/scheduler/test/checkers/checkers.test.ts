@@ -120,6 +120,18 @@ describe("replica checker", () => {
     expect(words(checkReplica(world.view, lagging))).toStartWith("no store to replace the damaged replica on store 3")
   })
 
+  test("damaged: of two corrupt replicas, the one that does not follow the leader is removed first", () => {
+    const decisionWith = (down) => {
+      const world = new DecisionWorld().stores(1, 2, 3)
+      const region = world.region({ stores: [1, 2, 3], down })
+      for (const id of [2, 3]) world.store(id, { stats: { damagedRegionsId: [region.meta.id] } })
+      return words(checkReplica(world.view, region))
+    }
+    expect(decisionWith({})).toEqual(["remove peer on store 2"])
+    expect(decisionWith({ 3: 5 })).toEqual(["remove peer on store 3"])
+    expect(decisionWith({ 2: 5, 3: 5 })).toStartWith("no store to replace the damaged replica")
+  })
+
   test("down peers: replaced once their store has been silent for max-store-down-time, not before", () => {
     const world = new DecisionWorld().stores(1, 2, 4).store(3, { silentMs: 29 * 60_000 })
     const region = world.region({ stores: [1, 2, 3], down: { 3: 29 * 60 } })

@@ -12,7 +12,7 @@ export const inRepair: MutantsByName = {
     what: "a peer that was damaged during a Ready is processed in every pass for ever",
     workload: "scenario/found/damaged-with-a-ready-outstanding",
     in: "endPass",
-    from: "|| peer.damaged !== undefined"
+    from: "|| peer.isHalted"
   },
   "busy-behind-snapshot": {
     what: "entries that wait for a snapshot keep the store's loop busy",
@@ -79,6 +79,46 @@ export const inRepair: MutantsByName = {
     workload: "scenario/lost-write/log",
     in: "logMismatchOf",
     from: "groupId === regionId",
+    to: "false"
+  },
+  "failed-read-is-damage": {
+    what: "the first check that cannot read a page halts its replica",
+    workload: "scenario/failed-read/leader",
+    in: "onFailed",
+    from: "recheck.failures < failedChecksMax ||"
+  },
+  "resumed-unchecked": {
+    what: "a replica resumes although its page is still unreadable",
+    workload: "scenario/failed-read/replaced",
+    in: "checkAtStart",
+    from: "onFailure: () => undefined",
+    to: "onFailure: () => []"
+  },
+  "snapshot-before-recheck": {
+    what: "a replica makes snapshots while its check after a failed read has not passed",
+    workload: "scenario/failed-read/only-voter",
+    in: "StoreState.withholdsSnapshot",
+    from: "return isUnchecked ||",
+    to: "return"
+  },
+  "lost-vote-votes-again": {
+    what: "a replica whose log has lost a write votes again when its region has no leader",
+    workload: "scenario/two-damaged/one-has-lost-its-vote",
+    in: "voteIfLeaderless",
+    from: 'if (peer.haltKind !== "halt unless needed") return'
+  },
+  "damaged-leader-stays": {
+    what: "a damaged replica that was elected keeps the leadership",
+    workload: "scenario/two-damaged/intact-replica-is-behind",
+    in: "handOverIfDamaged",
+    from: "store.peers.get(id)?.voting",
+    to: "undefined"
+  },
+  "child-of-damaged-is-intact": {
+    what: "the child of a damaged replica that votes counts as intact",
+    workload: "scenario/two-damaged/split",
+    in: "publishSplit",
+    from: "parent.damaged !== undefined",
     to: "false"
   },
   "damaged-taken-for-lagging": {

@@ -15,7 +15,7 @@ import { narrowLinks } from "./narrowLinks.ts"
 import { olderClients } from "./olderClients.ts"
 import { raw } from "./raw.ts"
 import { reshape } from "./reshape.ts"
-import { rot } from "./rot.ts"
+import { rot, rotOfTwo } from "./rot.ts"
 import { workloadsOf } from "./scenarios/calm.ts"
 import { scenarios } from "./scenarios/index.ts"
 import { membership } from "./scenarios/membership/aimed.ts"
@@ -53,6 +53,7 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   membership,
   swaps,
   rot,
+  rotOfTwo,
   group,
   health,
   narrowLinks,

@@ -20,6 +20,7 @@ import type { Workload } from "../Workload.ts"
 import type { Fault, FaultName } from "./faults.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
 import { Redundancy } from "./redundancy.ts"
+import { keepLog } from "./scenarios/calm.ts"
 import { trouble } from "./trouble.ts"
 
 type Flip =
@@ -93,6 +94,45 @@ export const rot: Workload = {
     run.until("all damaged replicas are replaced", () => decay.whyNotWhole(), 30_000)
     world.log(`rot made ${decay.made}`)
   }
+}
+
+export const rotOfTwo: Workload = {
+  name: "rot-of-two",
+  what: "values change at rest on two stores at once, while regions split and merge and stores crash",
+  options: (seed) => {
+    const options = drawRotOptions(seed)
+    // Damaged replicas send no snapshot, so the log is kept for an intact replica that falls behind.
+    return { ...options, store: { ...options.store, ...keepLog } }
+  },
+  play: (run) => {
+    run.start()
+    const { cluster, options, rng, world } = run
+    const victims = rng.shuffle(cluster.stores).slice(0, 2)
+    cluster.regions.mayBeDamaged = (storeId) => victims.some((store) => store.storeId === storeId)
+    const decay = new Decay(run)
+    const flips: Array<readonly [SimStore, Flip]> = []
+    const flipValues = (): void => {
+      if (decay.whyNotWhole() !== undefined) return
+      for (const store of victims) {
+        const keys = keysOf(store, "default")
+        const flip = keys.length > 0 && ({ kind: "value", cf: "default", key: rng.pick(keys) } as const)
+        if (flip && store.disk.rotValue(flip.cf, flip.key)) flips.push([store, flip])
+      }
+    }
+    const untilMs = world.nowMs + options.troubleMs
+    world.repeat(() => (world.nowMs < untilMs ? rng.between(200, 1_000) : undefined), flipValues)
+    trouble(run, { permits: () => false })
+    run.nemesis.calm()
+    const whyNotWhole = (): string | undefined =>
+      flips.some(([store, flip]) => isThere(store, flip)) ? "a value is still corrupt" : decay.whyNotWhole()
+    run.until("all damaged replicas are replaced", whyNotWhole, 30_000)
+  }
+}
+
+const keysOf = ({ running }: SimStore, cf: ColumnFamily): ReadonlyArray<Uint8Array> => {
+  const keys: Array<Uint8Array> = []
+  readable(() => running?.engine.latest.scan(cf, { ...everything, keyOnly: true }, (key) => void keys.push(key)))
+  return keys
 }
 
 class Decay {
@@ -195,7 +235,7 @@ class Decay {
 
   private choose(store: SimStore): Flip | undefined {
     const { rng } = this.run
-    const { engine, raftLog } = store.running!
+    const { raftLog } = store.running!
     const kind = rng.weighted([
       ["value", 5],
       ["entry", 3],
@@ -213,12 +253,7 @@ class Decay {
       return { kind, regionId, index: rng.between(group.truncated.index + 1, group.lastIndex) }
     }
     const cf = kind === "record" ? "raft" : rng.pick(columnFamilies)
-    const keys: Array<Uint8Array> = []
-    readable(() =>
-      engine.latest.scan(cf, { ...everything, keyOnly: true }, (key) => {
-        keys.push(key)
-      })
-    )
+    const keys = keysOf(store, cf)
     if (keys.length === 0) return undefined
     return { kind: kind === "key" ? "key" : "value", cf, key: rng.pick(keys) }
   }

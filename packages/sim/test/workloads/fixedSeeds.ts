@@ -8,6 +8,7 @@ export const fixedSeeds: Readonly<Record<string, ReadonlyArray<number>>> = {
   ttl: [1, 3],
   watch: [3],
   backup: [11, 12],
+  "rot-of-two": [1],
   swaps: [1],
   "narrow-links": [1],
   group: [1, 4],

@@ -43,22 +43,26 @@ export const handOverIfSlow = (store: StoreState): void => {
   }
 }
 
-/** If every voter is damaged, the leadership must not be passed around forever. */
-const damageHandOversMax = 3
+/** A damaged leader that still serves must not pass the leadership around forever, in case every voter is damaged. */
+const servingHandOversMax = 3
 
 /** Called at each tick. A leader whose rows may be wrong, or have failed a check, transfers its region to another voter. */
 export const handOverIfDamaged = (store: StoreState): void => {
-  for (const peer of store.mismatchedPeers) if (peer.mismatch !== undefined) handOver(store, peer, peer.mismatch)
-  for (const [peer, recheck] of store.rechecks)
-    if (peer !== undefined && recheck.failures > 0) handOver(store, peer, recheck)
+  for (const peer of store.mismatchedPeers) handOver(store, peer, peer.mismatch)
+  for (const [peer, recheck] of store.rechecks) if (recheck.failures > 0) handOver(store, peer, recheck)
+  for (const id of store.damagedRegionIds) handOver(store, store.peers.get(id), store.peers.get(id)?.voting)
 }
 
-const handOver = (store: StoreState, peer: Peer, attempts: HandOvers): void => {
-  if (attempts.handOvers === damageHandOversMax || store.tick < attempts.nextHandOverTick) return
-  if (!peer.isLeader || peer.destroyed || peer.damaged !== undefined || peer.destroyOrder !== undefined) return
-  const [target, ...others] = peer.region.peers.filter(
+const handOver = (store: StoreState, peer: Peer | undefined, attempts: HandOvers | undefined): void => {
+  if (peer === undefined || attempts === undefined || store.tick < attempts.nextHandOverTick) return
+  if (!peer.isLeader || peer.destroyed || peer.isHalted || peer.destroyOrder !== undefined) return
+  const isServing = peer.damaged === undefined
+  if (isServing && attempts.handOvers === servingHandOversMax) return
+  const voters = peer.region.peers.filter(
     (one) => one.id !== peer.id && isVoter(one) && one.role !== metapb.PeerRole.DemotingVoter
   )
+  // The first voter to respond may be damaged too, and return the leadership. So a leader that serves nothing tries each in turn.
+  const [target, ...others] = isServing ? voters : voters.filter((_, at) => at === attempts.handOvers % voters.length)
   if (target === undefined) return
   attempts.handOvers++
   // A transfer waits up to one election timeout for its target, and takes up to another.

@@ -18,6 +18,7 @@
  * Source: tikv raftstore `on_prepare_split_region`, `validate_batch_split`, `exec_batch_split`, `on_ready_split_region`.
  */
 
+import { EngineError } from "@reefkv/engine"
 import {
   compareBytes,
   copyBytes,
@@ -39,7 +40,7 @@ import { logMismatchOf } from "../disk/logMismatch.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
 import { isProvenDamage } from "../disk/unreadable.ts"
-import { containReadDamage, isOnlyCopy, markDamaged, noLog } from "../peer/damage.ts"
+import { containReadDamage, execute, isOnlyCopy, markDamaged, noLog } from "../peer/damage.ts"
 import { heartbeatNow, sendRegionHeartbeat } from "../peer/heartbeats.ts"
 import { onRaftMessage } from "../peer/receive.ts"
 import { checkRequest, epochNotMatch, needsOfSplit } from "../peer/requestChecks.ts"
@@ -368,6 +369,11 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
   }
   store.regions.split(parent, outcome.parent, children)
   for (const [child, why] of damage) markDamaged(store, child, why)
+  if (parent.damaged !== undefined) {
+    // A damaged parent has applied the split because it was needed as a voter. Each child may have its wrong rows.
+    const error = new EngineError({ reason: "corrupt", message: parent.damaged })
+    for (const child of children) execute(store, child, parent.haltKind, error)
+  }
   parent.size = store.sizeOf(outcome.parent)
   const leads = parent.isLeader
   for (const child of children) {

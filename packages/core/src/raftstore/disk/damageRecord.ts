@@ -5,14 +5,17 @@
  */
 
 /** See peer/damagePolicy.ts. */
-export type HaltKind = "halt" | "halt until readable"
+export type HaltKind = "halt" | "halt until readable" | "halt unless needed"
 
 export interface DamageRecord {
   readonly kind: HaltKind
   readonly message: string
 }
 
-const prefixes = new Map<HaltKind, string>([["halt until readable", "[unreadable] "]])
+const prefixes = new Map<HaltKind, string>([
+  ["halt until readable", "[unreadable] "],
+  ["halt unless needed", "[rows] "]
+])
 
 export const formatDamage = ({ kind, message }: DamageRecord): string => (prefixes.get(kind) ?? "") + message
 

@@ -257,6 +257,8 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   const resets = []
   const finished: Array<metapb.Region> = []
   const foundByChecks: Array<readonly [EngineError, RegionId]> = []
+  // These peers get their real log, because they may have to vote (peer/voteWhileDamaged.ts).
+  const haltedForRows = new Map<RegionId, string>()
   const checkRecords = yield* Effect.cached(checkAtStart(store, undefined))
   for (const region of whole) {
     if (store.services.run.hasForgotten(findPeer(region, store.storeId)?.id ?? Number.POSITIVE_INFINITY)) {
@@ -265,7 +267,8 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
       continue
     }
     const record = yield* readEngine(() => recordedHalt(store, region))
-    if (record !== undefined) {
+    if (record?.kind === "halt unless needed") haltedForRows.set(region.id, record.message)
+    else if (record !== undefined) {
       // The check precedes the peer, so that a resumed peer starts exactly as it would after a crash.
       const mayResume = record.kind === "halt until readable" && (yield* checkRecords) !== undefined
       const errors = mayResume ? yield* checkAtStart(store, region) : undefined
@@ -283,7 +286,9 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     }
   }
   const revived = new WriteBatch()
-  for (const { id } of finished) if (readDamage(engine.latest, id) !== undefined) deleteDamage(revived, id)
+  for (const { id } of finished) {
+    if (!haltedForRows.has(id) && readDamage(engine.latest, id) !== undefined) deleteDamage(revived, id)
+  }
   if (revived.length > 0) yield* engine.write(revived, { sync: false })
   if (resets.length > 0) yield* raftLog.append(resets)
   yield* trimLogs(store.services, store.config, finished)
@@ -301,7 +306,10 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     store.regions.add(peer, "restart")
     const mismatch = logMismatchOf(raftLog, region.id)
     if (mismatch !== undefined) contain(store, peer, "lost write in the log", mismatch)
-    if (isAlone || isFounding) peer.raft.campaign()
+    const damage = haltedForRows.get(region.id)
+    if (damage !== undefined)
+      haltDamaged(store, peer, damage, peer.freeze === undefined ? "halt unless needed" : "halt")
+    else if (isAlone || isFounding) peer.raft.campaign()
     store.touch(peer)
   }
   for (const one of damaged) store.damageDue.push(addHalted(store, one))
@@ -320,7 +328,8 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
 /** The damage record that keeps the region's peer from running, if there is one. */
 const recordedHalt = ({ engine, storeId }: StoreState, region: metapb.Region): DamageRecord | undefined => {
   const text = readDamage(engine.latest, region.id)
-  return text === undefined || (isOnlyVoter(region, storeId) && isFoundByReads(text)) ? undefined : parseDamage(text)
+  const record = text === undefined ? undefined : parseDamage(text)
+  return record !== undefined && isOnlyVoter(region, storeId) && isFoundByReads(record.message) ? undefined : record
 }
 
 /**

@@ -178,8 +178,8 @@ const endPass = (
   publish(store, pass, writtenMs)
   store.applying = undefined
   for (const peer of touched) {
-    // `collect` never takes the Ready of a damaged peer. If the peer were touched again for it, the loop would never wait.
-    if (peer.destroyed || peer.damaged !== undefined || peer.destroyOrder?.isByTarget) continue
+    // `collect` never takes the Ready of a halted peer. If the peer were touched again for it, the loop would never wait.
+    if (peer.destroyed || peer.isHalted || peer.destroyOrder?.isByTarget) continue
     answerReads(store, peer)
     // Do not touch the peer for entries that it cannot read or apply, or the loop would never wait. The next tick does.
     if (peer.storage.failedRead !== undefined) noticeLogDamage(store, peer)
@@ -273,7 +273,7 @@ const dispatch = (store: StoreState, message: StoreMessage): void => {
 /** Proposes the writes that the peer accepted, and requests one read index for its reads. */
 const prepare = (store: StoreState, peer: Peer): void => {
   noticeLogDamage(store, peer)
-  if (peer.destroyed || peer.damaged !== undefined) return
+  if (peer.destroyed || peer.isHalted) return
   releaseHeld(store, peer)
   if (peer.pendingWrites !== undefined || peer.reads.waiting.length > 0) wake(store, peer)
   peer.raft.setNow(store.nowMs)
@@ -294,7 +294,7 @@ interface PeerReady {
 const collect = (store: StoreState, touched: ReadonlyArray<Peer>): Array<PeerReady> => {
   const readies: Array<PeerReady> = []
   for (const peer of touched) {
-    if (peer.destroyed || peer.damaged !== undefined || peer.destroyOrder !== undefined) continue
+    if (peer.destroyed || peer.isHalted || peer.destroyOrder !== undefined) continue
     const snapshot = store.incoming.get(peer.regionId)?.progress
     if (snapshot?.state === "inPlace") {
       readies.push({ peer, ready: snapshot.ready, inPlace: snapshot })
@@ -366,7 +366,7 @@ const applyAll = (
       destroyNow(store, pass, peer)
       continue
     }
-    if (peer.damaged !== undefined || !mayApply(store, peer)) continue
+    if (peer.isHalted || !mayApply(store, peer)) continue
     const entries = peer.applyBacklog
     peer.applyBacklog = []
     applyPeer(store, pass, peer, entries)

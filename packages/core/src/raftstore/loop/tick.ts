@@ -61,8 +61,8 @@ export const onTick = (store: StoreState): void => {
   for (const peer of store.peers.values()) {
     if (peer.destroyOrder !== undefined) continue
     if (slow) resendTombstones(store, peer)
-    if (peer.damaged !== undefined) {
-      // A damaged peer does not campaign, so no answer to a vote request can report that it was replaced.
+    if (peer.isHalted) {
+      // A halted peer does not campaign, so no answer to a vote request can report that it was replaced.
       askSchedulerIfStale(store, peer)
       if (slow) wakeOthers(store, peer)
       continue
@@ -90,7 +90,7 @@ export const onTick = (store: StoreState): void => {
       if (slow) peer.storage.releaseIdleCache()
     }
     if (endsWindow) endTrafficWindow(store, peer)
-    if (!peer.isLeader) continue
+    if (!peer.isLeader || peer.damaged !== undefined) continue
     if (nowMs >= peer.report.nextMs) {
       heartbeatNow(store, peer)
       measureIfWorth(store, peer)

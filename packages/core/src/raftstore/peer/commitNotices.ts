@@ -39,7 +39,7 @@ export const noteAdminCommit = (store: StoreState, peer: Peer): void => {
 
 const sendCommits = (store: StoreState, due: Set<Peer>): void => {
   for (const peer of due) {
-    if (peer.destroyed || peer.damaged !== undefined || peer.hibernating) continue
+    if (peer.destroyed || peer.isHalted || peer.hibernating) continue
     peer.raft.sendCommit()
     if (peer.raft.hasReady()) store.touch(peer)
   }

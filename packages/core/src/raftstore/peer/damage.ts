@@ -119,6 +119,8 @@ export const containReadDamage = (store: StoreState, error: unknown, regionId: R
 export const noticeLogDamage = (store: StoreState, peer: Peer): void => {
   const { damage, failedRead } = peer.storage
   if (damage !== undefined) markDamaged(store, peer, damage)
+  // The halt of a frozen peer must be final: see `halt`.
+  else if (peer.voting !== undefined && peer.freeze !== undefined) markDamaged(store, peer, peer.damaged!)
   if (failedRead === undefined) return
   peer.storage.failedRead = undefined
   contain(store, peer, "failed read", failedRead)
@@ -166,6 +168,7 @@ const halt = (store: StoreState, peer: Peer, kind: HaltKind, message: string): v
     // A second cause makes the halt final.
     peer.damaged = adviceForEngine(message, store.services.engineKind)
     peer.haltKind = "halt"
+    peer.voting = undefined
   } else return
   store.damageDue.push(peer)
   store.touch(peer)

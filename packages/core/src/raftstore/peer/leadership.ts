@@ -16,7 +16,8 @@ export const onLeadership = (store: StoreState, peer: Peer): void => {
     peer.seen.ledTerm = ledTerm
     // Also if this peer leads again in a later term: the requests of the earlier term must not wait any longer.
     if (lostTerm !== 0) onLost(store, peer, lostTerm)
-    store.regions.onRole(regionId, ledTerm !== 0, raft.term)
+    // Observers must not read the rows of a damaged leader (voteWhileDamaged.ts).
+    store.regions.onRole(regionId, ledTerm !== 0 && peer.damaged === undefined, raft.term)
     if (ledTerm !== 0) {
       peer.lastHeardMs = heardFrom(peer, () => store.nowMs)
       store.emit({ type: "LeaderElected", storeId, regionId, peerId: peer.id, term: ledTerm })

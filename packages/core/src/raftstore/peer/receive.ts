@@ -12,6 +12,7 @@ import { onExtraMessage, wakeByMessage } from "./hibernate.ts"
 import { answerIfMerged } from "./mergeSource.ts"
 import { onTombstoneMessage, peerFor } from "./peerCreation.ts"
 import { answerStalePeer } from "./stalePeer.ts"
+import { voteIfLeaderless } from "./voteWhileDamaged.ts"
 
 /** A stopping store repeats its notice at each tick. It must expire before the store is back, also with long election timeouts. */
 const stopNoticeTicksMax = 10
@@ -45,7 +46,8 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
     return undefined
   }
   const peer = peerFor(store, { message, from, to, epoch })
-  if (peer === undefined || peer.destroyOrder !== undefined || peer.damaged !== undefined) {
+  if (peer?.isHalted) voteIfLeaderless(store, peer, message.message?.msgType)
+  if (peer === undefined || peer.destroyOrder !== undefined || peer.isHalted) {
     counters.raftMessagesDropped++
     return undefined
   }
@@ -61,6 +63,8 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
     return undefined
   }
   if (raft.type === MessageType.readIndex && peer.isLeader) {
+    // The observers of a damaged leader do not track locks. The follower asks again after the transfer.
+    if (peer.damaged !== undefined) return undefined
     const context = raft.entries[0]?.data
     const ts = readTsOf(context)
     const run = () => void onRaftMessage(store, message)

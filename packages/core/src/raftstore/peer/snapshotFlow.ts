@@ -279,7 +279,7 @@ const refuseReceiver = (store: StoreState, head: raft_serverpb.RaftMessage, inde
   const peer = store.peers.get(head.regionId)
   if (peer === undefined || peer.id !== head.toPeer?.id)
     return `${formatPeer(head.toPeer)} is not on store ${store.storeId}`
-  if (peer.damaged !== undefined || peer.destroyOrder !== undefined) return `${formatPeer(peer.meta)} is being removed`
+  if (peer.isHalted || peer.destroyOrder !== undefined) return `${formatPeer(peer.meta)} is being removed`
   return index <= peer.appliedIndex ? `index ${peer.appliedIndex} is applied already` : undefined
 }
 
@@ -303,8 +303,7 @@ const refuseRange = (
 const answerApplied = (store: StoreState, head: raft_serverpb.RaftMessage): void => {
   const peer = store.peers.get(head.regionId)
   if (peer === undefined || peer.id !== head.toPeer?.id) return
-  if (peer.damaged !== undefined || peer.destroyOrder !== undefined || store.incoming.replacesData(peer.regionId))
-    return
+  if (peer.isHalted || peer.destroyOrder !== undefined || store.incoming.replacesData(peer.regionId)) return
   const index = fromEraft(head.message)?.snapshot?.metadata.index ?? Number.POSITIVE_INFINITY
   if (index <= peer.appliedIndex) stepIntoRaft(store, head)
 }

@@ -268,7 +268,7 @@ export class StoreState {
     const peer = this.peers.get(regionId)
     if (peer === undefined) return false
     const isUnchecked = this.rechecks.has(peer) || this.rechecks.has(undefined)
-    return isUnchecked || peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs
+    return isUnchecked || peer.damaged !== undefined || peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs
   }
 
   /** The keys at which regions start or end, ascending. The rows of an incoming snapshot are written before its region is published. */

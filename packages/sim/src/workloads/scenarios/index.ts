@@ -8,6 +8,7 @@ import { lostWrites } from "./damage/lostWrites.ts"
 import { majority } from "./damage/majority.ts"
 import { olderCopies } from "./damage/olderCopies.ts"
 import { replacement } from "./damage/replacement.ts"
+import { twoReplicas } from "./damage/twoReplicas.ts"
 import { failover } from "./group/failover.ts"
 import { confChanges } from "./membership/confChanges.ts"
 import { growth } from "./membership/growth.ts"
@@ -97,6 +98,7 @@ const files = [
   damage,
   failedReads,
   lostWrites,
+  twoReplicas,
   majority,
   olderCopies,
   balance,
