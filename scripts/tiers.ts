@@ -17,7 +17,7 @@ const patient: ReadonlyArray<string> = [
   "examples/test/*.simulated.system.test.ts",
   "packages/engine-rocksdb/test/crash.system.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",
-  "packages/client/test/{apiVersion,embedded/embedded,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
+  "packages/client/test/{apiVersion,embedded/embedded,largeValues,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
   "scripts/hunt.system.test.ts",
   "packages/database/test/collections/bulk/copyFromLimit.system.test.ts",
   "packages/storage/test/recorded.system.test.ts"

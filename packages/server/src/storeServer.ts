@@ -47,6 +47,7 @@ import { makeStoreTime } from "@reefkv/scheduler"
 import { Notices } from "@reefkv/scheduler/internal"
 import { assembleStore, type StorageSettings } from "@reefkv/storage"
 import { type ApiVersion, type ClusterId, composeTimestamp, metapb } from "@reefkv/wire"
+import { Memory } from "@reefkv/wire/internal/memory"
 import { Clock, Context, Effect, Layer, type Scope, type Tracer } from "effect"
 import { guardBindings, refusalOfCall } from "./access/guardBindings.ts"
 import { PortAccess } from "./access/PortAccess.ts"
@@ -69,7 +70,8 @@ import {
   makeForwardTargets,
   makeTikvService,
   RequestTraces,
-  recoveryBindings
+  recoveryBindings,
+  tikvReplyLimit
 } from "./store/tikv/index.ts"
 import { GrpcTransport, keepAddresses, loadAddresses, makeAddressBook } from "./store/transport/index.ts"
 import { makeOtherStores } from "./store/transport/otherStores.ts"
@@ -283,6 +285,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
     nowMs,
     takesTimestamps: () => options.localTso?.() !== undefined,
     limits: defaultTikvLimits,
+    replyLimit: tikvReplyLimit(yield* Memory, storage.config.replyMaxBytes),
     forwardTargets: yield* makeForwardTargets(() => addresses.last.values()),
     traces: options.tracer && new RequestTraces(options.tracer, clocks, nowMs)
   })

@@ -17,7 +17,7 @@ export interface StorageConfig {
   readonly valueMaxBytes: number
   /** Most pairs in the reply to one scan range. A larger limit is accepted only if the range contains no more pairs. */
   readonly scanPairsMax: number
-  /** Most bytes of keys and values in one reply. */
+  /** Most bytes of keys and values in one reply. A server gives TiKV's clients a `ReplyLimit` of their own. */
   readonly replyMaxBytes: number
   /** Entries that a scan reads in one event-loop tick. A longer scan continues in later ticks, from a snapshot. */
   readonly scanSliceEntries: number

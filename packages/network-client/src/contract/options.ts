@@ -37,7 +37,7 @@ export interface ScanOptions extends CallOptions, KeyRangeOptions {
   readonly reverse?: boolean
   /** Returns empty values; stores do not send them. */
   readonly keysOnly?: boolean
-  /** Entries per request. `timeoutMs` applies to each page. */
+  /** The maximum number of entries per request. `timeoutMs` applies to each page. */
   readonly pageSize?: number
 }
 

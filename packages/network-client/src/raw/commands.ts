@@ -8,7 +8,7 @@ import { Effect } from "effect"
 import { encodeKeys, type KeyItem, type PairItem, type Range, requestBounds } from "../contract/keys.ts"
 import { type BatchCommand, type BatchTransport, batchCommand, type Command, unary } from "../routing/Command.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
-import type { PageOptions } from "../scan/pages.ts"
+import type { PageLimitNow, PageOptions } from "../scan/pages.ts"
 import type { BatchedReply, BatchedRequest, ReplyOf, RequestOf } from "../store/BatchLane.ts"
 import type { StoreCall } from "../store/StoreCall.ts"
 
@@ -127,9 +127,15 @@ const forItems = <Name extends BatchedName, Item extends KeyItem>(
 export const batchGetCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<KeyItem>,
-  cf: string
+  cf: string,
+  page?: PageLimitNow
 ): BatchCommand<kvrpcpb.RawBatchGetResponse, KeyItem> =>
-  forItems("rawBatchGet", items, READ, ({ context }, taken) => ({ context, keys: encodeKeys(codec, taken), cf }))
+  forItems("rawBatchGet", items, READ, ({ context }, taken) => ({
+    context,
+    keys: encodeKeys(codec, taken),
+    cf,
+    page: page?.()
+  }))
 
 export const batchPutCommand = (
   codec: KeyCodec,
@@ -178,13 +184,14 @@ export type RawPageOptions = PageOptions & { readonly cf: string }
 export const scanCommand = (
   codec: KeyCodec,
   range: Range,
-  options: RawPageOptions
+  options: RawPageOptions,
+  page?: PageLimitNow
 ): Command<kvrpcpb.RawScanResponse> => {
   const { cf, keysOnly: keyOnly, limit, reverse } = options
   const from = reverse ? range.end : range.start
   return batched("rawScan", from, { ...READ, before: reverse }, (region) => {
     const bounds = requestBounds(codec, region, range, reverse)
-    return { context: region.context, ...bounds, limit, keyOnly, cf, reverse }
+    return { context: region.context, ...bounds, limit, keyOnly, cf, reverse, page: page?.() }
   })
 }
 

@@ -24,6 +24,7 @@ import { isReefKv } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import { BATCH_CONCURRENCY, runBatch } from "../routing/runBatch.ts"
+import { pageLimitOf } from "../scan/pages.ts"
 import {
   batchDeleteCommand,
   batchGetCommand,
@@ -103,14 +104,15 @@ export const rawClientOver = (routing: Routing): RawClientService => {
         const batch = runBatch(routing, {
           items,
           deadlineMs: deadline(options),
-          make: (group) => batchGetCommand(codec, group, cfOf(options)),
+          make: (group) => batchGetCommand(codec, group, cfOf(options), pageLimitOf(routing)),
           onReply: ({ pairs }) => {
             const entries = entriesOf(codec, pairs)
             if (entries instanceof KvError) return entries
             for (const [key, value] of entries) values.set(mapKey(key), value)
             return undefined
           },
-          shrink: true
+          shrink: true,
+          cutOf: ({ cut }) => cut
         })
         return Effect.map(batch, () => items.map(({ key }) => values.get(mapKey(key))))
       }),

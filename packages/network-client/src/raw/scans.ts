@@ -9,7 +9,7 @@ import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Entry, ScanOptions } from "../contract/options.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { entriesIn, firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
+import { entriesIn, firstSize, pageLimitOf, readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { type RawPageOptions, scanCommand } from "./commands.ts"
 import { refusalOf } from "./replies.ts"
@@ -62,12 +62,13 @@ const readPage = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ScanPage, KvError> {
   const { codec, runner } = routing
   const { region, reply } = yield* withEnd(routing, range, options.reverse, runner.nowMs() + timeoutMs, (asked) =>
-    runner.run(scanCommand(codec, asked, options), timeoutMs)
+    runner.run(scanCommand(codec, asked, options, pageLimitOf(routing)), timeoutMs)
   )
   const entries = entriesIn(codec, reply)
   if (entries instanceof KvError) return yield* entries
   if (entries.endsAtError) return yield* refusalOf(reply.kvs[entries.length]!.error!)
-  // With fewer entries than requested the region is finished. With as many there may be more after the last one.
-  const last = entries.length >= options.limit ? entries.copyOfKey(entries.length - 1) : undefined
-  return { entries, rest: restOf(range, region, last, options.reverse) }
+  const isFull = reply.cut !== undefined
+  // After a full page there may be more entries. Otherwise the region is finished.
+  const last = isFull || entries.length >= options.limit ? entries.copyOfKey(entries.length - 1) : undefined
+  return { entries, rest: restOf(range, region, last, options.reverse), isFull }
 })

@@ -2,7 +2,11 @@
  * Runs one call with many keys. The keys are grouped by region, and each group is divided into requests of limited
  * size. If a region has split when its request is sent, the request contains only a part of the keys; the others are
  * sent in the next round. Rounds end when no key is left or at the deadline.
+ *
+ * A store can also answer only the first keys of a read, if their values fill a page. The next rounds then have a few
+ * requests of about one page each.
  */
+import type { kvrpcpb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { type KeyItem, sizeOf } from "../contract/keys.ts"
@@ -25,6 +29,10 @@ const ITEMS_MAX = 512
 export const BYTES_MAX = 64 * 1024
 /** After a rejected response, the next requests have this many times fewer keys. */
 const SHRINK = 8
+/** The most requests of a round after a full page. A store holds their replies until the client has read them. */
+const PAGES_AT_ONCE = 4
+/** After a round without a full page, the next requests have this many times more keys. */
+const GROW = 4
 
 export interface BatchRunner {
   readonly runner: Runner
@@ -44,6 +52,8 @@ export interface Batch<Reply extends RegionReply, Item extends KeyItem> {
    * large. The call fails when a request with a single key is rejected.
    */
   readonly shrink: boolean
+  /** For requests with a `PageLimit`. */
+  readonly cutOf?: ((reply: Reply) => kvrpcpb.PageCut | undefined) | undefined
   /**
    * True: an embedded store gets many keys over several event-loop ticks. Only a transaction may ask for that, because
    * its timestamp orders it. A raw call would be overtaken by later ones.
@@ -55,16 +65,20 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
   parts: BatchRunner,
   batch: Batch<Reply, Item>
 ): Effect.fn.Return<void, KvError> {
-  const { deadlineMs, make, onReply, shrink } = batch
+  const { cutOf, deadlineMs, make, onReply, shrink } = batch
   let itemsMax = ITEMS_MAX
+  /** The keys that probably fill a page. Below `ITEMS_MAX` only after a full one. */
+  let pageItems = ITEMS_MAX
   let rest = batch.items
   while (rest.length > 0) {
     const isPaced = batch.mayPace === true && parts.stores.isEmbedded === true && rest.length > EMBEDDED_ITEMS_MAX
     // The caller has just gone through all items, and the grouping does that again.
     if (isPaced) yield* Effect.yieldNow
     const located = yield* locateAll(parts, rest, deadlineMs)
-    const groups = located.flatMap((group) => chunks(group, itemsMax))
+    const groups = located.flatMap((group) => chunks(group, Math.min(itemsMax, pageItems)))
+    const postponed = pageItems < ITEMS_MAX ? groups.splice(PAGES_AT_ONCE).flat() : []
     const left: Array<Item> = []
+    let fullPageItems = 0
     const concurrency = isPaced ? embeddedConcurrency(groups) : BATCH_CONCURRENCY
     yield* Effect.forEach(
       groups,
@@ -82,8 +96,11 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
             const items = taken()
             const refusal = onReply(reply, region, items)
             if (refusal !== undefined) return onRefusal(refusal)
-            if (items.length === group.length) return Effect.void
-            const done = new Set(items)
+            const cut = cutOf?.(reply)
+            if (cut !== undefined) fullPageItems = Math.max(fullPageItems, cut.keys)
+            const count = cut?.keys ?? items.length
+            if (count === group.length) return Effect.void
+            const done = new Set(items.slice(0, count))
             left.push(...group.filter((item) => !done.has(item)))
             return Effect.void
           }
@@ -93,7 +110,8 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
       },
       { concurrency, discard: true }
     )
-    rest = left
+    pageItems = fullPageItems > 0 ? fullPageItems : Math.min(ITEMS_MAX, pageItems * GROW)
+    rest = left.concat(postponed)
   }
 })
 

@@ -19,6 +19,8 @@ export interface ScanPage<Entries = PairPage> {
   readonly entries: Entries
   /** What is left of the range. */
   readonly rest: Range | undefined
+  /** The store has ended the page because of its bytes. */
+  readonly isFull?: boolean
 }
 type ReadPage<Entries> = (range: Range, limit: number) => Effect.Effect<ScanPage<Entries>, KvError>
 
@@ -51,7 +53,7 @@ export class ReadAhead<Entries extends List<Entries>> {
             bounds.length < 2 ? this.read(range, limit) : this.readParts(range, bounds, limit)
           )
     return Effect.map(page, (found) => {
-      if (found.entries.length < limit / 4) this.sparsePages++
+      if (found.isFull !== true && found.entries.length < limit / 4) this.sparsePages++
       else if (count < 2) this.sparsePages = 0
       return found
     })

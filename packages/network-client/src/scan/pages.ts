@@ -1,5 +1,9 @@
-/** The pages of a scan: how many entries to request, and where to continue. The sizes of the values are not known before the first response. */
-import { EMPTY, type KeyCodec, nextKey, WireError } from "@reefkv/wire"
+/**
+ * The pages of a scan: how many entries to request, and where to continue. The sizes of the values are not known before
+ * the first response. So ReefKV's stores are asked to end a page at about 1 MiB, and say in the reply if they did. A short
+ * page without that mark ends its region, because TiKV and stores up to 0.7 limit a page only by its entries.
+ */
+import { EMPTY, type KeyCodec, type kvrpcpb, nextKey, WireError } from "@reefkv/wire"
 import { PairPage } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
@@ -11,8 +15,19 @@ import type { Routing } from "../routing/makeRouting.ts"
 /** A refused page is requested again with this many times fewer entries. After that the size doubles each time. */
 const shrink = 8
 const grow = 2
-/** Well below what a store puts into one response. */
+/** For stores that cut no page. It is well below what they put into one response. */
 const pageBytes = 8 * 1024 * 1024
+/** A store holds a reply in its memory until the client has read it, so a slow client must not get a large one. */
+const pageLimit: kvrpcpb.PageLimit = { bytes: 1024 * 1024 }
+
+/** It is called for each request, because a client learns the kind of its servers while it routes the first one. */
+export type PageLimitNow = () => kvrpcpb.PageLimit | undefined
+
+/** For scans and batch gets. A store in this process hands over its reply at once, and TiKV gets none of ReefKV's fields. */
+export const pageLimitOf =
+  (routing: Routing): PageLimitNow =>
+  () =>
+    routing.stores.readNow === undefined && isReefKv(routing) ? pageLimit : undefined
 
 export interface PageOptions {
   readonly limit: number
@@ -33,7 +48,9 @@ export const firstSize = (routing: Routing, size: number, keysOnly: boolean): nu
   keysOnly || isReefKv(routing) ? size : Math.min(size, trialEntries)
 
 /** Reads a page of at most `size` entries. Later ones have at most `sizeMax`. */
-export const readSized = Effect.fnUntraced(function* <Page extends { readonly entries: PairPage }>(
+export const readSized = Effect.fnUntraced(function* <
+  Page extends { readonly entries: PairPage; readonly isFull?: boolean }
+>(
   size: number,
   sizeMax: number,
   read: (size: number) => Effect.Effect<Page, KvError>
@@ -42,6 +59,8 @@ export const readSized = Effect.fnUntraced(function* <Page extends { readonly en
     const result = yield* Effect.result(read(asked))
     if (result._tag === "Success") {
       const page = result.success
+      // A store reads ahead up to the number of entries, so a higher one would waste its work.
+      if (page.isFull === true) return { page, nextSize: Math.min(sizeMax, page.entries.length) }
       const bytes = page.entries.valueBytes
       const fitting = bytes === 0 ? sizeMax : Math.ceil((pageBytes * page.entries.length) / bytes)
       return { page, nextSize: Math.min(sizeMax, asked * grow, fitting) }

@@ -6,12 +6,12 @@ import { type Range, requestBounds } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
 import type { Command } from "../routing/Command.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { entriesIn, restOf } from "../scan/pages.ts"
+import { entriesIn, type PageLimitNow, restOf } from "../scan/pages.ts"
 import { commandFor, type ReadPoint, reading, type TxnReply } from "./commands.ts"
 
 export interface Lookup {
   readonly keys: ReadonlyArray<Uint8Array>
-  /** The first entries of a range, up to the end of a region. `limit` is 1 or more. */
+  /** The first entries of a range, up to the end of a region or of a full page. `limit` is 1 or more. */
   readonly page?: { readonly range: Range; readonly limit: number; readonly reverse: boolean } | undefined
   /** This prefix and the value of an entry make the key of its row. Without a page, the first key is the entry. */
   readonly rowPrefix?: Uint8Array | undefined
@@ -51,7 +51,8 @@ const requestOf = (
   codec: KeyCodec,
   { keys, page, rowPrefix }: Lookup,
   at: ReadPoint,
-  region: typeof inV1
+  region: typeof inV1,
+  pageLimit?: kvrpcpb.PageLimit
 ): kvrpcpb.ReadRequest => {
   const bounds = page && requestBounds(codec, region, page.range, page.reverse)
   const encoded: Array<Uint8Array> = []
@@ -64,7 +65,8 @@ const requestOf = (
     endKey: bounds?.endKey ?? EMPTY,
     limit: page?.limit ?? 0,
     reverse: page?.reverse ?? false,
-    rowPrefix: rowPrefix === undefined ? EMPTY : codec.encodeKey(rowPrefix)
+    rowPrefix: rowPrefix === undefined ? EMPTY : codec.encodeKey(rowPrefix),
+    page: pageLimit
   }
 }
 
@@ -82,7 +84,8 @@ export const lookedUpIn = (
   if (page === undefined) return new LookedUp(ts, values, PairPage.empty, undefined)
   const entries = entriesIn(codec, reply)
   if (entries instanceof KvError || entries.endsAtError) return undefined
-  return new LookedUp(ts, values, entries, restOf(page.range, region, entries.copyOfKey(page.limit - 1), page.reverse))
+  const last = entries.copyOfKey((reply.cut === undefined ? page.limit : entries.length) - 1)
+  return new LookedUp(ts, values, entries, restOf(page.range, region, last, page.reverse))
 }
 
 /** Undefined also if the store is in another process. */
@@ -103,9 +106,20 @@ export const firstKeyOf = ({ keys, page }: Lookup): Uint8Array => page?.range.st
 const extension = { feature: StoreFeature.read, declined: { regionError: undefined, value: ReadResponse.create() } }
 
 /** With the timestamp 0 the store takes one. */
-export const lookupCommand = (codec: KeyCodec, lookup: Lookup, at: ReadPoint): Command<TxnReply<"read">> => {
+export const lookupCommand = (
+  codec: KeyCodec,
+  lookup: Lookup,
+  at: ReadPoint,
+  pageLimit: PageLimitNow
+): Command<TxnReply<"read">> => {
   const { page } = lookup
   const before = page?.reverse === true
   const key = before ? page.range.end : firstKeyOf(lookup)
-  return commandFor("read", key, (region) => requestOf(codec, lookup, at, region), { before, write: false }, extension)
+  return commandFor(
+    "read",
+    key,
+    (region) => requestOf(codec, lookup, at, region, pageLimit()),
+    { before, write: false },
+    extension
+  )
 }

@@ -10,7 +10,7 @@ import { KvError } from "../contract/KvError.ts"
 import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../contract/options.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
-import { entriesIn, firstSize, readSized, restOf, withEnd } from "../scan/pages.ts"
+import { entriesIn, firstSize, pageLimitOf, readSized, restOf, withEnd } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -178,10 +178,14 @@ export class SnapshotReads {
   send(lookup: Lookup, done: (found: LookedUp | undefined) => void, onFail: (error: KvError) => void): void {
     const { codec, runner } = this.parts.routing
     const send = (): void =>
-      runner.send(lookupCommand(codec, lookup, this.pointAt(this.ts.known ?? 0n)), this.deadlineMs(), {
-        onReply: ({ value }, region) => done(this.accept(lookup, lookedUpIn(codec, lookup, value, region))),
-        onFail
-      })
+      runner.send(
+        lookupCommand(codec, lookup, this.pointAt(this.ts.known ?? 0n), pageLimitOf(this.parts.routing)),
+        this.deadlineMs(),
+        {
+          onReply: ({ value }, region) => done(this.accept(lookup, lookedUpIn(codec, lookup, value, region))),
+          onFail
+        }
+      )
     if (
       this.ts.known !== undefined ||
       (this.ts.mayComeFromStore && runner.offers(firstKeyOf(lookup), StoreFeature.timestamp))
@@ -272,7 +276,7 @@ export class SnapshotReads {
       const asked = this.parts.each(
         left,
         deadlineMs,
-        (group) => batchGetCommand(codec, group, at),
+        (group) => batchGetCommand(codec, group, at, pageLimitOf(this.parts.routing)),
         ({ value: { error, pairs } }, taken) => {
           // TiKV reads no key if one is being committed.
           if (error?.locked !== undefined) {
@@ -290,7 +294,7 @@ export class SnapshotReads {
           }
           return undefined
         },
-        { shrink: true }
+        { shrink: true, cutOf: ({ value }) => value.cut }
       )
       return Effect.map(asked, () => {
         left = locked
@@ -460,15 +464,16 @@ export class SnapshotReads {
     const { codec, runner } = routing
     const ask = (at: ReadPoint, deadlineMs: number) =>
       withEnd(routing, range, options.reverse, deadlineMs, (asked) =>
-        runner.runUntil(scanCommand(codec, asked, at, options), deadlineMs)
+        runner.runUntil(scanCommand(codec, asked, at, options, pageLimitOf(routing)), deadlineMs)
       )
     return this.reading((at, deadlineMs) =>
       Effect.flatMap(ask(at, deadlineMs), ({ region, reply }): Effect.Effect<Attempt<ReadPage>, KvError> => {
-        const { counted, error, showsReadable } = reply.value
+        const { counted, cut, error, showsReadable } = reply.value
         if (error !== undefined) return Effect.succeed({ errors: [error] })
         const entries = entriesIn(codec, reply.value)
         if (entries instanceof KvError) return Effect.fail(entries)
-        const isCut = entries.endsAtError || (counted?.isCut ?? entries.length >= options.limit)
+        const isFull = cut !== undefined && !entries.endsAtError
+        const isCut = isFull || entries.endsAtError || (counted?.isCut ?? entries.length >= options.limit)
         const last =
           counted?.isCut === true ? own(codec.decodeKey(counted.lastKey)) : entries.copyOfKey(entries.length - 1)
         // The first pair is locked: the same page again, without that lock.
@@ -477,7 +482,7 @@ export class SnapshotReads {
         const rest = restOf(range, region, isCut ? last : undefined, options.reverse)
         return Effect.succeed({
           errors: [],
-          result: { entries, count: counted?.count ?? entries.length, rest, showsReadable }
+          result: { entries, count: counted?.count ?? entries.length, rest, showsReadable, isFull }
         })
       })
     )

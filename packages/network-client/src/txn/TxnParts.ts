@@ -7,7 +7,7 @@ import type { KeyItem } from "../contract/keys.ts"
 import { withVersionAdvice } from "../keyForm/refusals.ts"
 import type { BatchCommand, RegionReply } from "../routing/Command.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { runBatch } from "../routing/runBatch.ts"
+import { type Batch, runBatch } from "../routing/runBatch.ts"
 import { type Backoff, backoffs } from "../time/backoff.ts"
 import { Holds } from "./Holds.ts"
 import { KeptVersions } from "./KeptVersions.ts"
@@ -73,8 +73,7 @@ export class TxnParts {
     deadlineMs: number,
     make: (group: ReadonlyArray<Item>) => BatchCommand<Reply, Item>,
     onReply: (reply: Reply, taken: ReadonlyArray<Item>) => KvError | undefined = () => undefined,
-    /** See `Batch.shrink`. */
-    { shrink = false } = {}
+    { cutOf, shrink = false }: Partial<Pick<Batch<Reply, Item>, "cutOf" | "shrink">> = {}
   ): Effect.Effect<void, KvError> {
     const [only] = items
     // A single key needs no division by region.
@@ -91,6 +90,7 @@ export class TxnParts {
       make,
       onReply: (reply, _, taken) => onReply(reply, taken),
       shrink,
+      cutOf,
       mayPace: true
     })
   }

@@ -4,7 +4,7 @@ import { CHECK_SOURCE, GIVEN_SOURCE, RERUN_SOURCE, RESOLVER_SOURCE } from "@reef
 import { encodeKeys, type KeyItem, type Range, requestBounds } from "../contract/keys.ts"
 import { type BatchCommand, batchCommand, type Command, type RegionReply } from "../routing/Command.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
-import type { PageOptions } from "../scan/pages.ts"
+import type { PageLimitNow, PageOptions } from "../scan/pages.ts"
 import type { BatchedRequest, ReplyOf, RequestOf } from "../store/BatchLane.ts"
 import type { Mutation } from "./Mutation.ts"
 
@@ -149,12 +149,13 @@ export const batchGetRequest = (
   codec: KeyCodec,
   items: ReadonlyArray<KeyItem>,
   at: ReadPoint,
-  region: CachedRegion
+  region: CachedRegion,
+  page?: kvrpcpb.PageLimit
 ): kvrpcpb.BatchGetRequest =>
-  kvrpcpb.BatchGetRequest.create({ context: reading(region, at), keys: encodeKeys(codec, items), version: at.ts })
+  kvrpcpb.BatchGetRequest.create({ context: reading(region, at), keys: encodeKeys(codec, items), version: at.ts, page })
 
-export const batchGetCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, at: ReadPoint) =>
-  forItems("batchGet", items, (region, taken) => batchGetRequest(codec, taken, at, region), kindOf(at))
+export const batchGetCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, at: ReadPoint, page?: PageLimitNow) =>
+  forItems("batchGet", items, (region, taken) => batchGetRequest(codec, taken, at, region, page?.()), kindOf(at))
 
 /** With the fields that only ReefKV's stores may get. */
 export type TxnPageOptions = PageOptions & Partial<Pick<kvrpcpb.ScanRequest, "countLimit" | "showsReadable">>
@@ -164,7 +165,8 @@ export const scanRequest = (
   range: Range,
   at: ReadPoint,
   { countLimit = 0, keysOnly, limit, reverse, showsReadable = false }: TxnPageOptions,
-  region: CachedRegion
+  region: CachedRegion,
+  page?: kvrpcpb.PageLimit
 ): kvrpcpb.ScanRequest => {
   const bounds = requestBounds(codec, region, range, reverse)
   const context = reading(region, at)
@@ -176,16 +178,28 @@ export const scanRequest = (
     keyOnly: keysOnly,
     reverse,
     countLimit,
-    showsReadable
+    showsReadable,
+    page
   })
 }
 
 /** The first `limit` pairs of the range, from the region with its start. Reverse: the last ones, from the region with its end. */
-export const scanCommand = (codec: KeyCodec, range: Range, at: ReadPoint, page: TxnPageOptions) =>
-  commandFor("scan", page.reverse ? range.end : range.start, (region) => scanRequest(codec, range, at, page, region), {
-    ...kindOf(at),
-    before: page.reverse
-  })
+export const scanCommand = (
+  codec: KeyCodec,
+  range: Range,
+  at: ReadPoint,
+  page: TxnPageOptions,
+  pageLimit?: PageLimitNow
+) =>
+  commandFor(
+    "scan",
+    page.reverse ? range.end : range.start,
+    (region) => scanRequest(codec, range, at, page, region, pageLimit?.()),
+    {
+      ...kindOf(at),
+      before: page.reverse
+    }
+  )
 
 // ---- writes of a transaction
 

@@ -11,7 +11,7 @@ import {
 import { defaultStorageConfig, makeStorage, type StorageConfig } from "@reefkv/storage"
 import { MemoryRouter } from "@reefkv/storage/testing"
 import { kvrpcpb, metapb, services, tikvpb } from "@reefkv/wire"
-import type { ReplyMemory } from "@reefkv/wire/internal/replies"
+import type { ReplyLimit, ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Deferred, Effect, Exit, Queue, type Scope } from "effect"
 import type { Clients } from "../../src/access/Clients.ts"
 import { guardBindings, refusalOfCall } from "../../src/access/guardBindings.ts"
@@ -35,6 +35,7 @@ export const makeStore = Effect.fnUntraced(function* (
     readonly clients?: Clients
     readonly forwardTargets?: ForwardTargets
     readonly replies?: ReplyMemory
+    readonly replyLimit?: ReplyLimit
   } = {}
 ) {
   const engine = makeMemoryEngine()
@@ -64,6 +65,7 @@ export const makeStore = Effect.fnUntraced(function* (
     clocks,
     nowMs: () => Date.now(),
     limits: { ...defaultTikvLimits, ...options.limits },
+    replyLimit: options.replyLimit,
     clients: options.clients,
     forwardTargets: options.forwardTargets
   })

@@ -2,6 +2,7 @@
 import type { ReadView } from "@reefkv/engine"
 import { EMPTY, type kvrpcpb, pairBytes } from "@reefkv/wire"
 import { slabVersioned } from "@reefkv/wire/internal"
+import type { PageFill } from "../region/PageFill.ts"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused } from "../region/Walk.ts"
 import type { MvccKey } from "./MvccKey.ts"
@@ -16,21 +17,27 @@ interface Waiting {
   readonly commitTs: bigint
 }
 
-/** Each method that returns a boolean returns false once the reply is too large. */
+/** Each method that returns a boolean returns false once the reply is too large, or its page is full. */
 export class FoundPairs {
   /** Complete after `readValues`. */
   readonly pairs: Array<kvrpcpb.KvPair> = []
   refusal: Refused | undefined
+  /** Set by `readValues` if it has dropped the pairs behind this key, because the page is full. */
+  lastKey: MvccKey | undefined
   private readonly budget: ReplyBudget
+  private readonly fill: PageFill
   private waiting: Array<Waiting> = []
   private atOnce = firstValues
 
-  constructor(budget: ReplyBudget) {
+  constructor(budget: ReplyBudget, fill: PageFill) {
+    this.fill = fill
     this.budget = budget
   }
 
   add(pair: kvrpcpb.KvPair): boolean {
-    return this.set(this.pairs.length, pair)
+    const bytes = pairBytes(pair)
+    this.fill.add(bytes)
+    return this.set(this.pairs.length, pair, bytes) && !this.fill.isFull
   }
 
   /** Adds the value that a put wrote. `commitTs` is what the pair shows. */
@@ -38,10 +45,10 @@ export class FoundPairs {
     if (shortValue !== undefined) return this.add({ error: undefined, key: key.user, value: shortValue, commitTs })
     this.waiting.push({ at: this.pairs.length, key, startTs, commitTs })
     this.pairs.push(unread)
-    return this.waiting.length < this.atOnce || this.readValues(view)
+    return this.waiting.length < this.atOnce || (this.readValues(view) && !this.fill.isFull)
   }
 
-  /** Call it before the view changes. Throws EngineError. */
+  /** Call it before the view changes, also if the page is full. False only if the reply is too large. Throws EngineError. */
   readValues(view: ReadView): boolean {
     const { waiting } = this
     if (waiting.length === 0 || this.refusal !== undefined) return this.refusal === undefined
@@ -54,15 +61,22 @@ export class FoundPairs {
       const { at, commitTs, key, startTs } = waiting[i]!
       const value = values[i]
       if (value === undefined) throw missingValue(key.stored, startTs)
-      if (!this.set(at, { error: undefined, key: key.user, value, commitTs })) return false
+      const pair = { error: undefined, key: key.user, value, commitTs }
+      const size = pairBytes(pair)
+      if (!this.set(at, pair, size)) return false
+      if (!this.fill.addLate(size)) {
+        this.pairs.length = at + 1
+        this.lastKey = key
+        break
+      }
       bytes += value.length
     }
     this.atOnce = valuesAtOnce(this.atOnce, waiting.length, bytes)
     return true
   }
 
-  private set(at: number, pair: kvrpcpb.KvPair): boolean {
-    if (this.budget.takeBytes(pairBytes(pair))) this.pairs[at] = pair
+  private set(at: number, pair: kvrpcpb.KvPair, bytes: number): boolean {
+    if (this.budget.takeBytes(bytes)) this.pairs[at] = pair
     else this.refusal = this.budget.refusal
     return this.refusal === undefined
   }

@@ -3,19 +3,27 @@ import { type ReadView, versionBytes } from "@reefkv/engine"
 import type { RowCursor } from "@reefkv/engine/internal"
 import { type kvrpcpb, pairBytes } from "@reefkv/wire"
 import { decodedLength, type EncodedList, KeyForm, PAIR_BYTES, PairsField, PairWriter } from "@reefkv/wire/internal"
+import { PageFill } from "../region/PageFill.ts"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused } from "../region/Walk.ts"
 import { ScanValues, type TakeValue } from "./ScanValues.ts"
 import { shortValueStart } from "./WriteRecord.ts"
 
-/** Each method that returns a boolean returns false once the reply is too large. */
+/** Each method that returns a boolean returns false once the reply is too large, or its page is full. */
 export class ReplyPairs {
   refusal: Refused | undefined
-  private readonly budget: ReplyBudget
+  readonly fill: PageFill
+  readonly budget: ReplyBudget
   private readonly page: PairWriter
   private readonly longValues: ScanValues
 
-  constructor(budget: ReplyBudget, direction: "forward" | "reverse" = "forward", field: PairsField = PairsField.scan) {
+  constructor(
+    budget: ReplyBudget,
+    direction: "forward" | "reverse" = "forward",
+    field: PairsField = PairsField.scan,
+    limit?: kvrpcpb.PageLimit
+  ) {
+    this.fill = new PageFill(limit)
     this.budget = budget
     this.page = new PairWriter(field)
     this.longValues = new ScanValues(direction === "reverse")
@@ -40,42 +48,59 @@ export class ReplyPairs {
   add(pair: kvrpcpb.KvPair): boolean {
     if (!this.take(pairBytes(pair))) return false
     this.page.add(pair)
-    return true
+    return !this.fill.isFull
   }
 
   /** Adds the key of a row of the write family, without a value. Throws WireError. */
-  addKey({ keyEnd, keyStart, keys }: RowCursor): boolean {
+  addKey(row: RowCursor): boolean {
+    return this.beginPair(row) && !this.fill.isFull
+  }
+
+  /** Adds the key of a put in the write family, and the value that it wrote. Throws EngineError or WireError. */
+  addPut(view: ReadView, put: RowCursor): boolean {
+    if (!this.beginPair(put)) return false
+    const pair = this.page.count - 1
+    const start = shortValueStart(put)
+    if (start >= 0) {
+      const length = put.values[start - 1]!
+      if (!this.take(length)) return false
+      this.page.setValue(pair, put.values, start, start + length)
+    } else if (this.longValues.add(pair, put)) {
+      if (!this.longValues.read(view, this.takeValue)) return false
+      this.page.copyIfLarge()
+    }
+    return !this.fill.isFull
+  }
+
+  /** Copies the rows out of the engine's buffers. Call it before the view changes. Throws EngineError. */
+  endStep(view: ReadView): boolean {
+    if (this.refusal === undefined) this.longValues.read(view, this.takeValue)
+    if (this.refusal !== undefined) return false
+    this.page.copyPending()
+    return !this.fill.isFull
+  }
+
+  private beginPair({ keyEnd, keyStart, keys }: RowCursor): boolean {
     const length = decodedLength(keys, keyStart, keyEnd - versionBytes)
     if (!this.take(PAIR_BYTES + length)) return false
     this.page.addKey(KeyForm.memcomparable, keys, keyStart, length)
     return true
   }
 
-  /** Adds the key of a put in the write family, and the value that it wrote. Throws EngineError or WireError. */
-  addPut(view: ReadView, put: RowCursor): boolean {
-    if (!this.addKey(put)) return false
-    const pair = this.page.count - 1
-    const start = shortValueStart(put)
-    if (start >= 0) return this.setValue(pair, put.values, start, start + put.values[start - 1]!)
-    return !this.longValues.add(pair, put) || this.longValues.read(view, this.takeValue)
-  }
-
-  /** Copies the rows out of the engine's buffers. Call it before the view changes. Throws EngineError. */
-  endStep(view: ReadView): boolean {
-    if (this.refusal !== undefined || !this.longValues.read(view, this.takeValue)) return false
-    this.page.copyPending()
-    return true
-  }
-
-  private readonly takeValue: TakeValue = (pair, row) => this.setValue(pair, row.values, row.valueStart, row.valueEnd)
-
-  private setValue(pair: number, values: Uint8Array, start: number, end: number): boolean {
-    if (!this.take(end - start)) return false
-    this.page.setValue(pair, values, start, end)
-    return true
+  private readonly takeValue: TakeValue = (pair, { valueEnd, valueStart, values }) => {
+    if (!this.reserve(valueEnd - valueStart)) return false
+    this.page.setValue(pair, values, valueStart, valueEnd)
+    if (this.fill.addLate(valueEnd - valueStart)) return true
+    this.page.truncate(pair + 1)
+    return false
   }
 
   private take(bytes: number): boolean {
+    this.fill.add(bytes)
+    return this.reserve(bytes)
+  }
+
+  private reserve(bytes: number): boolean {
     if (!this.budget.takeBytes(bytes)) this.refusal = this.budget.refusal
     return this.refusal === undefined
   }

@@ -80,8 +80,10 @@ interface RowsRead {
   keys: number
   /** The read stopped in a key with many versions. */
   isCut: boolean
+  /** The read stopped because the reply has enough bytes for one slice. */
+  isPaused: boolean
 }
-const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, isCut: false }
+const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, isCut: false, isPaused: false }
 
 export class ScanWalk implements Walk {
   over: boolean
@@ -146,9 +148,11 @@ export class ScanWalk implements Walk {
     this.visible?.setValue(new Uint8Array(this.visible.value()))
     const { blocks, options, over, range, read, reply } = this
     blocks.endStep(over)
-    if (over && blocks.hasUsedBlocks && reply.refusal === undefined)
-      options.onSummarized?.({ view, read, range, options, pairs: reply.pairs })
-    return seen
+    if (over && blocks.hasUsedBlocks && reply.refusal === undefined && options.onSummarized !== undefined) {
+      const limit = reply.fill.isFull ? reply.count : options.limit
+      options.onSummarized({ view, read, range, options: { ...options, limit }, pairs: reply.pairs })
+    }
+    return reply.budget.endSlice() ? entries : seen
   }
 
   private advance(view: ReadView, entries: number): number {
@@ -192,9 +196,9 @@ export class ScanWalk implements Walk {
     const { reverse } = this.options
     const isEmpty = end.length > 0 && compareBytes(start, end) >= 0
     const limit = Math.min(entries, this.rows)
-    const { isCut, keys, seen } = isEmpty ? nothingRead : this.readRows(reader, { start, end }, limit)
+    const { isCut, isPaused, keys, seen } = isEmpty ? nothingRead : this.readRows(reader, { start, end }, limit)
     if (this.over) return seen
-    if (!isCut && seen < limit) {
+    if (!isCut && !isPaused && seen < limit) {
       if (this.finishKey(reader)) this.blocks.endStretch()
       return seen
     }
@@ -228,7 +232,8 @@ export class ScanWalk implements Walk {
       this.rowsRead++
       read.isCut = ++this.versions > versionsMax
       this.look(row)
-      return !read.isCut
+      read.isPaused = this.reply.budget.isSliceFull
+      return !read.isCut && !read.isPaused
     })
     return read
   }
@@ -372,7 +377,7 @@ export class ScanWalk implements Walk {
     return this.hasRoom(this.reply.add({ error: undefined, key: user, value, commitTs: 0n }))
   }
 
-  /** After a pair. `fits`: the reply is not too large. */
+  /** After a pair. `fits`: the reply is neither too large nor full. */
   private hasRoom(fits: boolean): boolean {
     return this.goesOnIf(fits && this.reply.count < this.options.limit)
   }

@@ -2,13 +2,15 @@
  * RawScan and RawBatchScan: `[startKey, endKey)`; with `reverse`, startKey is the upper bound (exclusive), endKey the lower
  * one (inclusive), and pairs come in descending order. Pairs stay inside the region. Fewer than `limit` means that the
  * region's part of the range holds no more: where a limit of the store would cut it shorter, the scan is refused instead.
+ * Only a RawScan with a `PageLimit` can end earlier, and its reply then has a `PageCut`.
  */
 
 import { type kvrpcpb, services } from "@reefkv/wire"
-import { PairsField, PairWriter, withEncodedList } from "@reefkv/wire/internal"
+import { PairsField, PairWriter, releasePairs, withEncodedList } from "@reefkv/wire/internal"
 import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Command, Environment, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
+import { PageFill } from "../region/PageFill.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { acceptRequest, refusedPair } from "./checks.ts"
 import { storedRanges } from "./storedRange.ts"
@@ -19,7 +21,8 @@ const planScan = (
   request: Pick<kvrpcpb.RawScanRequest, "context" | "cf" | "keyOnly" | "reverse">,
   asked: ReadonlyArray<kvrpcpb.KeyRange>,
   limit: number,
-  reservation: Reservation | undefined
+  reservation: Reservation | undefined,
+  page?: kvrpcpb.PageLimit
 ): Plan<kvrpcpb.RawScanResponse> => {
   const { config } = env
   const { context, keyOnly, reverse } = request
@@ -29,27 +32,30 @@ const planScan = (
   if ("refused" in ranges) return { type: "answer", reply: refused(ranges.refused) }
   const kvs = new PairWriter(PairsField.scan)
   const budget = new ReplyBudget(config.replyMaxBytes, reservation)
+  const fill = new PageFill(page)
   const nowSeconds = env.nowSeconds()
   return {
     type: "walk",
     ranges,
     reverse,
-    walk: (range) => new PairWalk(config, nowSeconds, cf, range, { reverse, keyOnly, limit }, budget, kvs),
-    reply: () => withEncodedList({ regionError: undefined, kvs: [] }, "kvs", kvs.list())
+    walk: (range) => new PairWalk(config, nowSeconds, cf, range, { reverse, keyOnly, limit }, budget, kvs, fill),
+    reply: () => withEncodedList({ regionError: undefined, kvs: [], cut: fill.cut }, "kvs", kvs.list())
   }
 }
 
 const refused = (why: string): kvrpcpb.RawScanResponse => ({
   regionError: undefined,
-  kvs: [refusedPair({ refused: why })]
+  kvs: [refusedPair({ refused: why })],
+  cut: undefined
 })
 
 export const rawScan: Command<kvrpcpb.RawScanRequest, kvrpcpb.RawScanResponse> = {
   method: services.Tikv.methods.RawScan,
   needs: (request) => ({ right: "read", ranges: [askedRange(request, request.reverse)] }),
-  regionError: (regionError) => ({ regionError, kvs: [] }),
+  regionError: (regionError) => ({ regionError, kvs: [], cut: undefined }),
   refused,
-  plan: (request, env, reservation) => planScan(env, request, [request], request.limit, reservation)
+  plan: (request, env, reservation) => planScan(env, request, [request], request.limit, reservation, request.page),
+  onSent: releasePairs
 }
 
 /** Each range as in RawScan, `eachLimit` pairs at most from each; all ranges begin in the one region. */

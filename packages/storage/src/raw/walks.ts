@@ -3,6 +3,7 @@ import type { ReadView } from "@reefkv/engine"
 import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import { isExpired, type KeyRange, nextKey, type RawChecksum } from "@reefkv/wire"
 import { decodedLength, KeyForm, PAIR_BYTES, type PairWriter, rawExpiry, rawValueEnd } from "@reefkv/wire/internal"
+import { PageFill } from "../region/PageFill.ts"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused, Walk } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
@@ -45,10 +46,16 @@ abstract class RangeWalk implements Walk {
     return Number.POSITIVE_INFINITY
   }
 
+  /** The step must end, although it may read more entries. */
+  protected get isSliceFull(): boolean {
+    return false
+  }
+
   step(view: ReadView, entries: number): number {
     let seen = 0
     // An engine reads ahead up to the limit. So the first scan is short, and each one after expired entries is twice as long.
-    while (!this.over && seen < entries) seen += this.scan(view, Math.min(entries - seen, this.wanted + seen))
+    while (!this.over && seen < entries && !this.isSliceFull)
+      seen += this.scan(view, Math.min(entries - seen, this.wanted + seen))
     return seen
   }
 
@@ -74,12 +81,12 @@ abstract class RangeWalk implements Walk {
         const valueEnd = rawValueEnd(api, row.values, row.valueStart, row.valueEnd)
         if (isExpired(rawExpiry(row.values, valueEnd, row.valueEnd), this.nowSeconds)) return true
         stopped = !this.take(row, this.keyOnly ? row.valueStart : valueEnd)
-        return !stopped
+        return !stopped && !this.isSliceFull
       }
     )
     const last = seen === 0 ? undefined : at.key()
     // Nothing lies before the empty key, and as an end it would stand for no end at all.
-    this.over = stopped || seen < entries || (this.reverse && last?.length === 0)
+    this.over = stopped || (seen < entries && !this.isSliceFull) || (this.reverse && last?.length === 0)
     if (last !== undefined) {
       if (this.reverse) this.end = last
       else this.start = nextKey(last)
@@ -90,11 +97,12 @@ abstract class RangeWalk implements Walk {
 
 /**
  * Collects at most `limit` live pairs. A client takes fewer pairs than its limit as the end of the region, so nothing but
- * `limit` may cut the result short: where a bound of ours would, the walk is refused instead.
+ * `limit` and the client's own `PageLimit` may cut the result short: where a bound of ours would, the walk is refused instead.
  */
 export class PairWalk extends RangeWalk {
   private readonly pairs: PairWriter
   private readonly budget: ReplyBudget
+  private readonly fill: PageFill
   private readonly limit: number
   private left: number
 
@@ -105,13 +113,15 @@ export class PairWalk extends RangeWalk {
     range: KeyRange,
     options: { readonly reverse: boolean; readonly keyOnly: boolean; readonly limit: number },
     budget: ReplyBudget,
-    pairs: PairWriter
+    pairs: PairWriter,
+    fill: PageFill = new PageFill()
   ) {
     super(config, nowSeconds, cf, range, options)
     this.limit = options.limit
     this.left = Math.min(options.limit, config.scanPairsMax)
     this.budget = budget
     this.pairs = pairs
+    this.fill = fill
     this.over = options.limit === 0
   }
 
@@ -120,11 +130,15 @@ export class PairWalk extends RangeWalk {
     return Math.max(1, this.left)
   }
 
+  protected override get isSliceFull(): boolean {
+    return this.budget.isSliceFull
+  }
+
   override step(view: ReadView, entries: number): number {
     const seen = super.step(view, entries)
     // The engine may overwrite the values before the next step.
     if (this.refusal === undefined) this.pairs.copyPending()
-    return seen
+    return this.budget.endSlice() ? entries : seen
   }
 
   protected take({ keyEnd, keyStart, keys, valueStart, values }: RowCursor, valueEnd: number): boolean {
@@ -136,13 +150,16 @@ export class PairWalk extends RangeWalk {
     }
     const form = this.config.apiVersion === "V2" ? KeyForm.memcomparable : KeyForm.plain
     const keyLength = form === KeyForm.plain ? keyEnd - keyStart : decodedLength(keys, keyStart, keyEnd)
-    if (!this.budget.takeBytes(PAIR_BYTES + keyLength + valueEnd - valueStart)) {
+    const bytes = PAIR_BYTES + keyLength + valueEnd - valueStart
+    if (!this.budget.takeBytes(bytes)) {
       this.refusal = this.budget.refusal
       return false
     }
     this.pairs.setValue(this.pairs.addKey(form, keys, keyStart, keyLength), values, valueStart, valueEnd)
+    this.pairs.copyIfLarge()
     this.left--
-    return this.left > 0 || this.limit > this.config.scanPairsMax
+    this.fill.add(bytes)
+    return !this.fill.isFull && (this.left > 0 || this.limit > this.config.scanPairsMax)
   }
 }
 

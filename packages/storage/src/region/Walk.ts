@@ -13,7 +13,7 @@ export interface Walk {
   readonly refusal: Refused | undefined
   /**
    * Reads at most `entries` entries (1 or more) and returns how many. Throws EngineError, or WireError for an entry that
-   * is not of this store's API version.
+   * is not of this store's API version. A walk that has read enough bytes for one slice returns `entries`.
    */
   step(view: ReadView, entries: number): number
   /** For a walk whose reply can say where to go on: it ends at its next key, unless it has read none. */

@@ -6,6 +6,7 @@ import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { readerOfKeys } from "../mvcc/PagedReader.ts"
 import { findKey, type MvccRead, readOf } from "../mvcc/read.ts"
+import { PageFill } from "../region/PageFill.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
 
@@ -16,7 +17,7 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
   needs: ({ keys }) => ({ right: "read", keys }),
   regionError: (error) => BatchGetResponse.create({ regionError: error }),
   refused: (abort) => BatchGetResponse.create(failedPairs(kvrpcpb.KeyError.create({ abort }))),
-  plan: ({ context, keys: users, needCommitTs, version }, env, reservation) => {
+  plan: ({ context, keys: users, needCommitTs, page, version }, env, reservation) => {
     const refusal = refusalOfRead(env, context, users, version)
     if (refusal !== undefined) return { type: "answer", reply: BatchGetResponse.create(failedPairs(refusal)) }
     const keys = users.map(mvccKey)
@@ -26,7 +27,8 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
       keys: keys.map(({ stored }) => stored),
       reply: (view) => {
         const reader = readerOfKeys(view, keys)
-        const reply = new FoundPairs(new ReplyBudget(env.config.replyMaxBytes, reservation))
+        const fill = new PageFill(page)
+        const reply = new FoundPairs(new ReplyBudget(env.config.replyMaxBytes, reservation), fill)
         let read: MvccRead | undefined
         const add = (key: MvccKey): boolean => {
           read ??= readOf(context, version, needCommitTs)
@@ -38,11 +40,14 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
             : reply.addPut(view, key, found.write, commitTs)
         }
         const addError = (error: kvrpcpb.KeyError) => reply.add(KvPair.create({ error }))
-        if (keys.every((key) => orKeyError(() => add(key), addError))) reply.readValues(view)
-        const { pairs, refusal: tooLarge } = reply
-        return BatchGetResponse.create(
-          tooLarge === undefined ? { pairs } : { regionError: regionError.otherRegionError(tooLarge.refused) }
-        )
+        const stoppedAt = keys.findIndex((key) => !orKeyError(() => add(key), addError))
+        reply.readValues(view)
+        const { lastKey, pairs, refusal: tooLarge } = reply
+        if (tooLarge !== undefined)
+          return BatchGetResponse.create({ regionError: regionError.otherRegionError(tooLarge.refused) })
+        if (!fill.isFull) return BatchGetResponse.create({ pairs })
+        const last = lastKey === undefined ? stoppedAt : keys.indexOf(lastKey)
+        return BatchGetResponse.create({ pairs, cut: { keys: last < 0 ? keys.length : last + 1 } })
       }
     }
   }

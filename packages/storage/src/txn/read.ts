@@ -20,6 +20,7 @@ import { MvccReader } from "../mvcc/MvccReader.ts"
 import { readerOfKeys } from "../mvcc/PagedReader.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { findKey, type MvccRead, readOf } from "../mvcc/read.ts"
+import { PageFill } from "../region/PageFill.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { refusalOfRead } from "./checks.ts"
 import { planScan } from "./scan.ts"
@@ -35,6 +36,7 @@ const failed = (error: kvrpcpb.KeyError): kvrpcpb.ReadResponse => ReadResponse.c
 interface Reply extends kvrpcpb.ReadResponse {
   readonly values: Array<Uint8Array>
   readonly absent: Array<number>
+  cut: kvrpcpb.PageCut | undefined
 }
 
 export const kvRead: Command<kvrpcpb.ReadRequest, kvrpcpb.ReadResponse> = {
@@ -89,7 +91,7 @@ const answer = (
   reservation: Reservation | undefined
 ): kvrpcpb.ReadResponse => {
   checkForm(request)
-  const { context, endKey, keys, limit, reverse, rowPrefix, startKey } = request
+  const { context, endKey, keys, limit, page, reverse, rowPrefix, startKey } = request
   // It comes before the look at the leases, so no later leader can have committed below it.
   const version = request.version === 0n ? store.timestamp() : request.version
   if (version === undefined) return declined
@@ -98,18 +100,28 @@ const answer = (
   if (refusal !== undefined) return failed(refusal)
   const read = readOf(context, version)
   const budget = new ReplyBudget(env.config.replyMaxBytes, reservation)
-  const reply: Reply = { regionError: undefined, error: undefined, version, pairs: [], values: [], absent: [] }
+  const reply: Reply = {
+    regionError: undefined,
+    error: undefined,
+    version,
+    pairs: [],
+    values: [],
+    absent: [],
+    cut: undefined
+  }
   if (limit > 0) {
-    const pairs = new ReplyPairs(budget, reverse ? "reverse" : "forward", PairsField.read)
+    const pairs = new ReplyPairs(budget, reverse ? "reverse" : "forward", PairsField.read, page)
     const scan = planScan(ScanRequest.create({ context, startKey, endKey, limit, reverse, version }), env, pairs)
     if (scan.type === "answer") return ReadResponse.create({ error: scan.reply.error })
     if (scan.type !== "walk" || !store.walk(scan, version) || pairs.hasErrors) return declined
     withEncodedList(reply, "pairs", pairs.list())
+    reply.cut = pairs.fill.cut
   }
-  if (addValues(reply, keys, store, read, budget) && rowPrefix.length > 0) {
+  const fill = new PageFill(page)
+  if (addValues(reply, keys, store, read, new FoundPairs(budget, fill)) && !fill.isFull && rowPrefix.length > 0) {
     const rows = rowKeysOf(request, reply)
     if (rows.length > 0 && refusalOfRead(env, context, rows, version) === undefined)
-      addValues(reply, rows, store, read, budget)
+      addValues(reply, rows, store, read, new FoundPairs(budget, fill))
   }
   return reply
 }
@@ -123,7 +135,7 @@ const addValues = (
   users: ReadonlyArray<Uint8Array>,
   store: LeaseReads,
   read: MvccRead,
-  budget: ReplyBudget
+  found: FoundPairs
 ): boolean => {
   const keys: Array<MvccKey> = []
   for (let i = 0; i < users.length; i++) keys.push(mvccKey(users[i]!))
@@ -134,20 +146,19 @@ const addValues = (
   // The engine keeps the versions of keys at their second read. A transaction's single key is kept at once, for its commit.
   const isKept = count === 1 && reply.values.length === 0 && read.ts !== TIMESTAMP_MAX
   const reader = isKept ? new MvccReader(view) : readerOfKeys(view, count < keys.length ? keys.slice(0, count) : keys)
-  const found = new FoundPairs(budget)
   try {
-    for (let i = 0; i < count; i++) if (!addValue(found, reader, keys[i]!, read)) return false
+    for (let i = 0; i < count; i++) if (!addValue(found, reader, keys[i]!, read)) break
   } catch (error) {
     if (error instanceof KeyFailure) return false
     throw error
   }
   if (!found.readValues(view)) return false
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < found.pairs.length; i++) {
     const pair = found.pairs[i]!
     if (pair === absentPair) reply.absent.push(reply.values.length)
     reply.values.push(pair.value)
   }
-  return count === keys.length
+  return found.pairs.length === keys.length
 }
 
 const absentPair = KvPair.create()

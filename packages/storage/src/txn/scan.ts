@@ -1,12 +1,13 @@
 /**
  * KvScan: `[startKey, endKey)`; with `reverse`, startKey is the upper bound (exclusive), endKey the lower one (inclusive), and
- * pairs come in descending order. Fewer pairs than `limit` mean that the region has no more.
+ * pairs come in descending order. Fewer pairs than `limit` mean that the region has no more, unless the request has a
+ * `PageLimit` and the reply a `PageCut`.
  *
  * With `countLimit`, which is ReefKV's own, the same walk counts the keys (KeyCount.ts).
  */
 
 import { kvrpcpb, services, toRegionBound } from "@reefkv/wire"
-import { withEncodedList } from "@reefkv/wire/internal"
+import { PairsField, releasePairs, withEncodedList } from "@reefkv/wire/internal"
 import type { Command, Environment, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { KeyCount } from "../mvcc/KeyCount.ts"
@@ -34,8 +35,11 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
   refused: (abort) => ScanResponse.create(failedPairs(kvrpcpb.KeyError.create({ abort }))),
   plan: (request, env, reservation) => {
     const budget = new ReplyBudget(env.config.replyMaxBytes, reservation)
-    return planScan(request, env, new ReplyPairs(budget, request.reverse ? "reverse" : "forward"))
-  }
+    const direction = request.reverse ? "reverse" : "forward"
+    const page = request.countLimit > 0 ? undefined : request.page
+    return planScan(request, env, new ReplyPairs(budget, direction, PairsField.scan, page))
+  },
+  onSent: releasePairs
 }
 
 /** The walk adds its pairs to `reply`. */
@@ -73,7 +77,12 @@ export const planScan = (
         const options = { keyOnly, limit, reverse, sampleStep, isShown: filters.get(request), count, onSummarized }
         return new ScanWalk(read, range, options, reply, env.summary.forScan(id))
       },
-      reply: () => withEncodedList(ScanResponse.create({ counted: count?.reply, showsReadable }), "pairs", reply.list())
+      reply: () =>
+        withEncodedList(
+          ScanResponse.create({ counted: count?.reply, showsReadable, cut: reply.fill.cut }),
+          "pairs",
+          reply.list()
+        )
     }
   }, refuse)
 }

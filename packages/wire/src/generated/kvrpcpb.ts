@@ -356,6 +356,8 @@ export interface ScanRequest {
   countLimit: number
   /** ReefKV's own: a scan of the expiry entries shows those that the client may read, not only those that it may delete. */
   showsReadable: boolean
+  /** ReefKV's own. A count ignores it. */
+  page: PageLimit | undefined
 }
 
 function makeScanRequest(partial: Partial<ScanRequest> = {}): ScanRequest {
@@ -369,11 +371,18 @@ function makeScanRequest(partial: Partial<ScanRequest> = {}): ScanRequest {
     endKey: partial.endKey ?? EMPTY,
     sampleStep: partial.sampleStep ?? 0,
     countLimit: partial.countLimit ?? 0,
-    showsReadable: partial.showsReadable ?? false
+    showsReadable: partial.showsReadable ?? false,
+    page: partial.page
   }
 }
 
 export function writeScanRequest(m: ScanRequest, w: Writer): void {
+  if (m.page !== undefined) {
+    const start = w.mark()
+    writePageLimit(m.page, w)
+    w.lengthSince(start)
+    w.tag(8018)
+  }
   if (m.showsReadable) {
     w.bool(m.showsReadable)
     w.tag(8008)
@@ -429,7 +438,8 @@ export function readScanRequest(r: Reader, end: number): ScanRequest {
     endKey: EMPTY,
     sampleStep: 0,
     countLimit: 0,
-    showsReadable: false
+    showsReadable: false,
+    page: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -467,8 +477,14 @@ export function readScanRequest(r: Reader, end: number): ScanRequest {
       case 8008:
         m.showsReadable = r.bool()
         break
+      case 8018: {
+        const to = r.enter()
+        m.page = readPageLimit(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.ScanRequest", [1, 2, 3, 4, 5, 6, 7, 8, 1000, 1001])
+        r.unknown(tag, "kvrpcpb.ScanRequest", [1, 2, 3, 4, 5, 6, 7, 8, 1000, 1001, 1002])
     }
   }
   return m
@@ -479,6 +495,94 @@ export const ScanRequest: Codec<ScanRequest> = {
   create: makeScanRequest,
   encode: writeScanRequest,
   decode: readScanRequest
+}
+
+/**
+ * ReefKV's own: the reply may end early, with the row that brings it to about this size. 0 is no limit. A store that does not know
+ * it answers in full.
+ */
+export interface PageLimit {
+  bytes: number
+}
+
+function makePageLimit(partial: Partial<PageLimit> = {}): PageLimit {
+  return {
+    bytes: partial.bytes ?? 0
+  }
+}
+
+export function writePageLimit(m: PageLimit, w: Writer): void {
+  if (m.bytes !== 0) {
+    w.uint32(m.bytes)
+    w.tag(8)
+  }
+}
+
+export function readPageLimit(r: Reader, end: number): PageLimit {
+  const m: PageLimit = {
+    bytes: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.bytes = r.uint32()
+        break
+      default:
+        r.unknown(tag, "kvrpcpb.PageLimit", [1])
+    }
+  }
+  return m
+}
+
+export const PageLimit: Codec<PageLimit> = {
+  name: "kvrpcpb.PageLimit",
+  create: makePageLimit,
+  encode: writePageLimit,
+  decode: readPageLimit
+}
+
+/** ReefKV's own, and only in the answer to a PageLimit: the reply has reached that size. A scan continues behind its last pair. */
+export interface PageCut {
+  /** For a batch get: the reply covers only this many of the request's first keys, and at least one. */
+  keys: number
+}
+
+function makePageCut(partial: Partial<PageCut> = {}): PageCut {
+  return {
+    keys: partial.keys ?? 0
+  }
+}
+
+export function writePageCut(m: PageCut, w: Writer): void {
+  if (m.keys !== 0) {
+    w.uint32(m.keys)
+    w.tag(8)
+  }
+}
+
+export function readPageCut(r: Reader, end: number): PageCut {
+  const m: PageCut = {
+    keys: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.keys = r.uint32()
+        break
+      default:
+        r.unknown(tag, "kvrpcpb.PageCut", [1])
+    }
+  }
+  return m
+}
+
+export const PageCut: Codec<PageCut> = {
+  name: "kvrpcpb.PageCut",
+  create: makePageCut,
+  encode: writePageCut,
+  decode: readPageCut
 }
 
 /** ReefKV's own: keys, a range, and the rows that entries name. The store finds their regions itself. */
@@ -497,6 +601,8 @@ export interface ReadRequest {
    * or without a range the first key.
    */
   rowPrefix: Uint8Array
+  /** It applies to the pairs, and once more to the values. */
+  page: PageLimit | undefined
 }
 
 function makeReadRequest(partial: Partial<ReadRequest> = {}): ReadRequest {
@@ -508,11 +614,18 @@ function makeReadRequest(partial: Partial<ReadRequest> = {}): ReadRequest {
     endKey: partial.endKey ?? EMPTY,
     limit: partial.limit ?? 0,
     reverse: partial.reverse ?? false,
-    rowPrefix: partial.rowPrefix ?? EMPTY
+    rowPrefix: partial.rowPrefix ?? EMPTY,
+    page: partial.page
   }
 }
 
 export function writeReadRequest(m: ReadRequest, w: Writer): void {
+  if (m.page !== undefined) {
+    const start = w.mark()
+    writePageLimit(m.page, w)
+    w.lengthSince(start)
+    w.tag(74)
+  }
   if (m.rowPrefix.length > 0) {
     w.bytes(m.rowPrefix)
     w.tag(66)
@@ -558,7 +671,8 @@ export function readReadRequest(r: Reader, end: number): ReadRequest {
     endKey: EMPTY,
     limit: 0,
     reverse: false,
-    rowPrefix: EMPTY
+    rowPrefix: EMPTY,
+    page: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -590,8 +704,14 @@ export function readReadRequest(r: Reader, end: number): ReadRequest {
       case 66:
         m.rowPrefix = r.bytes()
         break
+      case 74: {
+        const to = r.enter()
+        m.page = readPageLimit(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.ReadRequest", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "kvrpcpb.ReadRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9])
     }
   }
   return m
@@ -615,6 +735,8 @@ export interface ReadResponse {
   values: Uint8Array[]
   /** The places in `values` of the keys that do not exist. */
   absent: number[]
+  /** For the pairs. */
+  cut: PageCut | undefined
 }
 
 function makeReadResponse(partial: Partial<ReadResponse> = {}): ReadResponse {
@@ -624,11 +746,18 @@ function makeReadResponse(partial: Partial<ReadResponse> = {}): ReadResponse {
     version: partial.version ?? 0n,
     pairs: partial.pairs ?? [],
     values: partial.values ?? [],
-    absent: partial.absent ?? []
+    absent: partial.absent ?? [],
+    cut: partial.cut
   }
 }
 
 export function writeReadResponse(m: ReadResponse, w: Writer): void {
+  if (m.cut !== undefined) {
+    const start = w.mark()
+    writePageCut(m.cut, w)
+    w.lengthSince(start)
+    w.tag(58)
+  }
   if (m.absent.length > 0) {
     const list = w.mark()
     for (let i = m.absent.length - 1; i >= 0; i--) w.uint32(m.absent[i]!)
@@ -674,7 +803,8 @@ export function readReadResponse(r: Reader, end: number): ReadResponse {
     version: 0n,
     pairs: [],
     values: [],
-    absent: []
+    absent: [],
+    cut: undefined
   }
   let parts: ListParts | undefined
   while (r.pos < end) {
@@ -716,8 +846,14 @@ export function readReadResponse(r: Reader, end: number): ReadResponse {
         r.leavePacked(to)
         break
       }
+      case 58: {
+        const to = r.enter()
+        m.cut = readPageCut(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.ReadResponse", [1, 2, 3, 4, 5, 6])
+        r.unknown(tag, "kvrpcpb.ReadResponse", [1, 2, 3, 4, 5, 6, 7])
     }
   }
   return parts === undefined ? m : withEncodedList(m, "pairs", parts.finish(r.buffer, 4, readKvPair))
@@ -804,6 +940,8 @@ export interface ScanResponse {
   counted: ScanCount | undefined
   /** ReefKV's own: the store has followed `shows_readable`. */
   showsReadable: boolean
+  /** ReefKV's own. */
+  cut: PageCut | undefined
 }
 
 function makeScanResponse(partial: Partial<ScanResponse> = {}): ScanResponse {
@@ -812,11 +950,18 @@ function makeScanResponse(partial: Partial<ScanResponse> = {}): ScanResponse {
     pairs: partial.pairs ?? [],
     error: partial.error,
     counted: partial.counted,
-    showsReadable: partial.showsReadable ?? false
+    showsReadable: partial.showsReadable ?? false,
+    cut: partial.cut
   }
 }
 
 export function writeScanResponse(m: ScanResponse, w: Writer): void {
+  if (m.cut !== undefined) {
+    const start = w.mark()
+    writePageCut(m.cut, w)
+    w.lengthSince(start)
+    w.tag(8018)
+  }
   if (m.showsReadable) {
     w.bool(m.showsReadable)
     w.tag(8008)
@@ -857,7 +1002,8 @@ export function readScanResponse(r: Reader, end: number): ScanResponse {
     pairs: [],
     error: undefined,
     counted: undefined,
-    showsReadable: false
+    showsReadable: false,
+    cut: undefined
   }
   let parts: ListParts | undefined
   while (r.pos < end) {
@@ -893,8 +1039,14 @@ export function readScanResponse(r: Reader, end: number): ScanResponse {
       case 8008:
         m.showsReadable = r.bool()
         break
+      case 8018: {
+        const to = r.enter()
+        m.cut = readPageCut(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.ScanResponse", [1, 2, 3, 1000, 1001])
+        r.unknown(tag, "kvrpcpb.ScanResponse", [1, 2, 3, 1000, 1001, 1002])
     }
   }
   return parts === undefined ? m : withEncodedList(m, "pairs", parts.finish(r.buffer, 2, readKvPair))
@@ -3028,6 +3180,8 @@ export interface BatchGetRequest {
   keys: Uint8Array[]
   version: bigint
   needCommitTs: boolean
+  /** ReefKV's own. */
+  page: PageLimit | undefined
 }
 
 function makeBatchGetRequest(partial: Partial<BatchGetRequest> = {}): BatchGetRequest {
@@ -3035,11 +3189,18 @@ function makeBatchGetRequest(partial: Partial<BatchGetRequest> = {}): BatchGetRe
     context: partial.context,
     keys: partial.keys ?? [],
     version: partial.version ?? 0n,
-    needCommitTs: partial.needCommitTs ?? false
+    needCommitTs: partial.needCommitTs ?? false,
+    page: partial.page
   }
 }
 
 export function writeBatchGetRequest(m: BatchGetRequest, w: Writer): void {
+  if (m.page !== undefined) {
+    const start = w.mark()
+    writePageLimit(m.page, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   if (m.needCommitTs) {
     w.bool(m.needCommitTs)
     w.tag(32)
@@ -3065,7 +3226,8 @@ export function readBatchGetRequest(r: Reader, end: number): BatchGetRequest {
     context: undefined,
     keys: [],
     version: 0n,
-    needCommitTs: false
+    needCommitTs: false,
+    page: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -3085,8 +3247,14 @@ export function readBatchGetRequest(r: Reader, end: number): BatchGetRequest {
       case 32:
         m.needCommitTs = r.bool()
         break
+      case 8002: {
+        const to = r.enter()
+        m.page = readPageLimit(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.BatchGetRequest", [1, 2, 3, 4])
+        r.unknown(tag, "kvrpcpb.BatchGetRequest", [1, 2, 3, 4, 1000])
     }
   }
   return m
@@ -3104,6 +3272,8 @@ export interface BatchGetResponse {
   pairs: KvPair[]
   execDetailsV2: ExecDetailsV2 | undefined
   error: KeyError | undefined
+  /** ReefKV's own. */
+  cut: PageCut | undefined
 }
 
 function makeBatchGetResponse(partial: Partial<BatchGetResponse> = {}): BatchGetResponse {
@@ -3111,11 +3281,18 @@ function makeBatchGetResponse(partial: Partial<BatchGetResponse> = {}): BatchGet
     regionError: partial.regionError,
     pairs: partial.pairs ?? [],
     execDetailsV2: partial.execDetailsV2,
-    error: partial.error
+    error: partial.error,
+    cut: partial.cut
   }
 }
 
 export function writeBatchGetResponse(m: BatchGetResponse, w: Writer): void {
+  if (m.cut !== undefined) {
+    const start = w.mark()
+    writePageCut(m.cut, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   if (m.error !== undefined) {
     const start = w.mark()
     writeKeyError(m.error, w)
@@ -3147,7 +3324,8 @@ export function readBatchGetResponse(r: Reader, end: number): BatchGetResponse {
     regionError: undefined,
     pairs: [],
     execDetailsV2: undefined,
-    error: undefined
+    error: undefined,
+    cut: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -3176,8 +3354,14 @@ export function readBatchGetResponse(r: Reader, end: number): BatchGetResponse {
         r.leave(to)
         break
       }
+      case 8002: {
+        const to = r.enter()
+        m.cut = readPageCut(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.BatchGetResponse", [1, 2, 4, 5])
+        r.unknown(tag, "kvrpcpb.BatchGetResponse", [1, 2, 4, 5, 1000])
     }
   }
   return m
@@ -4395,17 +4579,26 @@ export interface RawBatchGetRequest {
   context: Context | undefined
   keys: Uint8Array[]
   cf: string
+  /** ReefKV's own. */
+  page: PageLimit | undefined
 }
 
 function makeRawBatchGetRequest(partial: Partial<RawBatchGetRequest> = {}): RawBatchGetRequest {
   return {
     context: partial.context,
     keys: partial.keys ?? [],
-    cf: partial.cf ?? ""
+    cf: partial.cf ?? "",
+    page: partial.page
   }
 }
 
 export function writeRawBatchGetRequest(m: RawBatchGetRequest, w: Writer): void {
+  if (m.page !== undefined) {
+    const start = w.mark()
+    writePageLimit(m.page, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   if (m.cf !== "") {
     w.string(m.cf)
     w.tag(26)
@@ -4426,7 +4619,8 @@ export function readRawBatchGetRequest(r: Reader, end: number): RawBatchGetReque
   const m: RawBatchGetRequest = {
     context: undefined,
     keys: [],
-    cf: ""
+    cf: "",
+    page: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -4443,8 +4637,14 @@ export function readRawBatchGetRequest(r: Reader, end: number): RawBatchGetReque
       case 26:
         m.cf = r.string()
         break
+      case 8002: {
+        const to = r.enter()
+        m.page = readPageLimit(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.RawBatchGetRequest", [1, 2, 3])
+        r.unknown(tag, "kvrpcpb.RawBatchGetRequest", [1, 2, 3, 1000])
     }
   }
   return m
@@ -4460,16 +4660,25 @@ export const RawBatchGetRequest: Codec<RawBatchGetRequest> = {
 export interface RawBatchGetResponse {
   regionError: errorpb.Error | undefined
   pairs: KvPair[]
+  /** ReefKV's own. */
+  cut: PageCut | undefined
 }
 
 function makeRawBatchGetResponse(partial: Partial<RawBatchGetResponse> = {}): RawBatchGetResponse {
   return {
     regionError: partial.regionError,
-    pairs: partial.pairs ?? []
+    pairs: partial.pairs ?? [],
+    cut: partial.cut
   }
 }
 
 export function writeRawBatchGetResponse(m: RawBatchGetResponse, w: Writer): void {
+  if (m.cut !== undefined) {
+    const start = w.mark()
+    writePageCut(m.cut, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   for (let i = m.pairs.length - 1; i >= 0; i--) {
     const start = w.mark()
     writeKvPair(m.pairs[i]!, w)
@@ -4487,7 +4696,8 @@ export function writeRawBatchGetResponse(m: RawBatchGetResponse, w: Writer): voi
 export function readRawBatchGetResponse(r: Reader, end: number): RawBatchGetResponse {
   const m: RawBatchGetResponse = {
     regionError: undefined,
-    pairs: []
+    pairs: [],
+    cut: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -4504,8 +4714,14 @@ export function readRawBatchGetResponse(r: Reader, end: number): RawBatchGetResp
         r.leave(to)
         break
       }
+      case 8002: {
+        const to = r.enter()
+        m.cut = readPageCut(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.RawBatchGetResponse", [1, 2])
+        r.unknown(tag, "kvrpcpb.RawBatchGetResponse", [1, 2, 1000])
     }
   }
   return m
@@ -5108,6 +5324,8 @@ export interface RawScanRequest {
   cf: string
   reverse: boolean
   endKey: Uint8Array
+  /** ReefKV's own. */
+  page: PageLimit | undefined
 }
 
 function makeRawScanRequest(partial: Partial<RawScanRequest> = {}): RawScanRequest {
@@ -5118,11 +5336,18 @@ function makeRawScanRequest(partial: Partial<RawScanRequest> = {}): RawScanReque
     keyOnly: partial.keyOnly ?? false,
     cf: partial.cf ?? "",
     reverse: partial.reverse ?? false,
-    endKey: partial.endKey ?? EMPTY
+    endKey: partial.endKey ?? EMPTY,
+    page: partial.page
   }
 }
 
 export function writeRawScanRequest(m: RawScanRequest, w: Writer): void {
+  if (m.page !== undefined) {
+    const start = w.mark()
+    writePageLimit(m.page, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   if (m.endKey.length > 0) {
     w.bytes(m.endKey)
     w.tag(58)
@@ -5163,7 +5388,8 @@ export function readRawScanRequest(r: Reader, end: number): RawScanRequest {
     keyOnly: false,
     cf: "",
     reverse: false,
-    endKey: EMPTY
+    endKey: EMPTY,
+    page: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -5192,8 +5418,14 @@ export function readRawScanRequest(r: Reader, end: number): RawScanRequest {
       case 58:
         m.endKey = r.bytes()
         break
+      case 8002: {
+        const to = r.enter()
+        m.page = readPageLimit(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.RawScanRequest", [1, 2, 3, 4, 5, 6, 7])
+        r.unknown(tag, "kvrpcpb.RawScanRequest", [1, 2, 3, 4, 5, 6, 7, 1000])
     }
   }
   return m
@@ -5209,16 +5441,25 @@ export const RawScanRequest: Codec<RawScanRequest> = {
 export interface RawScanResponse {
   regionError: errorpb.Error | undefined
   kvs: KvPair[]
+  /** ReefKV's own. */
+  cut: PageCut | undefined
 }
 
 function makeRawScanResponse(partial: Partial<RawScanResponse> = {}): RawScanResponse {
   return {
     regionError: partial.regionError,
-    kvs: partial.kvs ?? []
+    kvs: partial.kvs ?? [],
+    cut: partial.cut
   }
 }
 
 export function writeRawScanResponse(m: RawScanResponse, w: Writer): void {
+  if (m.cut !== undefined) {
+    const start = w.mark()
+    writePageCut(m.cut, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   const encoded = encodedListOf(m)
   if (encoded?.fieldNumber === 2) w.raw(encoded.bytes)
   else {
@@ -5240,7 +5481,8 @@ export function writeRawScanResponse(m: RawScanResponse, w: Writer): void {
 export function readRawScanResponse(r: Reader, end: number): RawScanResponse {
   const m: RawScanResponse = {
     regionError: undefined,
-    kvs: []
+    kvs: [],
+    cut: undefined
   }
   let parts: ListParts | undefined
   while (r.pos < end) {
@@ -5261,8 +5503,14 @@ export function readRawScanResponse(r: Reader, end: number): RawScanResponse {
         parts.add(start, to)
         break
       }
+      case 8002: {
+        const to = r.enter()
+        m.cut = readPageCut(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "kvrpcpb.RawScanResponse", [1, 2])
+        r.unknown(tag, "kvrpcpb.RawScanResponse", [1, 2, 1000])
     }
   }
   return parts === undefined ? m : withEncodedList(m, "kvs", parts.finish(r.buffer, 2, readKvPair))

@@ -179,6 +179,8 @@ export const codecs: readonly Codec<object>[] = [
   kvrpcpb.GetRequest,
   kvrpcpb.GetResponse,
   kvrpcpb.ScanRequest,
+  kvrpcpb.PageLimit,
+  kvrpcpb.PageCut,
   kvrpcpb.ReadRequest,
   kvrpcpb.ReadResponse,
   kvrpcpb.ScanCount,

@@ -6,7 +6,7 @@ import { encode } from "../codec/Codec.ts"
 import { EncodedList, encodedListOf } from "../codec/EncodedList.ts"
 import { EMPTY } from "../codec/Reader.ts"
 import { KvPair, readKvPair } from "../generated/kvrpcpb.ts"
-import { concatAll, copyBytes } from "../keys/copyBytes.ts"
+import { copyBytes } from "../keys/copyBytes.ts"
 import { copyDecoded } from "../keys/memcomparable.ts"
 import { newBytes } from "../keys/slab.ts"
 
@@ -49,6 +49,25 @@ const putHead = (out: Uint8Array, start: number, tag: number, length: number): n
 class WrittenPairs extends EncodedList<KvPair> {}
 
 const releasedBytesMin = 64 * 1024
+/** Pending values keep the engine's buffers alive. The pages of ReefKV's client are smaller, and need only one copy. */
+const pendingBytesMax = 16 * 1024 * 1024
+
+/** A large array has a buffer of its own. */
+const release = ({ buffer, length }: Uint8Array): void => {
+  if (length >= releasedBytesMin && buffer instanceof ArrayBuffer) buffer.transfer(0)
+}
+
+/** Releases each chunk once it is copied, so that a large reply is not in memory twice. An earlier list may be the first one. */
+const joined = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => {
+  const all = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const chunk of chunks) {
+    all.set(chunk, at)
+    at += chunk.length
+    if (chunk !== chunks[0]) release(chunk)
+  }
+  return all
+}
 
 /**
  * Frees the page of a reply that has been encoded for a socket, and that nothing reads afterwards. The next page then gets the same
@@ -56,9 +75,7 @@ const releasedBytesMin = 64 * 1024
  */
 export const releasePairs = (reply: object): void => {
   const list = encodedListOf(reply)
-  if (!(list instanceof WrittenPairs) || list.bytes.length < releasedBytesMin) return
-  const { buffer } = list.bytes
-  if (buffer instanceof ArrayBuffer) buffer.transfer(0)
+  if (list instanceof WrittenPairs) release(list.bytes)
 }
 
 export class PairWriter {
@@ -71,6 +88,7 @@ export class PairWriter {
   /** The arrays with the key and with the value of each pending pair. */
   private sources: Array<Uint8Array> = []
   private numbers: Array<number> = []
+  private pendingValueBytes = 0
 
   constructor(fieldNumber: PairsField) {
     this.fieldNumber = fieldNumber
@@ -91,6 +109,7 @@ export class PairWriter {
     this.sources[2 * pair + 1] = values
     this.numbers[pair * numbersPerPair + valueStartAt] = start
     this.numbers[pair * numbersPerPair + valueLengthAt] = end - start
+    this.pendingValueBytes += end - start
   }
 
   add(pair: KvPair): void {
@@ -102,6 +121,19 @@ export class PairWriter {
       const encoded = encode(KvPair, pair)
       this.setValue(this.addKey(KeyForm.encodedPair, EMPTY, 0, 0), encoded, 0, encoded.length)
     }
+  }
+
+  /** Keeps the first `count` pairs. The others must be pending. */
+  truncate(count: number): void {
+    const pending = count - this.copied
+    this.numbers.length = pending * numbersPerPair
+    this.sources.length = 2 * pending
+    this.count = count
+  }
+
+  /** Call it when all pairs have their values. */
+  copyIfLarge(): void {
+    if (this.pendingValueBytes >= pendingBytesMax) this.copyPending()
   }
 
   copyPending(): void {
@@ -134,12 +166,13 @@ export class PairWriter {
     this.copied = this.count
     this.sources = []
     this.numbers = []
+    this.pendingValueBytes = 0
   }
 
   /** All pairs so far. */
   list(): EncodedList<KvPair> {
     this.copyPending()
-    if (this.chunks.length > 1) this.chunks = [concatAll(this.chunks)]
+    if (this.chunks.length > 1) this.chunks = [joined(this.chunks)]
     return new WrittenPairs(this.chunks[0] ?? EMPTY, this.count, this.fieldNumber, readKvPair)
   }
 

@@ -1,7 +1,7 @@
 /** What a server holds of the memory for replies: a client for each connection, and an account for each call. */
 import type { Budget } from "./Budget.ts"
 import type { Account, Client, ReplyReader } from "./contract.ts"
-import { neverLate, Reservation } from "./Reservation.ts"
+import { neverLate, type ReplyLimit, Reservation } from "./Reservation.ts"
 import type { StallDetector } from "./StallDetector.ts"
 import { Tally } from "./Tally.ts"
 import type { WaitEnd, WaitQueue } from "./WaitQueue.ts"
@@ -68,8 +68,8 @@ export class ReplyAccount implements Account {
     if (bytes !== 0 && !this.isClosed) this.parts.budget.hold(this, bytes)
   }
 
-  reserve(): Reservation {
-    return new Reservation(this, "local", this.parts.budget, this.parts.queue)
+  reserve(limit?: ReplyLimit): Reservation {
+    return new Reservation(this, "local", this.parts.budget, this.parts.queue, limit)
   }
 
   /**

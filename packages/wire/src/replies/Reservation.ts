@@ -10,10 +10,18 @@ import type { WaitEnd, WaitQueue } from "./WaitQueue.ts"
 
 export const neverLate = (): boolean => false
 
+/** Replaces the store's usual limit for the size of one reply. */
+export interface ReplyLimit {
+  readonly bytes: number
+  /** The end of the refusal's text. */
+  readonly advice: string
+}
+
 /** Its owner calls `release`, and in the same event-loop tick `hold` for the bytes that it has to keep. */
 export class Reservation implements Claim {
   readonly account: Account
   readonly isForwarded: boolean
+  readonly limit: ReplyLimit | undefined
   /** The bytes that the budget counts. */
   readonly tally: Tally
   wantedBytes = 0
@@ -25,7 +33,8 @@ export class Reservation implements Claim {
   private takenBytes = 0
   private allowedBytes = 0
 
-  constructor(account: Account, origin: "local" | "forwarded", budget: Budget, queue: WaitQueue) {
+  constructor(account: Account, origin: "local" | "forwarded", budget: Budget, queue: WaitQueue, limit?: ReplyLimit) {
+    this.limit = limit
     this.account = account
     this.isForwarded = origin === "forwarded"
     this.tally = new Tally(account.tally)

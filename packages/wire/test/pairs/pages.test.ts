@@ -162,3 +162,18 @@ test("a large written page is released, but never the frame of a received one", 
   expect(list.bytes).toHaveLength(0)
   expect(received.pairs[0]!.value).toHaveLength(70_000)
 })
+
+test("a large page that is copied in several chunks has all its pairs", () => {
+  const writer = new PairWriter(PairsField.scan)
+  const values = Array.from({ length: 7 }, (_, i) => new Uint8Array(6 * 1024 * 1024).fill(i + 1))
+  for (const value of values) {
+    writer.add(kvrpcpb.KvPair.create({ key: value.subarray(0, 1), value }))
+    writer.copyIfLarge()
+  }
+  // The first six were copied, so their source may change.
+  for (const value of values.slice(0, 6)) value.fill(0)
+  const pairs = writer.list().decode()
+  expect(pairs.map(({ key, value }) => [key[0], value.length, value.at(-1)])).toEqual(
+    values.map(({ length }, i) => [i + 1, length, i + 1])
+  )
+})

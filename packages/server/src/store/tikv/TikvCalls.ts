@@ -5,6 +5,7 @@ import type { RouterService } from "@reefkv/core"
 import type { Call } from "@reefkv/grpc"
 import type { Storage, StorageClocks } from "@reefkv/storage"
 import type { ClusterId, kvrpcpb } from "@reefkv/wire"
+import type { ReplyLimit } from "@reefkv/wire/internal/replies"
 import type { Clients } from "../../access/Clients.ts"
 import type { ForwardTargets } from "./forwarding/ForwardTargets.ts"
 import { noForwardTargets } from "./forwarding/noForwardTargets.ts"
@@ -23,6 +24,8 @@ export interface TikvParts {
   /** Wall-clock time in milliseconds since the epoch, because gRPC deadlines use it. */
   readonly nowMs: () => number
   readonly limits: TikvLimits
+  /** For TiKV's clients. Without it they have the limit of ReefKV's own. */
+  readonly replyLimit?: ReplyLimit | undefined
   /** Without it every client may do everything. */
   readonly clients?: Clients | undefined
   /** Without it no call is forwarded to another store. */

@@ -31,9 +31,10 @@ import { releasePairs, StoreFeature } from "@reefkv/wire/internal"
 import { drainNotice } from "@reefkv/wire/internal/drainNotice"
 import { waitersText } from "@reefkv/wire/internal/replies"
 import type { Client } from "../../access/Client.ts"
+import { isOwnClient, libraryOf } from "./clientKinds.ts"
 import { contextOf, runCommand } from "./commands.ts"
 import { ForwardedCommands } from "./forwarding/ForwardedCommands.ts"
-import { batchReplyForGo, libraryOf } from "./misreadReplies.ts"
+import { batchReplyForGo, markIfTooLarge } from "./misreadReplies.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
 /** While the store is slow, its clients are told so at this interval. Source: tikv `health-feedback-interval`. */
@@ -88,6 +89,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
   private lastAcceptedId = 0
   private readonly wantsNotice: boolean
   private readonly isGoClient: boolean
+  private readonly isOwnClient: boolean
   /** What the client knows about this store's health. */
   private feedbackScore = 1
   private feedbackSentMs = 0
@@ -104,6 +106,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.call = call
     this.wantsNotice = call.metadata(drainHeader) !== undefined
     this.isGoClient = libraryOf(call) === "grpc-go"
+    this.isOwnClient = isOwnClient(call)
     const target = calls.forwardTargetOf(call)
     if (typeof target === "string") this.fail(target, GrpcCode.unavailable)
     else if (target !== undefined) {
@@ -195,7 +198,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     const kind = times.kindOf(command.case)
     kind.batched++
     const deadlineMs = this.calls.deadlineMs(context, undefined)
-    const reservation = this.call.replies?.reserve()
+    const reservation = this.call.replies?.reserve(this.isOwnClient ? undefined : this.calls.parts.replyLimit)
     runCommand(this.calls, command, bytes, deadlineMs, client, reservation, (reply) => {
       reservation?.release()
       times.answered(kind, arrivedMs, reply.value)
@@ -250,6 +253,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     if (this.ended) return
     const bytes = replyBytes(reply.value)
     if (reply.case === "getHealthFeedback") this.isFeedbackAsked = true
+    if (!this.isOwnClient) markIfTooLarge(reply.value)
     this.readyIds.push(id)
     this.ready.push({ cmd: this.isGoClient ? batchReplyForGo(reply) : reply })
     this.readyBytes.push(bytes)

@@ -1,31 +1,24 @@
 /**
- * Replaces the replies that TiKV's clients would misread by errors that they report. All other clients get the original.
+ * Replaces the replies that TiKV's clients would misread by errors that they report. ReefKV's own clients get the original.
  *
  *   reply                              client           what the client would do
  *   UndeterminedResult of a commit     Go               retry, and then report a definite failure
  *   a raw read refused in its pair     Go, Java         return the pair as data, and every key as missing
  *   a raw scan refused in its pair     Rust, Python     return the pair as data
  *   a raw scan with a region error     Python           return nothing for that region
+ *   a reply that is too large          all              retry until they time out
  *
  * client-go reports an undetermined commit only after a failed RPC; only its master branch knows the region error. Python's
  * client has the user agent of Rust's, which needs most region errors to retry. So only those that it cannot retry are replaced.
  *
- * Source: client-go `txnkv/transaction/{commit,prewrite}.go` and `rawkv/rawkv.go`; client-java `RegionStoreClient`;
- * client-rust `src/raw/client.rs`.
+ * Source: client-go `txnkv/transaction/{commit,prewrite}.go` and `rawkv/rawkv.go`; client-java `RegionStoreClient` and
+ * `RegionErrorHandler`; client-rust `src/raw/client.rs` and `src/request/plan.rs`.
  */
 import { type Call, GrpcCode, type Reply } from "@reefkv/grpc"
 import type { BatchReply } from "@reefkv/storage"
-import { errorpb, type kvrpcpb, REPLY_TOO_LARGE } from "@reefkv/wire"
+import { errorpb, kvrpcpb, REPLY_TOO_LARGE } from "@reefkv/wire"
 import { encodedListOf } from "@reefkv/wire/internal"
-
-/** The gRPC library of a client, as its user agent names it. */
-export type GrpcLibrary = "grpc-go" | "grpc-java" | "tonic"
-const libraries: ReadonlyArray<GrpcLibrary> = ["grpc-go", "grpc-java", "tonic"]
-
-export const libraryOf = (call: Call): GrpcLibrary | undefined => {
-  const agent = call.metadata("user-agent")
-  return agent === undefined ? undefined : libraries.find((library) => agent.includes(library))
-}
+import { type GrpcLibrary, isOwnClient, libraryOf } from "./clientKinds.ts"
 
 interface Response {
   readonly regionError?: errorpb.Error | undefined
@@ -74,15 +67,23 @@ const byMethod: ReadonlyMap<string, StatusOf> = new Map([
   ["RawScan", ofRawScan]
 ])
 
+/** RaftEntryTooLarge is the one region error that all of TiKV's clients return at once, with its message. */
+export const markIfTooLarge = (response: object): void => {
+  const { regionError } = response as Response
+  if (regionError?.message.startsWith(REPLY_TOO_LARGE) !== true) return
+  Object.assign(regionError, { raftEntryTooLarge: { regionId: 0, entrySize: 0 } })
+}
+
 /** For a unary call: `reply`, but it fails the call instead of sending a response that the client would misread. */
 export const replyForClient = <Sent>(methodName: string, call: Call, reply: Reply<Sent>): Reply<Sent> => {
+  if (isOwnClient(call)) return reply
   const statusOf = byMethod.get(methodName)
   const library = statusOf && libraryOf(call)
-  if (statusOf === undefined || library === undefined) return reply
   return {
     send: (response) => {
+      markIfTooLarge(response as object)
       // The responses of all methods in `byMethod` have this shape.
-      const status = statusOf(response as Response, library)
+      const status = library && statusOf?.(response as Response, library)
       if (status === undefined) reply.send(response)
       else reply.fail(status.code, status.message)
     },
@@ -106,8 +107,8 @@ export const batchReplyForGo = (reply: BatchReply): BatchReply | undefined => {
       if (message === undefined) return reply
       const regionError = errorpb.Error.create({ message, raftEntryTooLarge: { regionId: 0, entrySize: 0 } })
       return reply.case === "rawBatchGet"
-        ? { case: reply.case, value: { regionError, pairs: [] } }
-        : { case: reply.case, value: { regionError, kvs: [] } }
+        ? { case: reply.case, value: { regionError, pairs: [], cut: undefined } }
+        : { case: reply.case, value: kvrpcpb.RawScanResponse.create({ regionError }) }
     }
     default:
       return reply

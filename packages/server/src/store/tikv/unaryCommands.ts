@@ -6,6 +6,7 @@
 import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
 import { forwardedRead } from "@reefkv/grpc/internal"
 import { type Command, type CommandRequest, everyCommand } from "@reefkv/storage"
+import { isOwnClient } from "./clientKinds.ts"
 import { denialOf } from "./keyAccess.ts"
 import { replyForClient } from "./misreadReplies.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
@@ -19,7 +20,7 @@ const unaryCommand = <Request extends CommandRequest, Response>(
   command: Command<Request, Response>
 ): Binding => {
   const { times } = calls
-  const { clients, clocks, storage, traces } = calls.parts
+  const { clients, clocks, replyLimit, storage, traces } = calls.parts
   const kind = times.kindOf(command.method.name)
   return unary(command.method, (request, plainReply, call) => {
     const reply = replyForClient(command.method.name, call, plainReply)
@@ -52,7 +53,7 @@ const unaryCommand = <Request extends CommandRequest, Response>(
     }
     const trace = traces?.begin(call)
     const deadlineMs = calls.deadlineMs(request.context, call)
-    const reservation = call.replies?.reserve()
+    const reservation = call.replies?.reserve(isOwnClient(call) ? undefined : replyLimit)
     const answer = (response: Response): void => {
       reservation?.release()
       const undone = command.undone?.(response) ?? ""
