@@ -46,11 +46,12 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   const code = codeOf(cause)
   const reason = reasonOf(cause)
   const isUnreadable = isUnreadablePage(cause)
+  const lead = isUnreadable ? `${restartAdvice}the file is damaged: ` : ""
   const detail = cause instanceof Error ? cause.message : String(cause)
   const hint = isSyncFailure(cause) ? syncAdvice : code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : advice[reason]
   return new EngineError({
     reason,
-    message: `${what}: ${detail} (${code})${hint === undefined ? "" : `; ${isUnreadable ? restartAdvice : ""}${hint}`}`,
+    message: `${what}: ${lead}${detail} (${code})${hint === undefined ? "" : `; ${hint}`}`,
     path,
     ...(isUnreadable && { isUnreadable }),
     cause

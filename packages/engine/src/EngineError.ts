@@ -57,9 +57,10 @@ export const isSalvageable = (kind: string | undefined): boolean => !kind || kin
 
 /** Removes the advice that cannot work for a store on this engine. Its Raft log may be on SQLite, whose errors give that advice. */
 export const adviceForEngine = (message: string, kind: string | undefined): string =>
-  isSalvageable(kind)
-    ? message
-    : message.replaceAll(salvageAdvice, "restore a backup. If the store has a directory, keep it")
+  isSalvageable(kind) ? message : withoutSalvageAdvice(message)
+
+export const withoutSalvageAdvice = (message: string): string =>
+  message.replaceAll(salvageAdvice, "restore a backup. If the store has a directory, keep it")
 
 /** Replaces the advice to rejoin, if the message has it. */
 export const asOnlyCopy = (message: string): string => message.replace(rejoinLead, onlyCopyLead)
@@ -92,9 +93,29 @@ export class EngineError extends Data.TaggedError("EngineError")<{
   readonly cause?: unknown
 }> {}
 
-/** The error with `adviceForEngine` applied to its message. */
+/** The corruption that `error` is, or that it wraps. */
+const corruptionIn = (error: unknown): EngineError | undefined => {
+  if (error instanceof EngineError) return isCorruption(error) ? error : undefined
+  return error instanceof Error ? corruptionIn(error.cause) : undefined
+}
+
+/**
+ * The message of an error that ends a store or a process. An error about one row or range has no advice, because it usually halts
+ * only one replica. The default advice holds for every engine, and for a scheduler.
+ */
+export const withFinalAdvice = (
+  message: string,
+  error: unknown,
+  advice = `${rejoinLead}see docs/guide/recovery.md, "Repair damaged files"`
+): string => {
+  const corruption = corruptionIn(error)
+  if (corruption === undefined || message.includes(rejoinLead) || message.includes(onlyCopyLead)) return message
+  return `${message}${corruption.isUnreadable ? ". If the error returns after a restart," : ";"} ${advice}`
+}
+
+/** For an error that ends a store on this engine. */
 export const errorForEngine = (error: EngineError, kind: string | undefined): EngineError => {
-  const message = adviceForEngine(error.message, kind)
+  const message = adviceForEngine(withFinalAdvice(error.message, error, rejoinAdvice), kind)
   if (message === error.message) return error
   const { cause, cf, groupId, isUnreadable, key, path, range, reason } = error
   return new EngineError({ reason, message, path, cf, key, range, groupId, isUnreadable, cause })

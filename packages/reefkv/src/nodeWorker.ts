@@ -1,6 +1,7 @@
 /** The program of the node's thread. It is an entry of the package, and shares its chunks with the command `reefkv`. */
 import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
+import { withFinalAdvice } from "@reefkv/engine/internal"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
 import { BackupSecrets, OnBackupIncomplete } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
@@ -92,6 +93,6 @@ fiber.addObserver((exit) => {
   if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return send({ type: "ended" })
   const error = Cause.squash(exit.cause)
   const isExpected = Cause.hasFails(exit.cause) || Predicate.isTagged(error, "EngineError")
-  const message = isExpected ? messageOf(error) : Cause.pretty(exit.cause)
+  const message = isExpected ? withFinalAdvice(messageOf(error), error) : Cause.pretty(exit.cause)
   send({ type: "ended", failure: { reason: reasonOf(error), code: codeOf(error), message } })
 })

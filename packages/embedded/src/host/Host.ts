@@ -224,12 +224,7 @@ const openError = (
 ): KvError => {
   if (error._tag === "KvError") return error
   const where = directory === undefined ? "the store" : `the store in ${directory}`
-  const why =
-    error._tag === "EngineError"
-      ? embeddedMessage(error, kindOf(engine))
-      : "problems" in error
-        ? error.problems.join("; ")
-        : error.message
+  const why = "problems" in error ? error.problems.join("; ") : embeddedMessage(error, kindOf(engine))
   // A locked directory may become available later; the other errors last until the user changes something.
   const reason = error._tag === "EngineError" && error.reason === "locked" ? "unavailable" : "refused"
   // The scheduler wraps the errors of its engine.

@@ -4,16 +4,16 @@
  */
 
 import type { StoreEvent } from "@reefkv/core"
-import type { EngineError } from "@reefkv/engine"
-import { adviceForEngine, asOnlyCopy, withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import { type EngineError, rejoinAdvice } from "@reefkv/engine"
+import { adviceForEngine, asOnlyCopy, withFinalAdvice, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
 import type { RegionId } from "@reefkv/wire"
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
 import { writeDamageNote } from "../directory/damageNote.ts"
 
 /** The message of an engine's error for a store that is not in a cluster. */
-export const embeddedMessage = ({ message }: EngineError, engineKind: string): string =>
-  adviceForEngine(asOnlyCopy(message), engineKind)
+export const embeddedMessage = (error: { readonly message: string }, engineKind: string): string =>
+  adviceForEngine(asOnlyCopy(withFinalAdvice(error.message, error, rejoinAdvice)), engineKind)
 
 export const codeOfEngine = ({ reason }: EngineError): KvErrorCode | undefined =>
   reason === "corrupt" ? "damaged" : reason === "locked" ? "in-use" : undefined

@@ -22,7 +22,9 @@ export {
   isCorruption,
   isSalvageable,
   restartAdvice,
-  withOnlyCopyAdvice
+  withFinalAdvice,
+  withOnlyCopyAdvice,
+  withoutSalvageAdvice
 } from "../EngineError.ts"
 export { type EngineKind, engineKinds, isEngineKind } from "../engineKinds.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"

@@ -11,6 +11,7 @@ import { constants } from "node:os"
 import { format } from "node:util"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
+import { withFinalAdvice } from "@reefkv/engine/internal"
 import { terminalText } from "@reefkv/wire"
 import { Cause, Console, Effect, Exit, Predicate } from "effect"
 import type { CliError } from "effect/cli"
@@ -108,7 +109,7 @@ export const printFailure = (cause: Cause.Cause<unknown>): number => {
     if (!Predicate.hasProperty(error, "_tag")) continue
     // The command line library has already printed the error and the help text.
     if (error._tag === "ShowHelp") return exitCodes.usage
-    const text = sentence(error)
+    const text = withFinalAdvice(sentence(error), error)
     // Without a message, the command has printed what is wrong.
     if (text !== "") printError(`error: ${indented(terminalText(text))}`)
     if (Predicate.hasProperty(error, "exitCode") && typeof error.exitCode === "number") return error.exitCode
