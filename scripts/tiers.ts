@@ -35,7 +35,7 @@ const offline: ReadonlyArray<string> = [
   "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,restore}/**",
   "packages/reefkv/test/cli/{directoryTools,node*,scaleDown,stuck*,unusedFlags}.system.test.ts",
   "packages/reefkv/test/{commitTrips,namedRights,releases/cluster,releases/nodes,wrongClock}.system.test.ts",
-  "packages/reefkv/test/{salvage/{badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
+  "packages/reefkv/test/{salvage/{advice,badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
 ]
 
 /** Those tests of the hunt that download packages. It gives every other test a network of its own. */

@@ -1,15 +1,15 @@
-/** What can still be read of a damaged RocksDB directory. RocksDB must be able to open it. */
+/** What can still be read of a damaged RocksDB directory. */
 import { join } from "node:path"
 import { type ColumnFamily, EngineError } from "@reefkv/engine"
 import { hasJournalMark } from "@reefkv/engine/internal"
 import { batchesAfter, type Finding, type Remains } from "@reefkv/engine-sqlite/internal/salvage"
 import type { Binding } from "./binding.ts"
 import { readDurableBatch } from "./durableBatch.ts"
-import { useEarlierManifest } from "./earlierManifest.ts"
 import { defaults } from "./options.ts"
 import { readLastBatch } from "./RocksdbJournal.ts"
 import { Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
+import { openStandIn } from "./standIn.ts"
 import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones, type Tombstones } from "./tombstoneRecords.ts"
 
@@ -63,18 +63,17 @@ function* readFamily(rows: Rows, tombstones: Tombstones | undefined, cf: ColumnF
   } while (start !== noBound)
 }
 
-const openRows = (binding: Binding, path: string): Rows => {
-  const undoRepair = useEarlierManifest(path)
-  try {
-    return new Rows(binding, { path, cacheBytes, writeBufferBytes: defaults.writeBufferBytes, readOnly: true })
-  } finally {
-    undoRepair?.()
-  }
-}
-
 export const rocksdbRemains = (binding: Binding, directory: string): Remains => {
   const path = join(directory, dataFolder)
-  const rows = openRows(binding, path)
+  const { writeBufferBytes } = defaults
+  const open = (folder: string) => new Rows(binding, { path: folder, cacheBytes, writeBufferBytes, readOnly: true })
+  const inPlace = unlessDamaged(() => open(path))
+  const standIn = inPlace === undefined ? openStandIn(path, open) : undefined
+  const rows = inPlace ?? standIn!.opened
+  const close = () => {
+    rows.close()
+    standIn?.remove()
+  }
   try {
     const tombstones = unlessDamaged(() => readTombstones(rows))
     const lastBatch = unlessDamaged(() => readLastBatch(rows))
@@ -84,11 +83,11 @@ export const rocksdbRemains = (binding: Binding, directory: string): Remains => 
     return {
       read: (cf) => readFamily(rows, tombstones, cf),
       batches: batchesAfter(path, lastBatch ?? 0),
-      doubt: tombstones === undefined ? "the list of deleted ranges is damaged" : outdated,
-      close: () => rows.close()
+      doubt: standIn?.doubt ?? (tombstones === undefined ? "the list of deleted ranges is damaged" : outdated),
+      close
     }
   } catch (cause) {
-    rows.close()
+    close()
     throw cause
   }
 }

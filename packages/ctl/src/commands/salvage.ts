@@ -1,11 +1,18 @@
 /** `salvage <directory>`: copies what is readable of the damaged database at `--data`. */
 import { runtimeProblem } from "@reefkv/engine"
+import { withoutSalvageAdvice } from "@reefkv/engine/internal"
 import { expandHome } from "@reefkv/process"
 import { apiVersions } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError, onFile } from "../CtlError.ts"
 import { root } from "../root.ts"
+
+/** The errors of an engine advise a salvage, which is no help when the salvage itself has failed. */
+const withoutOwnAdvice = <E extends { readonly message: string }>(error: E): E | CtlError => {
+  const message = withoutSalvageAdvice(error.message)
+  return message === error.message ? error : new CtlError({ message })
+}
 
 export const salvage = Command.make(
   "salvage",
@@ -31,7 +38,7 @@ export const salvage = Command.make(
       data.value,
       directory,
       apiVersions.find((one) => Option.contains(apiVersion, one.toLowerCase()))
-    )
+    ).pipe(Effect.mapError(withoutOwnAdvice))
   })
 ).pipe(
   Command.withDescription(

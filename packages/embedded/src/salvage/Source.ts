@@ -78,8 +78,9 @@ const embeddedVersionOf = ({ read }: Remains): ApiVersion => {
 }
 
 const hasAny = (folder: string, ...names: ReadonlyArray<string>) => names.some((name) => existsSync(join(folder, name)))
-/** The marker of the engine may be damaged too, so the files decide. */
-const isRocksdb = (folder: string): boolean => hasAny(folder, "data/CURRENT")
+/** The marker of the engine may be damaged too, so the files decide. A custom engine has `data.lock`, and may use LevelDB. */
+const isRocksdb = (folder: string): boolean =>
+  hasAny(folder, "raft/pair", "data/pair") || (hasAny(folder, "data/CURRENT") && !hasAny(folder, "data.lock"))
 const isStore = (folder: string): boolean => isRocksdb(folder) || hasAny(folder, "data.db", "raft.db")
 
 /** A store that closes removes its journals and write-ahead logs, and its SQLite files do not need them. */

@@ -1,0 +1,72 @@
+/**
+ * Lets a salvage open RocksDB's tables although CURRENT, the MANIFEST, the OPTIONS file or another table is damaged. RocksDB's own
+ * repair is not in the binding, and would change the source. So a temporary folder gets links to the tables, and small files of its own.
+ */
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join, resolve } from "node:path"
+import { EngineError } from "@reefkv/engine"
+import { readFileSectors } from "@reefkv/engine-sqlite/internal/salvage"
+import { useEarlierManifest } from "./earlierManifest.ts"
+import { manifestOf } from "./manifestOf.ts"
+
+/** The binding needs such a file. Tables name their own compression, so a reader needs no option. */
+const noOptions = '[Version]\nrocksdb_version=9.0.0\noptions_file_version=1.1\n[DBOptions]\n[CFOptions "default"]\n'
+
+export interface StandIn<A> {
+  readonly opened: A
+  /** Why any row may be outdated or missing. */
+  readonly doubt: string | undefined
+  /** Call it after `opened` is closed. */
+  readonly remove: () => void
+}
+
+/** `open` must only read. It throws EngineError if it cannot open a folder. */
+export const openStandIn = <A extends { close(): void }>(source: string, open: (folder: string) => A): StandIn<A> => {
+  const folder = mkdtempSync(join(tmpdir(), "reefkv-salvage-"))
+  const remove = () => rmSync(folder, { recursive: true })
+  const write = (name: string, content: string | Uint8Array) => {
+    // Never write through a link.
+    rmSync(join(folder, name), { force: true })
+    writeFileSync(join(folder, name), content)
+  }
+  const tryOpen = (): A | undefined => {
+    try {
+      return open(folder)
+    } catch (error) {
+      if (error instanceof EngineError && (error.reason === "corrupt" || error.reason === "io")) return undefined
+      throw error
+    }
+  }
+  try {
+    const names = (existsSync(source) ? readdirSync(source) : []).sort(
+      (a, b) => a.length - b.length || (a < b ? -1 : 1)
+    )
+    const matching = (pattern: RegExp) => names.filter((name) => pattern.test(name))
+    for (const name of matching(/^(MANIFEST-\d+|\d+\.(sst|blob))$/))
+      symlinkSync(resolve(source, name), join(folder, name))
+    for (const name of new Set(["OPTIONS-000001", ...matching(/^OPTIONS-\d+$/)])) write(name, noOptions)
+    const current = readFileSectors(join(source, "CURRENT")).bytes.toString("latin1")
+    write("CURRENT", /^MANIFEST-\d+\n$/.test(current) ? current : `${matching(/^MANIFEST-\d+$/).at(-1)}\n`)
+    useEarlierManifest(folder)
+    const opened = tryOpen()
+    if (opened !== undefined) return { opened, doubt: undefined, remove }
+
+    const filesOf = (pattern: RegExp) =>
+      matching(pattern).map((name) => ({ number: Number.parseInt(name, 10), bytes: statSync(join(source, name)).size }))
+    const [tables, blobs] = [filesOf(/^\d+\.sst$/), filesOf(/^\d+\.blob$/)]
+    write("CURRENT", "MANIFEST-000001\n")
+    const readable = tables.filter((table) => {
+      write("MANIFEST-000001", manifestOf([table], blobs))
+      const alone = tryOpen() ?? tryOpen()
+      alone?.close()
+      return alone !== undefined
+    })
+    write("MANIFEST-000001", manifestOf(readable, blobs))
+    const doubt = `RocksDB's MANIFEST or one of its tables is damaged or missing; ${readable.length} of the ${tables.length} tables in the folder were readable`
+    return { opened: open(folder), doubt, remove }
+  } catch (cause) {
+    remove()
+    throw cause
+  }
+}
