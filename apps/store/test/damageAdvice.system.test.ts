@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitReplicated, type Member, startCluster } from "@reefkv/process/testing"
+import { awaitReplicated, freeAddresses, type Member, startCluster } from "@reefkv/process/testing"
 
 const testTimeoutMs = 120_000
 const pageBytes = 4_096
@@ -47,8 +47,10 @@ test(
     expect(await refusalAfter(store, "store/ident", swapFirstCells)).toContain(`keys of raft is corrupt${advice}`)
     expect(await refusalAfter(store, "store/ident", flipValue)).toContain(`checksum does not match${advice}`)
     rmSync(store.directory, { recursive: true })
-    await store.restart()
-    await store.process.waitForLine(/listening on/)
+    // Unlike a node, a store does not take over the address of its predecessor.
+    const [address] = freeAddresses(1)
+    await store.restart({ "server.addr": address })
+    expect(store.address).toBe(address)
   },
   testTimeoutMs
 )
