@@ -110,7 +110,7 @@ export const withFinalAdvice = (
 ): string => {
   const corruption = corruptionIn(error)
   if (corruption === undefined || message.includes(rejoinLead) || message.includes(onlyCopyLead)) return message
-  return `${message}${corruption.isUnreadable ? ". If the error returns after a restart," : ";"} ${advice}`
+  return `${message}; ${corruption.isUnreadable ? restartAdvice : ""}${advice}`
 }
 
 /** For an error that ends a store on this engine. */
