@@ -177,3 +177,20 @@ test("a salvage loses and doubts nothing if each page fails at its first read", 
   for (const cf of families) expect(salvaged(cf)).toEqual({ rows: written[cf], listed: [] })
   expect(failed.size).toBeGreaterThan(50)
 })
+
+test("a row that only a misplaced page has is copied, and its range is doubtful in a file without digests", () => {
+  fs.writeFileSync(path, files.at(-1))
+  new Database(path).exec("DELETE FROM row_digest").close()
+  const withoutDigests = fs.readFileSync(path)
+  const db = new Database(path)
+  const leaves = db.prepare("SELECT pageno FROM dbstat WHERE name = 'cf_write' AND pagetype = 'leaf'").pluck().all()
+  db.close()
+  const [first, last] = [leaves[0], leaves.at(-1)].map((number) => pageOf(withoutDigests, number - 1))
+  // The disk has written the last leaf to the place of the first one.
+  last.copy(first)
+  last.fill(0)
+  fs.writeFileSync(path, withoutDigests)
+  const { listed, rows } = salvaged("write")
+  expect(rows.has([...written.write.keys()].sort().at(-1))).toBe(true)
+  expect(listed.some((has) => keys.every(has))).toBe(true)
+})
