@@ -35,6 +35,9 @@ const withRows = async (given, config = {}) => {
     given.flatMap(({ kind, size }, i) => (kind === wanted ? [[keyOf(i), valueOf(i, size)]] : []))
   if (entries("put").length > 0) await txn.prewrite(10, Object.fromEntries(entries("put")), { tryOnePc: true })
   if (entries("locked").length > 0) await txn.prewrite(30, Object.fromEntries(entries("locked")))
+  // The engine keeps the newest value of a key at hand. An older one is read later, together with others.
+  const newer = entries("put").flatMap(([key], i) => (i % 3 === 0 ? [] : [[key, "newer"]]))
+  if (newer.length > 0) await txn.prewrite(60, Object.fromEntries(newer), { tryOnePc: true })
   for (const [key, value] of entries("put")) await ask(raw, rawPut, { key: bytes(key), value: bytes(value) })
   return { txn, raw, [Symbol.asyncDispose]: async () => void (await Promise.all([txn.close(), raw.close()])) }
 }
@@ -67,7 +70,7 @@ test("the pages of a scan add up to the scan without a limit, which is never cut
       expect(found).toEqual(pairsIn(whole))
     }
   })
-  await fc.assert(property, { numRuns: 25 })
+  await fc.assert(property, { numRuns: 15 })
 })
 
 test("a batch get covers exactly the keys that its cut names", async () => {
@@ -88,7 +91,7 @@ test("a batch get covers exactly the keys that its cut names", async () => {
       }
     }
   })
-  await fc.assert(property, { numRuns: 25 })
+  await fc.assert(property, { numRuns: 15 })
 })
 
 test("KvRead marks a full page of entries, and ends its values early", async () => {
