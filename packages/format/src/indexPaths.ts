@@ -105,7 +105,7 @@ export class Unindexable extends Error {
 }
 
 /** A field of the row itself. The `size` of a map is one; what every object inherits is not. */
-const fieldOf = (row: object, field: string): unknown =>
+export const fieldOf = (row: object, field: string): unknown =>
   field in Object.prototype && !Object.hasOwn(row, field) ? undefined : Reflect.get(row, field)
 
 /**

@@ -1,0 +1,107 @@
+/**
+ * Decodes some top-level fields of a value, and skips the others without building them. It handles the kinds of items that
+ * decodePlain.ts does, and declines all other values. The tests compare it with `decodeValue`.
+ */
+import { argumentFollows, initialBytes, majorTypes } from "./cborHeads.ts"
+import { decodeValueAt } from "./values.ts"
+
+/**
+ * Puts the value of each name at the same position of `values`, or undefined if the object lacks the field. Returns false if the
+ * whole value has to be decoded instead.
+ */
+export type FieldPicker = (encoded: Uint8Array, values: Array<unknown>) => boolean
+
+const declined = -1
+
+/** The bytes after the initial byte that hold the argument. The caller has excluded the reserved and indefinite forms. */
+const argumentBytesOf = (initial: number): number => {
+  const bits = initial & 0x1f
+  return bits < argumentFollows ? 0 : 1 << (bits - argumentFollows)
+}
+
+const hasShortArgument = (initial: number): boolean => (initial & 0x1f) <= argumentFollows + 2
+
+/** The number or length of the item at `at`, which has at most 32 bits. NaN if the bytes end too early. */
+const argumentAt = (bytes: Uint8Array, at: number): number => {
+  const bits = (bytes[at] as number) & 0x1f
+  if (bits < argumentFollows) return bits
+  let argument = 0
+  for (let left = 1 << (bits - argumentFollows); left > 0; left--) argument = argument * 256 + (bytes[++at] as number)
+  return argument
+}
+
+const isNumber = (initial: number): boolean =>
+  initial === initialBytes.double ||
+  initial === initialBytes.single ||
+  (initial >> 5 <= majorTypes.negative && hasShortArgument(initial))
+
+/** Returns the position after the item that begins at `start`, or `declined`. */
+const endOfItem = (bytes: Uint8Array, start: number): number => {
+  const { length } = bytes
+  let at = start
+  for (let left = 1; left > 0; left--) {
+    if (!(at < length)) return declined
+    const initial = bytes[at] as number
+    const majorType = initial >> 5
+    if (majorType <= majorTypes.map && hasShortArgument(initial)) {
+      if (majorType >= majorTypes.array) left += argumentAt(bytes, at) * (majorType === majorTypes.map ? 2 : 1)
+      else if (majorType >= majorTypes.bytes) at += argumentAt(bytes, at)
+    } else if (initial === initialBytes.time) {
+      if (!isNumber(bytes[at + 1] as number)) return declined
+      left += 1
+    } else if (
+      (initial < initialBytes.false || initial > initialBytes.undefined) &&
+      initial !== initialBytes.positive64 &&
+      initial !== initialBytes.negative64 &&
+      !isNumber(initial)
+    ) {
+      return declined
+    }
+    at += 1 + argumentBytesOf(initial)
+  }
+  return at <= length ? at : declined
+}
+
+const double = new DataView(new ArrayBuffer(8))
+
+/** Numbers and dates are decoded here, because `decodeValueAt` first copies the bytes. */
+const itemAt = (bytes: Uint8Array, start: number, end: number): unknown => {
+  const initial = bytes[start] as number
+  if (initial >> 5 <= majorTypes.negative && hasShortArgument(initial)) {
+    return initial >> 5 === majorTypes.positive ? argumentAt(bytes, start) : -1 - argumentAt(bytes, start)
+  }
+  if (initial === initialBytes.time) return new Date(Math.round((itemAt(bytes, start + 1, end) as number) * 1_000))
+  if (initial !== initialBytes.double) return decodeValueAt(bytes, start, end)
+  for (let i = 0; i < 8; i++) double.setUint8(i, bytes[start + 1 + i] as number)
+  return double.getFloat64(0)
+}
+
+const isAt = (name: Uint8Array, bytes: Uint8Array, start: number): boolean => {
+  for (let i = 0; i < name.length; i++) if (name[i] !== bytes[start + i]) return false
+  return true
+}
+
+export const fieldPickerOf = (names: ReadonlyArray<string>): FieldPicker => {
+  // UTF-8 has no lone surrogates, so the bytes of such a name would be those of another one.
+  if (!names.every((name) => name.isWellFormed())) return () => false
+  const wanted = names.map((name) => new TextEncoder().encode(name))
+  return (bytes, values) => {
+    const initial = bytes[0] as number
+    if (initial >> 5 !== majorTypes.map || !hasShortArgument(initial)) return false
+    for (let i = 0; i < wanted.length; i++) values[i] = undefined
+    let at = 1 + argumentBytesOf(initial)
+    for (let left = argumentAt(bytes, 0); left > 0; left--) {
+      const head = bytes[at] as number
+      if (head >> 5 !== majorTypes.text || !hasShortArgument(head)) return false
+      const length = argumentAt(bytes, at)
+      const nameStart = at + 1 + argumentBytesOf(head)
+      at = endOfItem(bytes, nameStart + length)
+      if (at === declined) return false
+      for (let i = 0; i < wanted.length; i++) {
+        const name = wanted[i] as Uint8Array
+        if (name.length === length && isAt(name, bytes, nameStart)) values[i] = itemAt(bytes, nameStart + length, at)
+      }
+    }
+    return at === bytes.length
+  }
+}

@@ -1,0 +1,51 @@
+import { expect, test } from "bun:test"
+import { inspect } from "node:util"
+import fc from "fast-check"
+import { fieldPickerOf } from "../src/pickFields.ts"
+import { decodeValue, encodeExactly } from "../src/values.ts"
+
+const names = fc.constantFrom("a", "ab", "b", "", "é", "constructor", 'say "x"', "long".repeat(8))
+const leaves = fc.oneof(
+  fc.string({ unit: "binary", maxLength: 40 }),
+  fc.integer({ min: -(2 ** 32), max: 2 ** 32 }),
+  fc.double(),
+  fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n }),
+  fc.date({ min: new Date("1000-01-01"), max: new Date("9999-01-01"), noInvalidDate: true }),
+  fc.uint8Array(),
+  fc.constantFrom(true, false, null, undefined, 23, 24, 256, 65_536, -25, new Date(0), "x".repeat(300))
+)
+const objectsOf = (values) => fc.dictionary(names, values, { noNullPrototype: true })
+const plain = objectsOf(fc.oneof(leaves, fc.array(leaves, { maxLength: 3 }), objectsOf(leaves)))
+const wanted = fc.array(names, { maxLength: 3 })
+
+const pick = (fields, bytes) => {
+  const values = fields.map(() => "of the row before")
+  return fieldPickerOf(fields)(bytes, values) ? values : undefined
+}
+const decoded = (fields, bytes) => {
+  const value = decodeValue(bytes)
+  return fields.map((name) => (Object.hasOwn(value, name) ? value[name] : undefined))
+}
+
+test("the fields of a plain object are those of the decoded value", () => {
+  fc.assert(
+    fc.property(plain, wanted, (value, fields) => {
+      const bytes = new Uint8Array(encodeExactly(value))
+      expect(pick(fields, bytes)).toStrictEqual(decoded(fields, bytes))
+    }),
+    { numRuns: 500 }
+  )
+})
+
+test("other values, truncated ones and those with surplus bytes are declined", () => {
+  for (const value of [7, "a", ["a", 1], new Map([["a", 1]]), { a: 1, b: new Set([1]) }, { a: 1, b: 2n ** 70n }])
+    expect([inspect(value), pick(["a"], encodeExactly(value))]).toEqual([inspect(value), undefined])
+  const bytes = encodeExactly({ a: 1, b: [1.5, "x".repeat(300), new Date(1), { c: 70_000 }] })
+  expect(pick(["a"], bytes)).toEqual([1])
+  for (let length = 0; length < bytes.length; length++) expect(pick(["a"], bytes.subarray(0, length))).toBeUndefined()
+  expect(pick(["a"], Uint8Array.of(...bytes, 0))).toBeUndefined()
+})
+
+test("a name with a lone surrogate is not taken for the replacement character", () => {
+  expect(pick(["\ud800"], encodeExactly({ "\ufffd": 1 }))).toBeUndefined()
+})
