@@ -37,7 +37,10 @@ const reads = [
   "count-index",
   "page-offset",
   "scan-filter",
-  "scan-all"
+  "scan-all",
+  "sort-20",
+  "sum",
+  "group"
 ] as const
 const writes = ["insert", "insert-32", "update", "update-32", "checkout", "checkout-32", "hot-row-32"] as const
 

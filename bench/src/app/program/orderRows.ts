@@ -94,6 +94,10 @@ const measureReads = async (meter: Meter, shop: Shop, { size, suite }: Task): Pr
   })
   await alone("scan-filter", scans, async () => (await shop.filter(highTotal)).length)
   await alone("scan-all", scans, async () => (await shop.filterInProgram(highTotal)).length)
+  const { largest, revenue, revenueByCity } = shop
+  if (largest !== undefined) await alone("sort-20", scans, async () => present((await largest()).at(-1)).total)
+  if (revenue !== undefined) await alone("sum", scans, revenue)
+  if (revenueByCity !== undefined) await alone("group", scans, async () => present((await revenueByCity())[0]).total)
 }
 
 const measureWrites = async (meter: Meter, shop: Shop, { scale, size, suite }: Task): Promise<void> => {

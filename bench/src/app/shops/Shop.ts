@@ -37,6 +37,12 @@ export interface Shop {
   filter(totalMin: number): Answer<ReadonlyArray<Order>>
   /** The same, but the program loops over all orders. */
   filterInProgram(totalMin: number): Answer<ReadonlyArray<Order>>
+  /** The 20 orders with the highest totals, without an index. The package of an older checkout lacks this and the next two. */
+  largest?(): Answer<ReadonlyArray<Order>>
+  /** The sum of all totals. */
+  revenue?(): Answer<number>
+  /** The number of orders and the sum of their totals in each city, with the highest sum first. */
+  revenueByCity?(): Answer<ReadonlyArray<{ readonly count: number; readonly total: number }>>
   insert(id: string, order: Order): Answer<unknown>
   /** Replaces the whole order, if the store's users would save a change in that way. */
   put?(id: string, order: Order): Answer<unknown>

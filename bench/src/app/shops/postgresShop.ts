@@ -15,7 +15,8 @@ import {
   newValue,
   orderPlaceholders,
   pageRows,
-  rowOf
+  rowOf,
+  sumOfTotals
 } from "./sql.ts"
 
 const orders = pgTable("orders", {
@@ -52,6 +53,14 @@ const statementsOn = (db: NodePgDatabase) => {
     filter: all().where(gte(orders.total, key)).prepare("filter"),
     page: all().where(gt(orders.id, key)).orderBy(orders.id).limit(pageRows).prepare("page"),
     atOffset: all().orderBy(orders.id).limit(20).offset(key).prepare("atOffset"),
+    largest: all().orderBy(desc(orders.total), orders.id).limit(20).prepare("largest"),
+    revenue: db.select({ total: sumOfTotals }).from(orders).prepare("revenue"),
+    revenueByCity: db
+      .select({ city: orders.city, count: count(), total: sumOfTotals })
+      .from(orders)
+      .groupBy(orders.city)
+      .orderBy(desc(sumOfTotals), orders.city)
+      .prepare("revenueByCity"),
     insert: db.insert(orders).values(orderPlaceholders).prepare("insert"),
     setStatus: db.update(orders).set({ status: newValue }).where(eq(orders.id, key)).prepare("setStatus"),
     account: amount(accounts).prepare("account"),
@@ -127,6 +136,9 @@ export const postgresShop =
       countByCity: async (city) => first(await statements.countByCity.execute({ key: city })).rows,
       filter: (totalMin) => statements.filter.execute({ key: totalMin }),
       filterInProgram: (totalMin) => filterPages((id) => statements.page.execute({ key: id }), totalMin),
+      largest: () => statements.largest.execute(),
+      revenue: async () => first(await statements.revenue.execute()).total,
+      revenueByCity: () => statements.revenueByCity.execute(),
       insert: (id, order) => statements.insert.execute(rowOf(id, order)),
       setStatus: (id, status) => statements.setStatus.execute({ key: id, value: status }),
       checkout: (id, order, user, product) =>

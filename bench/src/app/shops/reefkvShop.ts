@@ -18,6 +18,7 @@ const ifSupported = <A>(define: () => A): A | undefined => {
 export const reefkvShop = async (task: Task): Promise<OpenShop> => {
   const { collection, openDatabase, queue } = await importReefkv(task)
   const byCustomer = ["customer", "createdAt"] as const
+  const highestTotal = [{ on: "total", reverse: true }] as const
   const value = task.system === "reefkv-trim" ? orderSchema.extend({ city: z.string().trim() }) : orderSchema
   const shape = { key: [String], value, unique: ["number"] } as const
   const orders = collection("orders", { ...shape, index: [byCustomer, "status"] })
@@ -75,6 +76,15 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
       countByCity: (city) => db.in(ordersWithCity).by("city", city).count(),
       filter,
       filterInProgram,
+      ...("sum" in db.in(orders).list() && {
+        largest: () => db.in(orders).list({ sort: highestTotal, limit: 20 }).values(),
+        revenue: () => db.in(orders).list().sum("total"),
+        revenueByCity: () =>
+          db
+            .in(orders)
+            .list()
+            .groupBy(({ city }) => ({ city }), { sum: ["total"], sort: highestTotal })
+      }),
       insert: (id, order) => db.in(orders).insert([id], order),
       put: (id, order) => db.in(orders).put([id], order),
       setStatus: (id, status) => db.in(orders).update([id], (order) => ({ ...present(order), status })),

@@ -50,6 +50,8 @@ export const mailPlaceholders = { due: sql.placeholder("due"), body: sql.placeho
 /** The types of drizzle's `set` take a placeholder only within SQL. */
 export const newValue = sql`${sql.placeholder("value")}`
 
+export const sumOfTotals = sql`sum(total)`.mapWith(Number)
+
 export const pageRows = 1000
 
 /** Reads all orders in pages, by their ids. */

@@ -16,7 +16,8 @@ import {
   newValue,
   orderPlaceholders,
   pageRows,
-  rowOf
+  rowOf,
+  sumOfTotals
 } from "./sql.ts"
 
 const orders = sqliteTable("orders", {
@@ -61,6 +62,15 @@ const statementsOn = (db: BetterSQLite3Database, { isKept }: { readonly isKept: 
     filter: statement(() => all().where(gte(orders.total, key))),
     page: statement(() => all().where(gt(orders.id, key)).orderBy(orders.id).limit(pageRows)),
     atOffset: statement(() => all().orderBy(orders.id).limit(20).offset(key)),
+    largest: statement(() => all().orderBy(desc(orders.total), orders.id).limit(20)),
+    revenue: statement(() => db.select({ total: sumOfTotals }).from(orders)),
+    revenueByCity: statement(() =>
+      db
+        .select({ city: orders.city, count: count(), total: sumOfTotals })
+        .from(orders)
+        .groupBy(orders.city)
+        .orderBy(desc(sumOfTotals), orders.city)
+    ),
     insert: statement(() => db.insert(orders).values(orderPlaceholders)),
     setStatus: statement(() => db.update(orders).set({ status: newValue }).where(eq(orders.id, key))),
     account: amount(accounts),
@@ -108,6 +118,9 @@ export const sqliteShop =
       countByCity: (city) => present(statements.countByCity().get({ key: city })).rows,
       filter: (totalMin) => statements.filter().all({ key: totalMin }),
       filterInProgram: (totalMin) => filterPages((id) => statements.page().all({ key: id }), totalMin),
+      largest: () => statements.largest().all(),
+      revenue: () => present(statements.revenue().get()).total,
+      revenueByCity: () => statements.revenueByCity().all(),
       insert,
       setStatus: (id, status) => statements.setStatus().run({ key: id, value: status }),
       checkout: (id, order, user, product) =>
