@@ -48,6 +48,7 @@ const roomRules = [
     ["contract", "keys", "shapes"],
     ["rows"],
     ["queries", "writes", "schemaChanges"],
+    ["reports"],
     ["lists", "bulk"],
     ["tables"]
   ]),

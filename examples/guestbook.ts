@@ -37,8 +37,11 @@ const sign = (guest: string, text: string) =>
 
 const answer = async (request: IncomingMessage): Promise<readonly [status: number, body: unknown]> => {
   if (request.method === "GET") {
-    const rows = await db.in(entries).list().toArray()
-    return [200, rows.map(([[guest], entry]) => ({ guest, ...entry })).sort((a, b) => a.number - b.number)]
+    const rows = await db
+      .in(entries)
+      .list({ sort: ["number"] })
+      .toArray()
+    return [200, rows.map(([[guest], entry]) => ({ guest, ...entry }))]
   }
   const guest = /^\/(\w{1,40})$/.exec(request.url ?? "")?.[1]
   if (request.method !== "PUT" || guest === undefined) return [404, "GET /, or PUT /name"]

@@ -19,7 +19,7 @@ const patient: ReadonlyArray<string> = [
   "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",
   "packages/client/test/{apiVersion,embedded/embedded,largeValues,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
   "scripts/hunt.system.test.ts",
-  "packages/database/test/collections/bulk/copyFromLimit.system.test.ts",
+  "packages/database/test/collections/{bulk/copyFromLimit,reports/bounds}.system.test.ts",
   "packages/storage/test/recorded.system.test.ts"
 ]
 

@@ -99,7 +99,8 @@ export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
   "history-restored":
     "The `since` of a watch or the `timestamp` of a snapshot is from before a restore, or from before a durable database dropped commits that it had not acknowledged.",
   "range-deleted": "A range deletion of another TiKV client has removed watched keys.",
-  "too-large": "A key, a value, a request or its reply exceeds a size limit of the stores.",
+  "too-large":
+    "A key, a value, a request or its reply exceeds a size limit of the stores, or a sort or a grouping exceeds its bound.",
   "too-many-calls": "This client has too many open calls. Wait for some of them.",
   contention:
     "Other transactions have written or locked the same key until this one had no time or attempt left (`conflict` or `deadline`).",

@@ -14,6 +14,19 @@ export type {
   WritableList
 } from "../collections/contract/List.ts"
 export type {
+  Aggregates,
+  FieldOfType,
+  FieldOrFunction,
+  Group,
+  GroupOptions,
+  Joined,
+  JoinOptions,
+  Sortable,
+  SortOptions,
+  SortTerm,
+  SortTerms
+} from "../collections/contract/reports.ts"
+export type {
   CopyOptions,
   LiveTable,
   LoadOptions,
@@ -38,6 +51,7 @@ export {
 } from "../collections/definitions/Collection.ts"
 export type { IndexableField, IndexName, IndexOn, ValueAt } from "../collections/definitions/IndexOn.ts"
 export type { DowngradeOptions } from "../collections/schemaChanges/changeVersion.ts"
+export { migration, type StoredValue } from "../collections/schemaChanges/migration.ts"
 export type {
   ArchiveAccess,
   BackupProgress,

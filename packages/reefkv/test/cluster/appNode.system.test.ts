@@ -4,6 +4,7 @@ import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition, directoryBytes, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
 import * as reefkv from "../../src/index.ts"
+import { checkReports } from "../checkReports.ts"
 import { unpack } from "../releases/archives.ts"
 import { definitions, users } from "../releases/sample.ts"
 import { runsAfterChangedRead } from "../runsAfterChangedRead.ts"
@@ -48,6 +49,8 @@ test(
     // Another process gets an answer from this node while the application's thread is blocked.
     const { stdout } = Bun.spawnSync([process.execPath, main, "ctl", "--pd", peers[0], "status"])
     expect(`${stdout}`).toMatch(/^members +(\S+ (leader|follower),? ?){3}$/m)
+
+    await checkReports(second, first)
 
     await first.close()
     expect(await failureOf(first.add(["visits"], 1n))).toStartWith("closed")

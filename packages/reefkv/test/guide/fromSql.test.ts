@@ -23,12 +23,19 @@ const stored = {
   }))
 }
 
+/** `DISTINCT` gives bare values, and a join gives a nested row. */
+const flattened = (row, column) => {
+  if (typeof row !== "object" || row === null) return { [column]: row }
+  const { user, ...own } = row
+  return { ...own, ...user }
+}
+
 /** A result in the shape that SQLite gives. */
-const rowsOf = async (result) => {
-  if (typeof result === "number") return [{ "count(*)": result }]
+const rowsOf = async (result, [column]) => {
+  if (typeof result === "number") return [{ [column]: result }]
   if (Symbol.asyncIterator in result) return result.values()
   if (!Array.isArray(result)) return [result]
-  return Array.isArray(result[0]) ? [result[1]] : result
+  return Array.isArray(result[0]) ? [result[1]] : result.map((row) => flattened(row, column))
 }
 
 test("each row of the tables is found", () => {
@@ -47,8 +54,8 @@ test.each(pairs)("%s", async (sql, form) => {
     }
   }
   const expected = sqlite.query(sql).all()
-  const result = await new Function("users", "posts", `return ${form}`)(here.users, here.posts)
-  if (/^SELECT|RETURNING/.test(sql)) expect(await rowsOf(result)).toEqual(expected)
+  const result = await new Function(`return async (users, posts) => ${form}`)()(here.users, here.posts)
+  if (/^SELECT|RETURNING/.test(sql)) expect(await rowsOf(result, Object.keys(expected[0]))).toEqual(expected)
   for (const name of Object.keys(stored)) {
     expect(await here[name].list().values()).toEqual(sqlite.query(`SELECT * FROM ${name} ORDER BY id`).all())
   }

@@ -73,6 +73,12 @@ export const ways: Record<string, (run: number) => Cells> = {
   count: counted,
   by: inRows((table, run, ids) => valuesOf(table.by("tags[]", `${run}/${ids}`))),
   listBy: inRows((table, run, ids) => valuesOf(table.listBy(["run", "id"], boundsOf(run, ids)))),
+  sort: inRows((table, run, ids) =>
+    valuesOf(table.list({ ...boundsOf(run, ids), sort: ["value"], limit: ids.length }))
+  ),
+  groupBy: inRows((table, run, ids) =>
+    table.listBy(["run", "id"], boundsOf(run, ids)).groupBy(({ id }) => ({ id }), { sum: ["value"] })
+  ),
   "rows that expire": inRows(get, anHour),
   counters: inCounters(),
   "counters that expire": inCounters(anHour)

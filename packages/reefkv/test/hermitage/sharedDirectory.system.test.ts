@@ -1,11 +1,12 @@
 /** The transactions of each case take turns between the owner of a directory and a guest, which reaches it through a socket. */
-import { expect } from "bun:test"
+import { expect, test } from "bun:test"
 import { makeWorkplace } from "@reefkv/process/testing"
 import { open } from "../../src/index.ts"
 import { advanceClock } from "../../src/testing.ts"
+import { checkReports } from "../checkReports.ts"
 import { testTable } from "./testTable.ts"
 
-testTable("in a shared directory", async () => {
+const openShared = async () => {
   const workplace = makeWorkplace()
   const owner = await open(workplace.directory)
   // A thread uses one store for all its `open` calls of a directory. Without that record it connects, as another process does.
@@ -26,4 +27,12 @@ testTable("in a shared directory", async () => {
       await workplace[Symbol.asyncDispose]()
     }
   }
-})
+}
+
+testTable("in a shared directory", openShared)
+
+test("a guest sorts, sums, groups and joins", async () => {
+  await using shared = await openShared()
+  const [owner, guest] = shared.databases
+  await checkReports(guest, owner)
+}, 120_000)

@@ -3,7 +3,10 @@ import type { Item, Version } from "./items.ts"
 
 export type Key = [id: number]
 export type Row = [Key, Item]
+export type Column = string | (((item: Item, key: Key) => unknown) & { readonly sql: string })
+export type Term = Column | { readonly on: Column; readonly reverse: boolean }
 export interface Bounds<Bound> {
+  readonly sort?: Array<Term>
   readonly from?: Bound
   readonly to?: Bound
   readonly reverse?: boolean
@@ -15,6 +18,11 @@ export interface Bounds<Bound> {
 }
 export interface Rows extends AsyncIterable<Row> {
   count(): Promise<number>
+  sum(column: Column): Promise<number>
+  groupBy(
+    by: ((item: Item, key: Key) => object) & { readonly fields: Record<string, Column> },
+    options: Record<"sum" | "min" | "max", Record<string, Column>> & { readonly sort: Array<Term> }
+  ): Promise<Array<object>>
   first(): Promise<Row | undefined>
   keys(): Promise<Array<Key>>
   page(options: { total: true }): Promise<{ rows: Array<Row>; cursor: string | undefined; total: number }>
@@ -30,6 +38,10 @@ export interface Ttl {
 export interface Items {
   get(key: Key): Promise<Item | undefined>
   getMany(keys: Array<Key>): Promise<Array<Item | undefined>>
+  join<A extends { id: number | null }>(
+    rows: Array<A>,
+    options: { on: "id"; as: "item" }
+  ): Promise<Array<A & { item: Item | undefined }>>
   getBy(field: "email", value: string): Promise<Row | undefined>
   list(options?: Bounds<Key>): Rows
   by(field: string, value: string | number | null, options?: Bounds<never>): Rows

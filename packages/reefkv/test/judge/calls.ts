@@ -1,6 +1,6 @@
 /** Random single calls and loops. Each draws its arguments once, and is then played on both sides. */
 import { type Draw, hourMs, type Item, shown, states, tags, type Version } from "./items.ts"
-import type { Bounds, Items, Key, Row, Rows, Scope } from "./Side.ts"
+import type { Bounds, Items, Key, Row, Rows, Scope, Term } from "./Side.ts"
 
 export interface Play<Where> {
   readonly text: string
@@ -106,11 +106,11 @@ export const load = (draw: Draw): Call => {
   }
 }
 
-const search = (draw: Draw, version: Version) => {
+export const search = (draw: Draw, version: Version, sort?: Array<Term>) => {
   const { rng } = draw
   const divisor = rng.chance(0.3) ? rng.pick([2, 7]) : undefined
   const options = {
-    reverse: rng.chance(0.5),
+    ...(sort === undefined ? { reverse: rng.chance(0.5) } : { sort }),
     ...(rng.chance(0.3) && { limit: draw.size() }),
     ...(rng.chance(0.3) && { offset: draw.size() }),
     ...(divisor && { where: ({ price }: Item, [id]: Key) => (price + id) % divisor === 0 })

@@ -56,6 +56,20 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     in: "writeRow",
     from: "added.push(...gaps.map((gap) => gapKeyOf(target, gap, packed)))"
   },
+  {
+    name: "a sort misses the defaults of old rows",
+    rows: 12,
+    in: "ColumnReader.tryPick",
+    from: "this.mayAddFields",
+    to: "false"
+  },
+  {
+    name: "a sort leaves ties unordered",
+    rows: 12,
+    in: "comparePositions",
+    from: "compareBytes(a.key, b.key)",
+    to: "0"
+  },
   { name: "a serial id is used again", rows: 12, in: "createRow", from: "storeLastId(txn, collection, id)" },
   { name: "expiry runs during a restore", rows: 12, in: "deleteDue", from: "await isRestoring(store)", to: "false" },
   {

@@ -5,6 +5,7 @@
 import { Database } from "bun:sqlite"
 import type { Item, Version } from "./items.ts"
 import type { Bounds, ByteTransaction, Items, Row, Rows, Side, Ttl } from "./Side.ts"
+import { sortedItems, totalsOf } from "./sqliteReports.ts"
 
 const tables = `
   create table items (id integer primary key, price, email unique, note, tags, members, state, expires);
@@ -64,7 +65,7 @@ export const sqliteSide = (): Side & Disposable => {
   const selecting =
     (write: (id: number, item: Item | undefined) => void) =>
     (field: string, options: Bounds<unknown>, equal?: unknown): Rows => {
-      const { cursor, from, limit = Infinity, offset = 0, reverse, startsWith, to, where = () => true } = options
+      const { cursor, from, limit = Infinity, offset = 0, reverse, sort, startsWith, to, where = () => true } = options
       const [source, place] = field === "tags[]" ? ["items, json_each(tags) tag", "tag.value"] : ["items", field]
       const [order, after] = reverse ? ["desc", "<"] : ["asc", ">"]
       const nullable = field === caseless ? "email collate nocase" : place
@@ -77,8 +78,10 @@ export const sqliteSide = (): Side & Disposable => {
       const bounds = [from, to, values, startsWith].flat().map((bound) => bound ?? null)
       const matching = (place = "[null, null]") =>
         all(sql, ...bounds, ...JSON.parse(place)).filter((found) => where(rowOf(found)[1], [found["id"]]))
+      const idsOf = (found: Array<never>) => found.map((row) => row["id"])
       const page = () => {
-        const found = matching(cursor).slice(offset)
+        const after = sort ? sortedItems(db, idsOf(matching()), sort, cursor) : matching(cursor)
+        const found = after.slice(offset)
         const last = found.length > limit ? found[limit - 1] : undefined
         return { rows: found.slice(0, limit).map(rowOf), cursor: last && JSON.stringify([last["place"], last["id"]]) }
       }
@@ -86,6 +89,7 @@ export const sqliteSide = (): Side & Disposable => {
         atomically(() => page().rows.map(([[id], item]) => write(id, changed(item))).length)
       const rows: Rows & { cursor: string | undefined } = {
         cursor: undefined,
+        ...totalsOf(db, () => page().rows.map(([[id]]) => id)),
         count: async () => page().rows.length,
         first: async () => page().rows[0],
         keys: async () => page().rows.map(([key]) => key),
@@ -142,6 +146,12 @@ export const sqliteSide = (): Side & Disposable => {
     return {
       get: async ([id]) => get(id),
       getMany: async (keys) => keys.map(([id]) => get(id)),
+      join: async (rows) => {
+        const sql =
+          "select items.* from json_each(?) given left join items on items.id = given.value ->> 'id' order by given.key"
+        const found = all(sql, JSON.stringify(rows))
+        return rows.map((row, i) => ({ ...row, item: found[i]["id"] === null ? undefined : rowOf(found[i])[1] }))
+      },
       getBy: async (_, email) => all("select * from items where email = ?", email).map(rowOf)[0],
       list: (options = {}) => select("id", options),
       by: (field, value, options = {}) =>

@@ -1,6 +1,7 @@
 /** The kinds of steps of which a program is made. A new feature adds its steps to `steps`. */
 import { type Call, fill, load, loop, type Play, paging, read, shownRows, write } from "./calls.ts"
 import type { Draw } from "./items.ts"
+import { report } from "./reports.ts"
 import type { Side } from "./Side.ts"
 
 export type Step = Play<Side>
@@ -59,6 +60,12 @@ export const steps: Readonly<Record<string, (draw: Draw) => Step>> = {
     transaction(
       draw,
       inTurn([draw.rng.chance(0.4) ? fill(draw) : write(draw, 0.3, false), loop(draw), loop(draw), paging(draw)])
+    ),
+  reports: (draw) => inTurn(some(12, () => report(draw))),
+  "reports in a transaction": (draw) =>
+    transaction(
+      draw,
+      draw.rng.pick([inTurn, atOnce])(some(12, () => (draw.rng.chance(0.3) ? write(draw, 0.3) : report(draw))))
     ),
   "unawaited writes": (draw) => atOnce(some(12, () => write(draw, 0))),
   burst: (draw) => atOnce(some(2 * draw.size(), () => write(draw, 0, true))),

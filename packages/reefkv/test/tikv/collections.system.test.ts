@@ -6,6 +6,8 @@ testOnTikv([
   "../../database/test/collections/writes/changeRow",
   "../../database/test/collections/rows/manyRows",
   "../../database/test/collections/lists/lists",
+  "../../database/test/collections/reports/sort",
+  "../../database/test/collections/reports/totals",
   "../../database/test/collections/bulk/load",
   "../../database/test/counters/counters",
   "../../database/test/counters/expiringCounters",

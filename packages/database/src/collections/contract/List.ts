@@ -1,6 +1,7 @@
 /** The types of lists, and of their options. */
 import type { KeyPart, PrefixOf } from "@reefkv/format"
 import type { Given } from "./arguments.ts"
+import type { Aggregates, FieldOrFunction, Group, GroupOptions, Sortable } from "./reports.ts"
 
 /** The methods of a table also take a read-only `Prefix`. */
 export interface KeyRange<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>, Bound = Prefix> {
@@ -24,7 +25,7 @@ export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
   readonly where?: ((value: Value, key: Key) => boolean | null | undefined) | undefined
   /**
    * The `cursor` of an earlier page. The new list continues after the last row of that page. The collection, the index, the
-   * direction, and the prefix or the values must be the same. Null and `""` start at the first row.
+   * direction or `sort`, and the prefix or the values must be the same. Null and `""` start at the first row.
    */
   readonly cursor?: string | null | undefined
 }
@@ -61,7 +62,7 @@ export interface Page<Key, Value> {
 }
 
 /**
- * Rows in the order of their keys or of an index. The rows are read while you iterate, and each iteration or method reads
+ * Rows in the order of their keys, of an index or of `sort`. The rows are read while you iterate, and each iteration or method reads
  * them again.
  */
 export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, value: Value]> {
@@ -83,6 +84,26 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
    * the number of rows, but not with their size. A repeated count is usually much faster than the first one.
    */
   count(): Promise<number>
+  /**
+   * Adds up a top-level field, or the results of a function, over the rows of the list. It skips null and missing values, and
+   * rejects any other value that is not a number. The sum of no values is 0.
+   */
+  sum<Field extends FieldOrFunction<Key, Value, number | null | undefined>>(field: Field): Promise<number>
+  /**
+   * Groups the rows of the list by the fields that `by` returns. Each result has these fields, the `count` of its rows, and the
+   * results of the options: `groupBy((log) => ({ userId: log.userId }), { sum: ["minutes"], max: { last: "day" } })`. It rejects
+   * if there are more than 100,000 groups.
+   */
+  groupBy<
+    By extends Readonly<Record<string, Sortable>>,
+    const Sum extends Aggregates<Key, Value, number | null | undefined>,
+    const Min extends Aggregates<Key, Value, Sortable>,
+    const Max extends Aggregates<Key, Value, Sortable>,
+    Name extends PropertyKey = never
+  >(
+    by: (value: Value, key: Key) => By,
+    options?: GroupOptions<Value, By, Sum, Min, Max, Name>
+  ): Promise<Array<Group<Value, By, Sum, Min, Max>>>
   /**
    * The position after the last row that an iteration, `toArray`, `keys` or `values` has read. Pass it as the option `cursor` to
    * get the next page. It is undefined when no rows are left.

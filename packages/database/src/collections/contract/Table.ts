@@ -6,6 +6,7 @@ import type { IndexName, NullIn, ValueAt } from "../definitions/IndexOn.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./arguments.ts"
 import type { FindOptions, IndexListOptions, KeyRange, List, ListOptions, WritableList } from "./List.ts"
+import type { Joined, JoinOptions, SortOptions } from "./reports.ts"
 
 export interface PutOptions {
   /**
@@ -102,8 +103,19 @@ export interface TableReader<
   expiresIn(key: GivenKey<Key>): Promise<number | undefined>
   /** Returns a value or undefined for each key, in the order of `keys`. */
   getMany(keys: GivenKeys<Key>): Promise<Array<Output | undefined>>
+  /**
+   * Returns a copy of each object, with the row whose key is in its field `on`: `join(issues, { on: "assigneeId", as: "assignee" })`.
+   * The new field is undefined if the key is null or missing, or if there is no such row. Each different key is read once, and
+   * the objects with that key share the row.
+   */
+  join<Row extends object, const As extends string>(
+    rows: ReadonlyArray<Row>,
+    options: JoinOptions<Key, NoInfer<Row>, As>
+  ): Promise<Array<Joined<Row, As, Output>>>
   /** Lists the rows in the order of their keys. */
-  list(options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>>): List<Key, Output>
+  list(
+    options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>> & SortOptions<Key, Output>
+  ): List<Key, Output>
   /** Counts the rows in the range, like `list(range).count()`. */
   count(range?: KeyRange<Key, GivenPrefix<Key>, GivenBound<Key>>): Promise<number>
   /**
@@ -122,7 +134,7 @@ export interface TableReader<
   by<const F extends IndexName<Field>>(
     field: F,
     value: SearchValue<Output, Field, F>,
-    options?: FindOptions<Key, Output>
+    options?: FindOptions<Key, Output> & SortOptions<Key, Output>
   ): List<Key, Output>
   /**
    * Lists the rows that have any of these values, each once and in the order of their keys: `byAny("author", [3, 7])`. It
@@ -131,7 +143,7 @@ export interface TableReader<
   byAny<const F extends IndexName<Field>>(
     field: F,
     values: AnyValues<Output, Field, F>,
-    options?: FindOptions<Key, Output>
+    options?: FindOptions<Key, Output> & SortOptions<Key, Output>
   ): List<Key, Output>
   /**
    * Lists rows in the order of an index, and then of their keys. For example,
@@ -141,7 +153,10 @@ export interface TableReader<
    * With an index on an array, each row appears once, at the position of its lowest element between `from` and `to`.
    * This also applies with `reverse`.
    */
-  listBy<const F extends IndexName<Field>>(field: F, options?: ListByOptions<Key, Output, Field, F>): List<Key, Output>
+  listBy<const F extends IndexName<Field>>(
+    field: F,
+    options?: ListByOptions<Key, Output, Field, F> & SortOptions<Key, Output>
+  ): List<Key, Output>
 }
 
 export interface WatchOptions<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>> extends SignalOptions {
@@ -181,20 +196,22 @@ export interface Table<
   Unique extends IndexFields = Field,
   New = never
 > extends TableReader<Key, Output, Field, Unique> {
-  list(options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>>): WritableList<Key, Input, Output>
+  list(
+    options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>> & SortOptions<Key, Output>
+  ): WritableList<Key, Input, Output>
   by<const F extends IndexName<Field>>(
     field: F,
     value: SearchValue<Output, Field, F>,
-    options?: FindOptions<Key, Output>
+    options?: FindOptions<Key, Output> & SortOptions<Key, Output>
   ): WritableList<Key, Input, Output>
   byAny<const F extends IndexName<Field>>(
     field: F,
     values: AnyValues<Output, Field, F>,
-    options?: FindOptions<Key, Output>
+    options?: FindOptions<Key, Output> & SortOptions<Key, Output>
   ): WritableList<Key, Input, Output>
   listBy<const F extends IndexName<Field>>(
     field: F,
-    options?: ListByOptions<Key, Output, Field, F>
+    options?: ListByOptions<Key, Output, Field, F> & SortOptions<Key, Output>
   ): WritableList<Key, Input, Output>
   /**
    * Creates the row, or replaces its value and its expiry time. The parts of the value that equal the stored row are

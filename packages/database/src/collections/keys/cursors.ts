@@ -9,7 +9,7 @@ import { keyBytesMax, type Range, restOf } from "@reefkv/format"
 import { errorIn } from "../../common/errors.ts"
 
 export interface Scope {
-  readonly kind: "keys" | "index" | "any"
+  readonly kind: "keys" | "index" | "any" | "sorted"
   /** What the stored keys or entries begin with, whatever `from` and `to` are. */
   readonly starts: ReadonlyArray<Uint8Array>
   readonly reverse: boolean
@@ -51,13 +51,16 @@ export const sortKeyOfCursor = (
   if (typeof cursor !== "string") {
     throw errorIn(collection, `the cursor must be a string that an earlier list returned, got ${typeof cursor}`)
   }
-  if (cursor.length <= cursorLengthMax) {
+  // Sort values have no size limit, and no release has made their cursors without a mark.
+  const isSorted = scope.kind === "sorted"
+  if (isSorted || cursor.length <= cursorLengthMax) {
     const sortKey = Buffer.from(/^[.~]/.test(cursor) ? cursor.slice(markBits) : cursor, "base64url")
-    if ((cursor === cursorOf(scope, sortKey) || cursor === textOf(sortKey)) && fits(sortKey)) return sortKey
+    if ((cursor === cursorOf(scope, sortKey) || (!isSorted && cursor === textOf(sortKey))) && fits(sortKey))
+      return sortKey
   }
   throw errorIn(
     collection,
-    "the cursor belongs to another list, or is damaged. The collection, the index, the direction, and the prefix or the values must stay the same"
+    `the cursor belongs to another list, or is damaged. The collection, the index, the ${isSorted ? "sort" : "direction"}, and the prefix or the values must stay the same`
   )
 }
 

@@ -47,6 +47,10 @@ export const writesOfList = (
 ) => {
   const { access, definition } = writer
   const run = (call: string, rewrite: Rewrite | undefined): Promise<number> => {
+    if (query.scope.kind === "sorted") {
+      const advice = `In a transaction, pass its keys() to ${call === "delete" ? "deleteMany" : `the table's ${call}`}`
+      throw errorIn(definition.name, `a list with sort cannot ${call} its rows. ${advice}`)
+    }
     checkBoundsSet(definition.name, call, options)
     const change = { writer, call, query, selection, rewrite }
     const order = new ListWrite(writer, query, selection.where)

@@ -11,6 +11,8 @@ import type { List, Page } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { cursorOf } from "../keys/cursors.ts"
 import type { Finder, Keyed, Listed, Pages, Query } from "../queries/Query.ts"
+import { grouping } from "../reports/groupBy.ts"
+import { type Report, summing } from "../reports/sum.ts"
 import { handedOut } from "../rows/handedOut.ts"
 import { pagesInView, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
 import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
@@ -38,7 +40,8 @@ export const listOf = <Key, Value>(
   const keyStart = rowsOf(name).length
   /** One row more tells whether there is another page. */
   const withNext = { ...selection, limit: limit === 0 ? 0 : limit + 1 }
-  const cursorAt = (keyed: Keyed) => cursorOf(query.scope, keyed[2] ?? keyed[0].subarray(keyStart))
+  const cursorAt = (keyed: Keyed) =>
+    cursorOf(query.scope, query.sortKeyOf?.(keyed) ?? keyed[2] ?? keyed[0].subarray(keyStart))
   // The collection's types hold for everything that was written through it.
   const keyOf = (keyed: Keyed) => unpackKey(keyed[0], keyTypes, keyStart) as Key
   const valueOf = (listed: Listed) => handedOut(access, definition, listed[1], listed[0]) as Value | Promise<Value>
@@ -102,12 +105,16 @@ export const listOf = <Key, Value>(
       }
       const cursor = hasMore && end !== undefined ? cursorAt(end) : undefined
       if (!hasTotal) return { rows, cursor }
+      if (finder.total !== undefined) return { rows, cursor, total: await finder.total() }
       const all = { ...selection, offset: 0, limit: unlimited }
       if (query.after !== undefined)
         return { rows, cursor, total: await countSelected(await query.open(view, undefined), all) }
       if (end !== undefined && !hasMore) return { rows, cursor, total: offset + rows.length }
       return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
     })
+
+  const reported = <Answer>(report: Report<Answer>): Promise<Answer> =>
+    read(async (finder) => report(selectRows(...(await skipping(finder, selection)))))
 
   const iterate = () =>
     new PageItems(tracked(selectRows), (listed: Listed) => {
@@ -154,6 +161,14 @@ export const listOf = <Key, Value>(
       checkSurplus("count", 0, surplus)
       return read((finder) => countSelected(finder, selection))
     },
+    sum: async (on: unknown, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("sum", 1, surplus)
+      return reported(summing(access.shapes, definition, on))
+    },
+    groupBy: (async (by: unknown, options = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("groupBy", 2, surplus)
+      return reported(grouping(access.shapes, definition, by, options))
+    }) as List<Key, Value>["groupBy"],
     // It stands last, because V8 adds the properties after a computed name one by one.
     [Symbol.asyncIterator]: iterate
   }

@@ -1,12 +1,19 @@
 /** What `list`, `by`, `listBy` and `byAny` have in common. listOf.ts makes a list of it, and changeList.ts the writes of that list. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import type { Range, Row } from "@reefkv/format"
+import type { KeyPart, Range, Row } from "@reefkv/format"
 import type { Scope } from "../keys/cursors.ts"
 import type { Search } from "./Search.ts"
 
 /** `key` is the stored one. `sortKey` is what a cursor holds, if that is not the row's own key. */
-export type Keyed = readonly [key: Uint8Array, row?: Row | undefined, sortKey?: Uint8Array]
-export type Listed = readonly [key: Uint8Array, row: Row, sortKey?: Uint8Array]
+export type Keyed = readonly [
+  key: Uint8Array,
+  row?: Row | undefined,
+  sortKey?: Uint8Array | undefined,
+  sortValues?: SortValues
+]
+export type Listed = readonly [key: Uint8Array, row: Row, sortKey?: Uint8Array | undefined, sortValues?: SortValues]
+/** The rows of a list with `sort` have these in place of a sort key, which only the last row needs. */
+type SortValues = ReadonlyArray<KeyPart | null>
 
 export type Pages<Item> = AsyncIterable<ReadonlyArray<Item>>
 
@@ -16,6 +23,8 @@ export interface Finder {
   /** This and `count` read no values. They return undefined if only the rows can give the exact answer. */
   keys(limit: number): Promise<Pages<Keyed> | undefined>
   count(limit: number): Promise<number | undefined>
+  /** A finder that applies `where` and `offset` itself counts the `total` of a page too. */
+  total?(): Promise<number>
   /** Passes as many of the first `count` rows as it can without reading values. */
   skip(count: number): Promise<{ readonly skipped: number; readonly rest: Finder } | undefined>
   /** Whether a row with this value belongs to the query. */
@@ -30,5 +39,7 @@ export interface Query {
   /** The stored keys of all rows that the query can find are in this range. */
   readonly rowRange: Range
   readonly searches: ReadonlyArray<Search>
+  /** For rows that have sort values. */
+  sortKeyOf?(keyed: Keyed): Uint8Array
   open(view: KvSnapshot, after: Uint8Array | undefined): Finder | Promise<Finder>
 }

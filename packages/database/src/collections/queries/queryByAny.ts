@@ -53,7 +53,8 @@ export const queryByAny = (
   definition: AnyCollection,
   fields: IndexFields,
   values: Iterable<unknown>,
-  { cursor, reverse = false }: Pick<FindOptions, "cursor" | "reverse">
+  { reverse = false }: Pick<FindOptions, "reverse">,
+  cursor: unknown
 ): Query => {
   const { name: collection } = definition
   const whole = searchOf(definition, fields, {}, reverse)

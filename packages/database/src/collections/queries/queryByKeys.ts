@@ -14,10 +14,11 @@ import { aliveKeys, skipKeys } from "./storedKeys.ts"
 
 export const queryByKeys = (
   definition: AnyCollection,
-  options: KeyBounds & Pick<FindOptions<ReadonlyArray<KeyPart>>, "cursor" | "reverse">
+  options: KeyBounds & Pick<FindOptions<ReadonlyArray<KeyPart>>, "reverse">,
+  cursor: unknown
 ): Query => {
   const { name: collection } = definition
-  const { cursor, reverse = false } = options
+  const { reverse = false } = options
   const rows = rowsOf(collection)
   const prefixed = prefixRangeOf(definition, options)
   const all = rangeOf(definition, options, prefixed)

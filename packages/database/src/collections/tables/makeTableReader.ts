@@ -8,12 +8,14 @@ import { hasExpired, rowIn } from "../../common/storedRows.ts"
 import { rowsPerYield } from "../../common/TimeSlices.ts"
 import type { GivenBound, GivenPrefix } from "../contract/arguments.ts"
 import type { FindOptions, IndexListOptions, List, ListOptions } from "../contract/List.ts"
+import type { SortOptions } from "../contract/reports.ts"
 import type { TableReader } from "../contract/Table.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import { checkIterable, keyIn, rowKey } from "../keys/rowKeys.ts"
 import { listOf } from "../lists/listOf.ts"
 import { type Selection, selectionOf } from "../lists/selectRows.ts"
+import { isSorted, sortedQuery } from "../lists/sortedQuery.ts"
 import type { Query } from "../queries/Query.ts"
 import { queryByAny } from "../queries/queryByAny.ts"
 import { queryByIndex } from "../queries/queryByIndex.ts"
@@ -21,22 +23,26 @@ import { queryByKeys } from "../queries/queryByKeys.ts"
 import { reportWrongType } from "../queries/reportWrongType.ts"
 import { searchOne } from "../queries/searchIndex.ts"
 import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
+import { joinRows } from "../reports/joinRows.ts"
 import { handedOut } from "../rows/handedOut.ts"
 import { type CopySource, copySource, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
-const findOptions = ["cursor", "limit", "offset", "reverse", "where"]
+const findOptions = ["cursor", "limit", "offset", "reverse", "sort", "where"]
 const rangeOptions = [...findOptions, "from", "startsWith", "to"].sort()
 const prefixOptions = [...rangeOptions, "prefix"].sort()
+
+/** The cursor of a sorted list is not for the query that finds its rows. */
+const cursorIn = (options: Pick<FindOptions, "cursor">): unknown => (isSorted(options) ? undefined : options.cursor)
 
 type Listing = keyof Lists<Key, unknown, unknown>
 
 interface Lists<K extends Key, O, Result> {
-  list(options?: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>>): Result
-  by(fields: IndexFields, value: unknown, options?: FindOptions<K, O>): Result
-  byAny(fields: IndexFields, values: Iterable<unknown>, options?: FindOptions<K, O>): Result
-  listBy(fields: IndexFields, options?: IndexListOptions<unknown, K, O>): Result
+  list(options?: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>> & SortOptions<K, O>): Result
+  by(fields: IndexFields, value: unknown, options?: FindOptions<K, O> & SortOptions<K, O>): Result
+  byAny(fields: IndexFields, values: Iterable<unknown>, options?: FindOptions<K, O> & SortOptions<K, O>): Result
+  listBy(fields: IndexFields, options?: IndexListOptions<unknown, K, O> & SortOptions<K, O>): Result
 }
 
 /** `writesOf` returns further methods for each list. */
@@ -55,8 +61,11 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       if (checking !== undefined) await checking
       return use(view)
     })
-  const listed = (query: Query, options: FindOptions<K, O>): List<K, O> & Writes => {
-    const selection = selectionOf(definition, options)
+  const listed = (found: Query, options: FindOptions<K, O>): List<K, O> & Writes => {
+    const given = selectionOf(definition, options)
+    const sorted = isSorted(options) ? sortedQuery(shapes, definition, found, given, options) : undefined
+    const query = sorted?.query ?? found
+    const selection = sorted?.selection ?? given
     // One event is enough for a call of `byAny`, which has a search for each value.
     for (const search of query.searches) if (reportWrongType(shapes.onEvent, search)) break
     return Object.assign(listOf<K, O>(access, definition, query, selection), writesOf?.(query, selection, options))
@@ -70,7 +79,25 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
   const list = (options: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>> = {}, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("list", 1, surplus)
     checkOptions(name, options, prefixOptions)
-    return listed(queryByKeys(definition, options), options)
+    return listed(queryByKeys(definition, options, cursorIn(options)), options)
+  }
+  const getMany: TableReader<K, O, F>["getMany"] = async (keys, ...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("getMany", 1, surplus)
+    checkIterable(name, "getMany", keys, "keys")
+    const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
+    return withView(async (snapshot) => {
+      const found = await read(snapshot, packed)
+      const values: Array<O | undefined> = []
+      for (let at = 0; at < packed.length; at += rowsPerYield) {
+        if (at > 0) await yieldToEventLoop()
+        const reading = packed.slice(at, at + rowsPerYield).map(async (key, i) => {
+          const row = await rowIn(key, found[at + i], snapshot)
+          return row && (handedOut(access, definition, row, key) as O)
+        })
+        values.push(...(await Promise.all(reading)))
+      }
+      return values
+    })
   }
   const source = (): CopySource => ({ access, definition })
 
@@ -101,24 +128,11 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
         return Number.isFinite(expiresMs) ? expiresMs - msOf(await view.timestamp()) : undefined
       })
     },
-    getMany: async (keys, ...surplus: ReadonlyArray<unknown>) => {
-      checkSurplus("getMany", 1, surplus)
-      checkIterable(name, "getMany", keys, "keys")
-      const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
-      return withView(async (snapshot) => {
-        const found = await read(snapshot, packed)
-        const values: Array<O | undefined> = []
-        for (let at = 0; at < packed.length; at += rowsPerYield) {
-          if (at > 0) await yieldToEventLoop()
-          const reading = packed.slice(at, at + rowsPerYield).map(async (key, i) => {
-            const row = await rowIn(key, found[at + i], snapshot)
-            return row && (handedOut(access, definition, row, key) as O)
-          })
-          values.push(...(await Promise.all(reading)))
-        }
-        return values
-      })
-    },
+    getMany,
+    join: (async (given: unknown, options: Parameters<typeof joinRows>[3], ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("join", 2, surplus)
+      return joinRows(definition, (keys) => getMany(keys as ReadonlyArray<K>), given, options)
+    }) as TableReader<K, O, F>["join"],
     list,
     count: async (range = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("count", 1, surplus)
@@ -142,18 +156,18 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       checkSurplus("by", 3, surplus)
       checkOptions(name, options, findOptions)
       const search = searchOf(definition, fields, { value }, options.reverse)
-      return listed(queryByIndex(shapes, search, options.cursor), options)
+      return listed(queryByIndex(shapes, search, cursorIn(options)), options)
     },
     byAny: (fields, values, options = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("byAny", 3, surplus)
       checkOptions(name, options, findOptions)
-      return listed(queryByAny(shapes, definition, fields, values, options), options)
+      return listed(queryByAny(shapes, definition, fields, values, options, cursorIn(options)), options)
     },
     listBy: (fields, options = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("listBy", 2, surplus)
       checkOptions(name, options, Array.isArray(fields) ? prefixOptions : rangeOptions)
       const search = searchOf(definition, fields, options, options.reverse)
-      return listed(queryByIndex(shapes, search, options.cursor), options)
+      return listed(queryByIndex(shapes, search, cursorIn(options)), options)
     },
     // It stands last, because V8 adds the properties after a computed name one by one.
     [copySource]: source

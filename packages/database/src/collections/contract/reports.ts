@@ -1,0 +1,108 @@
+/** The types of sorting, sums, groups and joins. */
+import type { KeyPart } from "@reefkv/format"
+
+/** A value that has an order. Null and undefined come first, then bytes, strings, bigints, numbers and dates, and booleans. */
+export type Sortable = KeyPart | Date | null | undefined
+
+/** The names of the top-level fields of `Value` whose values are of this type. */
+export type FieldOfType<Value, Type> = Value extends object
+  ? keyof {
+      [Name in keyof Value as unknown extends Value[Name] ? Name : Value[Name] extends Type ? Name : never]: unknown
+    } &
+      string
+  : never
+
+/** The name of a top-level field, or a synchronous function of the row. */
+export type FieldOrFunction<Key, Value, Type> = FieldOfType<Value, Type> | ((value: Value, key: Key) => Type)
+
+/** A field or a function to sort by. With `{ on, reverse: true }` the highest value comes first. */
+export type SortTerm<Key, Value> =
+  | FieldOrFunction<Key, Value, Sortable>
+  | { readonly on: FieldOrFunction<Key, Value, Sortable>; readonly reverse?: boolean | undefined }
+
+/** The terms of a sort. It is declared contravariant, as `where` is, so that a table can stand for one of a wider row type. */
+export interface SortTerms<in Key, in Value> extends ReadonlyArray<SortTerm<Key, Value>> {}
+
+/** An option of `list`, `by`, `byAny` and `listBy`. */
+export interface SortOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
+  /**
+   * Orders the rows by these terms, and then by ascending keys: `[{ on: "priority", reverse: true }, "createdAt"]`. It applies
+   * after `where`, and before `cursor`, `offset` and `limit`. Each call reads the whole range, and rejects if `offset` and
+   * `limit` select more than 100,000 rows. A sorted list takes no `reverse`, and cannot update, patch or delete.
+   */
+  readonly sort?: SortTerms<Key, Value> | undefined
+}
+
+/** Field names, whose results get the same names, or an object with a field or a function for each name of a result. */
+export type Aggregates<Key, Value, Type> =
+  | ReadonlyArray<FieldOfType<Value, Type>>
+  | { readonly [name: string]: FieldOrFunction<Key, Value, Type> }
+
+/** For an option that is left out, `Given` is all of `Aggregates`. */
+type NamesOf<Given> = [readonly [], Record<string, never>] extends [Given, Given]
+  ? never
+  : Given extends ReadonlyArray<infer Name>
+    ? Name & string
+    : keyof Given & string
+
+type ValueOf<Value, Source> = Source extends (...args: never) => infer Result
+  ? Result
+  : Value extends unknown
+    ? Value[Source & keyof Value]
+    : never
+
+type Extremes<Value, Given> = {
+  [Name in NamesOf<Given>]: NonNullable<
+    ValueOf<Value, Given extends ReadonlyArray<unknown> ? Name : Given[Name & keyof Given]>
+  > | null
+}
+
+type Flat<Fields> = { [Name in keyof Fields]: Fields[Name] } & {}
+
+/** A result of `groupBy`: the fields of the group, the number of its rows, and the sums, minimums and maximums. */
+export type Group<Value, By, Sum = readonly [], Min = readonly [], Max = readonly []> = Flat<
+  { -readonly [Name in keyof By]-?: Exclude<By[Name], undefined> | (undefined extends By[Name] ? null : never) } & {
+    [Name in NamesOf<Sum> | "count"]: number
+  } & Extremes<Value, Min> &
+    Extremes<Value, Max>
+>
+
+/**
+ * The compiler checks the names in `sort` before it infers an option that contains a function. It finds the names of such results
+ * through `Naming`, and `Unresolved` lets `sort` use them until then.
+ */
+type Naming<Name extends PropertyKey> = Record<Name, never> & { readonly [unused]: never }
+type Unresolved<Name extends PropertyKey, Sum, Min, Max> = Record<
+  Exclude<Name, keyof ReadonlyArray<unknown> | NamesOf<Sum> | NamesOf<Min> | NamesOf<Max>>,
+  Sortable
+>
+declare const unused: unique symbol
+
+/** The options of `groupBy`. The names of all results must differ from each other, from the group's fields and from `count`. */
+export interface GroupOptions<Value, By, Sum, Min, Max, Name extends PropertyKey = never> {
+  /** What to add up in each group: `["minutes"]`, or `{ cents: (line) => line.price * line.quantity }`. */
+  readonly sum?: Sum | Naming<Name> | undefined
+  /** The lowest value in each group, in the order of `sort`: `{ first: "day" }`. It is null if no row of the group has a value. */
+  readonly min?: Min | Naming<Name> | undefined
+  /** The highest value in each group: `{ longest: "minutes" }`. */
+  readonly max?: Max | Naming<Name> | undefined
+  /** Orders the groups by their fields and results. Groups that are equal in these terms are ordered by their fields. */
+  readonly sort?:
+    | ReadonlyArray<SortTerm<undefined, NoInfer<Group<Value, By, Sum, Min, Max> & Unresolved<Name, Sum, Min, Max>>>>
+    | undefined
+}
+
+/** The options of `join`. */
+export interface JoinOptions<Key extends ReadonlyArray<KeyPart>, Row, As extends string> {
+  /** The field of each object that holds the key. For a key of several parts, it is an array with a field for each part. */
+  readonly on:
+    | (Key["length"] extends 1 ? FieldOfType<Row, Key[0] | null | undefined> : never)
+    | { readonly [At in keyof Key]: FieldOfType<Row, Key[At] | null | undefined> }
+  /** The name of the field that gets the row. It replaces a field with the same name. */
+  readonly as: As
+}
+
+/** A result of `join`. */
+export type Joined<Row, As extends string, Value> = Row extends unknown
+  ? Flat<Omit<Row, As> & { [Name in As]: Value | undefined }>
+  : never

@@ -1,0 +1,138 @@
+/**
+ * The query of a list with `sort`. It reads all rows of another query, keeps the keys and sort values of the first ones, and then
+ * reads those rows again in the same view. So a serializable transaction and a live query depend on the whole range.
+ */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { errorIn } from "../../common/errors.ts"
+import { pageBytesMax } from "../../common/PageSize.ts"
+import { read, smallReadMax } from "../../common/read.ts"
+import { rowIn } from "../../common/storedRows.ts"
+import type { FindOptions } from "../contract/List.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { sortKeyOfCursor } from "../keys/cursors.ts"
+import type { Finder, Keyed, Listed, Query } from "../queries/Query.ts"
+import { ColumnReader } from "../reports/columns.ts"
+import { comparePositions, FirstRows, type Kept, type Position } from "../reports/FirstRows.ts"
+import { keptBytesMax, keptMax, type Part } from "../reports/order.ts"
+import { packPosition, sortedScope, unpackPosition } from "../reports/sortCursors.ts"
+import { type Term, termsOf } from "../reports/terms.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+import { countSelected, type Selection, selectRows, unlimited } from "./selectRows.ts"
+
+type Options = Pick<FindOptions, "cursor" | "reverse"> & { readonly sort?: unknown }
+
+/** A `sort` that the options inherit is none: they can be an instance of a class with such a method. */
+export const isSorted = (options: Options): boolean => options.sort !== undefined && Object.hasOwn(options, "sort")
+
+interface Sort {
+  readonly shapes: Shapes
+  readonly definition: AnyCollection
+  readonly terms: ReadonlyArray<Term>
+  readonly selection: Selection
+}
+
+/** `unsorted` has no cursor. The new query applies `where` and `offset` itself, so the list has only the limit left to apply. */
+export const sortedQuery = (
+  shapes: Shapes,
+  definition: AnyCollection,
+  unsorted: Query,
+  selection: Selection,
+  options: Options
+): { readonly query: Query; readonly selection: Selection } => {
+  const { name: collection } = definition
+  const terms = termsOf(collection, options.sort)
+  if (options.reverse) {
+    throw errorIn(
+      collection,
+      `a list with sort takes no reverse; give it to a term, as in { on: "name", reverse: true }`
+    )
+  }
+  const sort = { shapes, definition, terms, selection }
+  const scope = sortedScope(collection, unsorted.scope, terms)
+  const positionOf = (sortKey: Uint8Array) => unpackPosition(definition, terms.length, sortKey)
+  const query: Query = {
+    ...unsorted,
+    scope,
+    after: sortKeyOfCursor(collection, scope, options.cursor, (sortKey) => positionOf(sortKey) !== undefined),
+    sortKeyOf: ({ 0: key, 3: parts = [] }) => packPosition(collection, { key, parts }),
+    open: async (view, after) =>
+      sortedFinder(sort, view, await unsorted.open(view, undefined), after && positionOf(after))
+  }
+  return { query, selection: { offset: 0, limit: selection.limit, where: undefined } }
+}
+
+const sortedFinder = (sort: Sort, view: KvSnapshot, unsorted: Finder, after: Position | undefined): Finder => {
+  const { definition, selection, shapes, terms } = sort
+  const { offset } = selection
+  const all = { ...selection, offset: 0, limit: unlimited }
+  let total: number | undefined
+
+  /** Visits the rows after the cursor. Each gets the same `position` object. */
+  const scan = async (visit: (position: Position, rowBytes: number) => void, afterPage?: () => void): Promise<void> => {
+    const reader = new ColumnReader(shapes, definition, terms)
+    const parts = terms.map((): Part => null)
+    const position: Position = { parts, key: new Uint8Array() }
+    let count = 0
+    const onRow = (key: Uint8Array, rowBytes: number): void => {
+      count += 1
+      for (let i = 0; i < parts.length; i++) parts[i] = reader.partAt(i, key)
+      position.key = key
+      if (after === undefined || comparePositions(terms, position, after) > 0) visit(position, rowBytes)
+    }
+    await reader.forEach(selectRows(unsorted, all), onRow, afterPage)
+    total = count
+  }
+
+  const tooLarge = (what: string): Error => {
+    const problem = `sort keeps at most ${what}, with the rows that offset skips. Set a limit and use the cursor, or use listBy`
+    return errorIn(definition.name, problem, "invalid-argument", "too-large")
+  }
+
+  const pagesOfFirst = async function* (limit: number): AsyncGenerator<ReadonlyArray<Kept>> {
+    const first = new FirstRows(terms, offset + limit)
+    // A list asks for one row more than its limit, which does not count.
+    const mayExceed = offset + selection.limit > keptMax
+    const add = (position: Position, rowBytes: number): void => {
+      first.add(position, rowBytes)
+      if (mayExceed && first.size > keptMax) throw tooLarge(`${keptMax} rows`)
+    }
+    await scan(add, () => first.detach())
+    if (first.isIncomplete) throw tooLarge(`${keptBytesMax / 2 ** 20} MiB of keys and sort values`)
+    const sorted = await first.sorted(offset)
+    for (let start = 0, end = 0; start < sorted.length; start = end) {
+      const endMax = Math.min(sorted.length, start + smallReadMax)
+      for (let bytes = 0; end < endMax && bytes < pageBytesMax; end++) bytes += sorted[end]!.rowBytes
+      yield sorted.slice(start, end)
+    }
+  }
+
+  return {
+    rows: async function* (limit) {
+      for await (const page of pagesOfFirst(limit)) {
+        const keys = page.map(({ key }) => key)
+        const values = await read(view, keys)
+        const found: Array<Listed> = []
+        for (const [i, { key, parts }] of page.entries()) {
+          const row = await rowIn(key, values[i], view)
+          if (row !== undefined) found.push([key, row, undefined, parts])
+        }
+        yield found
+      }
+    },
+    keys: async (limit) =>
+      (async function* () {
+        for await (const page of pagesOfFirst(limit))
+          yield page.map(({ key, parts }): Keyed => [key, undefined, undefined, parts])
+      })(),
+    count: async (limit) => {
+      // Without a cursor, the order changes nothing in the number of rows.
+      if (after === undefined) return countSelected(unsorted, { ...selection, limit })
+      let count = 0
+      await scan(() => count++)
+      return Math.min(limit, Math.max(0, count - offset))
+    },
+    total: async () => total ?? countSelected(unsorted, all),
+    skip: async () => undefined,
+    has: unsorted.has
+  }
+}

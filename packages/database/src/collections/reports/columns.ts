@@ -1,0 +1,128 @@
+/** Reads the values that a sort, a sum or a grouping needs from each row. */
+import { type FieldPicker, fieldOf, fieldPickerOf, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
+import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
+import { partOf as schemaPartOf } from "../../schemas/libraries.ts"
+import { isUnchecked, mayHaveDefaults } from "../../schemas/parts.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import type { Listed, Pages } from "../queries/Query.ts"
+import { readValue } from "../rows/readValue.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+import { type Part, partOf, typeNameOf, whyUnordered } from "./order.ts"
+
+export interface Column {
+  readonly on: string | ((value: unknown, key: unknown) => unknown)
+  /** Names the column in errors, such as `sort by "priority"`. */
+  readonly label: string
+}
+
+const notSynchronous = (collection: string, label: string) =>
+  errorIn(collection, `${label} must be synchronous, but it returned a promise`)
+
+/** Checks `on`. `place` names the argument, and `call` is what precedes the name of a field in errors. */
+export const columnOf = (collection: string, on: unknown, place: string, call: string): Column => {
+  if (typeof on === "string") return { on, label: `${call} ${shown(on)}` }
+  if (typeof on !== "function")
+    throw errorIn(collection, `${place} must be a field name or a function, got ${shown(on)}`)
+  const label = `the function of ${place}`
+  // The mistake must also show while the list is empty.
+  if (Reflect.get(on, Symbol.toStringTag) === "AsyncFunction") throw notSynchronous(collection, label)
+  return { on: on as Column["on"], label }
+}
+
+/** The value of a column in a row, or in a group, which has no key. */
+export const valueIn = (
+  collection: string,
+  { label, on }: Column,
+  value: unknown,
+  key: CollectionError["key"]
+): unknown => {
+  if (typeof on === "string") return typeof value === "object" && value !== null ? fieldOf(value, on) : undefined
+  let result: unknown
+  try {
+    result = on(value, key)
+  } catch (cause) {
+    const problem = `${label} threw an error: ${messageOfThrown(cause)}`
+    throw new CollectionError("invalid-value", problem, { collection, ...(key && { key }), cause })
+  }
+  if (typeof result !== "object" || typeof (result as Partial<PromiseLike<unknown>> | null)?.then !== "function")
+    return result
+  // The refusal replaces a rejection, which would end the process as an unhandled one.
+  void Promise.allSettled([result])
+  throw notSynchronous(collection, label)
+}
+
+/** It serves one call. After each row, `values` has the value of each column. */
+export class ColumnReader {
+  readonly values: Array<unknown>
+  private readonly shapes: Shapes
+  private readonly definition: AnyCollection
+  private readonly columns: ReadonlyArray<Column>
+  private readonly keyStart: number
+  /** Undefined if a column is a function, which needs the whole row. */
+  private readonly pick: FieldPicker | undefined
+  private readonly mayAddFields: boolean
+
+  constructor(shapes: Shapes, definition: AnyCollection, columns: ReadonlyArray<Column>) {
+    const { name, schema } = definition
+    const fields = columns.map(({ on }) => on)
+    this.values = columns.map(() => undefined)
+    this.shapes = shapes
+    this.definition = definition
+    this.columns = columns
+    this.keyStart = rowsOf(name).length
+    this.pick = fields.every((on) => typeof on === "string") ? fieldPickerOf(fields) : undefined
+    this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(schemaPartOf(schema))
+  }
+
+  /** Calls `visit` with the stored key and the size of each row, and `afterPage` when a page of rows can be freed. */
+  async forEach(pages: Pages<Listed>, visit: (key: Uint8Array, bytes: number) => void, afterPage?: () => void) {
+    for await (const page of pages) {
+      for (let i = 0; i < page.length; i++) {
+        const { 0: key, 1: row } = page[i]!
+        if (row.version !== this.definition.migrations.length || !this.tryPick(row.encoded)) {
+          const value = readValue(this.definition, row, key, this.shapes)
+          this.fill(value instanceof Promise ? await value : value, key)
+        }
+        visit(key, row.encoded.length)
+      }
+      afterPage?.()
+    }
+  }
+
+  /** What is compared for the column at this position. */
+  partAt(at: number, key: Uint8Array): Part {
+    const part = partOf(this.values[at])
+    if (part === undefined) throw this.errorAt(key, `${this.columns[at]!.label}: ${whyUnordered(this.values[at])}`)
+    return part
+  }
+
+  /** Null and a missing value count as 0. */
+  numberAt(at: number, key: Uint8Array): number {
+    const value = this.values[at] ?? 0
+    if (typeof value === "number") return value
+    throw this.errorAt(key, `${this.columns[at]!.label}: only numbers can be summed, got ${typeNameOf(value)}`)
+  }
+
+  errorAt(stored: Uint8Array, problem: string): CollectionError {
+    const { keyTypes, name: collection } = this.definition
+    return new CollectionError("invalid-value", problem, {
+      collection,
+      key: unpackKey(stored, keyTypes, this.keyStart)
+    })
+  }
+
+  /**
+   * For a row that needs no migration. A read changes such a row only by adding absent fields (see withDefaults.ts), so a field
+   * that is stored has its final value. Defaults inside of it do not matter, because no object has an order or a sum.
+   */
+  private tryPick(encoded: Uint8Array): boolean {
+    const { pick, values } = this
+    return pick?.(encoded, values) === true && !(this.mayAddFields && values.includes(undefined))
+  }
+
+  private fill(value: unknown, stored: Uint8Array): void {
+    const { columns, definition, values } = this
+    const key = this.pick === undefined ? unpackKey(stored, definition.keyTypes, this.keyStart) : undefined
+    for (let i = 0; i < columns.length; i++) values[i] = valueIn(definition.name, columns[i]!, value, key)
+  }
+}

@@ -1,0 +1,98 @@
+/** The order and the equality of index values, for values in memory. */
+import { type KeyPart, kindOf, problemOf } from "@reefkv/format"
+import { isBytes } from "@reefkv/wire"
+
+/** What is compared in place of a value. A date becomes its milliseconds, and a missing value becomes null. */
+export type Part = KeyPart | null
+
+/** Returns undefined if the value has no order. */
+export const partOf = (value: unknown): Part | undefined => {
+  // Adding 0 makes 0 of -0.
+  if (typeof value === "number") return Number.isNaN(value) ? undefined : value + 0
+  if (typeof value === "string") return value.isWellFormed() ? value : undefined
+  if (value === undefined || value === null) return null
+  if (isDate(value)) return partOf(value.getTime())
+  return problemOf(value) === undefined ? (value as KeyPart) : undefined
+}
+
+const isDate = (value: unknown): value is Date =>
+  value instanceof Date || (typeof value === "object" && value !== null && kindOf(value) === "Date")
+
+export const typeNameOf = (value: unknown): string =>
+  value === null ? "null" : typeof value === "object" ? kindOf(value) : typeof value
+
+/** For a value of which `partOf` has returned undefined. */
+export const whyUnordered = (value: unknown): string => {
+  if (isDate(value)) return "an invalid date has no order"
+  if (typeof value === "number" || typeof value === "string" || typeof value === "bigint") return `${problemOf(value)}`
+  return `a value of type ${typeNameOf(value)} has no order; use numbers, strings, bigints, booleans, dates or bytes`
+}
+
+/** The order of the types in a tuple. */
+export const ranks = { null: 0, bytes: 1, string: 2, bigint: 3, number: 4, boolean: 5 } as const
+
+export const rankOf = (part: Part): number => {
+  if (typeof part === "object") return part === null ? ranks.null : ranks.bytes
+  return ranks[typeof part as "string" | "bigint" | "number" | "boolean"]
+}
+
+/** For short keys a loop is faster than `Buffer.compare`. */
+export const compareBytes = (a: Uint8Array, b: Uint8Array): number => {
+  const length = Math.min(a.length, b.length)
+  for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!
+  return a.length - b.length
+}
+
+/** By code point. The operator `<` compares UTF-16 units, and so puts an emoji before U+FFFF. */
+const compareStrings = (a: string, b: string): number => {
+  const length = Math.min(a.length, b.length)
+  for (let i = 0; i < length; i++) if (a.charCodeAt(i) !== b.charCodeAt(i)) return a.codePointAt(i)! - b.codePointAt(i)!
+  return a.length - b.length
+}
+
+export const compareParts = (a: Part, b: Part): number => {
+  if (a === b) return 0
+  if (typeof a === "number" && typeof b === "number") return a < b ? -1 : 1
+  if (typeof a === "string" && typeof b === "string") return compareStrings(a, b)
+  const byType = rankOf(a) - rankOf(b)
+  if (byType !== 0) return byType
+  if (typeof a === "object") return compareBytes(a as Uint8Array, b as Uint8Array)
+  return a < (b as typeof a) ? -1 : 1
+}
+
+const textOfBytes = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1")
+
+/** A key for a Map. Two lists of the same length get the same one if their parts are equal. */
+export const idOf = (parts: ReadonlyArray<Part>): unknown => {
+  const only = parts[0]
+  // No string part has a lone surrogate, so none can be taken for bytes.
+  if (parts.length === 1) return typeof only === "object" && only !== null ? `\ud800${textOfBytes(only)}` : only
+  let id = ""
+  for (const part of parts) {
+    const text = typeof part === "object" && part !== null ? textOfBytes(part) : String(part)
+    id += `${rankOf(part)}${text.length}:${text}`
+  }
+  return id
+}
+
+/** A copy that keeps nothing else in memory. A string or an array of bytes can be a view of a whole row. */
+export const detached = <Value>(value: Value): Value => {
+  if (typeof value === "string") return Buffer.from(value).toString() as Value
+  if (typeof value !== "object" || value === null) return value
+  // The `slice` of a Buffer would be another view.
+  return (
+    isBytes(value) ? Uint8Array.prototype.slice.call(value) : new Date((value as unknown as Date).getTime())
+  ) as Value
+}
+
+/** What a part counts for in the bound on memory. */
+export const sizeOf = (part: Part): number => {
+  if (typeof part === "string") return part.length
+  return typeof part === "object" && part !== null ? part.length : 8
+}
+
+/** The most rows that a sort keeps, and the most groups. */
+export const keptMax = 100_000
+/** The same for the size of their keys and values. */
+export const keptBytesMax = 64 * 2 ** 20

@@ -1,0 +1,37 @@
+/** The option `sort` of a list or of a grouping. */
+import { checkOptions } from "@reefkv/client/internal"
+import { shown } from "@reefkv/format"
+import { errorIn } from "../../common/errors.ts"
+import { type Column, columnOf } from "./columns.ts"
+import { compareParts, type Part } from "./order.ts"
+
+export interface Term extends Column {
+  readonly reverse: boolean
+}
+
+/** The most terms of a sort, and the most sums, minimums or maximums of a group. They can come from a request. */
+export const columnsMax = 64
+
+export const termsOf = (collection: string, sort: unknown): ReadonlyArray<Term> => {
+  if (!Array.isArray(sort)) throw errorIn(collection, `sort must be an array, such as ["name"], got ${shown(sort)}`)
+  if (sort.length > columnsMax) throw errorIn(collection, `sort accepts at most ${columnsMax} terms`)
+  return Array.from(sort, (term: unknown, i): Term => {
+    const place = `sort[${i}]`
+    if (typeof term !== "object" || term === null)
+      return { ...columnOf(collection, term, place, "sort by"), reverse: false }
+    const { on, reverse = false } = term as { readonly on?: unknown; readonly reverse?: unknown }
+    if (typeof reverse !== "boolean" && !Array.isArray(term))
+      throw errorIn(collection, `${place}.reverse must be a boolean, got ${shown(reverse)}`)
+    checkOptions(`${collection}: ${place}`, term, ["on", "reverse"])
+    return { ...columnOf(collection, on, `${place}.on`, "sort by"), reverse: reverse === true }
+  })
+}
+
+/** Compares a part for each term. Further parts ascend. */
+export const compareByTerms = (terms: ReadonlyArray<Term>, a: ReadonlyArray<Part>, b: ReadonlyArray<Part>): number => {
+  for (let i = 0; i < a.length; i++) {
+    const order = compareParts(a[i] as Part, b[i] as Part)
+    if (order !== 0) return i < terms.length && terms[i]!.reverse ? -order : order
+  }
+  return 0
+}
