@@ -7,6 +7,7 @@ export const KvError = built.KvError
 export const UnrecoverableError = built.UnrecoverableError
 export const collection = built.collection
 export const connect = built.connect
+export const migration = built.migration
 export const open = built.open
 export const queue = built.queue
 export const unchecked = built.unchecked
