@@ -11,8 +11,9 @@ const examplesIn = (path: string) =>
 const guide = (name: string) => `../../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../../README.md": 2,
+  "../../../../docs/reference/reports.md": 1,
   [guide("adapters")]: 4,
-  [guide("collections")]: 7,
+  [guide("collections")]: 8,
   [guide("deploys")]: 2,
   [guide("effect")]: 4,
   [guide("expiry")]: 1,
