@@ -5,8 +5,6 @@ import { collection, type Database, unchecked } from "../src/index.ts"
 const logs = collection("report logs", { key: [Number], value: unchecked(), index: ["project"] })
 const users = collection("report users", { key: [Number], value: unchecked() })
 
-/** More than one page of a scan. */
-const size = 600
 const logOf = (id: number) => ({ id, project: "a", userId: id % 3, minutes: (id * 37) % 101 })
 const sort = [{ on: "minutes", reverse: true }, "userId"]
 
@@ -36,8 +34,8 @@ const expectedOf = (all: Array<ReturnType<typeof logOf>>, names: Array<string>) 
   return { top: sorted.slice(0, 3), next: sorted.slice(3, 6), total: all.length, minutes: sumOf(all), groups }
 }
 
-/** `other` writes while `db` reads. Both can be the same. */
-export const checkReports = async (db: Database, other: Database): Promise<void> => {
+/** `other` writes while `db` reads. The default `size` is more than one page of a scan. */
+export const checkReports = async (db: Database, other: Database, size = 600): Promise<void> => {
   const all = Array.from({ length: size }, (_, id) => logOf(id))
   const names = ["Ada", "Bob"]
   const add = (writer, minutes: number) => {

@@ -50,7 +50,7 @@ test(
     const { stdout } = Bun.spawnSync([process.execPath, main, "ctl", "--pd", peers[0], "status"])
     expect(`${stdout}`).toMatch(/^members +(\S+ (leader|follower),? ?){3}$/m)
 
-    await checkReports(second, first)
+    await checkReports(second, first, 30)
 
     await first.close()
     expect(await failureOf(first.add(["visits"], 1n))).toStartWith("closed")
