@@ -15,7 +15,7 @@ const patient: ReadonlyArray<string> = [
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
   "examples/test/*.simulated.system.test.ts",
-  "packages/engine-rocksdb/test/crash.system.test.ts",
+  "packages/engine-rocksdb/test/{crash,failedReads}.system.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",
   "packages/client/test/{apiVersion,embedded/embedded,largeValues,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
   "scripts/hunt.system.test.ts",

@@ -6,9 +6,9 @@
  * that flush the full file is emptied. Each commit stores the number of its last batch in RocksDB, so an open replays only the later
  * batches.
  */
-import { existsSync, readFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { syncDirectory } from "@reefkv/disk"
+import { isPresent, syncDirectory } from "@reefkv/disk/internal"
 import { damagedFile, type EngineError, type WriteOp } from "@reefkv/engine"
 import { hasJournalMark, setJournalMark } from "@reefkv/engine/internal"
 import type { MemTable } from "@reefkv/engine/table"
@@ -55,7 +55,7 @@ export interface Recovered {
 /** Writes the batches that only the journal has into `memtable`. Changes no file. Throws EngineError. */
 export const replayJournal = (directory: string, rows: Rows, memtable: MemTable): Recovered => {
   const path = join(directory, dataFolder)
-  const missing = [journalPath(path, 0), journalPath(path, 1)].find((file) => !existsSync(file))
+  const missing = [journalPath(path, 0), journalPath(path, 1)].find((file) => !isPresent(file))
   if (missing !== undefined && hasJournalMark(directory)) throw damagedFile("the journal (a file is missing)", missing)
   const lastBatch = readLastBatch(rows)
   const storeId = identityOf(path)
@@ -70,7 +70,7 @@ export const replayJournal = (directory: string, rows: Rows, memtable: MemTable)
 /** RocksDB writes a UUID into this file when it opens a database. A new checkpoint has no such file, and no journal either. */
 const identityOf = (path: string): string => {
   const file = join(path, "IDENTITY")
-  const identity = existsSync(file) ? readFileSync(file, "latin1") : ""
+  const identity = isPresent(file) ? readFileSync(file, "latin1") : ""
   return identity.trim().replaceAll("-", "").padEnd(idCharacters, "0").slice(0, idCharacters)
 }
 

@@ -2,8 +2,10 @@
  * RocksDB never returns from opening a MANIFEST in which a damaged record has one of the types of a recycled log (its issue 13333). So
  * the record headers are read first. Their format is in RocksDB's db/log_format.h, and RocksDB checks everything else.
  */
-import { existsSync, readFileSync } from "node:fs"
+
+import { readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
+import { isPresent } from "@reefkv/disk/internal"
 import { damagedFile } from "@reefkv/engine"
 import { missingFile } from "./rocksdbError.ts"
 
@@ -15,10 +17,10 @@ const recycledTypes = new Set([5, 6, 7, 8, 11, 131])
 /** Throws EngineError. `folder` has RocksDB's files. */
 export const checkManifest = (folder: string): void => {
   const current = join(folder, "CURRENT")
-  const name = existsSync(current) ? /^MANIFEST-\d+/.exec(readFileSync(current, "latin1"))?.[0] : undefined
+  const name = isPresent(current) ? /^MANIFEST-\d+/.exec(readFileSync(current, "latin1"))?.[0] : undefined
   if (name === undefined) return
   // RocksDB would report that the database does not exist.
-  if (!existsSync(join(folder, name))) throw missingFile(dirname(folder), `${basename(folder)}/${name}`)
+  if (!isPresent(join(folder, name))) throw missingFile(dirname(folder), `${basename(folder)}/${name}`)
   const bytes = readFileSync(join(folder, name))
   for (let block = 0; block < bytes.length; block += blockBytes) {
     const end = Math.min(bytes.length, block + blockBytes)

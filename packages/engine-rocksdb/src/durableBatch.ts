@@ -5,9 +5,9 @@
  * The number is only a lower bound, because every release counts batches upwards. So the file is not synced, and a file that is absent,
  * torn or outdated causes no false alarm.
  */
-import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from "node:fs"
+import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf, ensureFile } from "@reefkv/disk/internal"
+import { codeOf, ensureFile, isPresent } from "@reefkv/disk/internal"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 
 const durableName = "data.durable"
@@ -18,7 +18,7 @@ const textOf = (batch: number): string => `${String(batch).padStart(16, "0")}\n`
 /** Returns 0 if the file is absent or invalid. */
 export const readDurableBatch = (directory: string): number => {
   const path = join(directory, durableName)
-  const text = existsSync(path) ? readFileSync(path, "latin1") : ""
+  const text = isPresent(path) ? readFileSync(path, "latin1") : ""
   const batch = Number.parseInt(text, 10)
   return batch > 0 && text === textOf(batch) ? batch : 0
 }

@@ -25,6 +25,9 @@ const advice: Partial<Record<EngineErrorReason, string>> = {
 /** A lost file of RocksDB or an unreadable OPTIONS file. Neither is reported as corruption. */
 const mayBeDamage = /\.(sst|blob): No such file|Failed to load persisted column family options/
 
+/** After a failed read of a merge, RocksDB cannot resume its writes, and the binding cannot close it. */
+const failedReadHint = "check the disk, and restart the process if writes keep failing"
+
 /** True for errors that RocksDB, its binding and the file system do not throw: those of the language. */
 export const isDefect = (cause: unknown): boolean =>
   !(cause instanceof Error) ||
@@ -50,7 +53,10 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   if (isDefect(cause)) throw cause
   const detail = (cause as Error).message
   const reason = reasons.find(([words]) => words.test(detail))?.[1] ?? "io"
-  const hint = advice[reason] ?? (mayBeDamage.test(detail) ? `if a restart does not help, ${rejoinAdvice}` : undefined)
+  const hint =
+    reason === "io" && detail.includes("While pread")
+      ? failedReadHint
+      : (advice[reason] ?? (mayBeDamage.test(detail) ? `if a restart does not help, ${rejoinAdvice}` : undefined))
   return new EngineError({
     reason,
     message: `${what}: ${detail}${hint === undefined ? "" : `; ${hint}`}`,

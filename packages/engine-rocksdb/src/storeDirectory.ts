@@ -12,12 +12,13 @@
  * would forget what it has acknowledged. So an incomplete directory, or one with parts of two stores, is not opened.
  */
 import { randomUUID } from "node:crypto"
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { readdirSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 import {
   adoptFiles,
   ensureFile,
   ensureFolder,
+  isPresent,
   makeDirectory,
   refuseForeignLinks,
   syncDirectory,
@@ -112,7 +113,7 @@ const creationFile = /^(LOCK|LOG(\.old\.\d+)?|IDENTITY|CURRENT|MANIFEST-\d+|OPTI
  */
 const discardUnfinishedCreation = (folder: string): void => {
   const names = readdirSync(folder)
-  const hasJournal = [0, 1].some((number) => existsSync(`${folder}.journal${number}`))
+  const hasJournal = [0, 1].some((number) => isPresent(`${folder}.journal${number}`))
   if (hasJournal || !names.every((name) => creationFile.test(name))) return
   for (const name of names) rmSync(join(folder, name))
   removeDurableBatch(dirname(folder))
@@ -123,11 +124,11 @@ const pairFile = (directory: string, folder: Folder): string => join(directory, 
 const checkParts = (directory: string, folders: ReadonlyArray<Folder>): void => {
   for (const folder of folders) {
     const name = `${folder}/${firstFile[folder]}`
-    if (!existsSync(join(directory, name))) throw missingFile(directory, name)
+    if (!isPresent(join(directory, name))) throw missingFile(directory, name)
   }
   const ids = folders.map((folder) => {
     const path = pairFile(directory, folder)
-    return existsSync(path) ? readFileSync(path, "utf8") : ""
+    return isPresent(path) ? readFileSync(path, "utf8") : ""
   })
   if (ids.every((id) => id === ids[0])) return
   throw new EngineError({

@@ -39,7 +39,7 @@ import { draftPath } from "./space/Draft.ts"
 import { capacityOf, sizeOf, spaceOf } from "./space/fileSpace.ts"
 import { Rebuild } from "./space/Rebuild.ts"
 import { replaceByDraft } from "./space/replaceByDraft.ts"
-import { toEngineError } from "./sqliteError.ts"
+import { toEngineError, withFileErrors } from "./sqliteError.ts"
 import { dataRole, filePath } from "./storeFile.ts"
 import { DataMark } from "./table/DataMark.ts"
 import { Journal, type JournalMemTable } from "./table/Journal.ts"
@@ -278,19 +278,27 @@ class SqliteEngineState {
   /** For a file that an older release has written. It comes after the steps that free space, since it needs a little itself. */
   private buildDigests(): Reclaim {
     if (this.memtables.isFlushing || this.file.isLost()) return Effect.succeed("idle")
-    return Effect.catch(this.digests.buildNext(), (cause) => {
-      const error = this.onWorkFailed(cause, { canFlush: true })
-      return error.reason === "disk-full" ? Effect.succeed("idle" as const) : Effect.fail(error)
-    })
+    return Effect.catch(
+      withFileErrors(
+        Effect.suspend(() => this.digests.buildNext()),
+        "computing digests",
+        this.path
+      ),
+      (cause) => {
+        const error = this.onWorkFailed(cause, { canFlush: true })
+        return error.reason === "disk-full" ? Effect.succeed("idle" as const) : Effect.fail(error)
+      }
+    )
   }
 
   private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
-    return this.exclusively(() => {
+    const step = this.exclusively(() => {
       if (this.closed || !this.file.opened.db.open) return Effect.fail(closedError("engine", this.path))
       // The path does not lead to this engine's rows. The store reports that by `lostFile`.
       if (this.file.isLost()) return Effect.succeed({ next: undefined, found: [] })
       return this.digests.verify(cf, range)
     })
+    return withFileErrors(step, "checking data.db", this.path)
   }
 
   private isSmall(): boolean {
@@ -314,7 +322,11 @@ class SqliteEngineState {
       setReserve: (bytes) => {
         this.reclaimer.reserveBytes = bytes
       },
-      checkPages: Effect.suspend(() => this.checkPages()),
+      checkPages: withFileErrors(
+        Effect.suspend(() => this.checkPages()),
+        "checking data.db",
+        this.path
+      ),
       digests: {
         verify: (cf, range) => this.verify(cf, range),
         mismatches: () => this.digests.mismatches,

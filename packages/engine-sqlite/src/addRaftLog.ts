@@ -2,7 +2,7 @@
  * Turns the directory of a standalone engine into that of a store, by adding an empty log. The caller must know that it
  * never had a log.
  */
-import { existsSync } from "node:fs"
+import { isPresent } from "@reefkv/disk/internal"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import { toEngineError } from "./sqliteError.ts"
@@ -16,7 +16,7 @@ export const addRaftLog = (directory: string): Effect.Effect<void, EngineError> 
       const lock = lockOf(filePath(directory, dataRole))
       try {
         const path = filePath(directory, raftRole)
-        if (!existsSync(path)) createFile(path, raftRole, checkFiles(directory, [dataRole]).data?.pairId)
+        if (!isPresent(path)) createFile(path, raftRole, checkFiles(directory, [dataRole]).data?.pairId)
       } finally {
         lock.release()
       }

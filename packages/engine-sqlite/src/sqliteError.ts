@@ -2,6 +2,7 @@
 import { codeOf } from "@reefkv/disk"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
 import { restartAdvice } from "@reefkv/engine/internal"
+import { Effect } from "effect"
 import { isCorruptPage, isUnreadablePage } from "./corruption.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
 
@@ -57,3 +58,11 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
     cause
   })
 }
+
+/** For work that calls SQLite or the file system outside a `try`, such as for the size of a file. */
+export const withFileErrors = <A, E>(
+  work: Effect.Effect<A, E>,
+  what: string,
+  path: string
+): Effect.Effect<A, E | EngineError> =>
+  Effect.catchDefect(work, (cause) => Effect.fail(toEngineError(cause, what, path)))

@@ -2,8 +2,8 @@
  * Opens a data directory: checks the marker, takes the locks, and checks that both files and their journals are valid and of the
  * same store. All that is done before the first write, so a refusal changes no byte.
  */
-import { existsSync, renameSync, rmSync } from "node:fs"
-import { makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
+import { renameSync, rmSync } from "node:fs"
+import { isPresent, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
 import { checkDirectoryMarker, EngineError, rejoinAdvice, writeDirectoryMarker } from "@reefkv/engine"
 import { kind } from "./kind.ts"
 import { type LockFile, takeLock } from "./lockFile.ts"
@@ -77,16 +77,16 @@ const checkUnchanged = (directory: string, roles: ReadonlyArray<FileRole>) => {
  */
 export const keepLogFiles = (path: string): (() => void) => {
   const [log, index, aside] = [`${path}-wal`, `${path}-shm`, `${path}-shm.aside`]
-  const hadLog = existsSync(log)
+  const hadLog = isPresent(log)
   try {
     renameSync(index, aside)
   } catch {
     // Windows does not rename an index that a viewer of the file has open. A reader does not rebuild such an index.
-    if (existsSync(index)) return () => {}
+    if (isPresent(index)) return () => {}
   }
   return () => {
     if (!hadLog) rmSync(log, { force: true })
-    if (existsSync(aside)) renameSync(aside, index)
+    if (isPresent(aside)) renameSync(aside, index)
     else rmSync(index, { force: true })
   }
 }

@@ -3,9 +3,9 @@
  * `storeDirectory.ts`, which has the lock.
  */
 
-import { closeSync, existsSync, openSync, renameSync, rmSync, statSync } from "node:fs"
+import { closeSync, openSync, renameSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { createEmptyFile, renameFile, renameFiles, syncFile, syncFileLater } from "@reefkv/disk/internal"
+import { createEmptyFile, isPresent, renameFile, renameFiles, syncFile, syncFileLater } from "@reefkv/disk/internal"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { prepareLogFiles } from "./connection.ts"
@@ -75,10 +75,10 @@ const misfitLog = (wal: string, { name }: FileRole, misfit: string): EngineError
  * SQLite may create a write-ahead log and its index for that.
  */
 export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): FileInfo | undefined => {
-  if (!existsSync(path)) return undefined
+  if (!isPresent(path)) return undefined
   const size = statSync(path).size
   const wal = `${path}-wal`
-  const walSize = existsSync(wal) ? statSync(wal).size : 0
+  const walSize = isPresent(wal) ? statSync(wal).size : 0
   // With a log, SQLite can restore an incomplete last page from it. Without a log an incomplete page is lost data.
   if (size === 0 || (walSize === 0 && size % pageBytes !== 0)) {
     throw corrupt(path, `the file has ${size} bytes, which is not a whole number of ${pageBytes}-byte pages`)

@@ -3,6 +3,7 @@
  * channel.
  */
 
+import { failedReadAdvice } from "@reefkv/disk/internal"
 import { Data, Schema } from "effect"
 import type { ColumnFamily } from "./ColumnFamily.ts"
 
@@ -50,7 +51,7 @@ const onlyCopyLead = "the store has no other replica, so "
 export const rejoinAdvice = rejoinLead + salvageAdvice
 
 /** Precedes the advice for a damaged store if the error `isUnreadable`. */
-export const restartAdvice = "a failed read looks the same, so check the disk and restart first. If the error returns: "
+export const restartAdvice = `${failedReadAdvice}. If the error returns, `
 
 /** `ctl salvage` reads the files of these engines itself. The advice for a store that does not name its engine includes it too. */
 export const isSalvageable = (kind: string | undefined): boolean => !kind || kind === "sqlite" || kind === "rocksdb"

@@ -1,4 +1,5 @@
 /** The errors for data whose checksum does not match. */
+import { failedReadAdvice } from "@reefkv/disk/internal"
 import type { ColumnFamily } from "./ColumnFamily.ts"
 import type { KeyRange } from "./Engine.ts"
 import { EngineError, rejoinAdvice } from "./EngineError.ts"
@@ -30,7 +31,7 @@ export const damagedRange = (cf: ColumnFamily, range: KeyRange, cause: string, p
 export const unreadableRange = (cf: ColumnFamily, range: KeyRange, cause: string, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",
-    message: `${rowsOf(cf, range)} cannot be read (${cause}): the disk has failed a read, or a page is corrupt`,
+    message: `${rowsOf(cf, range)} cannot be read (${cause}); ${failedReadAdvice}`,
     cf,
     range,
     isUnreadable: true,

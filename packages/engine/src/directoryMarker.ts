@@ -7,9 +7,9 @@
  * A conversion to another engine replaces the kind with a `ConversionMark`. Every release refuses a directory whose file `engine` has
  * anything but its own kind, so the mark also stops releases that do not know it.
  */
-import { existsSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
+import { readdirSync, readFileSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
+import { isPresent, syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
 import { EngineError } from "./EngineError.ts"
 
 const markerName = "engine"
@@ -57,7 +57,7 @@ export interface ConversionMark {
 /** The file `engine` as it is on the disk: a kind, a mark, or undefined if it is absent. */
 export const readMarkerFile = (directory: string): string | ConversionMark | undefined => {
   const path = join(directory, markerName)
-  if (!existsSync(path)) return undefined
+  if (!isPresent(path)) return undefined
   const text = readFileSync(path, "utf8").trim()
   const [, state, fields] = /^(retired|unfinished) conversion (\{.*\})$/s.exec(text) ?? []
   return fields === undefined ? text : { ...JSON.parse(fields), state }
@@ -85,7 +85,7 @@ export const explainMark = ({ source, state, target }: ConversionMark): string =
 export const conversionProblem = (directory: string): string | undefined => {
   // An application may have its own folder of this name next to a node's folders.
   const path = join(directory, markerName)
-  const marker = existsSync(path) && statSync(path).isFile() ? readMarkerFile(directory) : undefined
+  const marker = isPresent(path) && statSync(path).isFile() ? readMarkerFile(directory) : undefined
   return typeof marker === "object" ? explainMark(marker) : undefined
 }
 
@@ -114,7 +114,7 @@ export const readDirectoryMarker = (directory: string): string | undefined => {
  */
 export const checkDirectoryMarker = (directory: string, kind: string): void => {
   if (directory === "") return
-  if (existsSync(directory) && !statSync(directory).isDirectory()) {
+  if (isPresent(directory) && !statSync(directory).isDirectory()) {
     throw new EngineError({
       reason: "io",
       message: "a file is where the data directory should be; choose another path",
@@ -135,7 +135,7 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
       path: directory
     })
   }
-  if (!existsSync(directory)) return
+  if (!isPresent(directory)) return
   const names = new Set(readdirSync(directory))
   for (const [name, owner] of foreignFiles) {
     if (names.has(name)) {
@@ -146,7 +146,7 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
       })
     }
   }
-  const other = filesOfOthers(kind).find((name) => existsSync(join(directory, name)))
+  const other = filesOfOthers(kind).find((name) => isPresent(join(directory, name)))
   if (other === undefined) return
   throw new EngineError({
     reason: "other-engine",
@@ -158,7 +158,7 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
 /** The first directories had no file `format`: their version is 1. */
 const readFormat = (directory: string): number => {
   const path = join(directory, formatName)
-  return existsSync(path) ? Number(readFileSync(path, "utf8")) : 1
+  return isPresent(path) ? Number(readFileSync(path, "utf8")) : 1
 }
 
 export const hasJournalMark = (directory: string): boolean => readFormat(directory) === journalFormat
@@ -195,5 +195,5 @@ export const writeDirectoryMarker = (directory: string, kind: string): void => {
     [join(directory, formatName), `${dataFormat.newest}\n`],
     [join(directory, markerName), `${kind}\n`]
   ] as const
-  writeWholeFiles(markers.filter(([path]) => !existsSync(path)))
+  writeWholeFiles(markers.filter(([path]) => !isPresent(path)))
 }

@@ -7,6 +7,7 @@
  */
 import type { RouterService, StoreStartError } from "@reefkv/core"
 import { Engine, RaftLog } from "@reefkv/engine"
+import { mayBeFailedRead } from "@reefkv/engine/internal"
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import { damageNotice, Notices } from "@reefkv/scheduler/internal"
 import type { ClusterId, grouppb, StoreId } from "@reefkv/wire"
@@ -76,7 +77,7 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
       return Effect.fail(new GroupError({ message }))
     }
     if (damage !== undefined) {
-      const message = `the scheduler's replica is damaged: ${damage}. The other members rebuild it if you start it with an empty data directory`
+      const message = `the scheduler's replica is damaged: ${damage}. ${mayBeFailedRead(damage) ? "If it stops again, the" : "The"} other members rebuild it if you start it with an empty data directory`
       return Effect.fail(new GroupError({ message, needsEmptyDirectory: true }))
     }
     const roster = readRoster(engine)
@@ -84,19 +85,30 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
     return Effect.andThen(health.update, Effect.sleep(helloIntervalMs))
   })
 
+/** The replica checks unreadable records again by itself. They are reported once they have been unreadable for this long. */
+const unreadableMsMax = 10_000
+
 /** Reports a lost write in a replica that keeps running because the group has no quorum without it. Any other replica halts. */
 const reportMismatch = Effect.fnUntraced(function* ({ engine, engines }: LocalMember, notices: typeof Notices.Service) {
   const raftLog = Context.get(engines, RaftLog)
   if (engine.digests === undefined && raftLog.mismatches === undefined) return
+  let unreadableMs = 0
   const current = () => {
-    const error = engine.digests?.mismatches()[0] ?? raftLog.mismatches?.().find(({ groupId }) => groupId === regionId)
+    const listed = engine.digests?.mismatches() ?? []
+    const error =
+      listed.find(({ isUnreadable }) => !isUnreadable) ??
+      raftLog.mismatches?.().find(({ groupId }) => groupId === regionId) ??
+      (unreadableMs >= unreadableMsMax ? listed[0] : undefined)
     return error === undefined ? [] : [damageNotice(error)]
   }
   yield* notices.add(current)
-  for (;;) {
+  for (let logged: string | undefined; ; ) {
     yield* Effect.sleep(helloIntervalMs)
+    unreadableMs = engine.digests?.mismatches().some((one) => one.isUnreadable) ? unreadableMs + helloIntervalMs : 0
     const [notice] = current()
-    if (notice !== undefined) return yield* Effect.logError(`${notice.text}. ${notice.advice}`)
+    // The advice tells the two kinds of notices apart, and stays the same while further ranges are found.
+    if (notice !== undefined && notice.advice !== logged) yield* Effect.logError(`${notice.text}. ${notice.advice}`)
+    logged = notice?.advice
   }
 })
 

@@ -2,7 +2,7 @@
  * Makes the scheduler: loads its records, starts its timers, and implements SchedulerService. It needs an engine of its
  * own. Closing the scope ends all streams of operator steps, and persists what is not on disk yet.
  */
-import { Engine, type Peek } from "@reefkv/engine"
+import { Engine, type EngineError, type Peek } from "@reefkv/engine"
 import { type ClusterId, metapb, pdpb } from "@reefkv/wire"
 import { Clock, Effect, FiberSet, Layer, Random, Semaphore } from "effect"
 import { reliefOf } from "./balancers/freeSpace.ts"
@@ -29,7 +29,7 @@ import { makeIdAllocator } from "./records/IdAllocator.ts"
 import { checkIdentity, identify, takeOver } from "./records/identity.ts"
 import { type CommandLog, makeCommandLog, peekRecords } from "./records/persist.ts"
 import { makeRecords } from "./records/Records.ts"
-import { untilRecordsDamaged, verifiedIds } from "./records/verifyRecords.ts"
+import { verifiedIds, watchRecords } from "./records/verifyRecords.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./regions/lookups.ts"
 import { makeRegionReports } from "./regions/regionReports.ts"
 import { makeRequests } from "./regions/requests.ts"
@@ -124,11 +124,14 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const ownIds = verifies ? verifiedIds(storedIds, engine, nowUnixMs) : storedIds
   const ids = witnessedIds(ownIds, { cluster, config: () => config, nowMs, nowUnixMs })
   if (verifies) {
+    let damage: EngineError | undefined
+    const isOver = (): boolean => damage?.isUnreadable === true && engine.digests?.mismatches().length === 0
+    yield* notices.add(() => (damage === undefined || isOver() ? [] : [damageNotice(damage)]))
     yield* Effect.forkScoped(
-      Effect.gen(function* () {
-        const notice = damageNotice(yield* untilRecordsDamaged(engine))
-        yield* notices.add(() => [notice])
-        yield* Effect.logError(`${notice.text}. ${notice.advice}`)
+      watchRecords(engine, (found) => {
+        damage = found
+        const { advice, text } = damageNotice(found)
+        return Effect.logError(`${text}. ${advice}`)
       })
     )
   }

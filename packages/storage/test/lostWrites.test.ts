@@ -1,7 +1,7 @@
 /** The reads of a backup in a store whose rows differ from their digests. */
 import { expect, test } from "bun:test"
 import { type ColumnFamily, damagedGroup, damagedRow, EngineError, WriteBatch } from "@reefkv/engine"
-import { type Digests, damagedRange } from "@reefkv/engine/internal"
+import { type Digests, damagedRange, unreadableRange } from "@reefkv/engine/internal"
 import {
   appendTimestamp,
   backuppb,
@@ -193,4 +193,13 @@ test("the store knows no commits from before a restart, from a snapshot, or beyo
   expect(knows(40n)).toBe(true)
   recent.onChange({ type: "replaced", regionId: 1, region: router.regionOf(1) })
   expect(knows(40n)).toBe(false)
+})
+
+test.each(["write", "raft"] as const)("a block is refused only while a range of %s is unreadable", async (cf) => {
+  await using store = await makeDamaged()
+  await store.write(10, { a: "1" })
+  store.hidden.push(unreadableRange(cf, all, "a test"))
+  expect([await store.block(), await store.block()]).toEqual([refused, refused])
+  store.hidden.length = 0
+  expect(await store.block()).toBe(1)
 })

@@ -83,3 +83,16 @@ test("each backup has one check, and only damage is remembered", async () => {
     verdicts.push(await new Promise<PageVerdict>((done) => checks.ask(ts, done)))
   expect(verdicts).toEqual(["intact", "intact", io, "intact", corrupt, corrupt])
 })
+
+test("a check of pages that could not read a page fails only its own backup", async () => {
+  const unreadable = new EngineError({ reason: "corrupt", message: "a failed read", isUnreadable: true })
+  const slow = Latch.makeUnsafe()
+  const results = [Effect.fail(unreadable), Effect.void, Effect.andThen(slow.await, Effect.fail(unreadable))]
+  const checks = new PageChecks({ checkPages: Effect.suspend(() => results.shift() ?? Effect.void) }, Effect.runFork)
+  const ask = (ts: bigint) => new Promise<PageVerdict>((done) => checks.ask(ts, done))
+  expect([await ask(1n), await ask(2n), await ask(3n)]).toEqual([unreadable, "intact", "pending"])
+  // The third backup has given up, and never gets its result.
+  slow.openUnsafe()
+  await Effect.runPromise(Effect.yieldNow)
+  expect([await ask(4n), results.length]).toEqual(["intact", 0])
+})

@@ -1,5 +1,6 @@
 /** Damage of the database that a backup reads. It is not the damage of an archive, which a BackupError reports. */
 import { KvError } from "@reefkv/client"
+import { mayBeFailedRead } from "@reefkv/disk/internal"
 import { codeOfText, DATA_DAMAGED } from "@reefkv/wire/internal"
 
 /**
@@ -9,6 +10,15 @@ import { codeOfText, DATA_DAMAGED } from "@reefkv/wire/internal"
 export const damageProblem = (consequence: string, cause: string): string => `${DATA_DAMAGED}${consequence}: ${cause}`
 
 export const isDamageProblem = (problem: string | undefined): boolean => codeOfText(problem ?? "") === "damaged"
+
+/** Damage stays unless a range deletion removes it, and each attempt reads much data. */
+const lastingPauseMs = 3_600_000
+const firstPauseMs = 5_000
+const failedReadPauseMsMax = 300_000
+
+/** The pause after `failures` attempts in a row have met damage. It is short at first if that may be a failed read. */
+export const damagePauseMs = (problem: string, failures: number): number =>
+  mayBeFailedRead(problem) ? Math.min(firstPauseMs * 2 ** (failures - 1), failedReadPauseMsMax) : lastingPauseMs
 
 /** What the store has said about its damage. Undefined for any other error. */
 export const storeDamageIn = (error: unknown): string | undefined => {

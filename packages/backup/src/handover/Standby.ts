@@ -3,7 +3,7 @@ import { checkConditions } from "@reefkv/archive/internal"
 import type { Obstacle } from "@reefkv/client/internal/embedded"
 import { Effect, Latch, Result } from "effect"
 import { isDamage } from "../common/BackupError.ts"
-import { damageProblem, isDamageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
+import { damagePauseMs, damageProblem, isDamageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { holdsDurably } from "../log/Holder.ts"
 import type { LogHead, LogObject } from "../log/LogObject.ts"
 import { checkSuccessor, readSingleObject } from "../log/readLog.ts"
@@ -13,7 +13,6 @@ import { forgetLog, readMarks } from "../writer/marks.ts"
 import type { Takeover } from "../writer/TenureHooks.ts"
 import { contentOf } from "../writer/takeover.ts"
 import type { WriterError } from "../writer/WriterError.ts"
-import { damagePauseMs } from "../writer/WriterState.ts"
 import { Follower, isLostObject, newestTsOf } from "./Follower.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
 import type { HandoverRecord, Position } from "./HandoverRecord.ts"
@@ -178,7 +177,7 @@ export class Standby {
   }
 
   readonly awaitClaim: Effect.Effect<Claim> = Effect.gen({ self: this }, function* () {
-    for (;;) {
+    for (let damagedRounds = 0; ; ) {
       this.wanted.closeUnsafe()
       const result = yield* Effect.result(this.step())
       if (Result.isSuccess(result) && result.success !== undefined) return result.success
@@ -194,12 +193,13 @@ export class Standby {
       this.problem = Result.isFailure(result) ? result.failure.message : undefined
       this.hasFailed = Result.isFailure(result)
       const damage = Result.isFailure(result) ? storeDamageIn(result.failure) : undefined
+      damagedRounds = damage === undefined ? 0 : damagedRounds + 1
       if (damage !== undefined) {
         this.problem = damageProblem(
           `this database cannot follow or take the archive ${this.parts.archive.name}`,
           damage
         )
-        yield* Effect.sleep(damagePauseMs)
+        yield* Effect.sleep(damagePauseMs(damage, damagedRounds))
       } else yield* Effect.timeoutOption(this.wanted.await, this.hasDemand ? urgentPollMs : pollEveryMs)
     }
   })

@@ -16,7 +16,7 @@ import { rawCopyPrefix } from "../base/rawCopies.ts"
 import { type WriteBaseOptions, writeBase } from "../base/writeBase.ts"
 import { BackupError, messageOf } from "../common/BackupError.ts"
 import { bytesText, plural } from "../common/units.ts"
-import { damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
+import { damagePauseMs, damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { basePrefix } from "../log/Timeline.ts"
@@ -28,7 +28,7 @@ import { damagedBaseName } from "./marks.ts"
 import { RawKeys } from "./RawKeys.ts"
 import { deleteBase } from "./retention.ts"
 import { isFinal, type WriterError } from "./WriterError.ts"
-import { damagePauseMs, type Flush } from "./WriterState.ts"
+import type { Flush } from "./WriterState.ts"
 
 const dayMs = 86_400_000
 /** These two bound the number of bases of a small database with many writes. */
@@ -75,6 +75,7 @@ export class BaseSchedule {
   private notBeforeMs = 0
   /** The problem of the last base or raw copy, if it has met damage of the database. */
   private damage: string | undefined
+  private damagedAttempts = 0
   private compareAtMs: number
   /** Undefined unless the log has a current base whose manifest can be read. */
   private rawKeys: RawKeys | undefined
@@ -164,6 +165,7 @@ export class BaseSchedule {
     this.finished = undefined
     this.log.runningBaseTs = undefined
     this.isForced = false
+    this.damagedAttempts = 0
     this.rawKeys = new RawKeys(endpoint, manifest, entry)
     state.hasUnsentRawKeys = false
     // A flush may need a comparison with this base.
@@ -294,7 +296,8 @@ export class BaseSchedule {
     const cause = storeDamageIn(error)
     const kept = this.log.bases.length > 0 ? ", and keeps its older ones" : ""
     this.damage = cause && damageProblem(`the backup to ${archive.name} gets no new base or raw copy${kept}`, cause)
-    this.notBeforeMs = state.nowMs() + (cause === undefined ? failedPauseMs : damagePauseMs)
+    this.notBeforeMs =
+      state.nowMs() + (cause === undefined ? failedPauseMs : damagePauseMs(cause, ++this.damagedAttempts))
     state.onFailure("base", this.damage ?? `the base could not be written: ${messageOf(error)}`)
     if (cause === undefined) return
     // The next round fails the flushes that wait.

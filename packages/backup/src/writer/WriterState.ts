@@ -3,7 +3,7 @@ import type { CommitBarrier } from "@reefkv/client/internal/embedded"
 import { physicalMsOf } from "@reefkv/wire"
 import { type Clock, Deferred, Effect, Random, Result } from "effect"
 import { BackupError } from "../common/BackupError.ts"
-import { isDamageProblem } from "../endpoint/storeDamage.ts"
+import { damagePauseMs, isDamageProblem } from "../endpoint/storeDamage.ts"
 import { restorableOf, type Timeline } from "../log/Timeline.ts"
 import type { BackupStatus, WriterEvent } from "./BackupStatus.ts"
 import type { TenureHooks } from "./TenureHooks.ts"
@@ -12,8 +12,6 @@ const firstPauseMs = 200
 const pauseMsMax = 10_000
 /** No write of a durable database succeeds while its log or its feed fails, or while it has no base. */
 const durablePauseMsMax = 1_000
-/** The pause after damage of the database. It stays unless a range deletion removes it, and each attempt reads much data. */
-export const damagePauseMs = 3_600_000
 /** A step of the log that takes longer is reported. A network volume whose server is away can hang without an error. */
 const silenceMsMax = 60_000
 /** A flush gives a merge this much time. Otherwise the log of containers with short lives would never be merged. */
@@ -169,12 +167,12 @@ export class WriterState {
   }
 
   /** Fails the calls that wait for the log, and pauses. A new call of `flush` ends the pause, and gets the result of a new attempt. */
-  onFeedDamage(problem: string): Effect.Effect<void> {
+  onFeedDamage(problem: string, failures: number): Effect.Effect<void> {
     const { flushCalls } = this
     this.behindSinceMs ??= this.nowMs()
     this.onFailure("feed", problem)
     this.failFlushes([...this.flushes], problem)
-    return this.waitUntil(() => this.flushCalls > flushCalls, damagePauseMs)
+    return this.waitUntil(() => this.flushCalls > flushCalls, damagePauseMs(problem, failures))
   }
 
   flush(withRawKeys: boolean): Effect.Effect<void, BackupError> {

@@ -118,16 +118,16 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
       const hasNewBase = log.bases.at(-1)?.timestamp !== joinedBaseTs
       const error = yield* Effect.flip(followCommits(parts, log, isRestored && !hasNewBase))
       if (isFinal(error)) return yield* error
+      failures = state.isFailing("feed") ? failures + 1 : 1
       const damage = storeDamageIn(error)
       if (damage !== undefined) {
         const consequence = `the backup to ${parts.archive.name} cannot read the commits that it has not sent yet`
-        yield* state.onFeedDamage(damageProblem(consequence, damage))
+        yield* state.onFeedDamage(damageProblem(consequence, damage), failures)
       } else if (error._tag === "KvError" && error.reason === "too-old") {
         yield* beginAfterGap(parts, log, reasonOf(error))
         yield* hold
         yield* Effect.sleep(gapPauseMs)
       } else {
-        failures = state.isFailing("feed") ? failures + 1 : 1
         state.onFailure("feed", error.message)
         yield* state.pause(failures)
       }

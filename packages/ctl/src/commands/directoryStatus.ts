@@ -1,6 +1,7 @@
 /** `status` with `--data`: the damage and the continuous backups of a directory. It reads their reports, and does not open the store. */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { mayBeFailedRead } from "@reefkv/disk/internal"
 import { backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import { Clock, Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -22,7 +23,7 @@ export const directoryHealth = Effect.fnUntraced(function* (directory: string) {
   const damage = notes.map(({ message, path }) => ({
     kind: "damaged-replica" as const,
     text: message,
-    advice: `Check the disk. This report stays until you delete the file ${path}.`
+    advice: `Check the disk. This report stays until you ${mayBeFailedRead(message) ? "open the database again, or " : ""}delete the file ${path}.`
   }))
   const problems = [...damage, ...backups.flatMap((report) => findBackupProblem(report, "directory") ?? [])].map(
     (problem) => ({ ...problem, severity: "warning" as const, store_ids: [], region_ids: [] })

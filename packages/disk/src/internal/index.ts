@@ -2,8 +2,10 @@
 export { isDenied } from "../codeOf.ts"
 export { DescriptorRoom, descriptorLimit } from "../DescriptorRoom.ts"
 export { expandHome } from "../expandHome.ts"
+export { failedReadAdvice, mayBeFailedRead } from "../failedRead.ts"
 export { fileIdentity } from "../fileIdentity.ts"
 export * from "../index.ts"
+export { isPresent } from "../isPresent.ts"
 export { renameFiles, writeWholeFiles } from "../names.ts"
 export {
   adoptFiles,

@@ -1,11 +1,22 @@
 /** The last damage that an embedded store has met. It is a plain file, so that `ctl status` need not open the store. */
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { writeWholeFile } from "@reefkv/disk/internal"
+import { mayBeFailedRead, writeWholeFile } from "@reefkv/disk/internal"
 
 const pathIn = (directory: string): string => join(directory, "scheduler", "damage.txt")
 
-export const writeDamageNote = (directory: string, message: string): void => writeWholeFile(pathIn(directory), message)
+const noteIn = (path: string): string | undefined => (existsSync(path) ? readFileSync(path, "utf8") : undefined)
+
+/** A failed read does not replace the note of other damage, which would then be deleted with it. */
+export const writeDamageNote = (directory: string, message: string): void => {
+  const path = pathIn(directory)
+  if (!mayBeFailedRead(message) || mayBeFailedRead(noteIn(path) ?? message)) writeWholeFile(path, message)
+}
+
+/** Call it when the store opens. If the page is still unreadable, the next read or check of it writes the note again. */
+export const forgetFailedRead = (directory: string): void => {
+  if (mayBeFailedRead(noteIn(pathIn(directory)) ?? "")) rmSync(pathIn(directory))
+}
 
 /** A directory of API version V1TTL has a second store for its transactions. */
 export const readDamageNotes = (

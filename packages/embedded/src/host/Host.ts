@@ -12,13 +12,14 @@ import { Engine, EngineError, type EngineFactory } from "@reefkv/engine"
 import { type EngineKind, Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
-import { IsVolatile, untilRecordsDamaged } from "@reefkv/scheduler/internal"
+import { IsVolatile, watchRecords } from "@reefkv/scheduler/internal"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { ClientOutage } from "@reefkv/storage/internal"
 import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
 import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { admit, type EmbeddedVersion } from "../directory/admit.ts"
+import { forgetFailedRead } from "../directory/damageNote.ts"
 import { type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"
 import { cannotOpen } from "../directory/fileErrors.ts"
 import { noticeDeletion } from "../directory/noticeDeletion.ts"
@@ -146,6 +147,15 @@ const start = Effect.fnUntraced(function* (
     return Effect.map(held, (orders) => orders && { ...orders, intervalMs: heldReportMs })
   }
   const engineKind = kindOf(options.engine)
+  const { directory } = options
+  if (directory !== undefined) {
+    const warn = ({ cause }: { readonly cause?: unknown }) =>
+      Effect.logWarning(`an old report of damage may remain: ${cause}`)
+    yield* Effect.catch(
+      Effect.try(() => forgetFailedRead(directory)),
+      warn
+    )
+  }
   const damage = new Damage(options.onDamage, options.directory, engineKind)
   const config = embeddedStoreConfig()
   const { router, storage, store } = yield* assembleStore({
@@ -187,7 +197,7 @@ const start = Effect.fnUntraced(function* (
   }
   const records = Context.get(schedulerEngine, Engine)
   if (records.digests !== undefined) {
-    yield* Effect.forkScoped(Effect.map(untilRecordsDamaged(records), (error) => damage.onSchedulerRecords(error)))
+    yield* Effect.forkScoped(watchRecords(records, (error) => Effect.sync(() => damage.onSchedulerRecords(error))))
   }
   // Otherwise the first calls after a crash would wait, against their timeouts.
   yield* scheduler.time.ready

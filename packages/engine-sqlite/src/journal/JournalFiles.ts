@@ -2,8 +2,10 @@
  * The two files of a journal, which are used in turn: `data.journal0` and `data.journal1` in front of `data.db`, and the same for
  * `raft.db`. `path` is that of the SQLite file, or of RocksDB's folder `data`.
  */
-import { close, existsSync, openSync, readFileSync, rmSync, statSync } from "node:fs"
+
+import { close, openSync, readFileSync, rmSync, statSync } from "node:fs"
 import { basename, dirname } from "node:path"
+import { isPresent } from "@reefkv/disk/internal"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import { FileNames } from "./FileNames.ts"
 import { RecordFile, type RecordFileOptions } from "./RecordFile.ts"
@@ -79,7 +81,7 @@ export interface FoundFile {
 export const readJournalFiles = (path: string, format: RecordFormat, pairId: string): ReadonlyArray<FoundFile> =>
   sides.flatMap((side) => {
     const file = journalPath(path, side)
-    if (!existsSync(file)) return []
+    if (!isPresent(file)) return []
     const bytes = readFileSync(file)
     const head = format.readHead(bytes, pairId, file)
     return head === undefined ? [] : [{ side, bytes, head, records: format.readRecords(bytes, head, file) }]
@@ -90,7 +92,7 @@ export const absentFiles = (path: string, { recordsAt }: RecordFormat): Readonly
   sides
     .map((side) => journalPath(path, side))
     .flatMap((file) => {
-      if (!existsSync(file)) return `${basename(file)} is missing`
+      if (!isPresent(file)) return `${basename(file)} is missing`
       return statSync(file).size < recordsAt ? `${basename(file)} is empty` : []
     })
 
@@ -113,12 +115,12 @@ export const hasRecords = (path: string, { recordsAt }: RecordFormat): boolean =
   sides.some((side) => {
     const file = journalPath(path, side)
     // Space after the last record is filled with zeros.
-    return existsSync(file) && readFileSync(file).some((byte, at) => at >= recordsAt && byte !== 0)
+    return isPresent(file) && readFileSync(file).some((byte, at) => at >= recordsAt && byte !== 0)
   })
 
 /** The files must be closed, and their records durable in the SQLite file. */
 export const removeJournal = (path: string): void => {
-  for (const file of sides.map((side) => journalPath(path, side)).filter(existsSync)) {
+  for (const file of sides.map((side) => journalPath(path, side)).filter(isPresent)) {
     // The system frees the space when the last descriptor is closed. That takes 80 ms for a full file, so another thread does it.
     const fd = process.platform === "win32" ? undefined : openSync(file, "r")
     try {

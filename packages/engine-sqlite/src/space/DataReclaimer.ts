@@ -13,9 +13,9 @@
  * - A file without `auto_vacuum`, or with very many free pages, is copied to `data.db.next` in steps. If the disk has
  *   no room for the copy above its reserve, new data reuses the free pages instead.
  */
-import { existsSync, statfsSync } from "node:fs"
+import { statfsSync } from "node:fs"
 import { dirname } from "node:path"
-import { syncDirectoryLater } from "@reefkv/disk/internal"
+import { isPresent, syncDirectoryLater } from "@reefkv/disk/internal"
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../DataFile.ts"
@@ -148,7 +148,7 @@ export class DataReclaimer {
     const work = this.workFor(space, roomBytes, isShort)
     this.isShrinking = work?.type === "shrink"
     if (work?.type === "copyNext") {
-      if (existsSync(draftPath(path))) return this.copyNext()
+      if (isPresent(draftPath(path))) return this.copyNext()
       // The copy would look intact without the rows that a damaged page has lost.
       return Effect.flatMap(this.parts.checkPages, () =>
         memtables.isFlushing ? Effect.succeed("idle" as const) : this.copyNext()
@@ -199,7 +199,7 @@ export class DataReclaimer {
     const { file, isCopied, mayBlock, pairId, path } = this.parts
     const isInUse = () => file().readers.openSnapshots > 0 || isCopied()
     return Effect.gen({ self: this }, function* () {
-      if (!existsSync(draftPath(path))) {
+      if (!isPresent(draftPath(path))) {
         removeDraft(path)
         if (mayBlock) createFile(draftPath(path), dataRole, pairId)
         else yield* Effect.promise(() => createFileLater(draftPath(path), dataRole, pairId))

@@ -9,6 +9,7 @@ import type { LogFlush } from "../log/LogFlush.ts"
 import type { LogJournal } from "../log/LogJournal.ts"
 import type { LogWorker } from "../log/LogWorker.ts"
 import type { RaftFile } from "../log/RaftFile.ts"
+import { withFileErrors } from "../sqliteError.ts"
 import {
   isLogOversized,
   isWorthShrinking,
@@ -90,7 +91,8 @@ export class LogReclaimer {
         this.reclaimedBytes += Math.max(0, before - this.diskBytes())
       })
       const checkpoint = hasWorked || (!worker.busy && this.isLogOversized()) ? this.checkpoint() : Effect.void
-      return checkpoint.pipe(Effect.andThen(count), Effect.as(hasWorked ? ("worked" as const) : ("idle" as const)))
+      const done = withFileErrors(Effect.andThen(checkpoint, count), "giving space back", this.parts.file.path)
+      return Effect.as(done, hasWorked ? ("worked" as const) : ("idle" as const))
     } catch (cause) {
       return Effect.fail(flush.errorOf(cause, "giving space back"))
     }

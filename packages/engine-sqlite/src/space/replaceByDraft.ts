@@ -2,9 +2,9 @@
  * Replaces `data.db` with a complete draft (Draft.ts). After a crash one of the two is there, and both have the same
  * batches.
  */
-import { close, closeSync, constants, existsSync, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
+import { close, closeSync, constants, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
 import { dirname } from "node:path"
-import { openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/disk/internal"
+import { isPresent, openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/disk/internal"
 import { EngineError } from "@reefkv/engine"
 import { draftPath } from "./Draft.ts"
 import { sizeOf } from "./fileSpace.ts"
@@ -42,7 +42,7 @@ export const syncBeforeReplacing = async (path: string): Promise<boolean> => {
 export const replaceByDraft = (path: string, syncs = true): void => {
   const draft = draftPath(path)
   // The last connection deletes the write-ahead log. One that stays, or returns after a power loss, would be applied to the new file.
-  if (existsSync(`${path}-wal`) || existsSync(`${draft}-wal`))
+  if (isPresent(`${path}-wal`) || isPresent(`${draft}-wal`))
     throw new EngineError({ reason: "locked", message: "another program has data.db open; close it", path })
   keepMode(draft, path)
   if (syncs) syncDirectory(dirname(path))

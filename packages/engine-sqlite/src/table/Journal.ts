@@ -12,7 +12,7 @@
  * After a crash the batches become memtables again, and the journal files stay in use: writing them to SQLite first
  * would take seconds.
  */
-import { existsSync } from "node:fs"
+import { isPresent } from "@reefkv/disk/internal"
 import type { EngineError, WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import {
@@ -70,7 +70,7 @@ export class Journal {
     this.files = new JournalFiles(path, { format, pairId, keepsSpace: false, syncing })
     const open = (side: Side): MemTableFile => {
       const memtable = kept.find(({ isOdd }) => isOdd === (side === 1))
-      const existed = existsSync(journalPath(path, side))
+      const existed = isPresent(journalPath(path, side))
       const file = this.files.open(side, (opened) => {
         if (memtable === undefined) opened.start(0)
         else opened.resume(memtable.bytes, memtable.head)
@@ -203,7 +203,6 @@ export const readJournal = (path: string, pairId: string, last: number, needed =
     firstBatch += records.length
   }
   // Both names are durable before any batch is, and the missing file may have had later batches.
-  if (needed > last && !sides.every((side) => existsSync(journalPath(path, side))))
-    throw incompleteJournal(path, format)
+  if (needed > last && !sides.every((side) => isPresent(journalPath(path, side)))) throw incompleteJournal(path, format)
   return memtables
 }

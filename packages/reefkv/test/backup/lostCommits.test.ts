@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test"
 import { readLogObject, readTimeline } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
-import { kvrpcpb, services } from "@reefkv/wire"
+import { unreadableRange } from "@reefkv/engine/internal"
+import { EMPTY, kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import {
   dayMs,
@@ -200,5 +201,26 @@ test(
     yield* until("a base", () => writer.status().state === "following")
     expect(namesIn(archive, "base/").filter((name) => name.endsWith(".raw-lock"))).toHaveLength(1)
     expect(steps.slice(-4)).toEqual(["check", "scan", "scan", "check"])
+  })
+)
+
+test(
+  "after a failed read of the database, the next base follows within a minute",
+  inWorld(function* ({ archive, store }) {
+    const { data } = store.endpoint
+    const { message } = unreadableRange("write", { start: EMPTY, end: EMPTY }, "a failed read")
+    const error = new KvError({ reason: "refused", code: "damaged", message: `the data is damaged: ${message}` })
+    let failures = 2
+    const kinds = data.kinds.map((kind) => ({
+      ...kind,
+      block: (range, ts, since) =>
+        kind.kind === "txn" && failures-- > 0 ? Effect.fail(error) : kind.block!(range, ts, since)
+    }))
+    yield* store.write({ a: "1" })
+    const writer = yield* startWriter({ ...store, endpoint: { ...store.endpoint, data: { ...data, kinds } } }, archive)
+    yield* until("the failure", () => writer.status().state === "failing")
+    yield* Effect.sleep(60_000)
+    expect(writer.status().state).toBe("following")
+    expect(yield* keysAt(archive)).toEqual({ a: "1" })
   })
 )

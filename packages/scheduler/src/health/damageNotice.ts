@@ -2,9 +2,10 @@ import type { EngineError } from "@reefkv/engine"
 import type { Notice } from "./Notices.ts"
 
 /** For a scheduler that keeps running on damaged records (records/verifyRecords.ts). */
-export const damageNotice = ({ message }: EngineError): Notice => ({
+export const damageNotice = ({ isUnreadable, message }: EngineError): Notice => ({
   kind: "damaged-replica",
-  text: `the scheduler's records are damaged: ${message}`,
-  advice:
-    'Recent changes to settings, keyspaces, safe points and etcd keys may be lost. Check the disk, and see docs/guide/recovery.md, "Lost writes".'
+  text: `the scheduler's records ${isUnreadable ? "may be" : "are"} damaged: ${message}`,
+  advice: isUnreadable
+    ? 'If a restart does not end this, see docs/guide/recovery.md, "Lost writes".'
+    : 'Recent changes to settings, keyspaces, safe points and etcd keys may be lost. Check the disk, and see docs/guide/recovery.md, "Lost writes".'
 })

@@ -16,15 +16,33 @@ import { idWindowRange } from "./persist.ts"
 const verifyAfterMs = 1_000
 const verifyEveryMs = 60_000
 
-/** Returns the first damage that the check finds. A failure of another kind, such as a full disk, proves no damage. */
-export const findDamage = (engine: EngineService, options?: VerifyOptions): Effect.Effect<EngineError | undefined> =>
-  Effect.matchEffect(verifyRows(engine, options), {
-    onSuccess: ([first]) => Effect.succeed(first),
-    onFailure: (error) =>
+/** The pauses before unreadable records are checked again. Ids and a new leader's term can wait for them. */
+const recheckPausesMs = [100, 400, 1_500, 3_000]
+
+/**
+ * Returns the first damage that the check finds. Unreadable records count only if each further check fails too, and `onFound` does
+ * not get them. A failure of another kind, such as a full disk, proves no damage.
+ */
+export const findDamage = Effect.fnUntraced(function* (
+  engine: EngineService,
+  { onFound, ...options }: VerifyOptions = {}
+): Effect.fn.Return<EngineError | undefined> {
+  const onLasting = (error: EngineError): void => void (error.isUnreadable || onFound?.(error))
+  const check = (part: VerifyOptions): Effect.Effect<ReadonlyArray<EngineError>> =>
+    Effect.catch(verifyRows(engine, { ...part, onFound: onLasting }), (error) =>
       error.reason === "corrupt"
-        ? Effect.succeed(error)
-        : Effect.as(Effect.logWarning(`the scheduler's records were not verified: ${error.message}`), undefined)
-  })
+        ? Effect.succeed([error])
+        : Effect.as(Effect.logWarning(`the scheduler's records were not verified: ${error.message}`), [])
+    )
+  let found = yield* check(options)
+  for (const pauseMs of recheckPausesMs) {
+    if (found.length === 0 || found.some((error) => !error.isUnreadable)) break
+    yield* Effect.sleep(pauseMs)
+    const parts = found.map(({ cf, range }) => (cf && range ? { families: [cf], range } : options))
+    found = (yield* Effect.forEach(parts, check)).flat()
+  }
+  return found.find((error) => !error.isUnreadable) ?? found[0]
+})
 
 /**
  * Checks all records soon after the call, from where the previous run stopped, and then at intervals. Returns the first damage at
@@ -44,6 +62,17 @@ export const untilRecordsDamaged = Effect.fnUntraced(function* (engine: EngineSe
     Effect.forever(Effect.delay(verify(), verifyEveryMs))
   )
   return yield* Effect.raceFirst(Deferred.await(found), checks)
+})
+
+/** Reports the first unreadable records, and goes on checking, because they can become readable. Ends after any other damage. */
+export const watchRecords = Effect.fnUntraced(function* (
+  engine: EngineService,
+  report: (damage: EngineError) => Effect.Effect<void>
+) {
+  let damage = yield* untilRecordsDamaged(engine)
+  if (damage.isUnreadable) yield* report(damage)
+  while (damage.isUnreadable) damage = yield* Effect.delay(untilRecordsDamaged(engine), verifyEveryMs)
+  yield* report(damage)
 })
 
 /**

@@ -1,7 +1,7 @@
 /** The disk of a scheduler without a group has lost a write. */
 import { expect, test } from "bun:test"
 import { Engine, EngineError, type EngineService } from "@reefkv/engine"
-import { damagedRange } from "@reefkv/engine/internal"
+import { damagedRange, unreadableRange } from "@reefkv/engine/internal"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { EMPTY, pdpb } from "@reefkv/wire"
 import { Effect, Fiber, Logger } from "effect"
@@ -12,6 +12,7 @@ import { makeCommandLog } from "../../src/records/persist.ts"
 import { bootstrap, run } from "../support.ts"
 
 const mismatch = damagedRange("default", { start: EMPTY, end: EMPTY }, "expected 9 rows, found 8")
+const unreadable = unreadableRange("default", { start: EMPTY, end: EMPTY }, "a failed read")
 const diskFull = new EngineError({ reason: "disk-full", message: "the disk is full" })
 const startMs = Date.UTC(2030, 0)
 
@@ -24,7 +25,7 @@ const withDigests = (engine: EngineService, outcome: () => EngineError | undefin
         if (error === diskFull) return Effect.fail(error)
         return Effect.succeed({ next: undefined, found: error === undefined ? [] : [error] })
       }),
-    mismatches: () => [],
+    mismatches: () => (outcome() === unreadable ? [unreadable] : []),
     setBoundaries: () => {}
   }
 })
@@ -108,4 +109,47 @@ test("a scheduler that is restarted often resumes its check, and finds the misma
       }
       expect(found).toEqual([5, 6, 7])
     })
+  ))
+
+test.each([
+  [2_000, false],
+  [10_000, true]
+])("if the limit of ids is unreadable for %d ms, ids are skipped: %p", (outageMs, areSkipped) =>
+  run(
+    Effect.gen(function* () {
+      yield* TestClock.setTime(startMs)
+      let outcome: EngineError | undefined
+      const engine = withDigests(makeMemoryEngine(), () => outcome)
+      yield* Effect.scoped(Effect.flatMap(makeScheduler(), bootstrap)).pipe(Effect.provideService(Engine, engine))
+      const scheduler = yield* Effect.provideService(makeScheduler(), Engine, engine)
+      outcome = unreadable
+      const id = yield* Effect.forkChild(scheduler.allocId(1))
+      yield* TestClock.adjust(outageMs)
+      outcome = undefined
+      yield* TestClock.adjust(5_000)
+      expect((yield* Fiber.join(id)) > startMs).toBe(areSkipped)
+    }).pipe(Effect.provide(Logger.layer([])))
+  )
+)
+
+test("the status shows records that stay unreadable until they can be read, and still shows a later mismatch", () =>
+  run(
+    Effect.gen(function* () {
+      let outcome: EngineError | undefined
+      const engine = withDigests(makeMemoryEngine(), () => outcome)
+      const making = makeScheduler({ config: { haltScheduling: true } })
+      const scheduler = yield* Effect.provideService(making, Engine, engine)
+      yield* bootstrap(scheduler)
+      outcome = unreadable
+      const reportsAfter = (ms: number) =>
+        Effect.map(Effect.andThen(TestClock.adjust(ms), scheduler.problems), (all) =>
+          all.filter(({ kind }) => kind === "damaged-replica").map(({ text }) => text)
+        )
+      expect(yield* reportsAfter(3_000)).toEqual([])
+      expect(yield* reportsAfter(4_000)).toEqual([expect.stringContaining("restart first")])
+      outcome = undefined
+      expect(yield* reportsAfter(1)).toEqual([])
+      outcome = mismatch
+      expect(yield* reportsAfter(70_000)).toEqual([expect.stringContaining("expected 9 rows, found 8")])
+    }).pipe(Effect.provide([layerNotices(), Logger.layer([])]))
   ))

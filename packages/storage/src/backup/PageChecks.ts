@@ -23,6 +23,8 @@ export class PageChecks {
    * itself, until it has repaired its file.
    */
   private failure: EngineError | undefined
+  /** The backup of the last check. A failure that can pass says nothing about a later backup. */
+  private checkedTs = 0n
   private running: Latch.Latch | undefined
 
   constructor(engine: Pick<EngineService, "checkPages" | "digests">, fork: Fork) {
@@ -33,6 +35,7 @@ export class PageChecks {
   /** Calls `done` once, within the call or later. */
   ask(backupTs: bigint, done: (verdict: PageVerdict) => void): void {
     const { checkPages } = this.engine
+    if (backupTs !== this.checkedTs && this.canPass()) this.failure = undefined
     if (checkPages === undefined) done("intact")
     else if (this.failure !== undefined || this.passed.includes(backupTs)) done(this.takeVerdict(backupTs))
     else {
@@ -47,6 +50,7 @@ export class PageChecks {
     this.running = ended
     this.fork(
       Effect.map(Effect.result(check), (result) => {
+        this.checkedTs = backupTs
         if (result._tag === "Failure") this.failure = result.failure
         else this.passed = [...this.passed, backupTs].slice(-backupsMax)
         this.running = undefined
@@ -56,9 +60,13 @@ export class PageChecks {
     return ended
   }
 
+  private canPass(): boolean {
+    return this.failure?.reason !== "corrupt" || this.failure.isUnreadable === true || this.engine.digests !== undefined
+  }
+
   private takeVerdict(backupTs: bigint): PageVerdict {
     const { failure } = this
-    if (failure?.reason !== "corrupt" || this.engine.digests !== undefined) this.failure = undefined
+    if (this.canPass()) this.failure = undefined
     return failure ?? (this.passed.includes(backupTs) ? "intact" : "pending")
   }
 }

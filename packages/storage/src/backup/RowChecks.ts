@@ -35,12 +35,16 @@ export class RowChecks {
     return (this.parts.engine.digests ?? this.parts.raftLog?.mismatches) !== undefined
   }
 
+  /** Without unreadable ranges: `verify` reads those again, so that a failed read does not fail a later backup. */
+  private get mismatches(): ReadonlyArray<EngineError> {
+    return this.parts.engine.digests?.mismatches().filter(({ isUnreadable }) => !isUnreadable) ?? []
+  }
+
   /** A known mismatch in the store's own records or in the region's log. Any row of the region may then be outdated. */
   ofRecords(regionId: RegionId): EngineError | undefined {
-    const { engine, raftLog } = this.parts
     return (
-      engine.digests?.mismatches().find(({ cf }) => cf === "raft") ??
-      raftLog?.mismatches?.().find(({ groupId }) => groupId === regionId)
+      this.mismatches.find(({ cf }) => cf === "raft") ??
+      this.parts.raftLog?.mismatches?.().find(({ groupId }) => groupId === regionId)
     )
   }
 
@@ -48,11 +52,11 @@ export class RowChecks {
   ofRegion({ endKey, id, startKey }: metapb.Region): EngineError | undefined {
     const isInRegion = ({ range }: EngineError) =>
       range !== undefined && rangesOverlap(range.start, range.end, startKey, endKey)
-    return this.ofRecords(id) ?? this.parts.engine.digests?.mismatches().find(isInRegion)
+    return this.ofRecords(id) ?? this.mismatches.find(isInRegion)
   }
 
   /**
-   * Returns the first mismatch, or the error that has kept the engine from checking. All damage is reported to the store. A corrupt
+   * Returns the first mismatch or unreadable range, or the error that has kept the engine from checking. All damage is reported to the store. A corrupt
    * value is only reported, because a read that needed it would have failed.
    */
   verify(regionId: RegionId, reads: ReadonlyArray<RowsRead>): Effect.Effect<EngineError | undefined> {
@@ -60,7 +64,9 @@ export class RowChecks {
     const onFound = (error: EngineError): void => router.onDamage(error, regionId)
     const isMismatch = ({ key }: EngineError): boolean => key === undefined
     const checkRecords = Effect.gen({ self: this }, function* () {
-      if (!this.hasCheckedRecords) yield* verifyRows(engine, { families: ["raft"], onFound })
+      if (this.hasCheckedRecords) return
+      const unreadable = (yield* verifyRows(engine, { families: ["raft"], onFound })).find((one) => one.isUnreadable)
+      if (unreadable !== undefined) return yield* this.ofRecords(regionId) ?? unreadable
       this.hasCheckedRecords = true
     })
     return Effect.gen({ self: this }, function* () {

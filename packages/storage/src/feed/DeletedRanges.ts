@@ -57,12 +57,16 @@ const decode = (record: Uint8Array): Array<Deletion> =>
     isVisible: true
   }))
 
-const load = (engine: EngineService): Array<Deletion> => {
+/** Giving the record up ends all watches and leaves a gap in a continuous backup, so a failed read is repeated. */
+const readAttemptsMax = 3
+
+const load = (engine: EngineService, attempt = 1): Array<Deletion> => {
   try {
     const record = engine.latest.get("raft", recordKey)
     return record === undefined ? [] : decode(record)
   } catch (error) {
     if (!(error instanceof EngineError && error.reason === "corrupt")) throw error
+    if (error.isUnreadable && attempt < readAttemptsMax) return load(engine, attempt + 1)
     // Without the record, any range may have been deleted until now.
     return [{ start: new Uint8Array(0), end: new Uint8Array(0), ts: undefined, isVisible: true }]
   }

@@ -1,6 +1,6 @@
 /** Tells a failed read from proven damage, and says when to read again. */
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
-import { isCorruption, restartAdvice } from "@reefkv/engine/internal"
+import { isCorruption, mayBeFailedRead, restartAdvice } from "@reefkv/engine/internal"
 
 /** A page could not be read. A passing fault of a healthy disk looks the same, so this proves no damage. */
 export const isUnreadable = (error: unknown): error is EngineError & { readonly isUnreadable: true } =>
@@ -17,7 +17,7 @@ export const isProvenDamage = (error: unknown): error is EngineError & { readonl
 /** A failed read, with the advice to restart before anything is replaced. */
 export const asUnreadable = (error: EngineError, cf = error.cf): EngineError => {
   const { groupId, key, path, range } = error
-  const advice = error.message.includes(restartAdvice) ? "" : `; ${restartAdvice}${rejoinAdvice}`
+  const advice = mayBeFailedRead(error.message) ? "" : `; ${restartAdvice}${rejoinAdvice}`
   const message = error.message + advice
   return new EngineError({
     reason: "corrupt",
