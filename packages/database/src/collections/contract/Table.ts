@@ -110,7 +110,7 @@ export interface TableReader<
    */
   join<Row extends object, const As extends string>(
     rows: ReadonlyArray<Row>,
-    options: JoinOptions<Key, NoInfer<Row>, As>
+    options: JoinOptions<Key, Row, As>
   ): Promise<Array<Joined<Row, As, Output>>>
   /** Lists the rows in the order of their keys. */
   list(

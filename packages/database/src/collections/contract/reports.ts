@@ -78,6 +78,9 @@ type Unresolved<Name extends PropertyKey, Sum, Min, Max> = Record<
 >
 declare const unused: unique symbol
 
+/** Works like `NoInfer`, which TypeScript lacks before version 5.4. */
+type Fixed<Type> = [Type][Type extends unknown ? 0 : never]
+
 /** The options of `groupBy`. The names of all results must differ from each other, from the group's fields and from `count`. */
 export interface GroupOptions<Value, By, Sum, Min, Max, Name extends PropertyKey = never> {
   /** What to add up in each group: `["minutes"]`, or `{ cents: (line) => line.price * line.quantity }`. */
@@ -88,7 +91,7 @@ export interface GroupOptions<Value, By, Sum, Min, Max, Name extends PropertyKey
   readonly max?: Max | Naming<Name> | undefined
   /** Orders the groups by their fields and results. Groups that are equal in these terms are ordered by their fields. */
   readonly sort?:
-    | ReadonlyArray<SortTerm<undefined, NoInfer<Group<Value, By, Sum, Min, Max> & Unresolved<Name, Sum, Min, Max>>>>
+    | ReadonlyArray<SortTerm<undefined, Fixed<Group<Value, By, Sum, Min, Max> & Unresolved<Name, Sum, Min, Max>>>>
     | undefined
 }
 
