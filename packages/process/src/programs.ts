@@ -13,10 +13,10 @@ import { furtherStoreArgument, receiveFurtherStore, runFurtherStore, tellNodeOfS
 import { startNodeWith } from "./node/startNode.ts"
 import { keepMemoryTarget } from "./runtime/memoryTarget.ts"
 import { layerProcessLog } from "./runtime/processLog.ts"
-import { explainingVanished, type Watch } from "./runtime/vanishedDirectory.ts"
 import { tellReach } from "./security/security.ts"
 import { memberProcess, SchedulerServer, type SchedulerValues, schedulerProcess } from "./servers/schedulerProcess.ts"
 import { StoreServer, type StoreValues, storeProcess } from "./servers/storeProcess.ts"
+import { explainingVanished, type Watch } from "./servers/vanishedDirectory.ts"
 import { configCommand } from "./settings/command.ts"
 
 type Env = Readonly<Record<string, string | undefined>>
