@@ -3,8 +3,9 @@ import { expect, test } from "bun:test"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { awaitReplicated, freeAddresses, type Member, startCluster } from "@reefkv/process/testing"
+import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
 
-const testTimeoutMs = 120_000
+const testTimeoutMs = scaled(120_000)
 const pageBytes = 4_096
 const advice =
   "; restore the store from its peers: if every region has a quorum without it, start it with a new directory"
