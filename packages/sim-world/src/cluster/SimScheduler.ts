@@ -2,6 +2,7 @@
 import { Engine } from "@reefkv/engine"
 import type { Binding } from "@reefkv/grpc"
 import { MachineTime, makeScheduler, SchedulerEvents, type SchedulerServiceShape } from "@reefkv/scheduler"
+import { layerNotices } from "@reefkv/scheduler/internal"
 import { makePdService, PdCounts } from "@reefkv/server/parts"
 import { Context, Effect, type Scope } from "effect"
 import { SimDisk } from "../disk/SimDisk.ts"
@@ -81,6 +82,7 @@ export class SimScheduler implements Schedulers {
       const member = { name: host.name, clientUrls: [`http://${pdAddressOf(host)}`], peerUrls: [] }
       const service = yield* makeScheduler({ config: env.config, clusterId: simClusterId, member }).pipe(
         Effect.provideService(MachineTime, machineTime),
+        Effect.provide(layerNotices()),
         Effect.provideContext(
           Context.make(Engine, engine).pipe(Context.add(SchedulerEvents, { listening: () => true, emit: env.onEvent }))
         )

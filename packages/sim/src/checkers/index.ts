@@ -7,4 +7,5 @@ export {
   Timestamps,
   type Verdict
 } from "@reefkv/sim-world/internal"
+export { Bystanders, type BystanderVerdict } from "./Bystanders.ts"
 export { PendingCounts } from "./PendingCounts.ts"

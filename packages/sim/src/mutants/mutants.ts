@@ -4,6 +4,7 @@ import { inBackups } from "./inBackups.ts"
 import { inBlocks } from "./inBlocks.ts"
 import { inClient } from "./inClient.ts"
 import { inCollection } from "./inCollection.ts"
+import { inDisturbances } from "./inDisturbances.ts"
 import { inDual } from "./inDual.ts"
 import { inGroup } from "./inGroup.ts"
 import { inHandovers } from "./inHandovers.ts"
@@ -30,6 +31,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inServices,
   inRepair,
   inPlacement,
+  inDisturbances,
   inClient,
   inGroup,
   inHealth,

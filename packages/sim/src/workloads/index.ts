@@ -4,8 +4,9 @@ import type { Workload } from "../Workload.ts"
 import { backup } from "./backup/index.ts"
 import { clusterWorkloads } from "./clusterWorkloads.ts"
 import { deploys, durable } from "./deploys/index.ts"
+import { disturbedWorkloads } from "./disturbed/index.ts"
 
-export const workloads: ReadonlyArray<Workload> = [...clusterWorkloads, backup, deploys, durable]
+export const workloads: ReadonlyArray<Workload> = [...clusterWorkloads, backup, deploys, durable, ...disturbedWorkloads]
 
 /** Whether `name` is that of the workload or of its folder: `scenario` means every `scenario/…`. */
 export const isNamed = (workload: { readonly name: string }, name: string): boolean =>

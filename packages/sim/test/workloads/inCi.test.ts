@@ -5,6 +5,7 @@ import { join } from "node:path"
 import { tierOf } from "../../../../scripts/tiers.ts"
 import { applications } from "../../src/applications/index.ts"
 import { runners } from "../../src/runners.ts"
+import { disturbedWorkloads } from "../../src/workloads/disturbed/index.ts"
 import { genericWorkloads } from "../../src/workloads/generic/index.ts"
 import { scenarios } from "../../src/workloads/scenarios/index.ts"
 import { fixedSeeds } from "./fixedSeeds.ts"
@@ -21,6 +22,7 @@ const claims: ReadonlyArray<Claim> = [
     .map(([name]): Claim => [name, "seeds.system.test.ts", "of Object.entries(fixedSeeds))"]),
   ...scenarios.map(({ name }) => ofScenarios(name)),
   ...genericWorkloads.map(({ name }): Claim => [name, "generic.system.test.ts", "of genericWorkloads)"]),
+  ...disturbedWorkloads.map(({ name }): Claim => [name, "disturbed.system.test.ts", "of disturbedWorkloads)"]),
   ...applications.map(({ name }): Claim => [name, "../applications/applications.system.test.ts", `["${name}", [`]),
   ...["bank", "append", "dual"].map((name) => ofTransactions(name, "of [bank, append, dual])")),
   ...["reshape", "serializable", "lookups"].map((name) => ofTransactions(name, `runSeed(${name}, seed)`)),
