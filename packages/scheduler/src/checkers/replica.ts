@@ -188,8 +188,8 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
     learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin("repair")
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
   if (isLearner(peer)) return planRemove(view, region, peer.storeId, words(`remove-extra-${trouble}-replica`))
-  // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one. That costs
-  // no intact copy, and the other voters keep the quorum.
+  // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one.
+  // That costs no intact copy, and the other voters keep the quorum.
   if (trouble === "damaged" && othersCanVote(view, region, peer)) {
     return planRemove(view, region, peer.storeId, words("remove-damaged-replica"))
   }
@@ -206,7 +206,7 @@ const successor = (view: ClusterView, region: RegionInfo): metapb.Peer | undefin
 const isFollowing = (region: RegionInfo, { id }: metapb.Peer): boolean =>
   downSecondsOf(region, id) === undefined && !isPending(region, id)
 
-/** True if all other voters follow an intact leader. A replica with damaged rows does so if the region needs its vote. */
+/** True if all other voters follow an intact leader. A replica with damaged rows does so if it is needed. */
 const othersCanVote = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boolean => {
   const others = region.meta.peers.filter((one) => one.id !== peer.id && isVoter(one))
   const isIntact = (one: metapb.Peer): boolean => replicaTrouble(view, region, one) === undefined

@@ -46,7 +46,7 @@ export const handOverIfSlow = (store: StoreState): void => {
 /** A damaged leader that still serves must not pass the leadership around forever, in case every voter is damaged. */
 const servingHandOversMax = 3
 
-/** Called at each tick. A leader whose rows may be wrong, or have failed a check, transfers its region to another voter. */
+/** Called at each tick. A leader whose rows may be wrong, or have failed a check, transfers its leadership. */
 export const handOverIfDamaged = (store: StoreState): void => {
   for (const peer of store.mismatchedPeers) handOver(store, peer, peer.mismatch)
   for (const [peer, recheck] of store.rechecks) if (recheck.failures > 0) handOver(store, peer, recheck)
@@ -61,7 +61,7 @@ const handOver = (store: StoreState, peer: Peer | undefined, attempts: HandOvers
   const voters = peer.region.peers.filter(
     (one) => one.id !== peer.id && isVoter(one) && one.role !== metapb.PeerRole.DemotingVoter
   )
-  // The first voter to respond may be damaged too, and return the leadership. So a leader that serves nothing tries each in turn.
+  // The first voter to respond may be damaged too. So a leader that serves nothing tries each voter in turn.
   const [target, ...others] = isServing ? voters : voters.filter((_, at) => at === attempts.handOvers % voters.length)
   if (target === undefined) return
   attempts.handOvers++

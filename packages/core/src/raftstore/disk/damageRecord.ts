@@ -1,7 +1,7 @@
 /**
  * The text of a damage record. A prefix says that the halt is not final. It is part of the text, and not a second key,
- * because 0.7 must see a halted peer after a rollback, and would not delete or update a second key. No release up to 0.7
- * has written these prefixes, so their halts stay final.
+ * because 0.7 must see a halted peer after a rollback, and would not delete or update a second key. No release up
+ * to 0.7 has written these prefixes, so their halts stay final.
  */
 
 /** See peer/damagePolicy.ts. */

@@ -178,7 +178,7 @@ const endPass = (
   publish(store, pass, writtenMs)
   store.applying = undefined
   for (const peer of touched) {
-    // `collect` never takes the Ready of a halted peer. If the peer were touched again for it, the loop would never wait.
+    // `collect` never takes the Ready of a halted peer. If it were touched again, the loop would never wait.
     if (peer.destroyed || peer.isHalted || peer.destroyOrder?.isByTarget) continue
     answerReads(store, peer)
     // Do not touch the peer for entries that it cannot read or apply, or the loop would never wait. The next tick does.

@@ -87,8 +87,8 @@ export const containDamage = (store: StoreState, error: unknown): boolean => {
 }
 
 /**
- * For an error in the handling of Raft messages. True if the messages can be dropped. The loop reads the engine's records
- * before it changes anything for a message, and an error from inside a Raft node names its group (PeerStorage.ts).
+ * For an error in the handling of Raft messages. True if the messages can be dropped. The loop reads records before
+ * it changes anything for a message, and an error from inside a Raft node names its group (PeerStorage.ts).
  */
 export const containMessageFailure = (store: StoreState, error: unknown): boolean =>
   isUnreadable(error) && !store.peers.has(error.groupId ?? 0) && contain(store, undefined, "failed read", error)
@@ -108,8 +108,8 @@ export const containReadDamage = (store: StoreState, error: unknown, regionId: R
   const wasRunning = peer?.damaged === undefined
   if (!contain(store, peer, fault, error)) return false
   if (fault === "corrupt value" && error.key === undefined && wasRunning && peer?.damaged !== undefined) {
-    // The read has met an outdated or misplaced page. The engine must find the range of the mismatch, so that it repairs
-    // its file and the loop halts any other replica in that range. The answer only repeats the error.
+    // The read has met an outdated or misplaced page. The engine must find the range of the mismatch, so that it
+    // repairs its file and the loop halts any other replica in that range. The answer adds nothing.
     store.offLoop(store.services.workers.scrub, { region: peer.region, allRecords: false, verifies: true }, () => {})
   }
   return true
@@ -161,7 +161,7 @@ export const execute = (store: StoreState, peer: Peer, action: Action, error: En
 
 const halt = (store: StoreState, peer: Peer, kind: HaltKind, message: string): void => {
   if (peer.damaged === undefined) {
-    // After a rollback, 0.7 rewrites the region state of a halted peer without its freeze, so that peer must not resume.
+    // After a rollback, 0.7 drops the freeze from the state of a halted peer. So a frozen peer must never resume.
     const isFinal = peer.freeze !== undefined || (kind === "halt until readable" && hasProvenMismatch(peer))
     haltDamaged(store, peer, message, isFinal ? "halt" : kind)
   } else if (peer.haltKind !== "halt" && peer.haltKind !== kind) {

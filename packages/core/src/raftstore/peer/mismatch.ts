@@ -1,6 +1,7 @@
 /**
  * Classifies the damage that the engine reports by itself. A mismatch is a range whose rows differ from their digest,
- * because the disk has lost a write. A mismatch outside all regions is ignored: a range is deleted before a peer gets it.
+ * because the disk has lost a write. A mismatch outside all regions is ignored: a range is deleted before a peer
+ * gets it.
  *
  * The loop acts on the engine's current list of mismatches, never on the result of a check. A range delete removes a
  * mismatch from that list, so a slow check cannot halt a peer whose data was replaced meanwhile. And because the list

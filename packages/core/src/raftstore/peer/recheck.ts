@@ -13,7 +13,7 @@ import { type ScrubTask, scrub } from "../workers/scrub.ts"
 import { contain, containReadDamage } from "./damage.ts"
 import { containMismatches, containRecords } from "./mismatch.ts"
 
-/** The store pauses this many times as long as its last check took, so that reads that keep failing cannot occupy it. */
+/** The pause after a check, as a multiple of its duration. Reads that keep failing must not occupy the store. */
 const pauseFactor = 4
 
 /** Without a region, the task checks the store's records. */

@@ -5,8 +5,8 @@
  * - Uninitialised: created by a Raft message. It votes, but has no range until it receives a snapshot or its parent splits.
  * - Initialised: it has a range. While a snapshot replaces its data, it applies no entries and answers no reads.
  * - Frozen: it is the source of a merge. It takes part in Raft, but rejects reads, writes, splits and conf changes.
- * - Damaged: it rejects requests, but stays in the peer map (damage.ts). Unless it is `voting`, it is also halted: it ignores
- *   Raft messages and applies no entries.
+ * - Damaged: it rejects requests, but stays in the peer map (damage.ts). Unless it is `voting`, it is also halted:
+ *   it ignores Raft messages and applies no entries.
  * - Destroyed: removed from the peer map. Code that kept a reference must check `destroyed` before it uses the peer.
  */
 
@@ -172,8 +172,9 @@ export class Peer {
   damaged: string | undefined
   /** Says whether the halt can end. Meaningless without `damaged`. */
   haltKind: HaltKind = "halt"
-  /** Set while a `damaged` peer takes part in Raft, and the first tick of the election before; see voteWhileDamaged.ts. */
+  /** Set while a `damaged` peer takes part in Raft; see voteWhileDamaged.ts. */
   voting: HandOvers | undefined
+  /** The tick of the first vote request that a halted peer has received since its last message from a leader. */
   leaderlessSinceTick: number | undefined
   /** Set while the peer runs although its rows or its log are wrong or unreadable; see mismatch.ts. */
   mismatch: ({ readonly error: EngineError } & HandOvers) | undefined

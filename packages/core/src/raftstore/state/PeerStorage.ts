@@ -103,7 +103,7 @@ export class PeerStorage implements Storage {
   private readonly raftLog: LogReads
   /** Set when an entry that Raft reads is corrupt. Raft gets "unavailable", and the loop halts the peer (damage.ts). */
   damage: string | undefined
-  /** Set when a read of entries has failed, until the loop has noticed it. Raft gets "unavailable", and reads again later. */
+  /** A failed read of entries, until the loop has noticed it. Raft gets "unavailable", and reads again later. */
   failedRead: EngineError | undefined
   /** The first index of the last read that has failed. */
   private failedIndex = 0
@@ -162,7 +162,7 @@ export class PeerStorage implements Storage {
     try {
       return this.raftLog.term(this.regionId, index) ?? "unavailable"
     } catch (error) {
-      // Raft would take "unavailable" for another term. So its step is left half done, and the error must name the peer.
+      // Raft would take "unavailable" for another term. So its step is aborted, and the error must name the peer.
       if (!isUnreadable(error)) throw error
       const { message, path, reason } = error
       throw new EngineError({ reason, message, path, groupId: this.regionId, isUnreadable: true, cause: error })

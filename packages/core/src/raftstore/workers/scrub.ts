@@ -21,7 +21,7 @@ export interface ScrubTask {
   readonly allRecords: boolean
   /** Also compares the rows with their digests. The result does not list the mismatches, because the engine does. */
   readonly verifies?: boolean
-  /** The check after a failed read. It takes no pauses, and fails unless it has compared all rows with their digests. */
+  /** The check after a failed read. It takes no pauses, and fails unless it has compared all rows. */
   readonly isRecheck?: boolean
 }
 

@@ -1,4 +1,4 @@
-/** Failed reads on one store, with an engine without digests. Clusters are in the simulator's scenarios `failed-read`. */
+/** Failed reads on one store, with an engine without digests. The scenarios `failed-read` cover clusters. */
 import { expect, test } from "bun:test"
 import { EngineError, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"

@@ -1,4 +1,4 @@
-/** Two of a region's three replicas are damaged. Those with a sound log vote again, so that the third can rebuild both. */
+/** Two of three replicas are damaged. Those with a sound log vote again, so that the third can rebuild both. */
 import { damagedRow } from "@reefkv/engine"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { keepLog, type Scenario, type Scenarios } from "../calm.ts"
