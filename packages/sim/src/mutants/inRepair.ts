@@ -68,7 +68,7 @@ export const inRepair: MutantsByName = {
     from: "engine.digests?.setBoundaries(() => store.boundaries())"
   },
   "needed-voter-halts": {
-    what: "one of two voters halts for a lost write, and its region has no quorum",
+    what: "one of two voters halts for a lost write, and its region has no quorum until that voter votes again",
     workload: "scenario/lost-write/two-voters",
     in: "isNeededVoter",
     from: "voters.length <= 2",

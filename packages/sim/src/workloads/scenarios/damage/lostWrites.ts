@@ -268,6 +268,7 @@ export const lostWrites: Scenarios = {
       const store = victim(s, s.rng.pick([leading, other]))
       loseRow(s, store, "k")
       s.until("the damage is reported", () => isReported(store, region.id))
+      s.assert(!isDamaged(s, store, region.id), "the replica has halted")
       s.until("the other voter leads", () => (s.leads("k")?.store ?? store) !== store)
       s.put("other", "2")
       s.mustGet("k", "1")
