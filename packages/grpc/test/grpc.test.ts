@@ -1,4 +1,4 @@
-import { describe, expect, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import * as http2 from "node:http2"
 import { connect } from "node:net"
 import { health, kvrpcpb, pdpb, services, tikvpb } from "@reefkv/wire"
@@ -98,11 +98,17 @@ describe("unary", () => {
   test("a client that is not accepted costs the server neither memory for its request nor a connection", () =>
     run(
       Effect.gen(function* () {
+        // The test ends this time itself, so that no call has to beat a real timer.
+        const greetingMs = 3_600_001
+        const timers = yield* Effect.acquireRelease(
+          Effect.sync(() => spyOn(globalThis, "setTimeout")),
+          (spy) => Effect.sync(() => spy.mockRestore())
+        )
         const server = yield* makeGrpcServer({
           bindings: [rawGet],
           graceMs: 100,
           heldBytesMax: 1_024,
-          greetingMs: 50,
+          greetingMs,
           refusalOf: (call) => (call.metadata("authorization") === "yes" ? undefined : "who is it?")
         })
         const { port } = yield* server.listen("127.0.0.1", 0)
@@ -119,6 +125,9 @@ describe("unary", () => {
         const idle = http2.connect(`http://127.0.0.1:${port}`)
         yield* Effect.callback<void>((resume) => {
           idle.on("error", () => {})
+          idle.once("remoteSettings", () => {
+            for (const [onTimeout, ms] of timers.mock.calls) if (ms === greetingMs) onTimeout()
+          })
           idle.on("close", () => resume(Effect.void))
         })
         // The one with an accepted call, which is older.
