@@ -2,7 +2,7 @@
  * The clients of a disturbed cluster: the real client with its default timeouts. Each key has one client, so no call waits for
  * another one's lock. Results go into the history, and calls and leaders to the checker of bystanders.
  */
-import type { Clients, KvError } from "@reefkv/client/parts"
+import type { Clients, KvError } from "@reefkv/client"
 import { Host, makeSimClients, type Operation, type SimStore } from "@reefkv/sim-world/internal"
 import { metapb } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
