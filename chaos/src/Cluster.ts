@@ -11,6 +11,7 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { flagArgs, type StoreRegion, storeRegions } from "@reefkv/process/testing"
 import { Rng } from "@reefkv/sim/rng"
+import { mountVolume, unmountVolume } from "./disturb/volumes.ts"
 import { Link } from "./Link.ts"
 import { freePort, Member } from "./Member.ts"
 import { Proxy } from "./Proxy.ts"
@@ -18,7 +19,7 @@ import { Proxy } from "./Proxy.ts"
 export const storeCount = 3
 export const schedulerName = "scheduler"
 export const clientsName = "clients"
-const elsewhere = "elsewhere"
+export const elsewhere = "elsewhere"
 
 /**
  * Election timeouts of 1 to 2 s and a lease well below: faults of a few seconds cause elections, a slow machine does
@@ -53,6 +54,13 @@ const schedulerFlags: Readonly<Record<string, string>> = {
   "schedule.store-disconnected": "5s",
   "schedule.leader-operator-timeout": "5s",
   "schedule.prepare-timeout": "5s"
+}
+
+export interface ClusterSetup {
+  readonly storeFlags: Readonly<Record<string, string>>
+  readonly schedulerFlags: Readonly<Record<string, string>>
+  /** If true, each store has a small volume of its own. Nodes have none. */
+  readonly hasVolumes: boolean
 }
 
 const thisCheckout = fileURLToPath(new URL("../..", import.meta.url))
@@ -90,6 +98,8 @@ export class Cluster {
   readonly stores: ReadonlyArray<Member>
   readonly links: ReadonlyArray<Link>
   private readonly proxies = new Map<string, Proxy>()
+  private readonly setup: ClusterSetup
+  private readonly volumes: Array<string> = []
   private readonly nodeAddresses = new Map<string, string>()
 
   /** `engines` and `checkouts` are those of the stores, the first one also that of the scheduler. `nodePorts` is empty without nodes. */
@@ -98,8 +108,10 @@ export class Cluster {
     engines: ReadonlyArray<string>,
     onDeath: (sentence: string) => void,
     nodePorts: ReadonlyArray<NodePorts>,
-    checkouts: ReadonlyArray<string>
+    checkouts: ReadonlyArray<string>,
+    setup: ClusterSetup
   ) {
+    this.setup = setup
     this.checkouts = checkouts
     this.engines = engines
     this.directory = mkdtempSync(join(tmpdir(), "reefkv-chaos-"))
@@ -116,6 +128,10 @@ export class Cluster {
     ): Member => {
       const directory = join(this.directory, name)
       mkdirSync(directory)
+      if (setup.hasVolumes && app === "store") {
+        mountVolume(directory)
+        this.volumes.push(directory)
+      }
       return new Member({
         name,
         main: this.fileOf(index, `apps/${app}/src/main.ts`),
@@ -133,11 +149,11 @@ export class Cluster {
         onDeath
       })
     }
-    this.scheduler = member("scheduler", schedulerName, 0, () => flagArgs(schedulerFlags))
+    this.scheduler = member("scheduler", schedulerName, 0, () => flagArgs(setup.schedulerFlags))
     this.stores = Array.from({ length: storeCount }, (_, i) =>
       member("store", `store-${i + 1}`, i, (_port, statusPort) =>
         flagArgs({
-          ...storeFlags,
+          ...setup.storeFlags,
           "server.status-addr": `127.0.0.1:${statusPort}`,
           "pd.endpoints": this.addressOf(schedulerName)
         })
@@ -157,8 +173,8 @@ export class Cluster {
     const name = `node-${index + 1}`
     this.nodeAddresses.set(name, `127.0.0.1:${port}`)
     const flags = () => ({
-      ...storeFlags,
-      ...schedulerFlags,
+      ...this.setup.storeFlags,
+      ...this.setup.schedulerFlags,
       "storage.engine": this.engineOf(index),
       "node.data-dir": join(this.directory, name),
       "node.host": this.addressOf(name),
@@ -193,9 +209,10 @@ export class Cluster {
     onDeath: (sentence: string) => void,
     timeoutMs: number,
     layout: Layout = "apart",
-    checkouts: ReadonlyArray<string> = [thisCheckout]
+    checkouts: ReadonlyArray<string> = [thisCheckout],
+    setup: ClusterSetup = { storeFlags, schedulerFlags, hasVolumes: false }
   ): Promise<Cluster> {
-    const cluster = new Cluster(seed, engines, onDeath, layout === "nodes" ? freeNodePorts() : [], checkouts)
+    const cluster = new Cluster(seed, engines, onDeath, layout === "nodes" ? freeNodePorts() : [], checkouts, setup)
     for (const member of layout === "nodes" ? [] : cluster.members) {
       const proxy = await Proxy.start({
         targetPort: () => member.port,
@@ -262,10 +279,16 @@ export class Cluster {
     for (const link of this.links) link.reset()
     for (const proxy of this.proxies.values()) proxy.close()
     await Promise.all(this.members.map((member) => member.kill()))
+    this.unmountVolumes()
   }
 
   removeFiles(): void {
+    this.unmountVolumes()
     rmSync(this.directory, { recursive: true, force: true })
+  }
+
+  private unmountVolumes(): void {
+    for (const directory of this.volumes.splice(0)) unmountVolume(directory)
   }
 
   private callersOf(to: string): ReadonlyMap<number, Link> {

@@ -91,6 +91,7 @@ class Pipe {
 
   private onData(data: Buffer): void {
     const { link, direction } = this
+    link.bytes += data.length
     const at = this.heads.firstIn(data)
     const { corruption } = link
     if (corruption?.direction === direction && (corruption.kind === "flip" || at !== undefined)) {

@@ -45,6 +45,8 @@ export class Link {
   corruption: { readonly kind: Corruption; readonly direction: Direction } | undefined
   /** The number of corrupted pieces of data. */
   corrupted = 0
+  /** The bytes that the link has accepted, in both directions. */
+  bytes = 0
   readonly connections = new Set<LinkedConnection>()
 
   constructor(from: string, to: string, rng: Rng) {

@@ -41,6 +41,10 @@ export class Member {
   readonly logPath: string
   lives = 0
   paused = false
+  /** If set, the process may exit with an error, and is started again after this time, as by a supervisor. */
+  restartsAfterMs: number | undefined
+  /** If true, its log may report damage. */
+  mayReportDamage = false
   private readonly options: MemberOptions
   private child: Subprocess | undefined
   private ports: readonly [number, number] = [0, 0]
@@ -103,6 +107,10 @@ export class Member {
         void this.start()
         return
       }
+      if (this.restartsAfterMs !== undefined && child.exitCode === 1) {
+        setTimeout(() => this.ending || void this.start(), this.restartsAfterMs)
+        return
+      }
       this.options.onDeath(`${name} ended by itself (${child.signalCode ?? child.exitCode}):\n${this.lastLines()}`)
     })
   }
@@ -146,8 +154,8 @@ export class Member {
 
   private async end(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
     const { child } = this
-    if (child === undefined) return
     this.ending = true
+    if (child === undefined) return
     // A process stopped by SIGSTOP does not handle SIGTERM.
     if (this.paused) this.resume()
     child.kill(signal)

@@ -1,9 +1,13 @@
 /** `bun run chaos`: runs a cluster of real processes, adds faults, and checks the clients' histories. */
 import { existsSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { checkEngine } from "@reefkv/process/internal"
 import { nodeMain } from "./Cluster.ts"
+import { type DisturbanceName, disturbanceNames } from "./disturb/disturbances.ts"
+import { hasOwnMounts, rerunWithOwnMounts, whyNoVolumes } from "./disturb/volumes.ts"
+import { whyNoStrace } from "./power/strace.ts"
 import { runChaos } from "./run.ts"
 
 const usage = `bun run chaos [options]
@@ -14,6 +18,9 @@ const usage = `bun run chaos [options]
   --engines LIST  of sqlite, rocksdb, and paths or packages of durable engines: the stores take them in turn (default sqlite)
   --sources LIST  of checkouts of ReefKV, to mix releases: the stores run them in turn (default: this one)
   --nodes         three nodes, which are killed, paused and stopped whole; no faults of links
+  --disturb LIST  harmless disturbances instead of faults: all, or some of
+                  ${disturbanceNames.join(", ")}
+  --repeats N     how often each disturbance happens (default 4); it takes the place of --minutes
 
 Exit code: 0 no errors, 1 errors found (logs and data of the processes are kept, the output says where), 2 invalid options.`
 
@@ -23,6 +30,8 @@ const { values } = parseArgs({
     help: { type: "boolean", default: false },
     nodes: { type: "boolean", default: false },
     minutes: { type: "string", default: "2" },
+    disturb: { type: "string" },
+    repeats: { type: "string", default: "4" },
     sources: { type: "string" },
     seed: { type: "string" },
     clients: { type: "string", default: "8" },
@@ -52,12 +61,33 @@ const checkoutAt = (path: string): string => {
   process.exit(2)
 }
 
+const disturbancesIn = (list: string): ReadonlyArray<DisturbanceName> => {
+  const names = list === "all" ? disturbanceNames : list.split(",")
+  const unknown = names.find((name) => !disturbanceNames.some((known) => known === name))
+  const problem =
+    (unknown === undefined ? undefined : `no disturbance is named "${unknown}"`) ??
+    (values.nodes ? "it cannot be combined with --nodes" : (whyNoStrace() ?? whyNoVolumes(tmpdir())))
+  if (problem === undefined) return disturbanceNames.filter((name) => names.includes(name))
+  console.error(`error: --disturb: ${problem}`)
+  process.exit(2)
+}
+
 if (values.help) {
   console.log(usage)
   process.exit(0)
 }
+const disturbances =
+  values.disturb === undefined
+    ? undefined
+    : { names: disturbancesIn(values.disturb), repeats: Math.ceil(positive("repeats", values.repeats)) }
+if (disturbances !== undefined && !hasOwnMounts) process.exit(await rerunWithOwnMounts())
 const seed = values.seed ?? String(crypto.getRandomValues(new Uint32Array(1))[0])
-const seconds = positive("minutes", values.minutes) * 60
+/** A disturbance lasts a few seconds, but waits for restarts and calls. */
+const disturbanceSecondsMax = 60
+const seconds =
+  disturbances === undefined
+    ? positive("minutes", values.minutes) * 60
+    : disturbances.names.length * disturbances.repeats * disturbanceSecondsMax
 /** More than the sum of all timeouts before and after the faults. */
 const judgingMaxMs = 15 * 60_000
 setTimeout(
@@ -76,10 +106,12 @@ try {
     engines: await Promise.all(values.engines.split(",").map(engineNamed)),
     layout: values.nodes ? "nodes" : "apart",
     checkouts: values.sources?.split(",").map(checkoutAt),
+    disturbances,
     print: console.log
   })
   for (const line of totals) console.log(line)
-  if (broken.length === 0) console.log(`clean (seed ${seed}, ${values.minutes} minutes of faults)`)
+  const what = disturbances === undefined ? `${values.minutes} minutes of faults` : `${disturbances.repeats} repeats`
+  if (broken.length === 0) console.log(`clean (seed ${seed}, ${what})`)
   else {
     console.log(`\n${broken.length} errors (seed ${seed}); logs and data are in ${directory}:`)
     for (const what of broken) console.log(`- ${what}`)

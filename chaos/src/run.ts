@@ -12,6 +12,7 @@ import { administrationStrand, splitTransactional } from "./administration.ts"
 import { Bank } from "./Bank.ts"
 import { Cluster, type Layout } from "./Cluster.ts"
 import { type Counts, runClient } from "./clients.ts"
+import { type DisturbOptions, disturb, disturbedSetup } from "./disturb/disturb.ts"
 import { firstSplits, Keys } from "./Keys.ts"
 import { type FaultCounts, linkStrand, processStrand } from "./nemesis.ts"
 import { awaitGroup, nodeStrand } from "./nodeFaults.ts"
@@ -31,6 +32,8 @@ export interface ChaosOptions {
   readonly layout?: Layout
   /** The checkouts whose source the stores or nodes run, in turn. Default: this one. */
   readonly checkouts?: ReadonlyArray<string> | undefined
+  /** Harmless disturbances take the place of the faults, and `seconds` is not used. They need the layout `apart`. */
+  readonly disturbances?: DisturbOptions | undefined
   readonly print: (line: string) => void
 }
 
@@ -64,6 +67,7 @@ export const runChaos = async ({
   engines,
   layout = "apart",
   checkouts,
+  disturbances,
   print
 }: ChaosOptions): Promise<ChaosResult> => {
   const broken: Array<string> = []
@@ -83,7 +87,15 @@ export const runChaos = async ({
   const startedMs = performance.now()
   const elapsed = (): string => `${((performance.now() - startedMs) / 1_000).toFixed(0).padStart(4)} s`
 
-  const cluster = await Cluster.start(seed, engines, onBroken, startTimeoutMs, layout, checkouts)
+  const cluster = await Cluster.start(
+    seed,
+    engines,
+    onBroken,
+    startTimeoutMs,
+    layout,
+    checkouts,
+    disturbances && disturbedSetup
+  )
   const kvs: Array<Kv> = []
   const keys = new Keys(new Rng(`${seed}/keys`))
   let regions = 0
@@ -106,17 +118,21 @@ export const runChaos = async ({
     let stopping = false
     const isStopping = (): boolean => stopping
     const parts = { keys, history, counts, stopping: isStopping, onBroken }
+    // A disturbed run spends its time on starts and large rows, so it has fewer clients of these kinds.
+    const some = (usual: number, fewer: number): number => (disturbances === undefined ? usual : fewer)
     const running = [
       ...Array.from({ length: clients }, (_, i) =>
         runClient({ ...parts, name: `c${i}`, kv: kvs[i % connections]!, rng: new Rng(`${seed}/client/${i}`) })
       ),
-      ...Array.from({ length: onceWriters }, (_, i) => once.run(kvs[i % connections]!, isStopping)),
-      ...Array.from({ length: bankClients }, (_, i) =>
+      ...Array.from({ length: some(onceWriters, 1) }, (_, i) => once.run(kvs[i % connections]!, isStopping)),
+      ...Array.from({ length: some(bankClients, 1) }, (_, i) =>
         bank.run(kvs[i % connections]!, new Rng(`${seed}/bank/${i}`), isStopping)
       ),
-      ...kvs.map((one, i) => serializable.run(one, `s${i}`, new Rng(`${seed}/serializable/${i}`), isStopping)),
+      ...kvs
+        .slice(0, some(connections, 0))
+        .map((one, i) => serializable.run(one, `s${i}`, new Rng(`${seed}/serializable/${i}`), isStopping)),
       // Each stays with one scheduler, so a leader that was paused is asked after its term has ended.
-      ...Array.from({ length: timestampClients * endpoints.length }, (_, i) =>
+      ...Array.from({ length: some(timestampClients, 0) * endpoints.length }, (_, i) =>
         runTimestampClient({
           address: endpoints[i % endpoints.length]!,
           timestamps,
@@ -126,23 +142,32 @@ export const runChaos = async ({
         })
       )
     ].map((client) => client.catch((error) => onBroken(`a client threw: ${describe(error)}`)))
-    const strands = [
-      (layout === "nodes" ? nodeStrand : processStrand)(cluster, new Rng(`${seed}/processes`), faults, onBroken),
-      ...(layout === "nodes" ? [] : [linkStrand(cluster, new Rng(`${seed}/links`), faults)]),
-      administrationStrand(cluster, new Rng(`${seed}/administration`), work)
-    ]
     const corrupted = (): number => cluster.links.reduce((sum, link) => sum + link.corrupted, 0)
-    const line = (): string => {
-      const now = strands.map((strand) => strand.now()).filter((text) => text !== "")
-      return `${elapsed()}  ${counts.answered} answers, ${counts.unknown} unknown, ${counts.failed} failed; ${timestamps.count} timestamps; ${sum(faults)} faults${now.length === 0 ? "" : `: ${now.join(", ")}`}`
+    const addFaults = async (): Promise<void> => {
+      const strands = [
+        (layout === "nodes" ? nodeStrand : processStrand)(cluster, new Rng(`${seed}/processes`), faults, onBroken),
+        ...(layout === "nodes" ? [] : [linkStrand(cluster, new Rng(`${seed}/links`), faults)]),
+        administrationStrand(cluster, new Rng(`${seed}/administration`), work)
+      ]
+      const line = (): string => {
+        const now = strands.map((strand) => strand.now()).filter((text) => text !== "")
+        return `${elapsed()}  ${counts.answered} answers, ${counts.unknown} unknown, ${counts.failed} failed; ${timestamps.count} timestamps; ${sum(faults)} faults${now.length === 0 ? "" : `: ${now.join(", ")}`}`
+      }
+      const endMs = performance.now() + seconds * 1_000
+      while (performance.now() < endMs && broken.length === 0) {
+        await Bun.sleep(Math.min(reportIntervalMs, Math.ceil(endMs - performance.now())))
+        print(line())
+      }
+      await Promise.all(strands.map((strand) => strand.stop()))
     }
-    const endMs = performance.now() + seconds * 1_000
-    while (performance.now() < endMs && broken.length === 0) {
-      await Bun.sleep(Math.min(reportIntervalMs, Math.ceil(endMs - performance.now())))
-      print(line())
+    if (disturbances === undefined) await addFaults()
+    else {
+      const printNow = (line: string): void => print(`${elapsed()}  ${line}`)
+      await attempt(onBroken, () =>
+        disturb({ ...disturbances, cluster, kv, seed, counts: faults, print: printNow, onBroken })
+      )
     }
 
-    await Promise.all(strands.map((strand) => strand.stop()))
     await cluster.heal()
     print(`${elapsed()}  healed`)
     stopping = true
@@ -172,8 +197,12 @@ export const runChaos = async ({
     checkLogs(cluster, onBroken)
     history.check({ fail: onBroken })
     const totals = [
-      `faults: ${sum(faults)} (${listed(faults)}); ${corrupted()} pieces of data corrupted`,
-      `administration: ${listed(work)}`,
+      ...(disturbances === undefined
+        ? [
+            `faults: ${sum(faults)} (${listed(faults)}); ${corrupted()} pieces of data corrupted`,
+            `administration: ${listed(work)}`
+          ]
+        : [`disturbances: ${listed(faults)}`]),
       `processes: ${cluster.members.map(({ name, lives }) => `${name} ${lives} lives`).join(", ")}`,
       `operations: ${history.operations} on ${keys.names.length} keys, of them ${counts.unknown} of unknown outcome; ${counts.failed} calls failed without effect`,
       `written once: ${once.acked.length} acknowledged and found, ${once.maybe.length} unknown`,
@@ -192,13 +221,14 @@ export const runChaos = async ({
 }
 
 /** Log lines that must not appear in any run. */
-const badLine = /is damaged|^\s+at .*\(|panic|AssertionError|assertion/i
+const badLine = /^\s+at .*\(|panic|AssertionError|assertion/i
+const damageLine = /is damaged/i
 
 const checkLogs = (cluster: Cluster, onBroken: (what: string) => void): void => {
-  for (const { name, logPath } of cluster.members) {
+  for (const { name, logPath, mayReportDamage } of cluster.members) {
     const bad = readFileSync(logPath, "utf8")
       .split("\n")
-      .find((line) => badLine.test(line))
+      .find((line) => badLine.test(line) || (!mayReportDamage && damageLine.test(line)))
     if (bad !== undefined) onBroken(`${name} logged: ${bad}`)
   }
 }

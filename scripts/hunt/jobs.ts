@@ -75,8 +75,8 @@ const simulator = (name: string, estimatedSeconds: number, args: Job["args"]): J
 
 /** A number of seeds, not a time, so that a repeated job reaches the seed that has failed. */
 const seedsPerWorkload = 12
-/** `generic` stands for 34 workloads, and `aging` simulates a year. */
-const fewerSeeds: Readonly<Record<string, number>> = { aging: 1, generic: 2 }
+/** `generic` stands for 34 workloads, `disturbed` for 9, and `aging` simulates a year. */
+const fewerSeeds: Readonly<Record<string, number>> = { aging: 1, disturbed: 4, generic: 2 }
 
 /** The scenarios get their new seeds from scenarios.system.test.ts. */
 const workloadJobs = (): ReadonlyArray<Job> =>
@@ -127,9 +127,27 @@ const chaosFlags: Readonly<Record<string, ReadonlyArray<string>>> = {
   engines: ["--engines", "rocksdb,sqlite"]
 }
 
+/** Disturbances with the same number of victims take turns on the same stores. */
+const disturbanceLists: Readonly<Record<string, string>> = {
+  reads: "read-errors,read-outages",
+  "reads-on-two": "read-errors-on-two,read-outages-on-two",
+  others: "full-disk,slow-link,pauses,restarts,slow-client"
+}
+
 const chaosJobs = (): ReadonlyArray<Job> => [
   ...Object.entries(chaosFlags).map(([name, flags]) =>
     search(`chaos/${name}`, 210, (seed) => ["chaos/src/main.ts", "--minutes", "3", "--seed", `${seed}`, ...flags])
+  ),
+  ...Object.entries(disturbanceLists).map(([name, list]) =>
+    search(`chaos/disturb-${name}`, 180, (seed) => [
+      "chaos/src/main.ts",
+      "--disturb",
+      list,
+      "--repeats",
+      "8",
+      "--seed",
+      `${seed}`
+    ])
   ),
   ...scenarioNames.map((name) =>
     search(`power/${name}`, 90, (seed) => ["chaos/src/power/main.ts", "--seed", `${seed}`, name])
