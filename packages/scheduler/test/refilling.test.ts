@@ -5,6 +5,8 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { balanceRegion } from "../src/balancers/balanceRegion.ts"
 import { evictLeader } from "../src/balancers/evictLeader.ts"
+import { reliefOf } from "../src/balancers/freeSpace.ts"
+import { improveLocation } from "../src/checkers/location.ts"
 import { checkReplica } from "../src/checkers/replica.ts"
 import { DecisionWorld, descOf, mib, words } from "./decisions.ts"
 import { bootstrap, FakeCluster, MemoryDisk, makePeer, makeRegion, makeStore, run, startScheduler } from "./support.ts"
@@ -133,6 +135,46 @@ describe("a store that was emptied", () => {
     expect(descOf(balanceRegion(world.view))).toBe("nothing")
   })
 })
+
+test.each([
+  [0.3, "recent-shortage"],
+  [0.79, "space"]
+])("a store that was emptied and is now at %p cannot relieve another because of %p", (ratio, obstacle) => {
+  const { world } = balanceFor(10, 5, { capacity: 500 * gib, othersAt: onFirst((now) => (now === 0 ? 0.9 : ratio)) })
+  world.store(2, { stats: { capacity: 500 * gib, available: 90 * gib } })
+  expect(reliefOf(world.view, world.cluster.store(2)!)).toMatchObject({ obstacles: [obstacle] })
+})
+
+test("the balancer does not speak of the past of a disk that is still low on space", () => {
+  const { world } = balanceFor(10, 5, { capacity: 500 * gib, othersAt: onFirst(() => 0.853) })
+  expect(words(balanceRegion(world.view))).not.toContain("recently")
+})
+
+test.each([
+  ["an extra", metapb.Tenure.Sharing, undefined],
+  ["a permanent", metapb.Tenure.Permanent, "Plan"]
+])(
+  "a better zone waits for a store that was silent repeatedly only if it is extra: %s store",
+  (_, tenure, decision) => {
+    const world = new DecisionWorld()
+    world.config = { ...world.config, locationLabels: ["zone"] }
+    const region = world.region({ stores: [1, 2, 3] })
+    const pass = (ms: number, silentMs: number) => {
+      world.nowMs += ms
+      for (const id of [1, 2, 3]) world.store(id, { labels: { zone: "a" } })
+      world.store(4, { labels: { zone: "b" }, tenure, silentMs })
+      world.cluster.evacuations.update((id) => world.cluster.store(id), world.config, world.nowMs)
+    }
+    for (let cycle = 0; cycle < 3; cycle++) {
+      pass(minute, minute)
+      world.cluster.evacuations.onReplicaLeaving(world.cluster.store(4)!, "silence", world.config, world.nowMs)
+      pass(10_000, 0)
+    }
+    expect(improveLocation(world.view, region)?._tag).toBe(decision)
+    pass(3 * minute, 0)
+    expect(improveLocation(world.view, region)?._tag).toBe("Plan")
+  }
+)
 
 describe("a running scheduler", () => {
   const config = {

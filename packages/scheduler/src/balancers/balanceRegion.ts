@@ -10,7 +10,7 @@ import { moveTargets } from "../cluster/filters.ts"
 import { regionScoreOf } from "../cluster/RegionInfo.ts"
 import type { IdSet } from "../cluster/Regions.ts"
 import { isOffline, isUp, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
-import { needsSpace } from "../cluster/space.ts"
+import { isLowOnSpace, needsSpace } from "../cluster/space.ts"
 import { marginRatio } from "../cluster/spaceFacts.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planReplace } from "../operators/plans.ts"
@@ -58,6 +58,7 @@ export const balanceRegion = (view: ClusterView): Decision => {
 const whyHeld = (view: ClusterView, store: StoreInfo): string | undefined => {
   const { id } = store.meta
   if (view.isUnreliable(id)) return `store ${id} is not refilled yet, because it was silent repeatedly`
+  if (isLowOnSpace(store, view.config.lowSpaceRatio)) return undefined
   const peak = view.recentPeakOf(store)
   return peak > Math.max(usedRatioOf(store), view.config.lowSpaceRatio - marginRatio)
     ? `store ${id} is not refilled yet, because its disk was ${Math.floor(peak * 100)} % full recently`

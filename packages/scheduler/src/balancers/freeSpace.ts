@@ -65,7 +65,7 @@ export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
           ? hindered(
               findTargetHindrance(view, region, storeId, {
                 staysApart: true,
-                hasRoom: (one) => canRelieve(view, source, one, region)
+                hasRoom: (one, peakRatio) => canRelieve(view, source, one, region, peakRatio)
               }),
               `no store can take region ${id} from store ${storeId}`
             )

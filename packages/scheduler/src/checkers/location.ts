@@ -6,7 +6,7 @@
 
 import { findPeer, isLearner } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import { exceedsShare } from "../cluster/extras.ts"
+import { exceedsShare, isExtra } from "../cluster/extras.ts"
 import { findTargetHindrance, isHealthy, replacementTargets, whyNotAlive, whyNotAllAlive } from "../cluster/filters.ts"
 import { crowding, rolesWithout, whyNotIsolated } from "../cluster/locations.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
@@ -16,6 +16,10 @@ import { type Decision, hindered, nothing, Priority, wanting } from "../operator
 import { type PlanWords, planReplace, planTarget } from "../operators/plans.ts"
 
 const words: PlanWords = { desc: "move-to-better-location", kind: "replica", priority: Priority.normal }
+
+/** An extra store loses its replicas within seconds of each silence. A permanent one keeps them until it is down. */
+const keepsReplicas = (view: ClusterView, { meta }: StoreInfo): boolean =>
+  !(isExtra(meta) && view.isUnreliable(meta.id))
 
 /** Undefined if no running store is a better place for a replica, and `isolationLevel` is satisfied. */
 export const improveLocation = (view: ClusterView, region: RegionInfo): Decision | undefined => {
@@ -33,7 +37,7 @@ export const improveLocation = (view: ClusterView, region: RegionInfo): Decision
   const leads = (storeId: number): number => Number(storeId === region.leader?.storeId)
   crowded.sort((a, b) => b.now - a.now || leads(a.storeId) - leads(b.storeId))
   for (const { now, others, role, storeId } of crowded) {
-    const target = replacementTargets(view, region, storeId)[0]?.meta.id
+    const target = replacementTargets(view, region, storeId).find((store) => keepsReplicas(view, store))?.meta.id
     if (target !== undefined && crowding(view, others, target, role) < now) {
       return wanting({ change: "placement" }, planReplace(view, region, storeId, target, words))
     }
@@ -50,6 +54,7 @@ export const improveLocation = (view: ClusterView, region: RegionInfo): Decision
   for (const { now, others, role, storeId } of crowded) {
     const isBetter = (store: StoreInfo): boolean =>
       whyNotAlive(view, store) === undefined &&
+      keepsReplicas(view, store) &&
       findPeer(region.meta, store.meta.id) === undefined &&
       !exceedsShare(view, others, store.meta.id) &&
       crowding(view, others, store.meta.id, role) < now

@@ -204,7 +204,7 @@ export const findTargetHindrance = (
   view: ClusterView,
   region: RegionInfo,
   leaving?: StoreId,
-  needs?: { readonly staysApart: boolean; readonly hasRoom: (store: StoreInfo) => boolean }
+  needs?: { readonly staysApart: boolean; readonly hasRoom: (store: StoreInfo, peakRatio?: number) => boolean }
 ): Hindrance => {
   const others = rolesWithout(region, leaving)
   const refusalOf = (store: StoreInfo): Refusal | undefined => {
@@ -221,7 +221,8 @@ export const findTargetHindrance = (
     }
     if (needs?.hasRoom(store) !== false) return own
     if (store.stats?.isInMemory === true) return { why: "keeps its data in memory", obstacle: "space" }
-    return view.recentPeakOf(store) > view.config.lowSpaceRatio
+    // Waiting helps only if the store has room without its recent peak.
+    return needs.hasRoom(store, 0)
       ? { why: "was low on space recently", obstacle: "recent-shortage" }
       : { why: "has too little disk space", obstacle: "space" }
   }

@@ -84,7 +84,13 @@ export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionI
  * which also rules out a store on the same disk. The size that a store in memory reports is nominal, so it takes none.
  * A full store may exit, so it also gives replicas to a target that may have to give them away again.
  */
-export const canRelieve = (view: ClusterView, source: StoreInfo, target: StoreInfo, region: RegionInfo): boolean =>
+export const canRelieve = (
+  view: ClusterView,
+  source: StoreInfo,
+  target: StoreInfo,
+  region: RegionInfo,
+  peakRatio: number = isDiskFull(source) ? 0 : view.recentPeakOf(target)
+): boolean =>
   hasDisk(target) &&
-  mostUsedRatio(view, target, region, isDiskFull(source) ? 0 : view.recentPeakOf(target)) <=
+  mostUsedRatio(view, target, region, peakRatio) <=
     Math.min(view.config.lowSpaceRatio, leastUsedRatio(view, source) - marginRatio)
