@@ -28,6 +28,8 @@ export class Members {
   private readonly given: ReadonlyArray<string>
   private readonly staysWithSoleMember: boolean
   private learnt: ReadonlyArray<string> = []
+  /** Those of `addresses` at which a member has answered. */
+  private answered: ReadonlyArray<string> = []
   private suspect: string | undefined
   private scheme = "http"
 
@@ -59,7 +61,11 @@ export class Members {
 
   /** Judges the answer of one member, and learns from it. A member is the leader only if it says so itself. */
   onAnswer(address: string, answer: MembersAnswer): Verdict {
-    if (Result.isFailure(answer)) return { type: "failed", address, error: answer.failure, namedBy: undefined }
+    const hasAnswered = this.answered.includes(address)
+    if (Result.isFailure(answer)) {
+      return { type: "failed", address, error: answer.failure, namedBy: undefined, ...(hasAnswered && { hasAnswered }) }
+    }
+    if (!hasAnswered) this.answered = this.addresses.filter((one) => one === address || this.answered.includes(one))
     const { header, leader, members } = answer.success
     if (header?.error !== undefined) return { type: "leaderless", address, message: header.error.message }
     const clusterId = header?.clusterId ?? 0n

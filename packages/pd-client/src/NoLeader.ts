@@ -4,8 +4,13 @@ import type { ClusterId } from "@reefkv/wire"
 import { Data } from "effect"
 
 export type MemberReport = { readonly address: string } & (
-  | /** `namedBy` is a member that takes this one for the leader. */
-  { readonly type: "failed"; readonly error: GrpcError; readonly namedBy: string | undefined }
+  | /** `namedBy` is a member that takes this one for the leader. `hasAnswered`: at some earlier time. */
+  {
+      readonly type: "failed"
+      readonly error: GrpcError
+      readonly namedBy: string | undefined
+      readonly hasAnswered?: boolean
+    }
   | { readonly type: "follower"; readonly leader: string }
   | { readonly type: "leaderless"; readonly message: string }
   | { readonly type: "foreign"; readonly clusterId: ClusterId }

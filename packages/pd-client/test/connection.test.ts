@@ -183,6 +183,14 @@ withGroup(
   }
 )
 
+withGroup("a leader that has answered earlier is reported as such", [b], function* ({ fail, find, group, pd }) {
+  yield* find
+  group.own[a] = group.own[c] = { isDead: true }
+  pd.lose(pd.current())
+  const { reports } = yield* fail
+  expect(reports.filter(({ hasAnswered }) => hasAnswered)).toMatchObject([{ address: a, namedBy: b }])
+})
+
 withGroup(
   "a leader that only its followers can reach is called through one, until it answers itself",
   [b],

@@ -20,6 +20,9 @@ const described = (who: string, address: string, error: GrpcError | undefined): 
 const advice = (who: string): string =>
   `If ${who} runs, set its --server.advertise-addr to an address that this client can reach`
 
+const adviceIfAnswered = (whoHas: string): string =>
+  `${whoHas} answered before: check \`reefkv ctl status\`, and this client's network`
+
 export const isUnreachable = (error: GrpcError): boolean => causeOf(error) !== undefined
 
 /** `store 1 at 10.0.0.1:20160 refuses connections`. */
@@ -29,16 +32,27 @@ export const storeProblem = (storeId: StoreId, address: string, error?: GrpcErro
 /** The most stores that one error names. */
 const storesNamedMax = 3
 
-/** Several results of `storeProblem`, and what helps. `haveAnswered`: all these addresses have worked for this client. */
-export const unreachableStores = (problems: ReadonlyArray<string>, haveAnswered = false): string => {
-  const more = problems.length > storesNamedMax ? `; ${problems.length - storesNamedMax} more stores fail too` : ""
-  const isOne = problems.length === 1
-  const help = haveAnswered
-    ? `${isOne ? "The store has" : "These stores have"} answered before: check \`reefkv ctl status\`, and this client's network`
-    : advice(isOne ? "the store" : "such a store")
-  return `${problems.slice(0, storesNamedMax).join("; ")}${more}. ${help}`
+/** Results of `storeProblem` by store, and what helps. `hasAnswered`: the store's address has worked for this client. */
+export const unreachableStores = (
+  problems: ReadonlyMap<StoreId, string>,
+  hasAnswered: (id: StoreId) => boolean = () => false
+): string => {
+  const more = problems.size > storesNamedMax ? `; ${problems.size - storesNamedMax} more stores fail too` : ""
+  const isOne = problems.size === 1
+  const ids = [...problems.keys()]
+  const answered = ids.find(hasAnswered)
+  const unproven = ids.filter((id) => !hasAnswered(id))
+  const help =
+    answered === undefined
+      ? advice(isOne ? "the store" : "such a store")
+      : unproven.length === 0
+        ? adviceIfAnswered(isOne ? "The store has" : "These stores have")
+        : `${adviceIfAnswered(`Store ${answered} has`)}. ${advice(`store ${unproven[0]}`)}`
+  return `${[...problems.values()].slice(0, storesNamedMax).join("; ")}${more}. ${help}`
 }
 
-/** `member` has answered, and has named `leader`. */
-export const unreachableLeader = (member: string, leader: string, error: GrpcError): string =>
-  `${member} answers, but ${described("its leader", leader, error)}. ${advice("that scheduler")}`
+/** `member` has answered, and has named `leader`. `hasAnswered`: the leader's address has worked for this client. */
+export const unreachableLeader = (member: string, leader: string, error: GrpcError, hasAnswered: boolean): string => {
+  const help = hasAnswered ? adviceIfAnswered("That scheduler has") : advice("that scheduler")
+  return `${member} answers, but ${described("its leader", leader, error)}. ${help}`
+}

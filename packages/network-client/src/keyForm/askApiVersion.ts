@@ -89,7 +89,7 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   const problems = new Map<StoreId, string>()
   const note = ({ address, id }: metapb.Store, error?: GrpcError): void => {
     problems.set(id, storeProblem(id, address, error))
-    onWait(unreachableStores([...problems.values()]))
+    onWait(unreachableStores(problems))
   }
   const { token } = yield* Security
   let denial: GrpcError | undefined
@@ -120,7 +120,7 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   }, Effect.scoped)
   return yield* Effect.mapError(Effect.raceAll(stores.map(ask)), () =>
     denial === undefined
-      ? new KvError({ reason: "unavailable", message: unreachableStores([...problems.values()]) })
+      ? new KvError({ reason: "unavailable", message: unreachableStores(problems) })
       : new KvError({ reason: "denied", code: codeOfStatus(denial), message: denial.message, cause: denial })
   )
 })

@@ -29,7 +29,7 @@ const textsOf = (report: MemberReport): ReadonlyArray<string> => {
     case "failed":
       return report.namedBy === undefined
         ? [`${address}${refusalIn(report.error) ?? `: ${report.error.message}`}`]
-        : [unreachableLeader(report.namedBy, address, report.error)]
+        : [unreachableLeader(report.namedBy, address, report.error, report.hasAnswered === true)]
     case "follower":
       return []
     case "leaderless":

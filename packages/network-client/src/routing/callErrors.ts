@@ -58,12 +58,11 @@ export const endAtDeadline = (
   const unreached = [...(call.unreached?.values() ?? [])]
   const last = call.trouble === "" || unreached.includes(call.trouble) ? "" : `; last: ${call.trouble}`
   const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
-  const haveAnswered = [...(call.unreached?.keys() ?? [])].every((id) => hasAnswered?.(id) === true)
   // An embedded store has no address that its user could correct.
   const stores =
-    unreached.length === 0
+    call.unreached === undefined || unreached.length === 0
       ? ""
-      : `: ${isEmbedded ? "the store did not answer" : unreachableStores(unreached, haveAnswered)}`
+      : `: ${isEmbedded ? "the store did not answer" : unreachableStores(call.unreached, hasAnswered)}`
   return `timed out after ${timeoutText(Math.round(call.timeoutMs))} (${tried}${last})${stores}`
 }
 

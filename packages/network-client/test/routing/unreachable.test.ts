@@ -5,7 +5,8 @@ import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { Clock, Effect, Fiber, type Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { makeNetworkClient } from "../../src/clients/networkClient.ts"
-import { storeProblem } from "../../src/contract/unreachable.ts"
+import { storeProblem, unreachableStores } from "../../src/contract/unreachable.ts"
+import { judgeNoLeader } from "../../src/pd/noLeader.ts"
 import { pdClientOver } from "../../src/pd/PdClient.ts"
 import { endAtDeadline, neverSent } from "../../src/routing/callErrors.ts"
 import { clockOfSleeps, turn } from "../clock.ts"
@@ -120,6 +121,22 @@ test("a scheduler that advertises an address that refuses connections fails the 
       )
     })
   ))
+
+test("a scheduler that has answered at its address gets no advice about that address", () => {
+  const error = new GrpcError({ code: GrpcCode.deadlineExceeded, message: "late" })
+  const reports = [{ type: "failed", address: "b:1", error, namedBy: "a:1", hasAnswered: true }]
+  expect(judgeNoLeader({ message: "", reports }).message).toBe(
+    "a:1 answers, but its leader at b:1 does not answer. That scheduler has answered before: check `reefkv ctl status`, and this client's network"
+  )
+})
+
+test("of several stores, only one that has never answered gets advice about its address", () => {
+  const problems = new Map([1, 2].map((id) => [id, storeProblem(id, `s:${id}`)]))
+  expect(unreachableStores(problems, (id) => id === 1)).toMatch(
+    /\. Store 1 has answered before: .*\. If store 2 runs, set/
+  )
+  expect(unreachableStores(problems, () => true)).not.toContain("advertise-addr")
+})
 
 const tooLate = new GrpcError({ code: GrpcCode.deadlineExceeded, message: "no answer in time" })
 
