@@ -3,7 +3,7 @@ import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { withFinalAdvice } from "@reefkv/engine/internal"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
-import { BackupSecrets, OnBackupIncomplete } from "@reefkv/process/internal"
+import { BackupSecrets, explainingVanished, OnBackupIncomplete, type Watch } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"
@@ -37,7 +37,7 @@ const makeLogSender = () => {
 
 const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
   const values = yield* decodeNodeFlags(flags)
-  const serve = Effect.gen(function* () {
+  const serve = Effect.fnUntraced(function* (watch: Watch) {
     const status = yield* makeNodeStatus(values)
     const explain = Effect.map(status, ({ waitsFor = "the node's store is starting" }) =>
       send({ type: "waits", reason: waitsFor })
@@ -46,6 +46,7 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
       startNodeWith(values, dashboardFiles()),
       Effect.forever(Effect.delay(explain, explainEveryMs))
     )
+    yield* watch
     const report = Effect.gen(function* () {
       for (let asks = 0, isServing = false; ; asks++) {
         const { failure, serves, waitsFor: ofCluster } = yield* status
@@ -62,13 +63,14 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
       }
     })
     return yield* Effect.raceFirst(node.failed, Effect.andThen(report, Effect.never))
-  }).pipe(
+  }, Effect.scoped)
+  return yield* explainingVanished(values.node.dataDir, serve, ["scheduler", "store"]).pipe(
     Effect.provideService(BackupSecrets, backupSecrets),
     Effect.provideService(OnBackupIncomplete, (message) =>
       Effect.sync(() => send({ type: "backup-incomplete", message }))
-    )
+    ),
+    Effect.provide(layerLogTo(values.log.level, makeLogSender()))
   )
-  return yield* Effect.provide(Effect.scoped(serve), layerLogTo(values.log.level, makeLogSender()))
 })
 
 const reasonOf = (error: unknown): KvErrorReason => {

@@ -18,3 +18,4 @@ export {
   refuseForeignLinks
 } from "../ownership.ts"
 export { syncDirectoryLater, syncFileLater } from "../sync.ts"
+export { isBehindBrokenLink, vanishedAdvice, vanishedText } from "../vanished.ts"

@@ -9,7 +9,14 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf, ensureFolder, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
+import {
+  codeOf,
+  ensureFolder,
+  isBehindBrokenLink,
+  makeDirectory,
+  refuseForeignLinks,
+  vanishedText
+} from "@reefkv/disk/internal"
 import { type Engine, type EngineError, type EngineFactory, emptyPeek, type Peek, type RaftLog } from "@reefkv/engine"
 import { conversionProblem, type EngineKind } from "@reefkv/engine/internal"
 import { invalidArgument, KvError } from "@reefkv/network-client/internal"
@@ -107,6 +114,7 @@ export const makeParts = (directory: string, isInner: boolean): Effect.Effect<vo
       for (const part of PARTS) ensureFolder(join(directory, part))
     },
     catch: (cause) => {
+      if (isBehindBrokenLink(directory)) return cannotOpen(directory, vanishedText(directory), cause)
       const advice = ["EACCES", "EPERM", "EROFS"].includes(codeOf(cause)) ? `; ${rightsAdvice}` : ""
       return cannotOpen(directory, `${String(cause)}${advice}`, cause)
     }

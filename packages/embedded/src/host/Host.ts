@@ -8,6 +8,7 @@
 
 import { join } from "node:path"
 import { SchedulerClient, StoreEvents, type StoreStartError, TransportError, type TransportService } from "@reefkv/core"
+import { vanishedAdvice } from "@reefkv/disk/internal"
 import { Engine, EngineError, type EngineFactory } from "@reefkv/engine"
 import { type EngineKind, Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
@@ -193,7 +194,9 @@ const start = Effect.fnUntraced(function* (
   )
   if (options.directory !== undefined) {
     const watched = engine.lostFile === undefined ? Context.get(schedulerEngine, Engine) : engine
-    yield* Effect.forkScoped(Effect.map(noticeDeletion(watched), (message) => damage.onStopped(message)))
+    yield* Effect.forkScoped(
+      Effect.map(noticeDeletion(watched), (message) => damage.onStopped(`${message}. ${vanishedAdvice}`))
+    )
   }
   const records = Context.get(schedulerEngine, Engine)
   if (records.digests !== undefined) {

@@ -2,19 +2,15 @@
  * Explains a data directory that was deleted, moved or unmounted. Any file operation can be the first to fail then, each
  * with its own error, so the directory is examined after the failure.
  */
-import { existsSync, lstatSync } from "node:fs"
 import { readdir } from "node:fs/promises"
-import { dirname, join, resolve } from "node:path"
-import { expandHome } from "@reefkv/disk/internal"
+import { basename, join, resolve } from "node:path"
+import { expandHome, isBehindBrokenLink, vanishedText } from "@reefkv/disk/internal"
 import { Cause, Effect, Predicate, type Scope } from "effect"
 import { StartError } from "../settings/command.ts"
 
 export type Watch = Effect.Effect<void, never, Scope.Scope>
 
 const lookEveryMs = 2_000
-
-const vanishedText = (directory: string): string =>
-  `the data directory ${directory} has vanished: it was deleted or moved, or its disk is not mounted. Put it back before the next start, or see docs/guide/recovery.md, "A data directory has vanished"`
 
 /** An unmounted disk leaves an empty mount point. Another error, such as EIO, does not show that the files are gone. */
 const isGone = (directory: string): Effect.Effect<boolean> =>
@@ -25,20 +21,18 @@ const isGone = (directory: string): Effect.Effect<boolean> =>
     )
   )
 
-/** True if the path leads through a symbolic link whose target is missing. Other missing directories are simply new. */
-const isBehindBrokenLink = (path: string): boolean => {
-  if (existsSync(path) || dirname(path) === path) return false
-  return existsSync(dirname(path))
-    ? lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true
-    : isBehindBrokenLink(dirname(path))
-}
-
 /** Other errors, such as the removal of a node, already name their cause. */
 const mayBeOfFiles = (cause: Cause.Cause<unknown>): boolean =>
   cause.reasons.some(
     (reason) =>
       Cause.isDieReason(reason) || (Cause.isFailReason(reason) && Predicate.isTagged(reason.error, "EngineError"))
   )
+
+/** Looks at the error's own text, because a stack trace has paths of source files. */
+const mentions = (cause: Cause.Cause<unknown>, part: string): boolean => {
+  const error = Cause.squash(cause)
+  return ["message", "path"].some((key) => Predicate.hasProperty(error, key) && String(error[key]).includes(part))
+}
 
 /**
  * Runs a server, which calls `watch` as soon as it serves. `folders` are those of a node's parts. A server that keeps
@@ -55,11 +49,12 @@ export const explainingVanished = <A, E, R>(
     // An engine in memory has no files, so only a directory that had some can vanish.
     const seen = new Set<string>()
     const findVanished = Effect.gen(function* () {
+      const vanished: Array<string> = []
       for (const path of paths) {
         if (!(yield* isGone(path))) seen.add(path)
-        else if (seen.has(path)) return path
+        else if (seen.has(path)) vanished.push(path)
       }
-      return undefined
+      return vanished
     })
     const logOnce = Effect.gen(function* () {
       // Only the directory itself is watched, because a node deletes the folder of a removed scheduler.
@@ -69,12 +64,11 @@ export const explainingVanished = <A, E, R>(
     const watch = Effect.andThen(findVanished, Effect.asVoid(Effect.forkScoped(logOnce)))
     const explain = Effect.fnUntraced(function* (cause: Cause.Cause<E>) {
       if (Cause.hasInterruptsOnly(cause)) return yield* Effect.failCause(cause)
-      const vanished = mayBeOfFiles(cause) ? yield* findVanished : undefined
-      const broken = yield* Effect.orElseSucceed(
-        Effect.try(() => paths.find(isBehindBrokenLink)),
-        () => undefined
-      )
-      const path = vanished ?? broken
+      const vanished = mayBeOfFiles(cause) ? yield* findVanished : []
+      // A folder that the node has deleted itself must not hide a later failure of its store.
+      const isCause = (path: string): boolean =>
+        path === directory || mentions(cause, join(basename(directory), basename(path)))
+      const path = vanished.find(isCause) ?? paths.find(isBehindBrokenLink)
       if (path === undefined) return yield* Effect.failCause(cause)
       yield* Effect.logDebug(Cause.pretty(cause))
       return yield* new StartError({ message: vanishedText(path) })

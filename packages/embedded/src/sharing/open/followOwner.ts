@@ -7,6 +7,7 @@
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { vanishedAdvice } from "@reefkv/disk/internal"
 import { KvError, monotonicMs, type Stores } from "@reefkv/network-client/internal"
 import { Clock, Deferred, Effect, Exit, FiberSet, Result, Scope } from "effect"
 import type { StorePart } from "../../inProcess/StorePart.ts"
@@ -51,7 +52,10 @@ export const followOwner = Effect.fnUntraced(function* (
         : `${ownerLost}, and the next one is not ready`
     return Effect.fail(new KvError({ reason: "unavailable", message }))
   })
-  const replaced = new KvError({ reason: "refused", message: `${directory} was deleted or replaced while it was open` })
+  const replaced = new KvError({
+    reason: "refused",
+    message: `${directory} was deleted or replaced while it was open. ${vanishedAdvice}`
+  })
 
   const search: Effect.Effect<Access, KvError, Scope.Scope> = Effect.suspend(() =>
     // Otherwise an empty store would be created.
