@@ -8,6 +8,7 @@ import { evictLeader } from "../src/balancers/evictLeader.ts"
 import { reliefOf } from "../src/balancers/freeSpace.ts"
 import { improveLocation } from "../src/checkers/location.ts"
 import { checkReplica } from "../src/checkers/replica.ts"
+import { loadEvacuations } from "../src/state/savedEvacuations.ts"
 import { DecisionWorld, descOf, mib, words } from "./decisions.ts"
 import { bootstrap, FakeCluster, MemoryDisk, makePeer, makeRegion, makeStore, run, startScheduler } from "./support.ts"
 
@@ -175,6 +176,55 @@ test.each([
     expect(improveLocation(world.view, region)?._tag).toBe("Plan")
   }
 )
+
+describe("the wait", () => {
+  const disk = (ratio: number) => ({ stats: { available: 1_000 * (1 - ratio) } })
+  /** Each step is the minutes that pass, the state of store 1 then, and the cause for which a replica leaves it. */
+  const worldAfter = (...steps) => {
+    const world = new DecisionWorld().stores(2, 3)
+    const { cluster, config } = world
+    for (const [minutes, state, cause] of steps) {
+      world.nowMs += minutes * minute
+      world.store(1, state)
+      cluster.evacuations.update((id) => cluster.store(id), config, world.nowMs)
+      if (cause !== undefined) cluster.evacuations.onReplicaLeaving(cluster.store(1)!, cause, config, world.nowMs)
+    }
+    return world
+  }
+  const peakIn = ({ cluster, view }: DecisionWorld): number => view.recentPeakOf(cluster.store(1)!)
+  const threeSilences = (stats = {}) =>
+    [1, 2, 3].flatMap(() => [
+      [1, { silentMs: minute, stats }, "silence"],
+      [0.1, {}]
+    ])
+
+  test("is not prolonged by a shortage of three days ago", () => {
+    const shortage = [1, disk(0.9), "space"]
+    expect(peakIn(worldAfter(shortage, [72 * 60, disk(0.25)], shortage, [21, disk(0.25)]))).toBe(0.25)
+  })
+
+  test("is not prolonged by the last report of a silent store", () => {
+    const silent = [60, { ...disk(0.9), silentMs: hour }]
+    expect(peakIn(worldAfter([0, disk(0.9), "space"], silent, [1, disk(0.25)]))).toBe(0.25)
+  })
+
+  test("is not prolonged by a clock that was set back", async () => {
+    const { cluster, nowMs } = worldAfter([0, disk(0.9), "space"])
+    const record = () => Effect.succeed(Buffer.from(JSON.stringify(cluster.evacuations.all)))
+    await run(loadEvacuations({ cluster, log: { record }, nowMs: () => 5, nowUnixMs: () => nowMs - hour }))
+    expect(cluster.evacuations.all).toMatchObject([{ seenMs: 5, peaks: [{ atMs: 5 }] }])
+  })
+
+  test("does not follow stops with SIGTERM", () => {
+    const isHeld = (isStopping: boolean) => worldAfter(...threeSilences({ isStopping })).view.isUnreliable(1)
+    expect([false, true].map(isHeld)).toEqual([true, false])
+  })
+
+  test("makes a repair prefer another store to one that was silent repeatedly", () => {
+    const world = worldAfter(...threeSilences()).stores(4)
+    expect(words(checkReplica(world.view, world.region({ stores: [2, 3] })))).toContain("add learner on store 4")
+  })
+})
 
 describe("a running scheduler", () => {
   const config = {

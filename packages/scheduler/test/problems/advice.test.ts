@@ -61,6 +61,13 @@ describe("a silent store", () => {
     expect(advice).toEndWith("cannot be replaced in regions without a quorum.")
   })
 
+  test("is not to be removed if it is extra, or while scheduling is halted", () => {
+    expect(adviceIn(worldOf({ ...dead, tenure: metapb.Tenure.Sharing }, {}, {}, {}))).not.toContain("ctl remove")
+    const halted = worldOf(dead, {}, {}, {})
+    halted.config = { ...halted.config, haltScheduling: true }
+    expect(adviceIn(halted)).not.toContain("ctl remove")
+  })
+
   test("that is being removed need not be started or removed", () => {
     expect(adviceIn(worldOf({ ...dead, state: metapb.StoreState.Offline }, {}, {}, {}))).toBe(
       "It is being removed, and need not run for that. Its replicas are being replaced on other stores."
