@@ -9,6 +9,7 @@ import { storeProblem, unreachableStores } from "../../src/contract/unreachable.
 import { judgeNoLeader } from "../../src/pd/noLeader.ts"
 import { pdClientOver } from "../../src/pd/PdClient.ts"
 import { endAtDeadline, neverSent } from "../../src/routing/callErrors.ts"
+import { StoreLinks } from "../../src/store/StoreLinks.ts"
 import { clockOfSleeps, turn } from "../clock.ts"
 import { type FakeStore, makeFakeCluster, startPd } from "../FakeCluster.ts"
 
@@ -136,6 +137,14 @@ test("of several stores, only one that has never answered gets advice about its 
     /\. Store 1 has answered before: .*\. If store 2 runs, set/
   )
   expect(unreachableStores(problems, () => true)).not.toContain("advertise-addr")
+})
+
+test("the reply to a unary call shows that a store has answered", async () => {
+  const channel = { unary: () => Effect.succeed({}) }
+  const links = new StoreLinks({ storeId: 1, address: "s:1" }, [channel], { defer: (task) => task() })
+  expect(links.hasAnswered).toBe(false)
+  await run(links.direct.call({}, {}, 1_000))
+  expect(links.hasAnswered).toBe(true)
 })
 
 const tooLate = new GrpcError({ code: GrpcCode.deadlineExceeded, message: "no answer in time" })
