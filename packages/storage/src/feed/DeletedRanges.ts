@@ -57,18 +57,27 @@ const decode = (record: Uint8Array): Array<Deletion> =>
     isVisible: true
   }))
 
-/** Giving the record up ends all watches and leaves a gap in a continuous backup, so a failed read is repeated. */
-const readAttemptsMax = 3
+/** Giving the record up ends all watches and leaves a gap in a continuous backup, so a failed read is repeated first. */
+const rereadPausesMs = [10, 100, 400, 1_500, 3_000, 5_000, 10_000, 10_000]
 
-const load = (engine: EngineService, attempt = 1): Array<Deletion> => {
+/** Without the record, any range may have been deleted until now. */
+const ofEverything = (isVisible: boolean): Deletion => ({
+  start: new Uint8Array(0),
+  end: new Uint8Array(0),
+  ts: undefined,
+  isVisible
+})
+
+/** Undefined after a failed read. */
+const load = (engine: EngineService): Array<Deletion> | undefined => {
   try {
     const record = engine.latest.get("raft", recordKey)
     return record === undefined ? [] : decode(record)
   } catch (error) {
-    if (!(error instanceof EngineError && error.reason === "corrupt")) throw error
-    if (error.isUnreadable && attempt < readAttemptsMax) return load(engine, attempt + 1)
-    // Without the record, any range may have been deleted until now.
-    return [{ start: new Uint8Array(0), end: new Uint8Array(0), ts: undefined, isVisible: true }]
+    if (!(error instanceof EngineError)) throw error
+    if (error.isUnreadable === true || error.reason === "io") return undefined
+    if (error.reason !== "corrupt") throw error
+    return [ofEverything(true)]
   }
 }
 
@@ -93,8 +102,28 @@ export class DeletedRanges implements RegionObserver, WriteObserver {
 
   constructor(parts: DeletedRangesParts) {
     this.parts = parts
-    this.deletions = load(parts.engine)
-    if (this.deletions.some(({ ts }) => ts === undefined)) this.startDating()
+    const stored = load(parts.engine)
+    // While this one has no timestamp, clients are asked to come back later.
+    const unread = ofEverything(false)
+    this.deletions = stored ?? [unread]
+    if (stored === undefined) parts.fork(this.readAgain(unread))
+    else if (stored.some(({ ts }) => ts === undefined)) this.startDating()
+  }
+
+  /** Replaces `unread` by the record. A new deletion overwrites the record, so `unread` must stay in that case. */
+  private readAgain(unread: Deletion): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      let stored: Array<Deletion> | undefined
+      for (const pauseMs of rereadPausesMs) {
+        yield* Effect.sleep(pauseMs)
+        if (this.deletions.length > 1) break
+        stored = load(this.parts.engine)
+        if (stored !== undefined) break
+      }
+      if (stored === undefined) unread.isVisible = true
+      else this.deletions.splice(0, 1, ...stored)
+      this.startDating()
+    })
   }
 
   /** Whether a part of `range`, in stored form, was deleted after `sinceTs`. */
