@@ -23,7 +23,7 @@ export const directoryHealth = Effect.fnUntraced(function* (directory: string) {
   const damage = notes.map(({ message, path }) => ({
     kind: "damaged-replica" as const,
     text: message,
-    advice: `Check the disk. This report stays until you ${mayBeFailedRead(message) ? "open the database again, or " : ""}delete the file ${path}.`
+    advice: `Check the disk. This report stays until ${mayBeFailedRead(message) ? "the database passes a check at its next start, or " : ""}you delete the file ${path}.`
   }))
   const problems = [...damage, ...backups.flatMap((report) => findBackupProblem(report, "directory") ?? [])].map(
     (problem) => ({ ...problem, severity: "warning" as const, store_ids: [], region_ids: [] })

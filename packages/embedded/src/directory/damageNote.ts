@@ -13,10 +13,9 @@ export const writeDamageNote = (directory: string, message: string): void => {
   if (!mayBeFailedRead(message) || mayBeFailedRead(noteIn(path) ?? message)) writeWholeFile(path, message)
 }
 
-/** Call it when the store opens. If the page is still unreadable, the next read or check of it writes the note again. */
-export const forgetFailedRead = (directory: string): void => {
-  if (mayBeFailedRead(noteIn(pathIn(directory)) ?? "")) rmSync(pathIn(directory))
-}
+export const hasNoteOfFailedRead = (directory: string): boolean => mayBeFailedRead(noteIn(pathIn(directory)) ?? "")
+
+export const deleteDamageNote = (directory: string): void => rmSync(pathIn(directory), { force: true })
 
 /** A directory of API version V1TTL has a second store for its transactions. */
 export const readDamageNotes = (

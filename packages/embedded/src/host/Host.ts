@@ -20,7 +20,6 @@ import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
 import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { admit, type EmbeddedVersion } from "../directory/admit.ts"
-import { forgetFailedRead } from "../directory/damageNote.ts"
 import { type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"
 import { cannotOpen } from "../directory/fileErrors.ts"
 import { noticeDeletion } from "../directory/noticeDeletion.ts"
@@ -148,15 +147,6 @@ const start = Effect.fnUntraced(function* (
     return Effect.map(held, (orders) => orders && { ...orders, intervalMs: heldReportMs })
   }
   const engineKind = kindOf(options.engine)
-  const { directory } = options
-  if (directory !== undefined) {
-    const warn = ({ cause }: { readonly cause?: unknown }) =>
-      Effect.logWarning(`an old report of damage may remain: ${cause}`)
-    yield* Effect.catch(
-      Effect.try(() => forgetFailedRead(directory)),
-      warn
-    )
-  }
   const damage = new Damage(options.onDamage, options.directory, engineKind)
   const config = embeddedStoreConfig()
   const { router, storage, store } = yield* assembleStore({
@@ -202,6 +192,7 @@ const start = Effect.fnUntraced(function* (
   if (records.digests !== undefined) {
     yield* Effect.forkScoped(watchRecords(records, (error) => Effect.sync(() => damage.onSchedulerRecords(error))))
   }
+  yield* damage.checkOldNote([records, engine])
   // Otherwise the first calls after a crash would wait, against their timeouts.
   yield* scheduler.time.ready
   // A failure is repeated at the next interval, and fails the calls that need a timestamp.

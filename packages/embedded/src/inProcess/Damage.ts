@@ -4,12 +4,13 @@
  */
 
 import type { StoreEvent } from "@reefkv/core"
-import { type EngineError, rejoinAdvice } from "@reefkv/engine"
-import { adviceForEngine, asOnlyCopy, withFinalAdvice, withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import { type EngineError, type EngineService, rejoinAdvice } from "@reefkv/engine"
+import { adviceForEngine, asOnlyCopy, verifyRows, withFinalAdvice, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
 import type { RegionId } from "@reefkv/wire"
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
-import { writeDamageNote } from "../directory/damageNote.ts"
+import { Effect, Fiber, type Scope } from "effect"
+import { deleteDamageNote, hasNoteOfFailedRead, writeDamageNote } from "../directory/damageNote.ts"
 
 /** The message of an engine's error for a store that is not in a cluster. */
 export const embeddedMessage = (error: { readonly message: string }, engineKind: string): string =>
@@ -18,9 +19,13 @@ export const embeddedMessage = (error: { readonly message: string }, engineKind:
 export const codeOfEngine = ({ reason }: EngineError): KvErrorCode | undefined =>
   reason === "corrupt" ? "damaged" : reason === "locked" ? "in-use" : undefined
 
+/** The open waits this long for the check of an old note, so that a short run can delete the note too. */
+const oldNoteWaitMs = 1_000
+
 export class Damage {
   private readonly regions = new Map<RegionId, string>()
   private stopped: KvError | undefined
+  private hasReported = false
   private readonly onDamage: (message: string) => void
   private readonly directory: string | undefined
   private readonly engineKind: string | undefined
@@ -44,7 +49,23 @@ export class Damage {
     })
   }
 
+  /** Deletes an earlier run's note of a failed read, once all rows have passed a check. A corrupt page keeps its note. */
+  checkOldNote(engines: ReadonlyArray<Pick<EngineService, "digests">>): Effect.Effect<void, never, Scope.Scope> {
+    const { directory } = this
+    if (directory === undefined) return Effect.void
+    const check = Effect.gen({ self: this }, function* () {
+      if (!(yield* Effect.try(() => hasNoteOfFailedRead(directory)))) return
+      for (const engine of engines) if ((yield* verifyRows(engine)).length > 0) return
+      if (!this.hasReported) yield* Effect.try(() => deleteDamageNote(directory))
+    })
+    const logged = Effect.catch(check, (error) => Effect.logWarning("an old report of damage may remain", error))
+    return Effect.flatMap(Effect.forkScoped(logged, { startImmediately: true }), (fiber) =>
+      Effect.asVoid(Effect.timeoutOption(Fiber.await(fiber), oldNoteWaitMs))
+    )
+  }
+
   private report(message: string, { isDamage }: { readonly isDamage: boolean }): void {
+    this.hasReported = true
     let unsaved = ""
     try {
       if (isDamage && this.directory !== undefined) writeDamageNote(this.directory, message)

@@ -1,7 +1,17 @@
 /** Damaged files of a database without another replica. */
 import { Database as SqliteFile } from "bun:sqlite"
 import { afterAll, expect, test } from "bun:test"
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import {
+  closeSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { open as openBytes } from "@reefkv/client"
@@ -66,6 +76,36 @@ test.each([
     const cli = join(import.meta.dir, "../../src/cli/reefkv.ts")
     const { exitCode, stdout } = Bun.spawnSync([process.execPath, cli, "ctl", "--data", directory, "status"])
     expect([exitCode, String(stdout)]).toEqual([1, expect.stringContaining("the data is damaged: ")])
+  },
+  timeoutMs
+)
+
+test(
+  "a program that closes as soon as a page has failed is told, and the note stays until the page can be read",
+  async () => {
+    const directory = await filled()
+    let restore = () => {}
+    damage(directory, (page) => {
+      const [at, intact, earlier] = [page.byteOffset, Buffer.from(page), restore]
+      restore = () => {
+        earlier()
+        using file = new DisposableStack()
+        writeSync(file.adopt(openSync(dataFile(directory), "r+"), closeSync), intact, 0, pageBytes, at)
+      }
+      page.fill(0)
+    })
+    const run = async (use) => {
+      const events: Array<string> = []
+      const db = await open(directory, { onEvent: ({ type }) => events.push(type) })
+      await use(db.in(notes))
+      await db.close()
+      return { events, hasNote: existsSync(join(directory, "scheduler", "damage.txt")) }
+    }
+    const failRead = (rows) => expect(rows.get(500)).rejects.toMatchObject(damaged)
+    expect(await run(failRead)).toEqual({ events: ["damaged"], hasNote: true })
+    expect(await run((rows) => rows.get(1))).toMatchObject({ hasNote: true })
+    restore()
+    expect(await run((rows) => rows.get(500))).toEqual({ events: [], hasNote: false })
   },
   timeoutMs
 )

@@ -56,7 +56,7 @@ import { startClearing } from "../peer/destroy.ts"
 import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
 import { containMismatches, surviveEngineDamage } from "../peer/mismatch.ts"
-import { checkAtStart } from "../peer/recheck.ts"
+import { checkAtStart, checkAtStop } from "../peer/recheck.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import { verifyAtStart } from "../peer/verifyAtStart.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"
@@ -208,7 +208,7 @@ export const startStore = Effect.fnUntraced(function* (
     Effect.suspend(() => {
       store.mailbox.close()
       return Effect.flatMap(Effect.exit(Deferred.await(ended)), (exit) =>
-        Exit.isSuccess(exit) ? trimLogsAtStop(store) : Effect.void
+        Exit.isSuccess(exit) ? Effect.andThen(checkAtStop(store), trimLogsAtStop(store)) : Effect.void
       )
     })
   )

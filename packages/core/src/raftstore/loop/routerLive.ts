@@ -153,10 +153,11 @@ export const makeRouter = (store: StoreState): RouterService => {
       const run = () => {
         if (!containReadDamage(store, error, regionId)) throw error
       }
+      // Not through the mailbox: a program may end as soon as its read has failed.
+      if (isOnlyCopy(store, peer))
+        return void contain(store, peer, error.isUnreadable === true ? "failed read" : "corrupt value", error)
       if (error.isUnreadable === true)
         return void store.mailbox.putOnce(`unreadable ${peer?.id}`, { type: "result", run })
-      // Not through the mailbox: a program may end as soon as its read has failed.
-      if (isOnlyCopy(store, peer)) return void contain(store, peer, "corrupt value", error)
       // If the mailbox is full, the report is dropped: the next read of the corrupt key reports it again.
       store.mailbox.offer({ type: "result", run }, 1)
     },

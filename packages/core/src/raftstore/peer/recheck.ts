@@ -10,7 +10,7 @@ import { asUnreadable, failedChecksMax, isFailedRead, retryDelayMs, retryMsMax }
 import type { Peer } from "../state/Peer.ts"
 import type { Recheck, StoreState } from "../state/StoreState.ts"
 import { type ScrubTask, scrub } from "../workers/scrub.ts"
-import { contain, containReadDamage } from "./damage.ts"
+import { contain, containReadDamage, isOnlyCopy } from "./damage.ts"
 import { containMismatches, containRecords } from "./mismatch.ts"
 
 /** The pause after a check, as a multiple of its duration. Reads that keep failing must not occupy the store. */
@@ -68,6 +68,27 @@ const onFailed = (store: StoreState, peer: Peer | undefined, recheck: Recheck, e
     const fault = peer.storage.failsToApply ? "unreadable page blocks Raft" : "unreadable page"
     contain(store, peer, fault, asUnreadable(error, "default"))
   }
+}
+
+/**
+ * A program may end before a page has failed enough checks, and would then never learn that its only copy is corrupt. So
+ * a stopping store checks the only voter with the most failures once more, and reports it if that fails.
+ */
+export const checkAtStop = (store: StoreState): Effect.Effect<void> => {
+  const { config, rechecks, services } = store
+  const isUnreported = (peer: Peer | undefined): boolean =>
+    isOnlyCopy(store, peer) && (peer?.mismatch ?? peer?.damaged) === undefined
+  const [peer] =
+    [...rechecks].filter(([one]) => isUnreported(one)).sort(([, a], [, b]) => b.failures - a.failures)[0] ?? []
+  if (peer === undefined) return Effect.void
+  const check = scrub(services.engine, services.raftLog, taskOf(peer.region), config.scanSliceEntries)
+  return Effect.map(
+    Effect.catch(check, (error) => Effect.succeed([error])),
+    (found) => {
+      const failure = found.find(isFailedRead)
+      if (failure !== undefined) contain(store, peer, "unreadable page", asUnreadable(failure, "default"))
+    }
+  )
 }
 
 /**

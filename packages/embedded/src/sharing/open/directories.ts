@@ -135,8 +135,8 @@ export const useDirectory = (
     })
     const leave = (entry: Entry) =>
       Effect.suspend(() => {
-        entry.users.delete(options)
-        if (entry.users.size > 0) return Effect.void
+        // The last user stays, because the store can report damage while it closes.
+        if (entry.users.size > 1) return Effect.sync(() => void entry.users.delete(options))
         if (entries().get(path) === entry) entries().delete(path)
         return entry.close
       })
