@@ -226,6 +226,7 @@ class SqliteEngineState {
       reclaimer: this.reclaimer,
       syncJournal: Effect.suspend(() => this.sync()),
       checkPages: Effect.suspend(() => this.checkPages()),
+      emptied: () => this.digests.emptied,
       onRebuilt: () => {
         this.isDamaged = false
         this.pageDamage = undefined

@@ -30,13 +30,18 @@ const stepRanges = { onThread: 16, here: 1 }
 /** More findings of one kind in a family are remembered as one range that covers them all. */
 const mismatchesPerFamilyMax = 256
 
+const emptiedRangesMax = 16
+
 /** Undefined is +∞. */
 const isBelow = (key: Uint8Array, end: Uint8Array | undefined): boolean =>
   end === undefined || compareBytes(key, end) < 0
 const endsLater = (a: Bounds, b: Bounds): boolean => b.end !== undefined && isBelow(b.end, a.end)
 
+const overlap = (a: Bounds, b: Bounds): boolean => isBelow(a.start, b.end) && isBelow(b.start, a.end)
+const contains = ({ end, start }: Bounds, key: Uint8Array): boolean => !isBelow(key, start) && isBelow(key, end)
+
 const without = (finding: Finding, deleted: Bounds): ReadonlyArray<Finding> => {
-  if (!isBelow(finding.start, deleted.end) || !isBelow(deleted.start, finding.end)) return [finding]
+  if (!overlap(finding, deleted)) return [finding]
   return [
     ...(isBelow(finding.start, deleted.start) ? [{ ...finding, end: new Uint8Array(deleted.start) }] : []),
     ...(endsLater(finding, deleted) ? [{ ...finding, start: new Uint8Array(deleted.end!) }] : [])
@@ -60,6 +65,11 @@ export class DataDigests {
   boundaries: () => ReadonlyArray<Uint8Array> = () => []
   /** `known` as errors, so that asking for them is cheap. */
   mismatches: ReadonlyArray<EngineError> = []
+  /**
+   * The newest ranges that were deleted from an unreadable one, and have got no row since. A digest that has lost its
+   * middle stays whole, so each check would list that part again, and no deletion of a replica could end the finding.
+   */
+  emptied: ReadonlyArray<FamilyRange> = []
   private readonly parts: DataDigestsParts
   private known: ReadonlyArray<Finding> = []
   /** For each family, the start of the last scan that met a misplaced page. Its region may be deleted before a check gets there. */
@@ -139,16 +149,22 @@ export class DataDigests {
 
   /** True if these operations delete the last known finding or a bad page, and digests vouch for all other rows. */
   onWrite(ops: ReadonlyArray<WriteOp>): boolean {
-    if (this.known.length === 0 && this.badPages.size === 0) return false
+    if (this.known.length === 0 && this.badPages.size === 0 && this.emptied.length === 0) return false
     let wasDamaged = this.known.length > 0
     for (const op of ops) {
+      if (op.type === "put" && this.emptied.length > 0)
+        this.emptied = this.emptied.filter((one) => one.cf !== op.cf || !contains(one, op.key))
       if (op.type !== "deleteRange" && op.type !== "deleteFrom") continue
       const deleted = { start: op.start, end: op.type === "deleteRange" ? op.end : undefined }
       if (!isBelow(deleted.start, deleted.end)) continue
       const bad = this.badPages.get(op.cf)
-      if (bad !== undefined && !isBelow(bad, deleted.start) && isBelow(bad, deleted.end)) {
+      if (bad !== undefined && contains(deleted, bad)) {
         this.badPages.delete(op.cf)
         wasDamaged = true
+      }
+      if (this.known.some((one) => one.isUnreadable && one.cf === op.cf && overlap(one, deleted))) {
+        const copy = { cf: op.cf, start: new Uint8Array(op.start), end: deleted.end && new Uint8Array(deleted.end) }
+        this.emptied = [...this.emptied, copy].slice(-emptiedRangesMax)
       }
       this.forget({ ...deleted, cf: op.cf }, () => true)
     }
@@ -165,9 +181,11 @@ export class DataDigests {
     const tables = this.parts.memtables().map((state) => state[finding.cf])
     // A memtable that has a newer value or a deletion hides the corrupt one.
     if (finding.isValue) return tables.some((table) => table.get(finding.start) !== undefined) ? [] : [finding]
-    return tables
-      .flatMap(({ ranges }) => ranges.ranges)
-      .reduce<ReadonlyArray<Finding>>((parts, deleted) => parts.flatMap((part) => without(part, deleted)), [finding])
+    const emptied = this.emptied.filter(({ cf }) => finding.isUnreadable && cf === finding.cf)
+    return [...tables.flatMap(({ ranges }) => ranges.ranges), ...emptied].reduce<ReadonlyArray<Finding>>(
+      (parts, deleted) => parts.flatMap((part) => without(part, deleted)),
+      [finding]
+    )
   }
 
   private remember(finding: Finding): void {

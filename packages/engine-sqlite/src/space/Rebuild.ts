@@ -21,6 +21,8 @@ export interface RebuildParts {
   readonly reclaimer: Pick<DataReclaimer, "awaitsFlush" | "copyStep" | "dropDraft">
   readonly syncJournal: Effect.Effect<void, EngineError>
   readonly checkPages: Effect.Effect<void, EngineError>
+  /** Ranges without rows that the copy must leave out too, because their digest cannot be checked. */
+  readonly emptied: () => ReadonlyArray<FamilyRange>
   readonly onRebuilt: () => void
   /** The file's structure is corrupt, and stays so. */
   readonly onFailed: (damage: EngineError) => void
@@ -90,7 +92,7 @@ export class Rebuild {
             }))
           )
         )
-        this.copy = { damage: checked.failure, deleted, waitSteps: 0 }
+        this.copy = { damage: checked.failure, deleted: [...deleted, ...this.parts.emptied()], waitSteps: 0 }
         // The new file lacks the deleted rows, so their deletion must survive a crash.
         yield* syncJournal
         yield* reclaimer.dropDraft

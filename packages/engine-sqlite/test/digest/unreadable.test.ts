@@ -247,3 +247,24 @@ test(
     })
   })
 )
+
+test.each([false, true])("one unreadable digest of three regions loses its middle first (refilled: %p)", (refills) =>
+  run(function* (directory) {
+    yield* withEngine(directory, (engine) => putRows(engine, "write", 0, 900, "the first value"))
+    breakPage(directory, 0)
+    const { ino } = statSync(dataPath(directory))
+    yield* withRegions(directory, function* (engine) {
+      expect(yield* check(engine)).toEqual(["write .."])
+      yield* write(engine, new WriteBatch().deleteRange("write", keyOf(300), keyOf(600)))
+      if (refills) yield* putRows(engine, "write", 450, 451, "a new replica")
+      yield* Effect.andThen(engine.flush, check(engine))
+      const others = new WriteBatch().deleteRange("write", new Uint8Array(0), keyOf(300))
+      yield* write(engine, others.deleteFrom("write", keyOf(600)))
+      expect(listed(engine)).toEqual(refills ? [`${second} unreadable`] : [])
+      if (refills) yield* write(engine, new WriteBatch().deleteRange("write", keyOf(300), keyOf(600)))
+      yield* Effect.andThen(reclaimAll(engine), engine.flush)
+      expect(statSync(dataPath(directory)).ino).not.toBe(ino)
+      expect(yield* check(engine)).toEqual([])
+    })
+  })()
+)
