@@ -12,12 +12,20 @@ import {
   restoreBase,
   runWriter
 } from "@reefkv/backup/internal"
+import { KvError } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
-import { physicalMsOf } from "@reefkv/wire"
+import { unreadableRange } from "@reefkv/engine/internal"
+import { EMPTY, physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Exit, Latch, Scope, Stream } from "effect"
 import { virtualStore } from "./virtualStore.ts"
 
 export const dayMs = 86_400_000
+/** What a store answers after a failed read. */
+export const failedRead = new KvError({
+  reason: "refused",
+  code: "damaged",
+  message: `the data is damaged: ${unreadableRange("write", { start: EMPTY, end: EMPTY }, "a failed read").message}`
+})
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString()
 
 /** Runs `open` in a scope of its own, which the result can close early. */

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { logName, readTimeline, restoreAt } from "@reefkv/backup/internal"
 import { Effect, Fiber, Latch, Stream } from "effect"
 import { mergeBlock } from "../../../backup/src/writer/mergeBlock.ts"
-import { inWorld, moment, namesIn, openStore } from "../writerWorld.ts"
+import { failedRead, inWorld, moment, namesIn, openStore, until } from "../writerWorld.ts"
 import { isRunning, msOf, soon, startDurable } from "./durableWorld.ts"
 
 const startBoth = Effect.fnUntraced(function* (archive, wrap?) {
@@ -102,5 +102,29 @@ test(
     expect(yield* copy.handover.catchUp).toBeUndefined()
     copy.archive.faults.isAway = true
     expect([copy.handover.mayBeBehind, yield* copy.handover.catchUp]).toEqual([false, undefined])
+  })
+)
+
+test(
+  "a standby follows the log again within a minute after failed reads of its own store",
+  inWorld(function* ({ archive }) {
+    const holder = yield* startDurable(archive)
+    yield* holder.write({ a: "0" })
+    let failures = 0
+    const failing = (endpoint) => {
+      const kindsFor = (names) =>
+        endpoint.data.kindsFor(names).map((kind) => ({
+          ...kind,
+          write: (items) => (failures-- > 0 ? Effect.fail(failedRead) : kind.write(items))
+        }))
+      return { ...endpoint, data: { ...endpoint.data, kindsFor } }
+    }
+    const standby = yield* startDurable(archive, undefined, undefined, failing)
+    expect(yield* standby.handover.catchUp).toBeUndefined()
+    failures = 2
+    yield* holder.write({ a: "1" })
+    yield* until("the failure", () => failures < 2)
+    yield* Effect.sleep(60_000)
+    expect([yield* standby.get("a"), yield* standby.handover.catchUp]).toEqual(["1", undefined])
   })
 )

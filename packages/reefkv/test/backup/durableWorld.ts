@@ -6,7 +6,12 @@ import { Clock, Effect } from "effect"
 import { dayMs, gated, openStore, viewOf } from "../writerWorld.ts"
 
 /** While `link.isStalled` is set, an upload to the log waits for the latch. */
-export const startDurable = Effect.fnUntraced(function* (shared, volume?, wrap = (archive) => archive) {
+export const startDurable = Effect.fnUntraced(function* (
+  shared,
+  volume?,
+  wrap = (archive) => archive,
+  wrapEndpoint = (endpoint) => endpoint
+) {
   const link = { isStalled: false }
   const archive = gated(wrap(viewOf(shared)), (name) => link.isStalled && name.startsWith("log/"))
   const store = volume ?? (yield* openStore())
@@ -14,7 +19,9 @@ export const startDurable = Effect.fnUntraced(function* (shared, volume?, wrap =
   yield* restoreIfEmpty(store.endpoint, archive)
   const openFolder = (name) => Effect.succeed(within(archive, name))
   const handover = new Handover({ gate, isDurable: true, wasGuest: false, openFolder })
-  const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded))
+  const connect = Effect.flatMap(ungatedClients, (own) =>
+    Effect.map(embeddedEndpoint(own, store.embedded), wrapEndpoint)
+  )
   yield* gate.control(handover)
   yield* keepBackup({ archive, connect, handover, keepMs: dayMs, onNotice() {}, source: "option", writer: "test" })
   const get = (key) =>

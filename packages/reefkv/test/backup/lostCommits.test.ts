@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test"
 import { readLogObject, readTimeline } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
-import { unreadableRange } from "@reefkv/engine/internal"
-import { EMPTY, kvrpcpb, services } from "@reefkv/wire"
+import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import {
   dayMs,
+  failedRead,
   gated,
   inWorld,
   keysAt,
@@ -208,13 +208,11 @@ test(
   "after a failed read of the database, the next base follows within a minute",
   inWorld(function* ({ archive, store }) {
     const { data } = store.endpoint
-    const { message } = unreadableRange("write", { start: EMPTY, end: EMPTY }, "a failed read")
-    const error = new KvError({ reason: "refused", code: "damaged", message: `the data is damaged: ${message}` })
     let failures = 2
     const kinds = data.kinds.map((kind) => ({
       ...kind,
       block: (range, ts, since) =>
-        kind.kind === "txn" && failures-- > 0 ? Effect.fail(error) : kind.block!(range, ts, since)
+        kind.kind === "txn" && failures-- > 0 ? Effect.fail(failedRead) : kind.block!(range, ts, since)
     }))
     yield* store.write({ a: "1" })
     const writer = yield* startWriter({ ...store, endpoint: { ...store.endpoint, data: { ...data, kinds } } }, archive)
@@ -222,5 +220,22 @@ test(
     yield* Effect.sleep(60_000)
     expect(writer.status().state).toBe("following")
     expect(yield* keysAt(archive)).toEqual({ a: "1" })
+  })
+)
+
+test(
+  "after failed reads of the feed, the log continues within a minute, without a gap",
+  inWorld(function* ({ archive, store }) {
+    yield* send(store, archive, [{ a: "1" }])
+    yield* store.write({ b: "2" })
+    const { data } = store.endpoint
+    let failures = 3
+    const openCommitFeed = (...args) => (failures-- > 0 ? Effect.fail(failedRead) : data.openCommitFeed(...args))
+    const endpoint = { ...store.endpoint, data: { ...data, openCommitFeed } }
+    const writer = yield* startWriter({ ...store, endpoint }, archive)
+    yield* until("the failure", () => writer.status().state === "failing")
+    yield* Effect.sleep(60_000)
+    expect(writer.status()).toMatchObject({ state: "following", restorable: [expect.anything()] })
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "2" })
   })
 )

@@ -25,7 +25,7 @@ export {
   placeOf
 } from "../disk/flips.ts"
 export { LostWrites } from "../disk/LostWrites.ts"
-export type { ReadFault } from "../disk/ReadErrors.ts"
+export { ReadErrors, type ReadFault } from "../disk/ReadErrors.ts"
 export { SimDisk, type WritePoint } from "../disk/SimDisk.ts"
 export {
   makeSimClient,

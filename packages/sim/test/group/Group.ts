@@ -11,7 +11,7 @@ import {
   makeGroupMember,
   type Seat
 } from "@reefkv/scheduler-group"
-import { Host, type LostWrites, Trace, World } from "@reefkv/sim-world/internal"
+import { Host, type LostWrites, type ReadErrors, Trace, World } from "@reefkv/sim-world/internal"
 import { decode, encode, raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, Logger, Stream } from "effect"
 
@@ -26,6 +26,8 @@ export interface Machine {
   disk: MemoryDisk
   /** If set, the engine of its next start has digests. */
   lostWrites?: LostWrites
+  /** Fails checks of digests, and needs `lostWrites`. */
+  readErrors?: ReadErrors
   member: Member | undefined
   /** Why its last process ended by itself. */
   error: string | undefined
@@ -105,7 +107,7 @@ export class Group {
       yield* member.start
       yield* Effect.forkScoped(Effect.onError(member.failed, (cause) => Effect.sync(() => end(cause))))
     }).pipe(
-      Effect.provideService(Engine, machine.lostWrites?.engineOn(engine) ?? engine),
+      Effect.provideService(Engine, machine.lostWrites?.engineOn(engine, machine.readErrors) ?? engine),
       Effect.provideService(RaftLog, makeMemoryRaftLog({ disk })),
       Effect.provide(layerNotices()),
       Effect.provide(Logger.layer([Logger.make(({ message }) => void this.log.push(String(message)))]))

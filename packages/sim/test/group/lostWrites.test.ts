@@ -1,6 +1,6 @@
 /** The disk of a member has lost a write to the scheduler's records. */
 import { expect, test } from "bun:test"
-import { LostWrites } from "@reefkv/sim-world/internal"
+import { LostWrites, ReadErrors } from "@reefkv/sim-world/internal"
 import { Group } from "./Group.ts"
 import { bootstrap, bytes } from "./requests.ts"
 
@@ -53,5 +53,28 @@ test("an only member reports a lost write, keeps serving, and skips the ids that
   const problems = group.at("a").member!.health.problems()
   expect(problems.filter(({ kind }) => kind === "damaged-replica")).toHaveLength(1)
   expect(group.log.filter((line) => line.includes("the scheduler's records are damaged"))).toHaveLength(1)
+  expect(group.at("a").error).toBeUndefined()
+})
+
+test("an only member reports unreadable records only after ten seconds, and only until they can be read", () => {
+  const group = started(["a"])
+  group.kill("a")
+  const readErrors = new ReadErrors()
+  group.at("a").readErrors = readErrors
+  readErrors.add({ of: "check" })
+  group.start("a", ["a"])
+  const notices = () =>
+    group
+      .at("a")
+      .member!.health.problems()
+      .filter(({ kind }) => kind === "damaged-replica")
+  group.wait(6_000)
+  expect([readErrors.failed > 0, notices()]).toEqual([true, []])
+  group.wait(10_000)
+  expect(notices()).toMatchObject([{ text: expect.stringContaining("may be damaged") }])
+  readErrors.clear()
+  group.until("the report has ended", () => notices().length === 0, 30_000)
+  group.awaitLeader()
+  expect(group.log.filter((line) => line.includes("records may be damaged"))).toHaveLength(1)
   expect(group.at("a").error).toBeUndefined()
 })
