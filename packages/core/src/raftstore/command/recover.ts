@@ -23,6 +23,8 @@ import { decodeConfChange } from "../codec/confChangeCodec.ts"
 import type { RecoveryAnswer, RecoveryDue, RecoveryRequest } from "../contract/Recovery.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
+import { failedChecksMax } from "../disk/unreadable.ts"
+import { noticeLogDamage } from "../peer/damage.ts"
 import { refuseAll } from "../peer/destroy.ts"
 import { mergeOutcome } from "../peer/mergeSource.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -76,7 +78,9 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   }
   const term = Math.max(raft.term, request.term)
   const hardState = { term, vote: term === raft.term ? raft.vote : 0, commit }
-  yield* saveHardState(store, peer, hardState, unreadableCut(peer, commit, term))
+  const cut = unreadableCut(peer, commit, term)
+  if (mustReadAgain(store, peer)) return later("a read of its log has failed")
+  yield* saveHardState(store, peer, hardState, cut)
   const batch = new WriteBatch()
   putRegionState(batch, { kind: "Normal", region: next, removedPeerId: 0 })
   yield* store.engine.write(batch, { sync: true })
@@ -126,6 +130,17 @@ const unreadableCut = ({ storage }: Peer, commit: number, term: number): Readonl
   const readable = lastBefore(storage, commit, () => false)
   if (readable === storage.lastIndex()) return []
   return [{ index: readable + 1, term, kind: EntryKind.normal, data: emptyBytes }]
+}
+
+/**
+ * True after a failed read of the log that may pass, because the entries may have been acknowledged. They are given up
+ * just before the last check (peer/recheck.ts), which would halt the region's last replica.
+ */
+const mustReadAgain = (store: StoreState, peer: Peer): boolean => {
+  if (peer.storage.failedRead === undefined) return false
+  if ((store.rechecks.get(peer)?.failures ?? 0) >= failedChecksMax - 1) return false
+  noticeLogDamage(store, peer)
+  return true
 }
 
 /** The last index before the first entry after `index` that cannot be read, or for which `isStop` is true. */

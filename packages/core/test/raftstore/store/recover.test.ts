@@ -116,6 +116,41 @@ test("the log is kept up to an entry that cannot be read, and the region serves 
   )
 })
 
+test.each([
+  ["for a second keeps all entries", 1_000, "in the log"],
+  ["for good gives up the unreadable entries", Number.POSITIVE_INFINITY, undefined]
+])("a recovery whose reads of the log fail %s", (_, failsMs, expected) =>
+  runTest(
+    Effect.gen(function* () {
+      let isBroken = (_to: number) => false
+      const store = yield* startOneStore({
+        config: { raftTickMs: 50 },
+        raftLog: (log) => ({
+          ...log,
+          entries: (groupId, from, to, maxBytes) => {
+            if (isBroken(to)) throw new EngineError({ reason: "corrupt", isUnreadable: true, message: "EIO", groupId })
+            return log.entries(groupId, from, to, maxBytes)
+          }
+        })
+      })
+      yield* loseQuorum(store)
+      const { id, regionEpoch } = store.region("")
+      const header = { regionId: id, epoch: regionEpoch!, peer: undefined, term: 0, deadlineMs: 0 }
+      const index = store.router.region(id)!.lastIndex + 1
+      store.router.write({ header, commands: [put("b", "in the log")] }, () => {})
+      yield* store.until("the leader has stepped down", () => store.router.region(id)!.leaderPeerId === 0)
+      store.state.peers.get(id)!.storage.releaseCache()
+      const untilMs = store.nowMs() + failsMs
+      isBroken = (to) => to > index && store.nowMs() < untilMs
+      while ((yield* answerOf(store.router.recover(keepAlone(store)))).isTemporary) yield* store.forMs(300)
+      isBroken = () => false
+      yield* store.until("the survivor leads", () => store.router.region(id)?.role === "leader")
+      expect(yield* store.write("c")).toBe("Written")
+      expect(valueOf(store, "b")).toBe(expected)
+    })
+  )
+)
+
 test("a recovery during which the disk fails is answered", async () => {
   await runTest(
     Effect.gen(function* () {
