@@ -35,10 +35,11 @@ import { Cause } from "effect"
 import type { AdminCommand, CommandHeader, SplitPiece } from "../codec/commandCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
+import { formatDamage } from "../disk/damageRecord.ts"
 import { isDualStore } from "../disk/dataFamilies.ts"
 import { logMismatchOf } from "../disk/logMismatch.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
-import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
+import { initialApplyState, putApplyState, putDamage, putRegionState, readRegionState } from "../disk/records.ts"
 import { isProvenDamage } from "../disk/unreadable.ts"
 import { containReadDamage, execute, isOnlyCopy, markDamaged, noLog } from "../peer/damage.ts"
 import { heartbeatNow, sendRegionHeartbeat } from "../peer/heartbeats.ts"
@@ -280,6 +281,9 @@ export const applySplit = (
     if (skip === undefined) {
       putRegionState(pass.batch, { kind: "Normal", region: child, removedPeerId: 0 })
       putApplyState(pass.batch, child.id, initialApplyState)
+      // In the same batch, or the child would count as intact after a crash. `publishSplit` halts it.
+      const { damaged: message, haltKind: kind } = apply.peer
+      if (message !== undefined) putDamage(pass.batch, child.id, formatDamage({ kind, message }))
     } else {
       // The parent does not cover this range any more, and no child takes it over. Delete its data.
       const orphaned = ownedRange(child)

@@ -50,7 +50,7 @@ import {
 import { registerLate } from "../disk/startAlone.ts"
 import { asUnreadable, isProvenDamage } from "../disk/unreadable.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
-import { contain, containReadDamage, haltDamaged, noLog } from "../peer/damage.ts"
+import { contain, containReadDamage, execute, haltDamaged, noLog } from "../peer/damage.ts"
 import { decide } from "../peer/damagePolicy.ts"
 import { startClearing } from "../peer/destroy.ts"
 import { checkDiskRoom } from "../peer/diskRoom.ts"
@@ -306,9 +306,9 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     store.regions.add(peer, "restart")
     const mismatch = logMismatchOf(raftLog, region.id)
     if (mismatch !== undefined) contain(store, peer, "lost write in the log", mismatch)
-    const damage = haltedForRows.get(region.id)
-    if (damage !== undefined)
-      haltDamaged(store, peer, damage, peer.freeze === undefined ? "halt unless needed" : "halt")
+    const message = haltedForRows.get(region.id)
+    if (message !== undefined)
+      execute(store, peer, "halt unless needed", new EngineError({ reason: "corrupt", message }))
     else if (isAlone || isFounding) peer.raft.campaign()
     store.touch(peer)
   }

@@ -185,6 +185,8 @@ export const haltDamaged = (store: StoreState, peer: Peer, cause: string, kind: 
   report(store, peer, { message, ...(kind === "halt until readable" && { isUnreadable: true }) })
   store.damagedRegionIds.add(peer.regionId)
   refuseAll(store, peer, regionNotFound(peer.regionId), "the peer is damaged")
+  // The peer may continue its term if it votes again. The change feed would then read its rows for each entry.
+  if (peer.seen.ledTerm !== 0) store.regions.onRole(peer.regionId, false, peer.seen.ledTerm)
 }
 
 /** Serving is safe because the engine verifies every read, and because applying a write reads no data. */

@@ -1,0 +1,81 @@
+/** Replicas that vote in spite of damaged rows. The scenarios `two-damaged` cover their replacement. */
+import { expect, test } from "bun:test"
+import { damagedRow, WriteBatch } from "@reefkv/engine"
+import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
+import { Effect } from "effect"
+import { putDamage, putRegionState, readDamage } from "../../../src/raftstore/disk/records.ts"
+import { localScheduler, type OneStore, put, startOneStore } from "../support/oneStore.ts"
+import { runTest } from "../support/run.ts"
+import { peerOn, startThreeStores } from "../support/threeStores.ts"
+import { bytes } from "../support/values.ts"
+
+const damage = (store: OneStore) => store.router.onDamage(damagedRow("default", bytes("k")), store.region("k").id)
+
+test("a leader that halts and then leads again applies no entry while its observers take it for the leader", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, b, held, hold, release } = yield* startThreeStores()
+      const { id: regionId, regionEpoch: epoch } = a.region("k")
+      // The change feed reads the rows of the written keys for as long as its region leads.
+      let isLeader = false
+      const leadsAtApply: Array<boolean> = []
+      a.router.observe({
+        onRole: (_, role) => {
+          isLeader = role.isLeader
+        }
+      })
+      a.router.observeWrites({ onApply: () => leadsAtApply.push(isLeader), onWritten: () => {} })
+      hold(({ message }) => (message?.entries.length ?? 0) > 0)
+      a.router.write({ header: { regionId, epoch, term: 0, deadlineMs: 0 }, commands: [put("k")] }, () => {})
+      yield* a.until("the entry is sent", () => held.length > 0)
+      for (const store of [a, b]) damage(store)
+      yield* a.until("both replicas halt", () => peerOn(a).isHalted && peerOn(b).isHalted)
+      release()
+      yield* a.until("the entry is applied", () => leadsAtApply.length > 0)
+      expect(leadsAtApply).toEqual([false])
+    })
+  ))
+
+test("the child of a damaged replica is stored together with its damage record", () =>
+  runTest(
+    Effect.gen(function* () {
+      const records: Array<string | undefined> = []
+      const onEvent = ({ cause, regionId, type }, engine) => {
+        if (type === "RegionCreated" && cause === "split")
+          records.push(readDamage(engine.latest, regionId)?.slice(0, 6))
+      }
+      // The scheduler must not learn of the damage, or it would replace the replicas before the split.
+      const scheduler = (real) => ({
+        ...real,
+        storeHeartbeat: (stats) => real.storeHeartbeat({ ...stats, damagedRegionsId: [] })
+      })
+      const { a, b, c } = yield* startThreeStores({ onEvent, scheduler })
+      for (const store of [b, c]) damage(store)
+      yield* a.until("both replicas vote", () => peerOn(a).isLeader && [b, c].every((one) => peerOn(one).voting))
+      expect(yield* a.admin("k", { type: "split", splitKeys: [bytes("m")] })).toMatchObject({ _tag: "AdminDone" })
+      yield* a.until("each store has a child", () => records.length === 3)
+      expect(records.toSorted()).toEqual(["[rows]", "[rows]", undefined])
+    })
+  ))
+
+test("a start makes the halt of a frozen replica final on the disk too", () =>
+  runTest(
+    Effect.gen(function* () {
+      const [disk, cluster] = [new MemoryDisk(), yield* localScheduler]
+      const first = yield* startOneStore({ disk, cluster })
+      const region = first.region("k")
+      yield* first.engine.sync
+      yield* first.stop
+      const [engine, batch] = [makeMemoryEngine({ disk }), new WriteBatch()]
+      putDamage(batch, region.id, "[rows] a cause")
+      const freeze = { target: { ...region, id: 900 }, index: 7 }
+      putRegionState(batch, { kind: "Normal", region, removedPeerId: 0, freeze })
+      yield* engine.write(batch, { sync: true })
+      let record = (): string | undefined => undefined
+      const onEvent = (_, { latest }) => {
+        record = () => readDamage(latest, region.id)
+      }
+      yield* Effect.forkScoped(startOneStore({ disk, cluster, seed: 2, onEvent }))
+      yield* first.until("the record is final", () => record() === "a cause", 1_000)
+    })
+  ))
