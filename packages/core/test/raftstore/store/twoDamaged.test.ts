@@ -2,12 +2,16 @@
 import { expect, test } from "bun:test"
 import { damagedRow, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
+import { eraftpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { putDamage, putRegionState, readDamage } from "../../../src/raftstore/disk/records.ts"
+import { markDamaged } from "../../../src/raftstore/peer/damage.ts"
 import { localScheduler, type OneStore, put, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
-import { peerOn, startThreeStores } from "../support/threeStores.ts"
+import { inLoop, peerOn, startThreeStores } from "../support/threeStores.ts"
 import { bytes } from "../support/values.ts"
+
+const { MsgReadIndexResp, MsgTimeoutNow } = eraftpb.MessageType
 
 const damage = (store: OneStore) => store.router.onDamage(damagedRow("default", bytes("k")), store.region("k").id)
 
@@ -36,6 +40,30 @@ test("a leader that halts and then leads again applies no entry while its observ
     })
   ))
 
+test("an elected damaged replica offers no rows, snapshot or read index, and a second cause ends its voting", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, b, c, held, hold } = yield* startThreeStores()
+      const roles: Array<boolean> = []
+      b.router.observe({ onRole: (_, { isLeader }) => roles.push(isLeader) })
+      // Only B can take over the leadership, and it cannot pass it on.
+      hold(({ message, toPeer }) =>
+        message?.msgType === MsgTimeoutNow ? toPeer?.storeId !== b.storeId : message?.msgType === MsgReadIndexResp
+      )
+      for (const store of [a, b]) damage(store)
+      const peer = peerOn(b)
+      yield* b.until("B has committed in its term", () => peer.isLeader && peer.appliedTerm === peer.raft.term)
+      expect(roles).toEqual([false])
+      expect(peer.storage.snapshot(0, peerOn(c).id)).toBe("temporarilyUnavailable")
+      const { id: regionId, regionEpoch: epoch } = c.region("k")
+      c.router.read({ header: { regionId, epoch, term: 0, deadlineMs: 0 }, keys: [], replicaRead: true }, () => {})
+      for (let i = 0; i < 5; i++) yield* c.forMs(10)
+      expect(held.filter(({ message }) => message?.msgType === MsgReadIndexResp)).toEqual([])
+      yield* inLoop(b, () => markDamaged(b.state, peer, "lost entries"))
+      expect(peer.isHalted).toBe(true)
+    })
+  ))
+
 test("the child of a damaged replica is stored together with its damage record", () =>
   runTest(
     Effect.gen(function* () {
@@ -58,7 +86,10 @@ test("the child of a damaged replica is stored together with its damage record",
     })
   ))
 
-test("a start makes the halt of a frozen replica final on the disk too", () =>
+test.each([
+  ["[rows] a cause", false],
+  ["a cause", true]
+])("a start leaves the damage record '%s' if the replica is frozen: %p", (expected, isFrozen) =>
   runTest(
     Effect.gen(function* () {
       const [disk, cluster] = [new MemoryDisk(), yield* localScheduler]
@@ -68,7 +99,7 @@ test("a start makes the halt of a frozen replica final on the disk too", () =>
       yield* first.stop
       const [engine, batch] = [makeMemoryEngine({ disk }), new WriteBatch()]
       putDamage(batch, region.id, "[rows] a cause")
-      const freeze = { target: { ...region, id: 900 }, index: 7 }
+      const freeze = isFrozen ? { target: { ...region, id: 900 }, index: 7 } : undefined
       putRegionState(batch, { kind: "Normal", region, removedPeerId: 0, freeze })
       yield* engine.write(batch, { sync: true })
       let record = (): string | undefined => undefined
@@ -76,6 +107,9 @@ test("a start makes the halt of a frozen replica final on the disk too", () =>
         record = () => readDamage(latest, region.id)
       }
       yield* Effect.forkScoped(startOneStore({ disk, cluster, seed: 2, onEvent }))
-      yield* first.until("the record is final", () => record() === "a cause", 1_000)
+      yield* first.until("the store has started", () => record() !== undefined, 1_000)
+      yield* first.forMs(100)
+      expect(record()).toBe(expected)
     })
-  ))
+  )
+)
