@@ -14,6 +14,7 @@ import { frameBytes, frameHeadBytes, walHeadBytes } from "./WriteAheadLog.ts"
 const firstPages = [1, 2, 3, 4, 5]
 const progressNames = ["last_batch", "last_record"]
 const indexLeaf = 10
+const signature = "SQLite format 3\0"
 /** Places in the first page. */
 const [changeCounterAt, pageCountAt, freeCountAt, schemaCookieAt] = [24, 28, 36, 40]
 /** A file has one page of the pointer map for each run of this many pages. */
@@ -109,6 +110,8 @@ export const walMisfit = (path: string): string | undefined => {
     if (ofLog !== undefined && ofFile !== undefined && ofLog < ofFile)
       return `the log ends at record ${ofLog}, the file at record ${ofFile}`
   }
+  // A garbled header proves nothing. SQLite restores it from the log, or refuses the file.
+  if (head.toString("latin1", 0, signature.length) !== signature) return undefined
   const first = log.pages.get(1)
   if (first === undefined) {
     // A commit that changes the size writes the first page.

@@ -1,6 +1,6 @@
 /** A store is copied while it runs, and again over that copy after its close. The second pass deletes no file. */
 import { expect, test } from "bun:test"
-import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs"
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, entriesFrom, runScoped } from "@reefkv/engine/testing"
@@ -157,6 +157,19 @@ test("a log that has lost commits which the file already has is refused unchange
       expect(walMisfit(join(copy, "data.db"))).toBeUndefined()
       truncateSync(join(copy, "data.db-wal"), bytesOfFirst)
       yield* expectRefusal(copy, "data.db-wal")
+    })
+  ))
+
+test("a store opens if a power loss has garbled a first page that its log still has", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [directory, copy] = [yield* newPath, yield* newPath]
+      const store = yield* makeSqliteStore({ directory, checkpointWorker: false })
+      yield* Effect.andThen(write(store, 1), store.engine.flush)
+      copyRunningStore(directory, copy)
+      const path = join(copy, "data.db")
+      writeFileSync(path, readFileSync(path).fill(0xff, 0, 512))
+      yield* expectWrites(copy, 1)
     })
   ))
 
