@@ -1,6 +1,6 @@
 /** The reads of a backup in a store whose rows differ from their digests. */
 import { expect, test } from "bun:test"
-import { type ColumnFamily, damagedGroup, damagedRow, EngineError, WriteBatch } from "@reefkv/engine"
+import { type ColumnFamily, damagedFile, damagedGroup, damagedRow, EngineError, WriteBatch } from "@reefkv/engine"
 import { type Digests, damagedRange, unreadableRange } from "@reefkv/engine/internal"
 import {
   appendTimestamp,
@@ -119,6 +119,22 @@ test("a replica with a mismatch sends the backup to another one", async () => {
   await store.write(10, { a: "1" })
   store.damage("write")
   expect([await store.block(), await store.catchUp(11)]).toEqual(["regionNotFound", "regionNotFound"])
+})
+
+test.each([
+  ["an only copy", "a corrupt page", true, damagedFile("a page"), undefined],
+  ["an only copy", "a failed check of pages", true, new EngineError({ reason: "io", message: "a test" }), "write"],
+  ["a spare replica", "a corrupt page", false, damagedFile("a page"), "write"]
+])("%s with a known mismatch and %s reports the right one of them", async (_, __, isOnlyCopy, ofPages, cf) => {
+  await using store = await makeDamaged({ isOnlyCopy })
+  await store.write(10, { a: "1" })
+  store.damage("write")
+  await store.block()
+  Object.assign(store.world.engine, { checkPages: Effect.fail(ofPages) })
+  const { damages } = store.world.router
+  const before = damages.length
+  expect(await store.block({ ts: 101n })).toBe(isOnlyCopy ? refused : "regionNotFound")
+  expect(damages.slice(before).map((error) => error.cf)).toEqual([cf])
 })
 
 test("a lost write in the region's log stops blocks and catching up, and one in another log does not", async () => {

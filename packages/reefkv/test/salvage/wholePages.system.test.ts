@@ -47,6 +47,15 @@ test.each([
   await expect(db.backup(files.target)).rejects.toThrow("a page is corrupt")
 })
 
+test("a backup names a page at a wrong place also after the background check has reported its rows", async () => {
+  using files = scratch()
+  changeFile(await fill(files.source), misplacePage)
+  const reported = Promise.withResolvers<void>()
+  await using db = await open(files.source, { onEvent: ({ type }) => void (type === "damaged" && reported.resolve()) })
+  await reported.promise
+  await expect(db.backup(files.target)).rejects.toThrow("a page is corrupt")
+})
+
 test("a count fails at a page that repeats earlier rows, and the other rows are served", async () => {
   using files = scratch()
   changeFile(await fill(files.source), (file) => {

@@ -13,7 +13,7 @@ import type { BackupRead, WalkPlan } from "../command/Command.ts"
 import type { Reads, Refuse } from "../command/Reads.ts"
 import { answerToFailure } from "../region/readFailure.ts"
 import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
-import type { PageChecks } from "./PageChecks.ts"
+import type { PageChecks, PageVerdict } from "./PageChecks.ts"
 import type { RowChecks } from "./RowChecks.ts"
 
 export interface BlockReadsParts {
@@ -36,6 +36,9 @@ export interface BlockRead<Response> {
 const hasSameRange = (before: RegionStatus, now: RegionStatus): boolean =>
   before.peerId === now.peerId && epochOf(before.region).version === epochOf(now.region).version
 
+const isCorruptPage = (verdict: PageVerdict): boolean =>
+  typeof verdict !== "string" && verdict.reason === "corrupt" && verdict.isUnreadable !== true
+
 export class BlockReads {
   private readonly parts: BlockReadsParts
 
@@ -48,13 +51,15 @@ export class BlockReads {
     const { pageChecks, router, rowChecks } = this.parts
     // A comparison copies nothing, so only a mismatch in the rows that it reads stops it.
     if (backupTs === 0n) return void this.read(block, { isRepeated: false })
-    const region = router.region(block.request.header.regionId)?.region
+    const { regionId } = block.request.header
+    const region = router.region(regionId)?.region
     const known = region && rowChecks.ofRegion(region)
     const onKnown: typeof onVerdict = (verdict) => {
-      onVerdict(verdict)
+      onVerdict(known === undefined || isCorruptPage(verdict) ? verdict : known)
       this.read(block, { isRepeated: false })
     }
-    if (known === undefined) pageChecks.ask(backupTs, onKnown)
+    // The client sees the error of an only copy. It must not depend on whether the background check came first.
+    if (known === undefined || router.isOnlyCopy?.(regionId) === true) pageChecks.ask(backupTs, onKnown)
     else onKnown(known)
   }
 
