@@ -8,7 +8,7 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { makeSqliteStore } from "../src/index.ts"
 import { peekSqlite } from "../src/peek.ts"
-import { frameBytes, restartWal, walHeadBytes } from "../src/WriteAheadLog.ts"
+import { frameBytes, frameHeadBytes, restartWal, walHeadBytes } from "../src/WriteAheadLog.ts"
 import { walMisfit } from "../src/walMisfit.ts"
 import { closable, newPath } from "./temporary.ts"
 
@@ -170,6 +170,21 @@ test("a store opens if a power loss has garbled a first page that its log still 
       const path = join(copy, "data.db")
       writeFileSync(path, readFileSync(path).fill(0xff, 0, 512))
       yield* expectWrites(copy, 1)
+    })
+  ))
+
+test("frames whose pages a power loss has torn do not count", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [path, copy] = [yield* newPath, yield* newPath]
+      const db = new Database(path)
+      db.exec("PRAGMA journal_mode = WAL; CREATE TABLE t (v)")
+      cpSync(path, copy)
+      const log = readFileSync(`${path}-wal`)
+      db.close()
+      const firstPageAt = walHeadBytes + frameHeadBytes
+      writeFileSync(`${copy}-wal`, log.fill(0, firstPageAt, firstPageAt + 512))
+      expect(walMisfit(copy)).toBeUndefined()
     })
   ))
 

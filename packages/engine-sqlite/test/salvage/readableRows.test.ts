@@ -194,3 +194,16 @@ test("a row that only a misplaced page has is copied, and its range is doubtful 
   expect(rows.has([...written.write.keys()].sort().at(-1))).toBe(true)
   expect(listed.some((has) => keys.every(has))).toBe(true)
 })
+
+test("an outdated row on a misplaced page does not replace the row in its right place", () => {
+  fs.writeFileSync(path, files.at(-1))
+  const db = new Database(path)
+  const leaves = db.prepare("SELECT pageno FROM dbstat WHERE name = 'cf_write' AND pagetype = 'leaf'").pluck().all()
+  const [key, value] = [[...written.write.keys()].sort().at(-1), "newer"].map((text) => Buffer.from(text))
+  db.prepare("UPDATE cf_write SET value = ?, sum = ? WHERE key = ?").run(value, rowSum(key, value), key)
+  db.exec("DELETE FROM row_digest").close()
+  const file = fs.readFileSync(path)
+  pageOf(files.at(-1), leaves.at(-1) - 1).copy(pageOf(file, leaves[0] - 1))
+  fs.writeFileSync(path, file)
+  expect(salvaged("write").rows.get(String(key))).toBe("newer")
+})
