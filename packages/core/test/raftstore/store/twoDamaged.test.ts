@@ -103,13 +103,16 @@ test.each([
       putRegionState(batch, { kind: "Normal", region, removedPeerId: 0, freeze })
       yield* engine.write(batch, { sync: true })
       let record = (): string | undefined => undefined
-      const onEvent = (_, { latest }) => {
+      const atCreation: Array<string | undefined> = []
+      const onEvent = ({ type }, { latest }) => {
         record = () => readDamage(latest, region.id)
+        if (type === "RegionCreated") atCreation.push(record())
       }
       yield* Effect.forkScoped(startOneStore({ disk, cluster, seed: 2, onEvent }))
       yield* first.until("the store has started", () => record() !== undefined, 1_000)
       yield* first.forMs(100)
-      expect(record()).toBe(expected)
+      // A crash during the start must not find the replica without a record.
+      expect([...atCreation, record()]).toEqual(["[rows] a cause", expected])
     })
   )
 )
