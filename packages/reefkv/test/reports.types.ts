@@ -86,6 +86,25 @@ export const totals = async (db: Database) => {
   list.groupBy(({ tags }) => ({ tags }))
   // @ts-expect-error: the fields of a group need names
   list.groupBy((log) => log.project)
+  // @ts-expect-error: the elements of an array have no names
+  list.groupBy((log) => [log.project])
+  // @ts-expect-error: a date has no fields
+  list.groupBy((log) => log.day)
+  // @ts-expect-error: the function is synchronous
+  list.groupBy(async ({ project }) => ({ project }))
+
+  // Unlike an object literal, an interface does not fit an index signature.
+  interface Period {
+    year: number
+    month?: number
+  }
+  const periodOf = ({ day }: Log): Period => ({ year: day.getUTCFullYear() })
+  typeOf(await list.groupBy(periodOf, { sort: ["year"] })).is<
+    Array<{ year: number; month: number | null; count: number }>
+  >()
+  typeOf(await list.groupBy(({ minutes }) => ({ size: minutes ? "some" : "none" }))).is<
+    Array<{ size: "none" | "some"; count: number }>
+  >()
 }
 
 export const joins = async (db: Database) => {

@@ -95,7 +95,7 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
    * if there are more than 100,000 groups.
    */
   groupBy<
-    By extends Readonly<Record<string, Sortable>>,
+    By extends Readonly<Record<string, Sortable>> | (object & Partial<Record<keyof By, Sortable>>),
     const Sum extends Aggregates<Key, Value, number | null | undefined>,
     const Min extends Aggregates<Key, Value, Sortable>,
     const Max extends Aggregates<Key, Value, Sortable>,
