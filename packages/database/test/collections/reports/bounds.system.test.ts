@@ -65,6 +65,9 @@ test(
     const ids = async (to: number, limit: number) => (await table.list({ to, sort, limit }).keys()).flat()
     expect((await ids(200, 123)).slice(-4)).toEqual([199, 79, 78, 77])
     expect(await rejection(ids(100, 90))).toMatchObject(tooLarge("64 MiB"))
+    // Small rows that sort later must not take the places of the rows that did not fit.
+    const smallLast = table.list({ to: 200, sort: [({ id }) => (id < 80 ? large(id) : true)], limit: 90 })
+    expect(await rejection(smallLast.keys())).toMatchObject(tooLarge("64 MiB"))
     const list = table.list({ to: 80 })
     expect(await rejection(list.groupBy(({ id }) => ({ id: large(id) })))).toMatchObject(tooLarge("64 MiB"))
     const min = { least: ({ id }) => large(id) }

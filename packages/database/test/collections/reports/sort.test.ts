@@ -32,6 +32,8 @@ const paged = async (open) => {
   const all = []
   for (let list = open(undefined); ; list = open(list.cursor)) {
     all.push(...(await list.keys()))
+    // A cursor that does not advance would loop for ever.
+    expect(all.length).toBeLessThanOrEqual(12)
     if (list.cursor === undefined) return all
   }
 }

@@ -177,9 +177,9 @@ describe("groupBy", () => {
     expect(await list.groupBy((x) => ({ x }))).toEqual(expected)
     expect(await list.groupBy((x) => ({ x, y: "" }))).toEqual(expected.map((group) => ({ ...group, y: "" })))
     const pairs = await listOf([
-      { a: "x2", b: "y" },
-      { a: "x", b: "2y" },
-      { b: "y", a: "x2" }
+      { a: "x2:", b: "y" },
+      { a: "x", b: "2:y" },
+      { b: "y", a: "x2:" }
     ])
     expect((await pairs.groupBy((row) => row)).map(({ count }) => count)).toEqual([1, 2])
   })
@@ -239,6 +239,7 @@ describe("join", () => {
     const table = world.process({ slowMs: 0, onEvent: (event) => events.push(event) }).in(members)
     await db.in(members).put(["a", 1], "owner")
     const given = [{ team: "a", id: 1 }, { team: "a", id: 2 }, { team: null, id: 1 }, {}, { team: "a", id: 1, role: 0 }]
+    given.push({ team: "a", id: null })
     const joined = await table.join(given.map(Object.freeze), { on: ["team", "id"], as: "role" })
     expect(joined).toStrictEqual(given.map((one, i) => ({ ...one, role: i % 4 === 0 ? "owner" : undefined })))
     expect(events).toMatchObject([{ call: "join", rowsRead: 1 }])
