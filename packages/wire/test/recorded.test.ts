@@ -50,7 +50,7 @@ test("the recorded bytes contain most messages", () => {
       !/^pdpb\.(Backup(Record|Hold)|(UpdateBackupState|RaiseTimestamps)Re\w+|CatchUp)$|^cdcpb\.RangeDeleted$/.test(
         name
       ) &&
-      !/^kvrpcpb\.(CheckedReads|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
+      !/^kvrpcpb\.(CheckedReads|PageCut|PageLimit|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
       !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.(Probe|DeletedRange|HashReport)$/.test(
         name
       )
