@@ -408,7 +408,8 @@ describe("three stores", () => {
     () =>
       run(
         Effect.gen(function* () {
-          const { at, clusterId, leader, region } = yield* startThree({ apiVersion: "V1" })
+          const lockWaitMs = 60_000
+          const { at, clusterId, leader, region } = yield* startThree({ apiVersion: "V1", storage: { lockWaitMs } })
           const lockWith = (peer: metapb.Peer, startVersion: bigint) =>
             kvrpcpb.PessimisticLockRequest.create({
               context: contextOf(region, peer, clusterId),
@@ -417,7 +418,7 @@ describe("three stores", () => {
               startVersion,
               forUpdateTs: startVersion,
               lockTtl: 60_000,
-              waitTimeout: 1_000n
+              waitTimeout: BigInt(lockWaitMs)
             })
           const { channel, router } = at(leader)
           expect((yield* channel.unary(methods.KvPessimisticLock, lockWith(leader, 10n))).errors).toEqual([])

@@ -46,6 +46,7 @@ export interface AtomicWritesParts {
   readonly monotonicMs: () => number
   /** How many commands may wait for the latch of one key. Further commands get ServerIsBusy. */
   readonly latchWaitersMax: number
+  readonly lockWaitMs: number | undefined
 }
 
 type LatchedPlan<Response> = Pick<AtomicPlan<Response>, "keys" | "run" | "isAllowedOnFullDisk"> &
@@ -106,7 +107,7 @@ export class AtomicWrites {
           if (wait === undefined) done(reply)
           else {
             const nowMs = this.parts.monotonicMs()
-            const endsMs = waitEndsMs ?? nowMs + Math.min(wait.maxMs, lockWaitMsMax)
+            const endsMs = waitEndsMs ?? nowMs + Math.min(wait.maxMs, this.parts.lockWaitMs ?? lockWaitMsMax)
             this.parts.lockWaits.add(header.regionId, wait, endsMs - nowMs, {
               released: (holders) => {
                 wait.onReleased(holders)

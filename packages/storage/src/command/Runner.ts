@@ -202,7 +202,8 @@ export class Runner {
       schedulerWaits: new SchedulerWaits({ commits, txnMemory, fork, monotonicMs }),
       fork,
       monotonicMs,
-      latchWaitersMax
+      latchWaitersMax,
+      lockWaitMs: config.lockWaitMs
     })
     this.resolved = new ResolvedTimestamps(this.readRegion, scheduler.timestamp, monotonicMs, fork, onExpired)
     router.observe({ onChange: onEveryChange((regionId) => this.resolved.forget(regionId)) })
