@@ -134,13 +134,14 @@ const unreadableCut = ({ storage }: Peer, commit: number, term: number): Readonl
 
 /**
  * True after a failed read of the log that may pass, because the entries may have been acknowledged. They are given up
- * just before the last check (peer/recheck.ts), which would halt the region's last replica.
+ * once all checks have failed (peer/recheck.ts). Those must not halt the replica, however late the request is repeated.
  */
 const mustReadAgain = (store: StoreState, peer: Peer): boolean => {
   if (peer.storage.failedRead === undefined) return false
-  if ((store.rechecks.get(peer)?.failures ?? 0) >= failedChecksMax - 1) return false
   noticeLogDamage(store, peer)
-  return true
+  const recheck = store.rechecks.get(peer)
+  if (recheck !== undefined) recheck.isForRecovery = true
+  return (recheck?.failures ?? 0) < failedChecksMax
 }
 
 /** The last index before the first entry after `index` that cannot be read, or for which `isStop` is true. */

@@ -10,7 +10,7 @@ import { asUnreadable, failedChecksMax, isFailedRead, retryDelayMs, retryMsMax }
 import type { Peer } from "../state/Peer.ts"
 import type { Recheck, StoreState } from "../state/StoreState.ts"
 import { type ScrubTask, scrub } from "../workers/scrub.ts"
-import { contain, containReadDamage, isOnlyCopy } from "./damage.ts"
+import { contain, containReadDamage, execute, isOnlyCopy } from "./damage.ts"
 import { containMismatches, containRecords } from "./mismatch.ts"
 
 /** The pause after a check, as a multiple of its duration. Reads that keep failing must not occupy the store. */
@@ -64,6 +64,7 @@ const onFailed = (store: StoreState, peer: Peer | undefined, recheck: Recheck, e
   // A frozen peer could not resume after a halt (`execute` in damage.ts). It serves no reads, so wait for its merge.
   if (recheck.failures < failedChecksMax || peer?.freeze !== undefined) return
   if (peer === undefined) containRecords(store, "unreadable records", asUnreadable(error, "raft"))
+  else if (recheck.isForRecovery) execute(store, peer, "keep running", asUnreadable(error, "default"))
   else {
     const fault = peer.storage.failsToApply ? "unreadable page blocks Raft" : "unreadable page"
     contain(store, peer, fault, asUnreadable(error, "default"))

@@ -86,6 +86,8 @@ export interface Recheck extends HandOvers {
   /** The number of checks that have failed in a row. */
   failures: number
   dueMs: number
+  /** A recovery without a quorum waits for the result. It refuses a halted replica, so this one keeps running. */
+  isForRecovery?: true
 }
 
 export type StorePhase = "starting" | "running" | "stopped"

@@ -117,9 +117,11 @@ test("the log is kept up to an entry that cannot be read, and the region serves 
 })
 
 test.each([
-  ["for a second keeps all entries", 1_000, "in the log"],
-  ["for good gives up the unreadable entries", Number.POSITIVE_INFINITY, undefined]
-])("a recovery whose reads of the log fail %s", (_, failsMs, expected) =>
+  ["for a second keeps all entries", 1_000, 300, "in the log"],
+  ["for good gives up the unreadable entries", Number.POSITIVE_INFINITY, 300, undefined],
+  ["for good succeeds although it is repeated only after all checks", Number.POSITIVE_INFINITY, 12_000, undefined],
+  ["for longer than all checks keeps all entries if it is repeated later", 10_000, 12_000, "in the log"]
+])("a recovery whose reads of the log fail %s", (_, failsMs, repeatMs, expected) =>
   runTest(
     Effect.gen(function* () {
       let isBroken = (_to: number) => false
@@ -142,11 +144,12 @@ test.each([
       store.state.peers.get(id)!.storage.releaseCache()
       const untilMs = store.nowMs() + failsMs
       isBroken = (to) => to > index && store.nowMs() < untilMs
-      while ((yield* answerOf(store.router.recover(keepAlone(store)))).isTemporary) yield* store.forMs(300)
+      while ((yield* answerOf(store.router.recover(keepAlone(store)))).isTemporary) yield* store.forMs(repeatMs)
       isBroken = () => false
       yield* store.until("the survivor leads", () => store.router.region(id)?.role === "leader")
       expect(yield* store.write("c")).toBe("Written")
       expect(valueOf(store, "b")).toBe(expected)
+      yield* store.until("no report is left", () => store.state.mismatchedPeers.size + store.state.rechecks.size === 0)
     })
   )
 )
