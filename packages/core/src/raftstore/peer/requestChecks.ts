@@ -13,6 +13,7 @@ import type { Regions } from "../state/Regions.ts"
 export interface CheckedStore {
   readonly storeId: StoreId
   readonly regions: Pick<Regions, "get" | "endingAt">
+  readonly rechecks?: Pick<ReadonlySet<CheckedPeer | undefined>, "has">
 }
 /** What the checks read of a peer (Peer). */
 export interface CheckedPeer {
@@ -131,8 +132,9 @@ export const checkRead = (
 ): RegionError | undefined => {
   const refusal = checkRequest(store, peer, header, replicaRead ? needsOfReplicaRead : needsOfWrite)
   if (refusal !== undefined || peer === undefined) return refusal
-  // This replica's rows may be wrong, and the leader can answer instead.
-  if (peer.mismatch !== undefined && replicaRead && !peer.isLeader) return regionNotFound(header.regionId)
+  // This replica's rows may be wrong, and the leader can answer instead. An outdated page can look like a failed read.
+  if (replicaRead && !peer.isLeader && (peer.mismatch !== undefined || store.rechecks?.has(peer)))
+    return regionNotFound(header.regionId)
   const { region } = peer
   for (const key of keys) {
     // The ends of a scan are keys too. An empty one stands for the region's start or end, and the region's end is exclusive.

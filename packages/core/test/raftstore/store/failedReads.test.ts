@@ -8,7 +8,7 @@ import { putDamage, readDamage } from "../../../src/raftstore/disk/records.ts"
 import { failedChecksMax } from "../../../src/raftstore/disk/unreadable.ts"
 import { containDamage, markDamaged } from "../../../src/raftstore/peer/damage.ts"
 import { AppliedSafePoints } from "../../../src/raftstore/state/AppliedSafePoints.ts"
-import { localScheduler, type OneStore, startOneStore } from "../support/oneStore.ts"
+import { answerOf, localScheduler, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 import { inLoop, peerOn, startThreeStores } from "../support/threeStores.ts"
 
@@ -60,6 +60,29 @@ test("a page is reported only after all checks have failed, with the advice to r
       expect(reportsOf(store)).toMatchObject([
         { isServing: true, isUnreadable: true, message: expect.stringContaining("restart first") }
       ])
+    })
+  ))
+
+test("a follower leaves follower reads and stale reads to other replicas until its check has passed", () =>
+  runTest(
+    Effect.gen(function* () {
+      let isBroken = false
+      const engine = failing((cf) => (isBroken && cf === "lock" ? unreadable() : undefined))
+      const { b, c } = yield* startThreeStores({ engine, config: { scrubIntervalMs: 0, splitCheckIntervalMs: 60_000 } })
+      const { id: regionId, regionEpoch: epoch } = b.region("k")
+      const readsOn = ({ router }: OneStore) =>
+        Effect.forEach([false, true], (isLocal) => {
+          const request = { header: { regionId, epoch, term: 0, deadlineMs: 0 }, keys: [], replicaRead: true, isLocal }
+          return answerOf(router.readEffect(request, () => "served")).pipe(Effect.map((one) => one._tag ?? one))
+        })
+      isBroken = true
+      b.router.onDamage(unreadable(), regionId)
+      yield* b.until("a check has failed", () => b.state.rechecks.get(peerOn(b))?.failures > 0)
+      expect(yield* readsOn(b)).toEqual(["RegionNotFound", "RegionNotFound"])
+      expect(yield* readsOn(c)).toEqual(["served", "served"])
+      isBroken = false
+      yield* b.until("the check has passed", () => b.state.rechecks.size === 0)
+      expect(yield* readsOn(b)).toEqual(["served", "served"])
     })
   ))
 
