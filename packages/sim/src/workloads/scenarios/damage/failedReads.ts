@@ -150,6 +150,8 @@ export const failedReads: Scenarios = {
       for (let i = 0; i < 2; i++) {
         s.restart(store)
         s.assert(isDamaged(s, store, region.id), "the replica has resumed")
+        const kind = store.running?.handle.peers.get(region.id)?.haltKind
+        s.assert(kind === "halt unless needed", `the action for the lost write is "${kind}"`)
       }
       mustBeReplaced(s, "k", peerOn(region, store)!.id, "1")
     }
