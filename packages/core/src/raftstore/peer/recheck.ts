@@ -23,15 +23,20 @@ const taskOf = (region: metapb.Region | undefined): ScrubTask => ({
   isRecheck: true
 })
 
-/** Called at each tick. Starts the check that has been due longest. Only one runs at a time. */
+/**
+ * Called at each tick. Starts the check that has been due longest. Only one runs at a time. The oldest fault goes first
+ * until it is reported, because otherwise the first report of a dead disk would take longer with each replica on it.
+ */
 export const startRecheck = (store: StoreState): void => {
   const { nowMs, rechecks } = store
   if (rechecks.size === 0 || nowMs < store.nextRecheckMs) return
   let next: readonly [Peer | undefined, Recheck] | undefined
+  const [oldest] = rechecks.values()
   for (const [peer, recheck] of rechecks) {
     if (peer?.destroyed || peer?.damaged !== undefined) rechecks.delete(peer)
     else if (peer !== undefined && store.incoming.replacesData(peer.regionId)) continue
     else if (recheck.dueMs <= (next?.[1].dueMs ?? nowMs)) next = [peer, recheck]
+    if (next?.[1] === recheck && recheck === oldest && recheck.failures < failedChecksMax) break
   }
   if (next === undefined) return
   const [peer, recheck] = next

@@ -63,6 +63,26 @@ test("a page is reported only after all checks have failed, with the advice to r
     })
   ))
 
+test("the first report does not wait for the checks of all other replicas", () =>
+  runTest(
+    Effect.gen(function* () {
+      let isBroken = false
+      const engine = failing((cf) => (isBroken && cf === "lock" ? unreadable() : undefined))
+      const store = yield* startOneStore({ engine, config: { raftTickMs: 100, scrubIntervalMs: 0 } })
+      for (let i = 10; i < 50; i++) {
+        yield* store.admin(`k${i}`, { type: "split", splitKeys: [new TextEncoder().encode(`k${i}`)] })
+        yield* store.until("all regions lead", () => store.router.regions().every(({ role }) => role === "leader"))
+      }
+      isBroken = true
+      for (const regionId of store.state.peers.keys()) store.router.onDamage(unreadable(), regionId)
+      yield* store.until("a page is reported", () => reportsOf(store).length > 0, 10_000)
+      // The other replicas have had their turns too, so their leaders could hand over.
+      const failures = [...store.state.rechecks.values()].map((recheck) => recheck.failures)
+      expect(failures).toHaveLength(41)
+      expect(Math.min(...failures)).toBeWithin(1, failedChecksMax - 2)
+    })
+  ))
+
 test("a follower leaves follower reads and stale reads to other replicas until its check has passed", () =>
   runTest(
     Effect.gen(function* () {
