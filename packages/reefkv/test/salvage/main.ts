@@ -10,7 +10,7 @@
  *   --misplaced   The most trials in which one page gets the content of another.
  *   --trials      Trials with random damage, such as a flipped bit or a truncated file.
  *   --node-pages  Lost writes on three nodes. Half as many pages are misplaced there.
- *   --wait-ms     How long a trial waits for a report that is due.
+ *   --wait-ms     How long a trial waits for a report that is due. An unreadable page needs six checks, up to 8 s apart.
  *   --port        The first of the three nodes' ports. Without it, free ports are used.
  *   --only        Runs only the trials whose title contains this text, such as "page 12 of store/data.db".
  */
@@ -35,7 +35,7 @@ const { values } = parseArgs({
     misplaced: option(1_000),
     trials: option(200),
     "node-pages": option(8),
-    "wait-ms": option(20_000),
+    "wait-ms": option(60_000),
     port: option(0),
     only: { type: "string", default: "" }
   }
