@@ -46,6 +46,8 @@ const list: Examples = {
   values: (a) => a.values(),
   keys: (a) => a.keys(),
   first: (a) => a.first(),
+  sum: (a) => a.sum(() => 1),
+  groupBy: (a) => a.groupBy(() => ({ group: 1 }), { sum: { rows: () => 1 } }),
   count: (a) => a.count(),
   page: (a) => a.page({ total: true }),
   toJSON: () => {}
@@ -60,6 +62,7 @@ const writableList: Examples = {
 const reader = (ofList: Examples): Examples => ({
   get: (a) => a.get(5),
   getMany: (a) => a.getMany([[1], [5], [9]]),
+  join: (a) => a.join([{ id: 1 }, { id: 9 }], { on: "id", as: "row" }),
   getBy: (a) => a.getBy("mail", "m5"),
   expiresIn: (a) => a.expiresIn(5),
   count: (a) => a.count(),
