@@ -37,7 +37,7 @@ export const unreadableRange = (cf: ColumnFamily, range: KeyRange, cause: string
     isUnreadable: true,
     ...(path === undefined ? {} : { path })
   })
-/** A scan has met intact rows in the wrong order. Only the region that it read is known to be affected. */
+/** A scan has found intact rows in the wrong order. Only the scanned region is known to be affected. */
 export const disorderedRows = (cf: ColumnFamily, path: string): EngineError =>
   new EngineError({
     reason: "corrupt",
@@ -53,7 +53,7 @@ export const damagedGroup = (groupId: number, what: string, path?: string): Engi
     groupId,
     ...(path === undefined ? {} : { path })
   })
-/** Any data of the file may be unreadable. A store with other replicas does not continue with it. */
+/** Any data of the file may be unreadable. A store whose regions have other replicas stops. */
 export const damagedFile = (what: string, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",

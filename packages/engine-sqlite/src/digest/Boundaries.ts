@@ -1,4 +1,7 @@
-/** The keys at which a new range should start: those of the store's regions. They are packed, because each flush sends them to its thread. */
+/**
+ * The boundaries of the store's regions, at which a new digest range should start. The keys are packed into one array,
+ * because each flush sends them to the worker thread.
+ */
 import type { ColumnFamily } from "@reefkv/engine"
 import { compareBytes } from "@reefkv/engine/tree"
 
@@ -21,8 +24,9 @@ export const packBoundaries = (keys: ReadonlyArray<Uint8Array>): Boundaries => {
 }
 
 /**
- * In API version V2, the family `default` has raw keys below this key, and the long values of transactions from it on. A salvage can
- * name each missing long value. With separate digests, it need not doubt the raw keys as well.
+ * In API version V2, the family `default` has raw keys below this key, and the long values of transactions from this
+ * key on. A salvage can identify each missing long value. Separate digests keep such a loss from making the raw keys
+ * doubtful too.
  */
 const firstLongValue = Uint8Array.of("x".charCodeAt(0))
 

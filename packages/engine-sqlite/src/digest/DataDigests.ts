@@ -21,13 +21,13 @@ import { type FamilyRange, type Finding, findingOfError, firstKey } from "./Rang
 type Bounds = Pick<FamilyRange, "start" | "end">
 
 /**
- * A thread takes tens of megabytes, so a check starts one only for a file of this size, which is less likely to be in the system's
- * cache. Without a thread, a step is as short as one of the scrub.
+ * A thread takes tens of megabytes, so a check starts one only for a file of at least this size, which is less likely
+ * to be in the system's cache. Without a thread, a step is as short as one of the scrub.
  */
 const threadFileBytesMin = 256 * 1024 * 1024
 const stepRanges = { onThread: 16, here: 1 }
 
-/** More findings of one kind in a family are remembered as one range that covers them all. */
+/** Beyond this number, a family's findings of one kind are merged into one range that covers them all. */
 const mismatchesPerFamilyMax = 256
 
 const emptiedRangesMax = 16
@@ -66,13 +66,17 @@ export class DataDigests {
   /** `known` as errors, so that asking for them is cheap. */
   mismatches: ReadonlyArray<EngineError> = []
   /**
-   * The newest ranges that were deleted from an unreadable one, and have got no row since. A digest that has lost its
-   * middle stays whole, so each check would list that part again, and no deletion of a replica could end the finding.
+   * The latest range deletes that overlapped an unreadable range, and into which no row was written since. Deleting the
+   * middle of a digest's range does not split the digest. Without this list, each check would report the deleted part
+   * again, and deleting a replica could never clear the finding.
    */
   emptied: ReadonlyArray<FamilyRange> = []
   private readonly parts: DataDigestsParts
   private known: ReadonlyArray<Finding> = []
-  /** For each family, the start of the last scan that met a misplaced page. Its region may be deleted before a check gets there. */
+  /**
+   * For each family, the start key of the last scan that hit a misplaced page. The page's region may be deleted before
+   * a check reaches it.
+   */
   private readonly badPages = new Map<ColumnFamily, Uint8Array>()
   /** True if all rows have a digest, or were unreadable. */
   private isComplete: boolean
@@ -84,7 +88,7 @@ export class DataDigests {
     this.isComplete = parts.isComplete
   }
 
-  /** Sends work to the file's worker, and remembers the mismatches that it has come upon. */
+  /** Sends work to the file's worker, and records the mismatches that the worker finds. */
   request(work: Work, done: (answer: WorkerAnswer, found: VerifiedStep["found"]) => void): void {
     const context = beginsTransaction(work) && {
       digests: {
@@ -193,7 +197,7 @@ export class DataDigests {
     const own = this.known.filter(isSameKind)
     if (own.some((one) => !isBelow(finding.start, one.start) && !endsLater(finding, one))) return
     if (own.length < mismatchesPerFamilyMax) {
-      // Each check of a part reports the whole range of the digest again.
+      // A check of part of a digest's range reports the whole range again, so drop the earlier finding.
       if (finding.isUnreadable) this.forget(finding, isSameKind)
       this.setKnown([...this.known, finding])
       return

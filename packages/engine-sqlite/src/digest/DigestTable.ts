@@ -27,9 +27,9 @@ export interface DigestStatements extends TableStatements {
   >
 }
 
-/** The row with the empty position. The digests count only while it exists. */
+/** The row with the empty position. The digests are valid only while this row exists. */
 export interface DigestHeader {
-  /** A copy of `last_batch` in `store_info`, which shows if the page of either is outdated. */
+  /** A copy of `last_batch` in `store_info`. If the two differ, one of their pages is outdated. */
   readonly lastBatch: number
   /** False while a range may be `unknown`. */
   readonly isComplete: boolean
@@ -81,7 +81,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     if (row === undefined) return undefined
     checkedPosition(row[0], "before", successor(firstKey))
     const { bytes, rows, sum } = totalsOf(row)
-    // The number is stored twice, because the engine skips the journal up to it.
+    // `lastBatch` is stored twice to detect corruption, because the engine skips the journal up to that batch.
     if (rows !== bytes) throw corruptTable()
     return { lastBatch: rows, isComplete: sum === 1 }
   }
@@ -136,7 +136,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     }
   }
 
-  /** The first `unknown` range, from the start of `from` on or of all families. */
+  /** The first `unknown` range at or after the start of `from`. Without `from`, searches all families. */
   firstUnknown(from: FamilyRange | undefined): RangeDigest | undefined {
     const sought = from === undefined ? successor(firstKey) : positionOf(from.cf, from.start)
     const [position] = this.row<[unknown]>(this.texts.digests.unknownFrom, sought) ?? []

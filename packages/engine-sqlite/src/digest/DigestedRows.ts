@@ -6,7 +6,7 @@ import type { DigestStatements } from "./DigestTable.ts"
 import { type FamilyRange, weightOf } from "./RangeDigest.ts"
 import { RunningDigest } from "./RunningDigest.ts"
 
-/** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
+/** The number of puts in one statement. A call into the binding costs as much as SQLite's work for one row. */
 export const putsAtOnce = 32
 
 /** The key, checksum and value of each row, one after the other. */
@@ -21,13 +21,13 @@ export type RowStatements = DigestStatements & {
 }
 
 interface RemovedRow {
-  /** Only for a put, which can replace any of its keys. */
+  /** Set only by a put, whose statement can replace the row of any of its keys. */
   readonly key: unknown
   readonly bytes: number
   readonly weight: number
 }
 
-/** A connection must have only one at a time, because each registers the function `row_removed` for itself. */
+/** Use only one instance per connection at a time, because each registers its own SQL function `row_removed`. */
 export class DigestedRows {
   readonly digest: RunningDigest
   private readonly db: Database

@@ -30,7 +30,7 @@ export class RangeChecker {
   private readonly db: Database
   private readonly table: DigestTable
   private readonly sizes: RangeSizes
-  /** The long rows of the current range whose checksum is wrong, and whether that of a key is wrong too. */
+  /** The keys of the current range's long rows whose checksum is wrong. A corrupt key sets `hasCorruptKey` instead. */
   private corruptKeys: Array<Uint8Array> = []
   private hasCorruptKey = false
 
@@ -47,8 +47,8 @@ export class RangeChecker {
   }
 
   /**
-   * Checks the first digests that overlap `range`, with as many rows as `stepRanges` ranges of the usual size have. It sees the last
-   * commit, so it may run between the parts of a flush.
+   * Checks the digests that overlap `range` in order, and stops after the equivalent of `stepRanges` ranges of the
+   * usual size. A step reads the last commit, so it may run between the parts of a flush.
    */
   step(range: FamilyRange, stepRanges: number): CheckedStep {
     const found: Array<Finding> = []
@@ -64,7 +64,7 @@ export class RangeChecker {
         let digest = this.table.at(range.cf, start)
         if (digest.rows === unknown) digest = { ...digest, start, end: lower(digest.end, range.end) }
         try {
-          // Rows without a digest are only read, so that a range which was unreadable never passes unread.
+          // Rows without a digest cannot be compared. Read them anyway, so that an unreadable range cannot pass.
           if (digest.rows === unknown) digest = this.sizes.firstPiece(digest)
           else found.push(...this.check(digest))
         } catch (cause) {
@@ -76,7 +76,7 @@ export class RangeChecker {
       }
       return { next: undefined, found }
     } catch (cause) {
-      // Without their digests, nothing vouches for the remaining rows.
+      // The digests are unreadable, so the remaining rows cannot be verified.
       return { next: undefined, found: [...found, findingOfError({ ...range, start }, cause)] }
     } finally {
       // A commit would throw after a read that has met a corrupt page.

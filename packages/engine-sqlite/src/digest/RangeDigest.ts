@@ -12,7 +12,7 @@ import { isCorruptPage, isUnreadablePage } from "../corruption.ts"
 export interface Totals {
   /** The number of rows, or `mismatched` or `unknown`. */
   rows: number
-  /** Of keys and values. */
+  /** The total size of the keys and values. */
   bytes: number
   /** The sum of `weightOf` of each row, modulo 2^32. */
   sum: number
@@ -27,7 +27,7 @@ export interface FamilyRange {
 
 export interface RangeDigest extends FamilyRange, Totals {}
 
-/** The rows have differed from the digest. That stays so until a range delete removes them. */
+/** The rows did not match the digest. The range keeps this state until a range delete removes them. */
 export const mismatched = -1
 /** An older release has written the rows, and their first digest is still to be computed. */
 export const unknown = -2
@@ -91,7 +91,7 @@ export const findingOf = ({ cf, end, start }: FamilyRange, cause: string): Findi
   cause
 })
 
-/** The finding for an error that a read of `range` has thrown. Throws it again unless it is one of a corrupt page. */
+/** Converts an error from a read of `range` into a finding. Rethrows any error that is not about a corrupt page. */
 export const findingOfError = (range: FamilyRange, cause: unknown): Finding => {
   if (!isCorruptPage(cause)) throw cause
   return { ...findingOf(range, cause.message), isUnreadable: isUnreadablePage(cause) }

@@ -39,8 +39,8 @@ export class RangeSizes {
   }
 
   /**
-   * Reads the rows, and replaces the digest by those of smaller ranges. If the rows do not match it, changes nothing and returns how
-   * they differ: the new digests would agree with the damage.
+   * Reads the rows, and replaces the digest by those of smaller ranges. If the rows do not match the digest, returns
+   * the difference and changes nothing, because digests computed from damaged rows would hide the damage.
    */
   split(digest: RangeDigest): string | undefined {
     const pieces = [...this.piecesOf(digest)]
@@ -74,7 +74,7 @@ export class RangeSizes {
     }
   }
 
-  /** Its `end` is the same object as that of `range` if it is the whole range. */
+  /** If the piece covers all of `range`, its `end` is the same object as `range.end`. */
   firstPiece(range: FamilyRange): RangeDigest {
     const { cf, start } = range
     const limit = this.endInRegion(range)

@@ -2,8 +2,8 @@
  * Keeps the digests current while one connection changes rows. Each transaction goes through `begin` and `commit`, so rows and digests
  * change atomically, and no crash can make them differ.
  *
- * Ranges are split and merged in a transaction of their own, after the commit. A split reads rows that the write has not touched. If
- * one of their pages is unreadable, SQLite refuses to commit, and that must not cost the write.
+ * Ranges are split and merged in a transaction of their own, after the commit. A split reads rows that the write has
+ * not touched. If one of their pages is unreadable, SQLite refuses to commit, and that must not fail the write.
  */
 import type { ColumnFamily } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
@@ -26,7 +26,7 @@ import {
 } from "./RangeDigest.ts"
 import { isUndersized, RangeSizes, sizeOf } from "./RangeSizes.ts"
 
-/** What the engine knows and the writer needs. */
+/** The state that the engine passes to the writer. */
 export interface DigestContext {
   readonly boundaries: Boundaries
   /** The writer records them in the file. A later range delete can then clear exactly the keys that it covers. */
@@ -37,7 +37,7 @@ const contains = ({ cf, end, start }: FamilyRange, family: ColumnFamily, key: Ui
   cf === family && (end === undefined || compareBytes(key, end) < 0) && compareBytes(key, start) >= 0
 
 export class RunningDigest {
-  /** Mismatches and unreadable ranges that the writer has met. The caller takes them out. */
+  /** Mismatches and unreadable ranges that the writer has found. The caller empties the array. */
   readonly found: Array<Finding> = []
   private readonly db: Database
   private readonly table: DigestTable
@@ -78,7 +78,7 @@ export class RunningDigest {
     this.mismatches = []
   }
 
-  /** The file is from an older release, or one has written to it. */
+  /** Resets the digests of a file that an older release has created or written to. */
   private startAnew(): void {
     this.table.reset()
     const filled = taggedFamilies.filter((cf) => this.table.keyAfter(cf, firstKey, 0) !== undefined)
@@ -114,7 +114,7 @@ export class RunningDigest {
     Object.assign(this.change, noRows)
   }
 
-  /** Stores a digest from which rows may have been subtracted. False if those were more than it had. */
+  /** Stores a digest from which rows may have been subtracted. False if its totals have become negative. */
   private put(digest: RangeDigest): boolean {
     const isPossible = digest.rows >= 0 && digest.bytes >= 0
     this.table.put(isPossible ? digest : { ...digest, rows: mismatched })
@@ -130,7 +130,7 @@ export class RunningDigest {
     const last = end === undefined ? undefined : this.table.at(cf, end)
     const hasHead = compareBytes(first.start, start) < 0
     if (hasHead && isCounted(first) && end !== undefined && contains(first, cf, end)) {
-      // Without reading them, the remaining rows cannot be divided between the two sides.
+      // The digest is not split, because that would require reading the remaining rows on both sides.
       this.keep(first, deleted)
       return
     }
@@ -177,8 +177,8 @@ export class RunningDigest {
   }
 
   /**
-   * Commits a part of a bulk load, and leaves the header out until `endLoad`. An older release can continue an interrupted
-   * load, and its bulk load does not run the trigger.
+   * Commits a part of a bulk load, and leaves the header out until `endLoad`. An older release can continue an
+   * interrupted load, and its bulk load does not run the trigger that deletes the header.
    */
   commitLoaded(): void {
     this.writeCurrent()
@@ -238,8 +238,9 @@ export class RunningDigest {
   }
 
   /**
-   * Runs a transaction that changes only digests. `work` passes each range to `read` before it reads its rows. If those meet a corrupt
-   * page, the transaction is rolled back, and the range is reported and returned. An unreadable range keeps its digest.
+   * Runs a transaction that changes only digests. `work` must pass each range to `read` before reading the range's
+   * rows. If a read hits a corrupt page, the transaction is rolled back, and the range is reported and returned. An
+   * unreadable range keeps its digest.
    */
   private reading(work: (read: (digest: RangeDigest) => RangeDigest) => void): FamilyRange | undefined {
     let last: RangeDigest | undefined

@@ -10,6 +10,9 @@ export const addDataDigests = (db: Database): void => {
   table.putHeader(true)
 }
 
-/** Throws if its page is corrupt. Like `store_info`, it says where the journal continues, and no flush can commit without it. */
+/**
+ * Throws if the header's page is corrupt. Like `store_info`, the header says where the journal continues, and no flush
+ * can commit without it.
+ */
 export const readDigestHeader = (db: Database): DigestHeader | undefined =>
   new DigestTable(db, tableStatements()).header()

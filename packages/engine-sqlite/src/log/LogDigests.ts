@@ -6,7 +6,8 @@
  * group. When the file is opened, the index is rebuilt from the rows and compared. So rows that are no longer needed do not matter, and
  * a rewrite of the file cannot hide a mismatch. While the log is open, each read is checked against that index.
  *
- * The header repeats the progress in `store_info`. Without the header no digest counts, and the next move writes all of them.
+ * The header repeats the progress in `store_info`. Without the header all digests are invalid, and the next flush of
+ * the journal (LogFlush.ts) rewrites them.
  */
 import { damagedFile, EngineError, groupSum } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"

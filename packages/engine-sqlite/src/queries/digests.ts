@@ -15,8 +15,8 @@ const { position, rows } = rowDigest
 const progressNames = ["last_batch", "needed_batch", "pair_id"]
 
 /**
- * The trigger also runs under older releases, which do not maintain the digests. It deletes the header, without which no digest counts.
- * This release writes the header again before it commits.
+ * The trigger also runs under older releases, which do not maintain the digests. It deletes the header, which
+ * invalidates all digests. This release writes the header again before it commits.
  */
 export const createDigests = statement(() => {
   const name = sql`new.${sql.identifier(storeInfo.name.name)}`

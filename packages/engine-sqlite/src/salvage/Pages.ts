@@ -1,6 +1,7 @@
 /**
- * The pages of a SQLite file with its write-ahead log, as in sqlite.org/fileformat2.html. SQLite itself stops at the first damaged
- * page and writes beside the file, and its bindings lack the extension for recovery.
+ * Reads the pages of a SQLite file and its write-ahead log, as in sqlite.org/fileformat2.html. A salvage cannot use
+ * SQLite itself, which stops at the first damaged page and writes files next to the database. The bindings also lack
+ * SQLite's recovery extension.
  */
 import { closeSync } from "node:fs"
 import { pageBytes } from "../options.ts"
@@ -33,11 +34,11 @@ export class Pages {
   /** A commit in the log is damaged, so any page may be an older one. */
   isLogDamaged = false
   count: number
-  /** The files of early releases have none. */
+  /** False for the files of early releases. */
   readonly hasPointerMap: boolean
   /** The number of B-trees besides the schema's, by the pointer map. */
   roots = 0
-  /** The children of each interior page, by the pointer map. It is a second witness beside the page's own pointers. */
+  /** The children of each interior page according to the pointer map, to cross-check the page's own pointers. */
   readonly children = new Map<number, Array<number>>()
   private readonly file: number | undefined
   private readonly log: number | undefined

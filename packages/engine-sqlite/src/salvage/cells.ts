@@ -11,7 +11,7 @@ export interface Cell {
 }
 
 export interface TreePage {
-  /** An interior page of a table with row ids has none. */
+  /** Empty for an interior page of a table with row ids. */
   readonly cells: Array<Cell>
   /** Each child comes before the cell at the same position. */
   readonly children: Array<number>
@@ -26,7 +26,7 @@ const fileHeadBytes = 100
 const overflowBytes = pageBytes - 4
 const localBytesMin = Math.floor(((pageBytes - 12) * 32) / 255) - 23
 const localBytesMax = { table: pageBytes - 35, index: Math.floor(((pageBytes - 12) * 64) / 255) - 23 }
-/** By the serial type of a column, for the types below those of blobs and texts. */
+/** A column's size in bytes, indexed by its serial type. Blobs and texts have higher serial types. */
 const numberBytes = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0]
 
 const readVarint = (bytes: Buffer, cursor: { at: number }): number => {
@@ -47,7 +47,7 @@ const readRowId = (bytes: Buffer, cursor: { at: number }): number => {
   return Number(BigInt.asIntN(64, high * 256n + BigInt(bytes[start + 8] ?? 0)))
 }
 
-/** The tables have no fractions. */
+/** Does not decode floating-point numbers, because the tables contain none. */
 const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<Column> => {
   const cursor = { at: start }
   const headEnd = start + readVarint(bytes, cursor)
@@ -69,7 +69,7 @@ const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<C
   return at === end ? columns : []
 }
 
-/** A broken chain leaves zeros in the value, so that the key can still be named. */
+/** A broken overflow chain leaves zeros in the value, so that the key can still be reported. */
 const withOverflow = (pages: Pages, local: Buffer, first: number, length: number): ReadonlyArray<Column> => {
   if (length > Math.min(pages.count * pageBytes, 2 ** 30)) return []
   const record = Buffer.alloc(length)

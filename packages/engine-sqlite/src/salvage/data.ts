@@ -19,7 +19,7 @@ export interface Remains {
   /** An engine that has digests calls `onMismatch` after the last finding. */
   readonly read: (cf: ColumnFamily, onMismatch?: (mismatch: Mismatch) => void) => Iterable<Finding>
   readonly batches: Batches
-  /** Why any row may be wrong or missing, whatever `read` finds. */
+  /** Set if any row may be wrong or missing regardless of what `read` finds. The text is the reason. */
   readonly doubt: string | undefined
   readonly close: () => void
 }
@@ -93,13 +93,13 @@ function* readFamily(
       yield finding
     }
   }
-  // A stray may be an old copy, so it only stands in for a missing row.
+  // A stray cell (see `Watcher`) may be an old copy, so it is used only if its key has no other intact row.
   for (const step of strays.size > 0 ? walkTable(() => {}) : []) {
     if (step !== gap && isWholeRow(step)) strays.delete(keyOf(step).toString("latin1"))
   }
   const admitted = [...strays.values()].filter((cell) => comparison.admitsStray(keyOf(cell)))
   yield* withBounds(admitted, checkedValue)
-  // Such a table is in the order of its writes, so only its index tells which keys are missing.
+  // A table with row ids is in insertion order, so only its index shows which keys are missing.
   const isEntry = ({ columns }: Cell) => columns.length === 2
   const indexed = needsIndex ? walkTree(pages, index, isEntry, { onOutdated, onStray() {} }) : []
   for (const finding of withBounds(indexed, () => undefined)) {
@@ -110,7 +110,7 @@ function* readFamily(
   for (const mismatch of comparison.mismatches()) onMismatch?.(mismatch)
 }
 
-/** A number of `store_info`, or 0. */
+/** Reads a number from `store_info`. Returns 0 if it is missing. */
 export const infoNumber = (pages: Pages, roots: Roots, name: string): number => {
   for (const step of walkTree(pages, roots.get("table store_info"), () => true)) {
     if (step !== gap && step.columns[0] === name) return Number(step.columns[1]) || 0

@@ -15,7 +15,7 @@ import type { Cell } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
 import { gap, type Roots, walkTree } from "./trees.ts"
 
-/** A range of keys for whose rows no digest vouches. An empty `end` is no bound. */
+/** A range of keys whose rows no digest confirms. An empty `end` means unbounded. */
 export interface Mismatch extends KeyRange {
   /**
    * - `differs`: the rows are not those that were written.
@@ -28,7 +28,7 @@ export interface Mismatch extends KeyRange {
 
 interface StoredDigest {
   readonly position: Uint8Array
-  /** Undefined if this digest is unreadable, or the next one, which tells where it ends. */
+  /** Undefined if this digest or the next one is unreadable. The next digest defines where this range ends. */
   totals: Totals | undefined
 }
 
@@ -65,9 +65,9 @@ interface Tally {
   readonly start: Uint8Array
   readonly expected: Totals | undefined
   readonly found: Totals
-  /** What `found.sum` gains if the rows that fail their checksums have the right value and a damaged checksum. */
+  /** The correction to `found.sum` if, in the rows that fail their checksums, only the checksum is damaged. */
   otherSum: number
-  /** The rows that SQLite's index lists. It is read only if the table has a gap. */
+  /** The number of rows in SQLite's index. The index is read only if the table has a gap. */
   indexed: number
   hasGap: boolean
   hasStray: boolean
@@ -102,7 +102,10 @@ export class DigestComparison {
     this.tallyOf(key).indexed++
   }
 
-  /** False if the range is complete without this row. Otherwise the row may be a deleted one, unless the digest counts it. */
+  /**
+   * Whether to use a stray row: false if the range matches its digest without it. An admitted row may be a deleted one,
+   * unless the range then matches.
+   */
   admitsStray(key: Uint8Array): boolean {
     const tally = this.tallyOf(key)
     tally.hasStray = !matchesDigest(tally)
@@ -115,7 +118,7 @@ export class DigestComparison {
     for (const tally of this.tallies.slice(this.indexOf(after), end)) tally.hasGap = true
   }
 
-  /** Then the gaps do not explain a mismatch. */
+  /** Once a page is known to be outdated, unreadable gaps no longer explain a mismatch. */
   noteOutdatedPage(): void {
     this.hasOutdatedPage = true
   }

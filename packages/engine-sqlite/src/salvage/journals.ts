@@ -4,7 +4,7 @@ import type { RecordFormat, StoredRecord } from "../journal/RecordFormat.ts"
 import { format } from "../table/Journal.ts"
 import { readFileSectors } from "./sectors.ts"
 
-/** The first bytes of a record tell whether there is one. */
+/** This many bytes at a position show whether a record starts there. */
 const markBytes = 4
 
 const salvageFile = (path: string, journal: RecordFormat) => {
@@ -25,9 +25,9 @@ const salvageFile = (path: string, journal: RecordFormat) => {
 export const intactRecords = (path: string, journal: RecordFormat) => {
   const files = sides.map((side) => salvageFile(journalPath(path, side), journal))
   const records: ReadonlyArray<StoredRecord> = files.flatMap((file) => file.records).sort((a, b) => a.number - b.number)
-  // A cut in the older file shows in the numbers of the records, if it matters.
+  // If the older file has lost records that are needed, the record numbers have a gap.
   const newest = files.filter((file) => file.records.length === 0 || file.records.at(-1) === records.at(-1))
-  // A file that is overwritten can look like the older one if only the records of its previous use are readable.
+  // A reused file can look like the older one if only the records of its previous use are readable.
   const mayHideNewest = (file: (typeof files)[number]) =>
     newest.includes(file) ? file.isEndUnreadable : journal.options.isOverwritten && file.isStartUnreadable
   const isEndUnreadable = files.some(mayHideNewest)

@@ -17,7 +17,7 @@ export type LogFinding =
   /** Entries of any group may be missing here. */
   | { readonly type: "gap" }
 
-/** As in schema/logDigests.ts, which would load Drizzle. */
+/** Repeats the constant of schema/logDigests.ts, because importing that file would load Drizzle. */
 const headerId = -1
 
 function* readTables(pages: Pages, roots: Roots): Generator<LogFinding> {
@@ -39,8 +39,8 @@ function* readTables(pages: Pages, roots: Roots): Generator<LogFinding> {
 }
 
 /**
- * A lost write can hide the last entries of a group, which only its digest (log/LogDigests.ts) reveals. Earlier entries show by their
- * indexes if they are missing.
+ * A lost write can hide the last entries of a group, which only its digest (log/LogDigests.ts) reveals. A missing
+ * earlier entry shows as a gap in the indexes.
  */
 function* readDigests(pages: Pages, roots: Roots): Generator<LogFinding> {
   const root = roots.get("table raft_digest")
@@ -54,7 +54,7 @@ function* readDigests(pages: Pages, roots: Roots): Generator<LogFinding> {
   if (header.columns[1] !== infoNumber(pages, roots, "last_record")) yield { type: "gap" }
   for (const { columns, rowId: groupId = 0 } of digests) {
     const index = Number(columns[1])
-    // The store has found a mismatch before, and has overwritten the index.
+    // A negative index means that the store had already found a mismatch, and overwrote the digest.
     yield index < 0 ? { type: "gap" } : { type: "reached", groupId, index }
   }
 }

@@ -19,19 +19,22 @@ const userVersionAt = 60
 const compareCells = (a: Cell, b: Cell): number => {
   const [first, second] = [a.columns[0], b.columns[0]]
   if (first instanceof Uint8Array && second instanceof Uint8Array) return compareBytes(first, second)
-  // Texts are the keys of `store_info` alone, whose order does not matter.
+  // Only `store_info` has text keys, and their order does not matter.
   return a.rowId === undefined || b.rowId === undefined ? -1 : a.rowId - b.rowId
 }
 
 interface Owners {
   /** The free pages, and those that an intact interior page lists. */
   readonly accounted: ReadonlySet<number>
-  /** The pages on whose parent the pointer map and that parent agree. */
+  /** The pages whose parent according to the pointer map also lists them as children. */
   readonly agreed: ReadonlySet<number>
 }
 const knownOwners = new WeakMap<Pages, Owners>()
 
-/** Reads the whole file once. It decides between a page and the pointer map, either of which may be outdated. */
+/**
+ * Reads the whole file once. The result settles conflicts between a page and the pointer map, either of which may be
+ * outdated.
+ */
 const ownersIn = (pages: Pages): Owners => {
   const known = knownOwners.get(pages)
   if (known !== undefined) return known
@@ -49,9 +52,15 @@ const ownersIn = (pages: Pages): Owners => {
 }
 
 export interface Watcher {
-  /** A well-formed page fits its place only in part. It is probably an older version, so the cells that fit may be old too. */
+  /**
+   * Called if a well-formed page only partly fits its position in the tree. The page is probably an older version, so
+   * the cells that fit may be old too.
+   */
   readonly onOutdated: () => void
-  /** An intact cell that is not yielded, because it does not fit its place. SQLite may still return it. Calls can repeat. */
+  /**
+   * Called for an intact cell that is not yielded because its key does not fit its position in the tree. SQLite may
+   * still return that cell. The same cell can be reported more than once.
+   */
   readonly onStray: (cell: Cell) => void
 }
 
@@ -82,7 +91,7 @@ export function* walkTree(
     if (page.isWhole && cells.some(Boolean) && (strays.length > 0 || !hasAllChildren)) watcher?.onOutdated()
     if (page.isWhole && !isEmpty && hasAllChildren) {
       if (page.children.length === 0) return yield cells.map((cell) => cell ?? gap)
-      // These ids have no checksum, so they must not exclude rows that would then be lost.
+      // Row ids have no checksum. So they serve as bounds only if a watcher receives the rows that they exclude.
       const rowIds = watcher === undefined ? [] : page.lastRowIds
       const bounds = rowIds.length > 0 ? rowIds.map((id) => ({ rowId: id + 0.5, columns: [] })) : cells
       for (const [i, child] of page.children.entries()) {

@@ -1,4 +1,4 @@
-/** Tells from the SQLite files of a damaged store that it was not closed, even if its journals are gone. */
+/** Detects from a damaged store's SQLite files that the store was not closed, even if its journals are gone. */
 import { neededRecord } from "../journal/neededRecord.ts"
 import { dataRole, filePath, raftRole } from "../storeFile.ts"
 import { infoNumber } from "./data.ts"

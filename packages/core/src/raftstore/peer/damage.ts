@@ -108,14 +108,14 @@ export const containReadDamage = (store: StoreState, error: unknown, regionId: R
   const wasRunning = peer?.damaged === undefined
   if (!contain(store, peer, fault, error)) return false
   if (fault === "corrupt value" && error.key === undefined && wasRunning && peer?.damaged !== undefined) {
-    // The read has met an outdated or misplaced page. The engine must find the range of the mismatch, so that it
-    // repairs its file and the loop halts any other replica in that range. The answer adds nothing.
+    // The read has hit an outdated or misplaced page. A scrub makes the engine find the range of the mismatch, so that
+    // the engine repairs its file and the loop halts any other replica in that range. The scrub's result is not needed.
     store.offLoop(store.services.workers.scrub, { region: peer.region, allRecords: false, verifies: true }, () => {})
   }
   return true
 }
 
-/** Acts on the errors that Raft's reads of the log have met. */
+/** Handles the errors that occurred while Raft read the log. */
 export const noticeLogDamage = (store: StoreState, peer: Peer): void => {
   const { damage, failedRead } = peer.storage
   if (damage !== undefined) markDamaged(store, peer, damage)
@@ -136,7 +136,10 @@ export const lostEntries = (acknowledged: number, lastIndex: number): string =>
 
 // ---- executing
 
-/** Decides and executes. Without a peer, the fault is the store's own. False if the store must stop. */
+/**
+ * Chooses the action for a fault and executes it. Without a peer, the fault concerns the store itself. Returns false if
+ * the store must stop.
+ */
 export const contain = (store: StoreState, peer: Peer | undefined, fault: Fault, error: EngineError): boolean => {
   const isStoreNeeded = fault === "corrupt file" && [...store.peers.values()].some((one) => isOnlyCopy(store, one))
   const action = decide(fault, { role: roleOf(store, peer), isStoreNeeded })
@@ -185,7 +188,8 @@ export const haltDamaged = (store: StoreState, peer: Peer, cause: string, kind: 
   report(store, peer, { message, ...(kind === "halt until readable" && { isUnreadable: true }) })
   store.damagedRegionIds.add(peer.regionId)
   refuseAll(store, peer, regionNotFound(peer.regionId), "the peer is damaged")
-  // The peer may continue its term if it votes again. The change feed would then read its rows for each entry.
+  // Notify the observers that the peer no longer leads. If it votes again, it may continue its term, and the change
+  // feed would otherwise read its damaged rows for each entry.
   if (peer.seen.ledTerm !== 0) store.regions.onRole(peer.regionId, false, peer.seen.ledTerm)
 }
 

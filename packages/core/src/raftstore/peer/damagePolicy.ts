@@ -13,7 +13,7 @@ export interface Situation {
   readonly isStoreNeeded: boolean
 }
 
-/** The last action replaces a stop if the store is needed. */
+/** `insteadOfStop` replaces "stop the store" if `isStoreNeeded` is true. */
 type Row = readonly [onlyVoter: Action, neededVoter: Action, spare: Action, insteadOfStop?: Action]
 
 const table = {

@@ -53,7 +53,8 @@ export const containMismatches = (store: StoreState, mismatches = mismatchesOf(s
     else if (error.isUnreadable === true) {
       if (!store.rechecks.has(error.cf === "raft" ? undefined : peer)) endReport(store, peer)
     } else if (error.range === undefined || store.engine.digests === undefined) {
-      // No list shows when this mismatch ends. As with a minority hash, the peer halts for good once it is spare.
+      // The engine does not list this mismatch, so the store cannot tell when it ends. As with a minority hash, the
+      // peer halts permanently once its region no longer needs it.
       contain(store, peer, "minority hash", error)
     } else if (!affected.has(peer) && ofRecords === undefined) endReport(store, peer)
   }
@@ -76,7 +77,8 @@ export const ownersOf = (store: StoreState, { cf, range }: EngineError): Readonl
 
 /** A lost record can belong to any region, so the fault concerns every peer. Throws if the store must stop. */
 export const containRecords = (store: StoreState, fault: Fault, error: EngineError): void => {
-  // A needed voter that has reported a mismatch already may be an only voter whose learners are becoming voters.
+  // A needed voter that has already reported a mismatch counts too: it may have been the only voter, and its learners
+  // are now being promoted.
   const isOnly = (peer: Peer): boolean =>
     isOnlyCopy(store, peer) || (peer.mismatch !== undefined && roleOf(store, peer) === "needed voter")
   const peers = [...store.peers.values()]
@@ -93,8 +95,9 @@ export const containRecords = (store: StoreState, fault: Fault, error: EngineErr
 }
 
 /**
- * Handles damage that the engine's background work meets. If the engine cannot write its file any more, a store that
- * survives refuses further writes and serves reads. `stored` stands for the regions until the peers are loaded.
+ * Handles damage that the engine finds in its background work. If the engine cannot write its file any more, a store
+ * that survives refuses further writes and serves reads. Until the peers are loaded, the regions are taken from
+ * `stored`.
  */
 export const surviveEngineDamage = (store: StoreState, stored: ReadonlyArray<metapb.Region>): void =>
   store.engine.onDamage?.((error, { canFlush }) => {

@@ -24,8 +24,9 @@ const taskOf = (region: metapb.Region | undefined): ScrubTask => ({
 })
 
 /**
- * Called at each tick. Starts the check that has been due longest. Only one runs at a time. The oldest fault goes first
- * until it is reported, because otherwise the first report of a dead disk would take longer with each replica on it.
+ * Called at each tick. Starts the check that has been due longest. Only one runs at a time. The oldest fault has
+ * priority until it is reported. Otherwise the time to the first report of a dead disk would grow with the number of
+ * its replicas.
  */
 export const startRecheck = (store: StoreState): void => {
   const { nowMs, rechecks } = store
@@ -60,7 +61,7 @@ export const startRecheck = (store: StoreState): void => {
   })
 }
 
-/** A full disk, for example, keeps the engine from checking, and says nothing about the rows. */
+/** True for an error, such as a full disk, that prevents the check but says nothing about the rows. */
 const isInconclusive = (error: unknown): boolean =>
   error instanceof EngineError && error.reason !== "corrupt" && !isFailedRead(error)
 

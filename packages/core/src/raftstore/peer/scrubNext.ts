@@ -18,13 +18,13 @@ export const scrubNext = (store: StoreState): void => {
   const peer = next ?? first
   store.lastScrubbedRegionId = peer?.regionId ?? 0
   store.scrubbing = true
-  // Until it has ended, the check after the start compares the rows with their digests.
+  // The scrub skips the digests until verifyAtStart.ts has finished comparing them.
   const task = { region: peer?.region, allRecords: next === undefined, verifies: store.isVerified }
   store.offLoop(store.services.workers.scrub, task, (answer) => {
     store.scrubbing = false
     if (answer._tag === "Cancelled") return
     store.counters.scrubs++
-    // What the scrub has found is gone with the peer, and must not halt its successor.
+    // The damaged data was deleted with the peer, so the findings must not halt the region's next peer.
     if (peer?.destroyed && answer._tag === "Done") return
     const found = answer._tag === "Done" ? answer.value : [Cause.squash(answer.cause)]
     for (const error of found) if (!containReadDamage(store, error, peer?.regionId)) throw error
@@ -32,7 +32,8 @@ export const scrubNext = (store: StoreState): void => {
     const failed = found.find(isFailedRead)
     if (task.allRecords && failed !== undefined) containReadDamage(store, failed, undefined)
     if (peer === undefined || found.length > 0) return
-    // A value may have been overwritten, or an entry truncated. Rows that a page has lost fail no scan, so that report stays.
+    // After a clean scrub, clear the report of a corrupt value or entry, which may have been overwritten or truncated.
+    // Keep the report of a corrupt page, because a scan does not notice the rows that the page has lost.
     const known = store.servedDamage.get(peer.regionId)
     if ((known?.key ?? known?.groupId) !== undefined) store.servedDamage.delete(peer.regionId)
   })

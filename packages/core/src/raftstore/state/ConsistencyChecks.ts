@@ -13,7 +13,7 @@ export interface RegionCheck {
   region: metapb.Region | undefined
   /** Undefined until the worker has computed it. */
   hash: Uint8Array | undefined
-  /** Set when the worker has ended, with or without a hash: how long it has used the thread. */
+  /** How long hashing has occupied the thread. Set when the worker ends, even without a hash. */
   busyMs: number | undefined
   /** From a `verifyHash` entry that was applied before this replica's hash was ready. */
   expected: Uint8Array | undefined
@@ -23,7 +23,7 @@ export interface RegionCheck {
 
 /** The last check that this store has led for a region. */
 export interface LedCheck {
-  /** What the replicas had at that time; see `stateOf` in command/consistency/rounds.ts. */
+  /** The region's fingerprint at the start of the check; see `stateOf` in command/consistency/rounds.ts. */
   readonly state: string
   /** Checks that were started in this state. */
   readonly attempts: number

@@ -63,7 +63,10 @@ const canAllAnswer = (store: StoreState, peer: Peer): boolean => {
   })
 }
 
-/** An entry restarts the idle time that precedes hibernation. So it is used only if a request has just done that too. */
+/**
+ * An entry resets the idle timer that leads to hibernation. So a check uses an entry only if a request has just reset
+ * that timer anyway.
+ */
 const isIdle = ({ config }: StoreState, { hibernation }: Peer): boolean =>
   hibernation.asleep || hibernation.ask !== undefined || hibernation.idleTicks > config.heartbeatTicks
 

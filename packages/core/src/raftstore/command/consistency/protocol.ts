@@ -35,7 +35,10 @@ export const verdictCommand = (index: number, hash: Uint8Array): AdminCommand =>
 })
 export const isMajorityContext = (context: Uint8Array): boolean => equalBytes(context, majorityMark)
 
-/** An announcement counts for this many election timeouts, because its store may come back with an older release. */
+/**
+ * A store's announced hash method expires after this many election timeouts, because the store may restart with an
+ * older release.
+ */
 const announcedElectionTimeouts = 2
 
 /** True if the store has lately announced that it reports hashes of this store's method. */
@@ -46,7 +49,7 @@ export const reportsHashes = ({ config, neighbours, nowMs, storeId: own }: Store
   return run?.hashMethod === hashMethod && run.heardMs >= sinceMs
 }
 
-/** True if the region has neither split nor merged nor changed its members since it was `then`. */
+/** True if the region has not split, merged or changed its members since the earlier state `then`. */
 export const isEpochUnchanged = ({ region }: Peer, then: metapb.Region): boolean =>
   epochOf(region).version === epochOf(then).version && epochOf(region).confVer === epochOf(then).confVer
 

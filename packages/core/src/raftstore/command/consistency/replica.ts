@@ -43,7 +43,7 @@ export const publishComputeHash = (
 export const wantHash = (store: StoreState, peer: Peer, index: number, isPeriodic: boolean): void => {
   const check = store.checks.onComputeHash(peer.regionId, index)
   check.region = peer.region
-  // The leader of this check reports the difference if it still exists.
+  // If the replicas still differ, the leader of this check reports that again.
   if (!peer.isLeader) store.checks.undecided.delete(peer.regionId)
   store.hashesDue.push({ peer, region: peer.region, check, isPeriodic })
 }
@@ -56,7 +56,7 @@ export const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTa
     if (isWanted()) onHashEnded(store, peer, check, result)
   }
   const noHash = { hash: undefined, busyMs: 0 }
-  // After a request by message, the same pass may have applied more entries.
+  // If a message requested the hash, the same pass may have applied more entries since.
   if (peer.appliedIndex !== check.index || !ownsItsData(store, peer)) {
     store.viewsToClose.push(snapshot.scope)
     store.mailbox.put({ type: "result", run: () => end(noHash) })

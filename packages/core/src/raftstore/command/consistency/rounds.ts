@@ -23,8 +23,9 @@ const manualRoundMsMax = 120_000
 const repeatTicksMax = 10
 
 /**
- * Differs from an earlier result if the region's data may have changed since: by a write, a split, a merge, a new replica, or while
- * another of its stores was not running. Entries without writes, such as those of the check itself, do not change it.
+ * A fingerprint that changes whenever the region's data may have changed: by a write, a split, a merge, a new replica,
+ * or while another of its stores was not running. Entries without writes, such as those of the check itself, do not
+ * change it.
  */
 export const stateOf = ({ neighbours }: StoreState, { lastWriteIndex, region }: Peer): string => {
   const { confVer, version } = epochOf(region)
@@ -95,8 +96,8 @@ const advance = (store: StoreState, peer: Peer, round: HashRound): void => {
   }
   // A store that has just started may not have announced itself yet.
   const isYoung = ageTicks <= config.electionTicks
-  // Nothing repeats an operator's check. So while it has no majority, it also waits for a store that has only paused, or that has
-  // not connected to this one yet. It gives up early only on a store that has announced an older release.
+  // A manual check is not retried. So while it has no majority, it also waits for a store that has only paused, or that
+  // has not connected to this store yet. It gives up early only on a store that has announced an older release.
   const waitsForSilent = !round.isPeriodic && majority === undefined
   const mayAnswer = ({ storeId }: metapb.Peer): boolean =>
     isYoung ||

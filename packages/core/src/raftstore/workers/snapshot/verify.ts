@@ -1,4 +1,7 @@
-/** Keeps rows that differ from their digests out of snapshots. A check vouches only for the reads before it, so it comes last. */
+/**
+ * Keeps rows that differ from their digests out of snapshots. A check covers only earlier reads, so it runs after the
+ * snapshot's rows were read.
+ */
 import type { ColumnFamily, EngineError, EngineService, KeyRange } from "@reefkv/engine"
 import { verifyRows } from "@reefkv/engine/internal"
 import type { metapb } from "@reefkv/wire"
@@ -8,8 +11,8 @@ import { recordsRange, storeRecordsRange } from "../../disk/records.ts"
 import { isUnreadable } from "../../disk/unreadable.ts"
 
 /**
- * The first mismatch in the range. Without one, fails if some rows could not be compared. Corrupt values are left out,
- * because they fail the reads that need them.
+ * Returns the first mismatch in the range. If there is none but some rows could not be compared, it fails. Corrupt
+ * values are ignored here, because any read of such a value fails anyway.
  */
 export const findMismatch = (
   engine: EngineService,
