@@ -1,4 +1,4 @@
-/** A directory without its marker is a creation that a crash has cut off, or a store that has lost this file. */
+/** A directory lacks its marker file if a crash interrupted its creation, or if the store has lost that file. */
 import { expect, test } from "bun:test"
 import { readdirSync, rmSync } from "node:fs"
 import { join } from "node:path"

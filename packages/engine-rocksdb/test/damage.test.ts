@@ -17,7 +17,7 @@ import { newPath, temporaryDirectory } from "./temporary.ts"
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 const keyOf = (n: number): Uint8Array => ascii(`key ${String(n).padStart(5, "0")}`)
-/** Every 50th value is so large that RocksDB stores it in a file of its own kind. */
+/** Every 50th value is so large that RocksDB stores it in a blob file. */
 const valueOf = (n: number): Uint8Array => ascii(`value ${n} `.repeat(n % 50 === 0 ? 400 : 10))
 const keys = 3000
 

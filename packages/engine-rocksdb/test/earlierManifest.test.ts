@@ -1,4 +1,4 @@
-/** A power loss has kept a new CURRENT, but not the name of the MANIFEST that it points at. */
+/** After a power loss, the new CURRENT file exists, but the MANIFEST that it names has no directory entry. */
 import { expect, test } from "bun:test"
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"

@@ -86,7 +86,7 @@ test("a crash during a flush leaves batches in both files, which are replayed in
     Effect.gen(function* () {
       const directory = yield* newPath
       const engine = yield* makeRocksdbEngine({ directory, writeBufferBytes: 64 * 1024, tableBytes: 1e6 })
-      // So many rows take several turns of the event loop, and the copy is made in the first.
+      // Flushing these rows takes several turns of the event loop, and the copy is made in the first.
       const large = put(1)
       for (let i = 0; i < 2_000; i++) large.put("write", bytes(i >> 8, i & 255), bytes(1))
       yield* engine.write(large, { sync: false })

@@ -35,7 +35,7 @@ const withBlock = (content: Buffer, at: number, block: Buffer): Buffer => {
   return changed
 }
 
-/** The contents that the accidents leave in a file. Undefined is a missing file. */
+/** Yields the file's content after each kind of fault. Undefined means a missing file. */
 function* accidentsOf(name: string, files: Map<string, Buffer>, old: Map<string, Buffer>) {
   const content = files.get(name)!
   const kindOf = (file: string) => file.replace(/\d+/, "")

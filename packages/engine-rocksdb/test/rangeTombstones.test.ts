@@ -102,7 +102,7 @@ test("scans jump over dead rows to the rows that were put since, in both directi
         }
       }
       check()
-      // The second range delete cuts the first, so that what was put lies outside of some of its parts.
+      // The second range delete splits the first tombstone, so the puts lie outside some of its parts.
       for (const n of [2000, 2500, 1500]) {
         expected.add(n)
         yield* engine.write(new WriteBatch().put("default", key(n), bytes()), noSync)

@@ -60,7 +60,8 @@ for (const [values, rows] of [
             yield* Effect.scoped(
               Effect.gen(function* () {
                 const engine = yield* makeRocksdbEngine({ directory, ...flushing })
-                // The close writes a file too. If it were the fourth, the space could be free before the next engine counts.
+                // The close writes a file too. A fourth file would start a merge, which could free the space before the
+                // reopened engine measures it.
                 yield* fill(engine, rows, restarts ? 2 : 3)
                 yield* settle(engine)
                 yield* engine.write(deletes[how](rows), { sync: false })

@@ -117,7 +117,7 @@ test("after a start the first memtable is three times as large, and memtables ar
       const committedAt = []
       for (let n = 1; n <= 65; n++) {
         faults.stalled = n >= 50 && n < 53
-        // A transaction takes this conflict, and is repeated.
+        // If this write causes a commit, the commit consumes the conflict and is retried.
         faults.conflicts = 1
         yield* engine.write(new WriteBatch().put("default", bytes(n), new Uint8Array(1_000)), noSync)
         if (faults.conflicts === 0) committedAt.push(n)

@@ -11,7 +11,7 @@ test.each([
   [[5, 3, 7], 2, bytes(3), start],
   [[5, 3, 7], 6, undefined, undefined],
   [[5, 3, 7], 8, end, bytes(7, 0)],
-  // The rest of a larger tombstone still has the puts into its other parts.
+  // A remnant of a larger tombstone still records puts that lie outside its own range.
   [[1], 4, end, start],
   [[10], 4, end, start]
 ])(

@@ -109,7 +109,7 @@ test("a copy while the next memtable is written to the file has all writes befor
       yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(1)), { sync: false })
       const copy = yield* Effect.forkChild(engine.checkpoint(directory))
       yield* Effect.yieldNow
-      // The worker begins this table before it could begin the copy, and needs several pieces for it.
+      // The worker starts to flush this memtable before it can start the copy, and the flush has several parts.
       const large = new WriteBatch()
       for (let n = 2; n < 10; n++) large.put("write", bytes(n), new Uint8Array(500 * kib))
       yield* engine.write(large, { sync: false })

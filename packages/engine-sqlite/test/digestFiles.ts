@@ -1,4 +1,4 @@
-/** What the tests of digests share: rows by number, short runs of an engine, and accidents of its file. */
+/** Helpers for the tests of digests: numbered rows, short runs of an engine, and faults in its file. */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { rowSum, WriteBatch } from "@reefkv/engine"

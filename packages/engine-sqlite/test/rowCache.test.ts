@@ -1,4 +1,4 @@
-/** `latest` keeps rows that it has read. They follow every write, and reads of them are right wherever the data is. */
+/** `latest` caches the rows that it reads. Every write updates the cache, so reads are correct wherever the data is. */
 import { expect, test } from "bun:test"
 import type { ColumnFamily, KeyRange, ReadView, WriteOp } from "@reefkv/engine"
 import { batchOf, hex, NaiveState, runScoped } from "@reefkv/engine/testing"

@@ -1,4 +1,4 @@
-/** `skip` passes rows by the index of the file, and estimates what the tables in memory change among them. */
+/** `skip` counts rows in the file's index, and estimates how the memtables change that count. */
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { runScoped } from "@reefkv/engine/testing"

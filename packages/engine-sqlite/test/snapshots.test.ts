@@ -13,7 +13,7 @@ const openEngine = Effect.flatMap(newPath, (directory) =>
 )
 const put = (engine: SqliteEngineHandle, n: number) =>
   engine.write(new WriteBatch().put("default", key, bytes(n)), { sync: false })
-/** Writes, and makes a new state of the file: snapshots after it need another connection. */
+/** Writes and flushes. The file changes, so later snapshots need another connection. */
 const putInFile = (engine: SqliteEngineHandle, n: number) => Effect.andThen(put(engine, n), engine.flush)
 
 test("snapshots of the same state of the file share a connection, so more snapshots than connections can be open", () =>

@@ -8,7 +8,7 @@ import { SqliteView } from "../src/SqliteView.ts"
 
 const keyOf = (n: number): Uint8Array => Uint8Array.of(n >> 8, 0, n & 255)
 const versionOf = (n: number): Uint8Array => Uint8Array.of(...keyOf(n), 0, 0, 0, 0, 0, 0, 0, 7)
-/** With the bytes that separate packed rows. Row 10 is too long to be packed. */
+/** The values contain the separators of packed rows. Row 10 is too long to be packed. */
 const valueOf = (n: number): Uint8Array => Uint8Array.from(Buffer.from(`.!,\0${n}`.repeat(n === 10 ? 2_000 : n % 3)))
 
 /** The even numbers below 1,000 exist. */

@@ -15,7 +15,7 @@ export const newPath: Effect.Effect<string, never, Scope.Scope> = Effect.map(tem
   join(directory, "store")
 )
 
-/** The same part, whose `close` also releases its directory. */
+/** Opens a store, engine or log, and gives it a `close` that also releases its directory. */
 export const closable = <A, E>(open: Effect.Effect<A, E, Scope.Scope>) =>
   Effect.gen(function* () {
     const scope = yield* Scope.fork(yield* Effect.scope)

@@ -193,7 +193,10 @@ const growing = "INSERT INTO t VALUES (zeroblob(50000))"
 const restarting = "PRAGMA user_version = 0"
 const updating = "UPDATE u SET n = n + 1"
 
-/** A plain SQLite file after `first`. Returns its misfit with the log of that moment: at once, after a checkpoint, and after `later`. */
+/**
+ * Runs `first` on a plain SQLite file, and saves its write-ahead log. Returns `walMisfit` of that log and the file at
+ * three times: at once, after a checkpoint, and after `later`.
+ */
 const misfitsOf = (first: string, later: string) =>
   Effect.gen(function* () {
     const [path, copy] = [yield* newPath, yield* newPath]

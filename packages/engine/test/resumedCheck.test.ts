@@ -114,7 +114,7 @@ test.each(["close", "kill"] as const)(
     expect(runs.slice(1).map(([first]) => first)).toEqual(Array(13).fill("default 1"))
     expect(runs.at(-1)).toContain("write 2")
 
-    // A run that ends before it has repeated a finding keeps it. One that finds the rows intact drops it.
+    // A finding is kept if the run ends before checking it again, and dropped if the rows turn out intact.
     await disk.run(10, end)
     disk.damaged.delete("default 1")
     expect((await disk.run(200, end)).checked.slice(0, 2)).toEqual(["default 1", "write 2"])

@@ -1,4 +1,4 @@
-/** A cause that keeps emptying a store does not move replicas in each cycle, and a store that has recovered is used again. */
+/** A recurring fault that empties a store does not move replicas each time, and a recovered store is used again. */
 import { describe, expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"

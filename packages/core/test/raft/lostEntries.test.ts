@@ -1,4 +1,7 @@
-/** A leader that was elected by peers which lost their logs lacks committed entries. A follower that has them must say so. */
+/**
+ * A leader that was elected by peers with lost logs lacks committed entries. A follower that has those entries must
+ * report the loss.
+ */
 import { expect, test } from "bun:test"
 import { EntryKind, MessageType, makeMessage, RawNode } from "../../src/raft/index.ts"
 

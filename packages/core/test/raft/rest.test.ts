@@ -1,4 +1,7 @@
-/** A quiet node gives up most of its state, and nothing changes for its callers. support/World.ts rests at random moments. */
+/**
+ * An idle node frees most of its state in `rest`, and its callers notice no difference. support/World.ts also calls
+ * `rest` at random moments.
+ */
 import { describe, expect, test } from "bun:test"
 import { bytes, Cluster, change, unbytes } from "./support/Cluster.ts"
 
@@ -11,7 +14,7 @@ const quietCluster = (config = {}): Cluster => {
   c.beat(1)
   return c
 }
-/** The ticks since the last message start again, and a resting leader has no lease. */
+/** Omits the two fields that `rest` changes: it resets the election timer, and drops a leader's lease. */
 const statuses = (c: Cluster) =>
   [...c.peers.values()].map(({ node }) => ({ ...node.status(), lease: undefined, electionElapsed: 0 }))
 const restAll = (c: Cluster): ReadonlyArray<boolean> =>

@@ -567,7 +567,7 @@ test("an append that conflicts with a committed entry is refused and does not ch
   })
   q.run()
   expect(q.node.commit).toBe(3)
-  // It replaces committed entry 3 although the previous entry matches: only a peer that lost data can send this.
+  // The append gives committed entry 3 another term. Only a peer that has lost data can send it.
   expect(
     q.node.step({ ...blank, type: MessageType.append, from: 3, term: 3, index: 3, logTerm: 2, entries: [] })
   ).toBeUndefined()

@@ -184,7 +184,8 @@ describe("the state of a snapshot that was sent", () => {
     sent(p)
     ack(p, 2)
     p.compact()
-    // A second snapshot, at 9. 3 acknowledges index 5, but entry 6 is compacted: 3 still needs the snapshot.
+    // The leader has a second snapshot, at index 9. Peer 3 acknowledges index 5, but entry 6 is compacted, so peer 3
+    // still needs the snapshot.
     expect([p.node.firstIndex, progress(p).state]).toEqual([10, "snapshot"])
     const requests = p.storage.snapshotRequests
     ack(p, 3, 5)

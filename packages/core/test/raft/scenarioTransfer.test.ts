@@ -18,7 +18,7 @@ function transfer(c: Cluster, by: number, to: number): void {
   c.settle()
 }
 
-/** The leader's view after a transfer that is still pending. */
+/** The target of the leader's pending transfer, or 0. */
 function pending(c: Cluster, leader: number): number {
   return c.node(leader).leadTransferee
 }

@@ -7,7 +7,7 @@ import { bytes, regionOf } from "./support/values.ts"
 const peer = metapb.Peer.create({ id: 3, storeId: 2 })
 const region = regionOf(5, "b", "d")
 
-/** FEATURES 1.4: RaftstoreErrToPbError. Each error sets its own member of errorpb.Error and no other. */
+/** As in TinyKV's RaftstoreErrToPbError, each error sets its own member of errorpb.Error and no other. */
 const table: ReadonlyArray<readonly [RegionError, keyof errorpb.Error | undefined, object | undefined]> = [
   [{ _tag: "NotLeader", regionId: 5, leader: peer }, "notLeader", { regionId: 5, leader: peer }],
   [{ _tag: "NotLeader", regionId: 5, leader: undefined }, "notLeader", { regionId: 5, leader: undefined }],

@@ -64,7 +64,7 @@ const requestOf = (command: WriteCommand): raft_cmdpb.Request => {
   }
 }
 
-/** The same request through the generated codec: the slow twin of `encodeWrite`. */
+/** Encodes the request with the generated codec, as a slow reference for `encodeWrite`. */
 const byTheBook = (head: CommandHeader, commands: ReadonlyArray<WriteCommand>): Uint8Array =>
   encode(
     raft_cmdpb.RaftCmdRequest,

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { Link } from "../../src/raftstore/health/Link.ts"
 
-/** The loss that the receiver reports after the phases, which are numbers of probes that arrive and are lost by turns. */
+/** The loss that the receiver reports at the end. `phases` alternates numbers of delivered and of lost probes. */
 const lostPercentAfter = (...phases) => {
   const [sender, receiver] = [new Link(1), new Link(2)]
   let nowMs = 0

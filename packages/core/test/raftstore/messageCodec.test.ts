@@ -70,7 +70,7 @@ describe("invalid raft messages", () => {
   })
 })
 
-/** FEATURES 1.4: IsInitialMsg. */
+/** Corresponds to TinyKV's IsInitialMsg. */
 test("a vote, or a heartbeat with commit 0, may create a peer", () => {
   const of = (type: MessageType, commit = 0): eraftpb.Message => toEraft(makeMessage({ type, to: 1, from: 2, commit }))
   expect(mayCreatePeer(of(MessageType.requestVote, 7))).toBe(true)

@@ -6,7 +6,7 @@ import { Pace } from "../../src/raftstore/health/Pace.ts"
 
 const voters = [1, 2, 3].map((storeId) => metapb.Peer.create({ id: storeId, storeId }))
 
-/** Store 1 has measured `report`, and stores 2 and 3 have told their delays. */
+/** Store 1 has measured `report`, and stores 2 and 3 have announced their delays. */
 const update = (pace, { recentAppendMs = 0, roundTrips = [1, 1], ...report }, delays, nowMs = 0) => {
   const links = roundTrips.map((roundTripMs, i) => metapb.LinkReport.create({ storeId: 2 + i, roundTripMs }))
   for (const [i, delayMs] of delays.entries()) pace.onAnnounced(2 + i, delayMs)

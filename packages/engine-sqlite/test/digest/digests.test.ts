@@ -1,4 +1,4 @@
-/** A lost write is found and stays within its range. noFalseAlarm.test.ts has the other direction. */
+/** A lost write is detected, and affects only its range. noFalseAlarm.test.ts tests healthy files. */
 import { expect, test } from "bun:test"
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"

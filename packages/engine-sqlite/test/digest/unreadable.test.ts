@@ -1,4 +1,7 @@
-/** SQLite reports a failed read like a page that it cannot parse. So a page of zeros that is restored later stands for one. */
+/**
+ * SQLite reports a failed read like a page that it cannot parse. So these tests simulate a failed read by zeroing a
+ * page and restoring it later.
+ */
 import { expect, spyOn, test } from "bun:test"
 import { closeSync, openSync, readFileSync, statSync, writeSync } from "node:fs"
 import { WriteBatch } from "@reefkv/engine"
@@ -45,7 +48,7 @@ const marksIn = (directory: string) =>
   withSql(directory, (db) => db.prepare("SELECT count(*) FROM row_digest WHERE rows < 0").pluck().get())
 const sqliteError = (code: string) => Object.assign(new Error("a failed read"), { code })
 
-/** Makes the leaf that has row `n` unreadable, and returns the function that ends that. */
+/** Makes the leaf that has row `n` unreadable, and returns a function that restores it. */
 const breakPage = (directory: string, n = 450): (() => void) => {
   const file = readFileSync(dataPath(directory))
   const at = file.lastIndexOf(`the first value-${n}-`) & ~(pageBytes - 1)
@@ -127,7 +130,8 @@ test(
       expect(yield* check(engine, { families: ["write"] })).toHaveLength(1)
       restore()
       expect([yield* check(engine), listed(engine)]).toEqual([[], []])
-      // The writer has cached the zeros, which it would not do after a failed read. Another's commit empties its cache.
+      // The writer has cached the zeros, which it would not do after a failed read. A commit on another connection
+      // empties that cache.
       withSql(directory, restartWal)
       yield* reclaimAll(engine)
     })

@@ -1,4 +1,4 @@
-/** The in-memory index of a group: which rows it gives up, what it caches, and how a journal is fitted to it. */
+/** A group's in-memory index: which rows it releases, what it caches, and how replayed changes are adjusted to it. */
 import { expect, test } from "bun:test"
 import { EntryCache } from "../../src/log/EntryCache.ts"
 import { fitChange } from "../../src/log/fitChange.ts"

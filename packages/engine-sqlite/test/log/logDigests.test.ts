@@ -98,7 +98,7 @@ test.each(["closed", "killed"])("no outdated or misplaced page of a %s log goes 
   )
 )
 
-/** Puts back the root page of a table. */
+/** Reverts a table's root page to its content in `before`. */
 const loseWrite = (directory: string, before: Buffer, table: string): void => {
   const root = withSql(directory, (db) =>
     db.prepare("SELECT rootpage FROM sqlite_schema WHERE name = ?").pluck().get(table)
@@ -108,7 +108,7 @@ const loseWrite = (directory: string, before: Buffer, table: string): void => {
   writeFileSync(fileOf(directory), file)
 }
 
-/** The lost write had a new vote of group 1, the end of group 3, and the new group 4. Group 2 is unchanged. */
+/** The lost write stored a new vote of group 1, destroyed group 3 and created group 4. Group 2 is unchanged. */
 const logThatLost = Effect.fnUntraced(function* (table: string) {
   const directory = yield* newPath
   yield* withLog(directory, (log) => log.append([vote(1, 1), vote(2, 1), vote(3, 1)]))

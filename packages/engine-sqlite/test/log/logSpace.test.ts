@@ -26,7 +26,7 @@ const append = (log: SqliteRaftLogHandle, groupId: number, count: number) => {
 const compact = (log: SqliteRaftLogHandle, groupId: number, kept: number) =>
   log.compact([{ groupId, mark: { index: log.group(groupId)!.lastIndex - kept, term: 1 } }])
 
-/** All steps of one second. */
+/** Reclaims space until the log is idle, which stands for one second of a running store. */
 const second = (log: SqliteRaftLogHandle) =>
   Effect.gen(function* () {
     for (let steps = 0; (yield* log.reclaim) === "worked"; steps++) expect(steps).toBeLessThan(100)

@@ -1,6 +1,6 @@
 /**
- * For each kind of damage to each kind of page: a salvage has every row that SQLite still returns, or the right value of its key, and
- * it names every key for which it differs from what was written.
+ * For each kind of damage to each kind of page, a salvage must contain every row that SQLite still returns, or that
+ * key's correct value. It must also report every key whose salvaged state differs from what was written.
  */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
 import * as fs from "node:fs"

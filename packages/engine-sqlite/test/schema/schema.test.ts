@@ -1,4 +1,4 @@
-/** Drizzle's schema is the one description of the tables. `releasedMigrations/` has the SQL with which the releases made theirs. */
+/** Drizzle's schema is the only definition of the tables. `releasedMigrations/` has the SQL that the releases ran. */
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -128,7 +128,7 @@ test("each read of rows searches an index and sorts nothing", () => {
     const plan = explain.all(...Array.from(text.matchAll(/\?/g), () => 1)).map(({ detail }) => detail)
     expect(plan.join(), text).toMatch(/SEARCH (cf|raft)_/)
     expect(plan.join(), text).not.toMatch(/SCAN (cf|raft)_|TEMP B-TREE/)
-    // SQLite would prepare it again at each call.
+    // With a parameter there, SQLite would prepare the statement again at each call.
     expect(text).not.toMatch(/(limit|offset) \?/i)
   }
 })

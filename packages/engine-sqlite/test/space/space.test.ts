@@ -1,4 +1,4 @@
-/** The engine gives disk space back in steps, between which it serves, and after each of which it can crash. */
+/** The engine reclaims disk space in steps. It serves requests between them, and survives a crash after any step. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { copyFileSync, existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
@@ -48,7 +48,7 @@ const filled = (rows: number, { isReleased = false, rowBytes = 100_000 } = {}) =
 const deleteFrom = (engine: SqliteEngineHandle, row: number) =>
   engine.write(new WriteBatch().deleteFrom("default", keyOf(row)), { sync: false })
 
-/** Steps until three in a row are idle. Returns how many have worked. */
+/** Calls `reclaim` until three steps in a row are idle. Returns the number of steps that did work. */
 const settle = (engine: SqliteEngineHandle, between: Effect.Effect<unknown, unknown, never> = Effect.void) =>
   Effect.gen(function* () {
     let worked = 0

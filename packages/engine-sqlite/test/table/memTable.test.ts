@@ -1,4 +1,4 @@
-/** A table in memory against a sorted array, and the reuse of its memory. */
+/** Compares a memtable with a sorted array, and tests the reuse of its memory. */
 import { expect, test } from "bun:test"
 import { existsSync, truncateSync } from "node:fs"
 import { join } from "node:path"

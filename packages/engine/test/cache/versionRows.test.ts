@@ -74,7 +74,7 @@ test("the count of bytes stays exact, so that the cache neither outgrows its lim
           for (const { key, value } of rows) bytes += 120 + key.length + value.length
         }
         expect(cache.bytes).toBe(bytes)
-        // A new key is added after room was made.
+        // The cache evicts before it adds a key, so it can exceed the limit by that key.
         expect(bytes).toBeLessThan(bytesMax + 600)
       }
     }),

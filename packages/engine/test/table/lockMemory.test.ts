@@ -1,4 +1,4 @@
-/** Locks that end in the memtable of their write do not reach the files. */
+/** A lock that is written and deleted in the same memtable never reaches the files. */
 import { expect, test } from "bun:test"
 import fc from "fast-check"
 import { WriteBatch } from "../../src/index.ts"

@@ -1,4 +1,4 @@
-/** The memtable stack with a flush that the test ends, and with room for writes that the test decides. */
+/** The memtable stack. The test decides when a flush ends, and whether there is room for writes. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
 import { EngineError, WriteBatch } from "../../src/index.ts"

@@ -74,7 +74,7 @@ describe("balance-leader", () => {
     const world = new DecisionWorld().stores(1, 2, 3)
     for (let n = 0; n < 6; n++) world.region({ stores: [1, 2] })
     for (let n = 0; n < 4; n++) world.region({ stores: [2, 3] })
-    // Store 1 leads most, but store 3 holds none of its regions; store 2 leads as many as it may give away.
+    // Store 1 leads most, but store 3 holds none of its regions; store 2 also has leaders to give away.
     world.store(2, {})
     expect(words(balanceLeader(world.view))).toEqual(["transfer leader from store 1 to store 2"])
     const pending = new DecisionWorld().stores(1, 2, 3)

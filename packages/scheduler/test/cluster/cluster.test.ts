@@ -429,7 +429,7 @@ describe("configuration", () => {
         )
         yield* first.service.updateConfig({ patrolBatch: 9 })
         yield* first.stop
-        // Options of the start change with the next start. Those changed with updateConfig stay.
+        // Startup options are replaced at each start. Settings changed with updateConfig persist.
         const { service } = yield* startScheduler(disk, { ...quiet, leaderScheduleLimit: 8 })
         const config = yield* service.config
         expect([config.maxReplicas, config.patrolBatch, config.leaderScheduleLimit]).toEqual([5, 9, 8])

@@ -1,4 +1,4 @@
-/** The cluster moves its safe point by itself: when, how far, and who else may. */
+/** The cluster advances its safe point by itself: when, how far, and which clients may advance it too. */
 import { expect, test } from "bun:test"
 import { Engine } from "@reefkv/engine"
 import { MemoryEngine } from "@reefkv/engine-memory"
@@ -34,18 +34,18 @@ const inCluster = (body) =>
           yield* TestClock.setTime(beganMs + minutes * minute)
           scope = yield* Scope.make()
           cluster.service = yield* Scope.provide(makeScheduler({ config: { haltScheduling: true, ...config } }), scope)
-          // The time of the timestamps follows the clock with the first one.
+          // The first timestamp brings the scheduler's time up to the clock.
           yield* cluster.service.tso(1)
           return cluster.service
         }),
-        /** Returns the orders. */
+        /** Sends a store's report, and returns the scheduler's GC orders. */
         report: ({ safeTs = at(cluster.minutes), storeId = cluster.storeId, uses = [] } = {}) =>
           cluster.service.reportResolvedTs(storeId, safeTs, {
             ranges: [{ startKey: EMPTY, endKey: EMPTY, resolvedTs: safeTs, safeTs }],
             uses,
             intervalMs: 1_000
           }),
-        /** In minutes since the founding, after a report. */
+        /** Sends a report, and returns the safe point in minutes since the cluster was created. */
         safePoint: (report) =>
           Effect.map(Effect.andThen(cluster.report(report), cluster.service.gcSafePoint), (ts) =>
             ts === 0n ? "none" : Math.round((physicalMsOf(ts) - beganMs) / minute)
@@ -224,7 +224,7 @@ test("ranges that are not in order are refused", () =>
 test("property: the lowest timestamp of ranges is that of the key whose highest report is the lowest", () => {
   const keys = 8
   const keyOf = (i) => (i === 0 || i === keys ? EMPTY : Uint8Array.of(i))
-  // For each key its timestamp, or none. Equal neighbours are one range, or with 1 and 2 several.
+  // A timestamp for each key, or 0 for none. Adjacent keys with equal timestamps above 2 form one range.
   const report = fc.array(fc.integer({ min: 0, max: 5 }), { minLength: keys, maxLength: keys })
   fc.assert(
     fc.property(fc.array(report, { maxLength: 8 }), (reports) => {

@@ -41,7 +41,7 @@ test.each([
 ])("%s changes the txn safe point and its etcd key with one write", (_, raise) =>
   onEngine(function* ({ engine, start, writes }) {
     const service = yield* start
-    // The first move of a client also records that it is in charge.
+    // The first update by a client also records that a client controls the safe point.
     yield* service.updateGcSafePoint(1n)
     const before = writes()
     yield* raise(service)

@@ -7,7 +7,7 @@ import { findStoreFaults } from "../../src/problems/storeFaults.ts"
 
 const floors = { slowDiskMs: 50, slowNetworkMs: 100 }
 
-/** `own`: changes of the reports by id. `link(from, to)`: changes of what `from` sees of `to`. */
+/** `own` overrides fields of the reports, by id. `link(from, to)` overrides what `from` reports about `to`. */
 const subjectsOf = (count, own = {}, link = (_from, _to) => undefined) => {
   const ids = Array.from({ length: count }, (_, at) => at + 1)
   return ids.map((id) => {
@@ -78,7 +78,7 @@ describe("over time", () => {
   const start = () => {
     const verdict = new Verdict()
     let nowMs = 0
-    /** Returns the kinds that subject 1 had meanwhile. */
+    /** Runs for `ms`, and returns the kinds of fault that subject 1 had in that time. */
     const run = (ms, subjects) => {
       const kinds = new Set()
       for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 500) {

@@ -29,7 +29,7 @@ const cluster = Effect.fnUntraced(function* (disk = new MemoryDisk()) {
   yield* service.allocId(10)
   const peers = [makePeer(3, 1), makePeer(6, 4), makePeer(7, 5)]
   yield* service.regionHeartbeat(heartbeatOf(makeRegion(region.id, "", "", { confVer: 3, peers })))
-  /** These stores send heartbeats for so many seconds. */
+  /** The stores in `storeIds` send heartbeats for `seconds` seconds. */
   const beat = Effect.fnUntraced(function* (seconds, storeIds) {
     for (let second = 0; second < seconds; second++) {
       yield* TestClock.adjust(1_000)
@@ -187,7 +187,7 @@ test("a store whose old address refuses connections registers at a new one at on
     })
   ))
 
-/** Store `id` is that of the node `n<id>`. `wiped` registers the store of the same node with an empty directory. */
+/** Store `id` belongs to the node `n<id>`. `wiped` registers that node's store again with an empty directory. */
 const nodes = Effect.fnUntraced(function* () {
   const { beat, service } = yield* cluster()
   for (const id of ids) yield* service.putStore(makeStore(id, { run: runOf(), nodeAddress: `n${id}` }))

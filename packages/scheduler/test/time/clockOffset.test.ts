@@ -1,4 +1,4 @@
-/** The rule for clocks of docs/guide/expiry.md, for the time of timestamps. */
+/** The time in timestamps follows the rule for wrong clocks in docs/guide/expiry.md. */
 import { expect, test } from "bun:test"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp } from "@reefkv/wire"

@@ -1,4 +1,4 @@
-/** Differences of timestamps, and of a store's time, are elapsed time, whatever restarts and clocks do. */
+/** Timestamps and a store's time advance by the elapsed time, regardless of restarts and clock changes. */
 import { describe, expect, test } from "bun:test"
 import { Engine } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"

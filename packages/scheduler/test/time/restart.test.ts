@@ -1,4 +1,4 @@
-/** The time of timestamps over a crash and a raise. */
+/** How the time in timestamps behaves after a crash, and after it was raised. */
 import { expect, test } from "bun:test"
 import { Engine } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"

@@ -167,7 +167,7 @@ describe("repair", () => {
           const { cluster, events, region, service } = yield* makeWorld(4, { schedulers: [] })
           yield* cluster.settle(3_000)
           const leaving = [1, 101, 102, 103].find((id) => !cluster.storesOf(region.id).includes(id))!
-          // The leader does not receive the first step. Or it does, and the new replica waits for its snapshot.
+          // With `deaf`, the leader does not receive the first step. Otherwise the new replica waits for its snapshot.
           cluster.deaf = deaf
           cluster.snapshotPasses = 1
           yield* service.addOperator({ kind: "add-peer", regionId: region.id, storeId: leaving })

@@ -8,7 +8,7 @@ import { makeRng, type Rng } from "./random.ts"
 
 const tickMs = 100
 const latencyMaxMs = 3
-/** Between two writes. Without writes the followers get only heartbeats. */
+/** The interval between writes. Without writes the followers get only heartbeats. */
 const writesMs = { busy: 20, idle: Number.POSITIVE_INFINITY } as const
 
 export interface KillOptions {

@@ -508,11 +508,11 @@ export class World {
   }
 }
 
-/** What a rest must not change. */
+/** The state that `node.rest()` must not change. */
 const seenOf = (node: RawNode) => {
   const { commit, confState, firstIndex, lastIndex, lastTerm, leaderId, readsElsewhere, role, term, vote } = node
   const { progress, randomizedElectionTicks } = node.status()
-  // The order of members has no meaning, and a resumed peer lists them in another one.
+  // Sorted, because a resumed peer lists the members in a different order, which does not matter.
   const members = [...progress]
     .sort(([a], [b]) => a - b)
     .map(([id, { isLearner, match, next, state }]) => ({ id, isLearner, match, next, state }))

@@ -1,4 +1,4 @@
-/** A small seeded generator (mulberry32), so that a failing run is one integer. */
+/** A small seeded generator (mulberry32), so that one integer reproduces a failing run. */
 export interface Rng {
   /** Uniform in [0, 1). */
   readonly next: () => number

@@ -132,7 +132,7 @@ test("only the store's loop can change the records", () =>
     })
   ))
 
-/** 5.2: a snapshot that overlaps another region is rejected with a reason, also if that region is still being received. */
+/** A snapshot that overlaps another region is rejected with a reason, also if that region is still being received. */
 describe("a snapshot overlaps", () => {
   const child = regionOf(8, "m", "t", [1], { version: 2 })
   test("a parent that has not applied its split yet: rejected", () => {

@@ -1,4 +1,4 @@
-/** The engine's snapshot that a region's snapshot is read from is released, however the stream ends. */
+/** Generating a region snapshot releases its engine snapshot, however the stream ends. */
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"

@@ -1,4 +1,4 @@
-/** A snapshot's whole way: made from one engine, staged in another, put in place; and what breaks on the way. */
+/** A snapshot is generated from one engine, then staged and applied in another, with failures along the way. */
 import { describe, expect, test } from "bun:test"
 import { type EngineService, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
@@ -267,7 +267,7 @@ describe("crashes", () => {
           const state = readRegionState(engine.latest, 7)
           seen.add(state?.kind ?? "none")
           if (state?.kind === "Applying") {
-            // What a start does for such a region: it must find everything it needs.
+            // Resume as a starting store does. Everything that it needs must be on disk.
             const staged = readStaged(engine.latest, 7)
             if (staged === undefined) throw new Error(`applying without a staged snapshot after ${keepWrites} writes`)
             yield* applySnapshot(engine, staged, { alsoClear: [] })
@@ -276,7 +276,7 @@ describe("crashes", () => {
             expect(dump(engine)).toEqual(whole.expected)
             expect(readApplyState(engine.latest, 7)?.appliedIndex).toBe(40)
           } else {
-            // Leftovers that a start drops.
+            // A starting store drops these leftovers.
             for (const id of stagedRegionIds(engine.latest)) yield* dropStaged(engine, id)
             expect(dump(engine)).toEqual([])
           }

@@ -1,4 +1,6 @@
-/** 5.2: a large peer is destroyed in steps, each of which survives a crash: the tombstone first, then the data, then the log. */
+/**
+ * A large peer is destroyed in steps, each of which survives a crash: the tombstone first, then the data, then the log.
+ */
 
 import { expect, test } from "bun:test"
 import type { EngineService } from "@reefkv/engine"
@@ -11,7 +13,7 @@ import { tombstoneFor } from "../support/messages.ts"
 import { localScheduler, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 
-/** Twelve of these are more than is deleted in the batch of the tombstone. */
+/** Twelve such values are too large to be deleted in the batch that writes the tombstone. */
 const value = "x".repeat(Math.ceil(inlineDeleteBytesMax / 8))
 const entriesOf = (engine: EngineService): number => {
   let count = 0

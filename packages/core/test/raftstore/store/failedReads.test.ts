@@ -76,7 +76,7 @@ test("the first report does not wait for the checks of all other replicas", () =
       isBroken = true
       for (const regionId of store.state.peers.keys()) store.router.onDamage(unreadable(), regionId)
       yield* store.until("a page is reported", () => reportsOf(store).length > 0, 10_000)
-      // The other replicas have had their turns too, so their leaders could hand over.
+      // The other replicas were checked too, so those that lead could transfer their leadership.
       const failures = [...store.state.rechecks.values()].map((recheck) => recheck.failures)
       expect(failures).toHaveLength(41)
       expect(Math.min(...failures)).toBeWithin(1, failedChecksMax - 2)

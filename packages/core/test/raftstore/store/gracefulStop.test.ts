@@ -31,7 +31,7 @@ test("a stop waits for a write that arrived before it rejects requests, also if 
         raftLog: (real) => ({ ...real, append: (groups) => log.pass(real.append(groups)) }),
         engine: (real) => ({ ...real, write: (batch, options) => engine.pass(real.write(batch, options)) })
       })
-      // What the start has left to apply is applied before this is answered.
+      // Once this write is answered, all entries from the start have been applied.
       expect(yield* store.write("k")).toBe("Written")
       const region = store.region("k")
       const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }

@@ -9,7 +9,10 @@ import { bytes, regionOf } from "../support/values.ts"
 const config = { electionTicks: 10, raftTickMs: 100 }
 const region = { ...regionOf(7, "", ""), peers: [1, 2, 3].map((id) => ({ id, storeId: id, role: 0 })) }
 
-/** Returns when the round ends. The other stores were last heard at its start, and `reporters` have sent the same hash. */
+/**
+ * Returns the time at which the round ends. The other stores have been silent since its start, and `reporters` have
+ * sent the same hash.
+ */
 const endMsOf = ({ isPeriodic = false, method = hashMethod, reporters = [1] }) => {
   const round = new HashRound(region, 9, isPeriodic, 0)
   for (const id of reporters) round.add(id, bytes("hash"))

@@ -1,4 +1,7 @@
-/** Writes that a store holds for a round are neither in its mailbox nor with a peer. `unit/gathering.test.ts` has the rules. */
+/**
+ * A write that a store holds back for a round is neither in the mailbox nor in a peer's queue. `unit/gathering.test.ts`
+ * tests when writes are held.
+ */
 import { expect, test } from "bun:test"
 import { eraftpb, raft_serverpb } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"

@@ -1,6 +1,6 @@
 /**
- * A crash while a snapshot is applied, of a region that has become smaller: the next start applies the snapshot, and deletes the
- * data that is now outside of the region too.
+ * A store crashes while it applies the snapshot of a region that has shrunk. The next start applies the snapshot, and
+ * deletes the data that is now outside of the region too.
  */
 import { expect, test } from "bun:test"
 import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"

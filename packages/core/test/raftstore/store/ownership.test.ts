@@ -9,7 +9,7 @@ import { put, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 import { bytes } from "../support/values.ts"
 
-/** What every fiber may change, and what is not state of the store: the services and the loop's fiber. */
+/** Left out of the comparison: fields that any fiber may change, the services, and the loop's fiber. */
 const left = { mailbox: 0, openWrites: 0, counters: 0, attached: 0, clock: 0, loop: 0 }
 const whole = { depth: Number.POSITIVE_INFINITY, maxArrayLength: null, maxStringLength: null }
 const textOf = (store: StoreState): string =>

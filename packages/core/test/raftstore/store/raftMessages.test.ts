@@ -94,7 +94,7 @@ test("5.2 a vote request to a removed peer is rejected with the position of the 
         })
       const refusal = { to: asker.id, from: removed.id, reject: true, commit: 17, priority: 6 }
       expect(yield* answersTo(9)).toMatchObject([{ ...refusal, msgType: MsgRequestVoteResponse, term: 9 }])
-      // A pre-vote asks about the term after the asker's own.
+      // A pre-vote request carries the sender's term plus one.
       expect(yield* answersTo(9, MsgRequestPreVote)).toMatchObject([
         { ...refusal, msgType: MsgRequestPreVoteResponse, term: 8 }
       ])

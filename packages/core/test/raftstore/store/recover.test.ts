@@ -1,4 +1,4 @@
-/** A region that has lost its quorum for good is recovered from one replica; a region without any is made anew. */
+/** A region that has permanently lost its quorum is recovered from one replica, or recreated if it has none. */
 import { expect, test } from "bun:test"
 import { EngineError, type RaftLogService } from "@reefkv/engine"
 import { MemoryDisk } from "@reefkv/engine-memory"
@@ -75,7 +75,7 @@ test("entries that the survivor does not know to be committed are kept; then it 
   )
 })
 
-/** The log of a disk that damages entries with this text, so that no peer can decode them. */
+/** The log below corrupts entries that contain this text, so that no peer can decode them. */
 const unreadable = "damaged entry"
 const damaging = (log: RaftLogService): RaftLogService => ({
   ...log,

@@ -1,4 +1,4 @@
-/** What a store answers to requests for other regions, peers and epochs, and to splits at keys where none can be. */
+/** How a store answers requests for other regions, peers and epochs, and splits at invalid keys. */
 import { describe, expect, test } from "bun:test"
 import { appendTimestamp, encodeMemcomparable, epochOf, eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -31,7 +31,7 @@ test("rejects an unknown region, another store's peer, another peer id, a missin
     })
   ))
 
-/** Which number of the epoch each command depends on; any difference is refused, older or newer. */
+/** Which counter of the epoch each command depends on; any difference is refused, older or newer. */
 describe("CheckRegionEpoch", () => {
   type Ask = (store: OneStore, header: Partial<RequestHeader>) => Effect.Effect<string>
   const read =

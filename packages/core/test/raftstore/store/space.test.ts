@@ -1,4 +1,4 @@
-/** What a store does for its disk: a full one accepts deletes, and short logs of large entries are truncated. */
+/** Disk space: a store with a full disk accepts deletes, and short logs of large entries are truncated. */
 import { expect, test } from "bun:test"
 import { MemoryDisk } from "@reefkv/engine-memory"
 import { Effect, type Scope } from "effect"

@@ -1,4 +1,4 @@
-/** A split while the scheduler takes its time over the new ids (5.1): one answer, whatever happens to the region meanwhile. */
+/** A split that waits for ids from the scheduler is answered once, whatever happens to the region meanwhile. */
 import { describe, expect, test } from "bun:test"
 import type { pdpb } from "@reefkv/wire"
 import { Deferred, Effect, type Scope } from "effect"
@@ -14,7 +14,7 @@ type Ids = ReadonlyArray<pdpb.SplitID>
 const splitAt = (key: string): AdminRequest["command"] => ({ type: "split", splitKeys: [bytes(key)] })
 const unavailable: SchedulerError = { _tag: "SchedulerError", reason: "unavailable", message: "away" }
 
-/** Replaces the answers to questions for ids. */
+/** Changes the scheduler's responses to `askBatchSplit`. */
 const answering =
   (change: (ids: Effect.Effect<Ids, SchedulerError>) => Effect.Effect<Ids, SchedulerError>) =>
   (client: SchedulerClientService): SchedulerClientService => ({
@@ -28,7 +28,7 @@ interface Asked {
   readonly answers: ReadonlyArray<AdminDone | RegionError>
   readonly releaseIds: () => void
 }
-/** Requests a split at "m", whose ids are on their way until `releaseIds`; afterwards exactly one answer must have come. */
+/** Requests a split at "m", and delays its ids until `releaseIds`. Expects exactly one answer at the end. */
 const asked = (
   then: (at: Asked) => Effect.Effect<void, never, Scope.Scope>,
   { deadlineInMs = 60_000, change = (ids) => ids }: { deadlineInMs?: number; change?: (ids: Ids) => Ids } = {}

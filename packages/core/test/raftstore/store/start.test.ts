@@ -1,4 +1,4 @@
-/** A store that starts while the scheduler is away. */
+/** A store that starts while the scheduler is unreachable. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
 import type { SchedulerError } from "../../../src/raftstore/contract/SchedulerClient.ts"

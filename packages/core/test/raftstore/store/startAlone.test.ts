@@ -14,7 +14,7 @@ const markOn = (disk) => readMark(makeMemoryRaftLog({ disk: disk.fork() }))
 const endOf = (store) =>
   Effect.map(answerOf(Effect.exit(store.stopped)), (exit) => Exit.isFailure(exit) && Cause.squash(exit.cause).message)
 
-/** The store has run and stopped, and the scheduler is away. `copy` lacks the store's last write. */
+/** The store has run and stopped, and the scheduler is unreachable. `copy` lacks the store's last write. */
 const afterStop = (name, body) =>
   test(name, () =>
     Effect.gen(function* () {
@@ -64,7 +64,7 @@ afterStop(
   }
 )
 
-/** The scheduler answers so many calls, and is away from then on. */
+/** The scheduler answers the first `calls` calls, and is unreachable afterwards. */
 const diesAfter = (calls, cluster, link) => {
   let left = calls
   const counted = (effect) =>

@@ -20,7 +20,7 @@ test("a leader that halts and then leads again applies no entry while its observ
     Effect.gen(function* () {
       const { a, b, held, hold, release } = yield* startThreeStores()
       const { id: regionId, regionEpoch: epoch } = a.region("k")
-      // The change feed reads the rows of the written keys for as long as its region leads.
+      // The change feed reads the rows of the written keys as long as the local peer is the leader.
       let isLeader = false
       const leadsAtApply: Array<boolean> = []
       a.router.observe({

@@ -55,7 +55,7 @@ export interface OneStoreOptions {
   readonly seed?: number
   readonly address?: string
   readonly aloneAfterMs?: number
-  /** Called in the moment of each event. */
+  /** Called synchronously for each event. */
   readonly onEvent?: (event: StoreEvent, engine: EngineService) => void
   /** Replace parts of the services, so that they fail, wait, or are watched. */
   readonly engine?: (engine: EngineService) => EngineService
@@ -73,7 +73,7 @@ export interface OneStore {
   readonly events: ReadonlyArray<StoreEvent>
   /** Raft messages for other stores, which never arrive. */
   readonly sent: ReadonlyArray<raft_serverpb.RaftMessage>
-  /** Ends when the store's loop ends; fails when the disk made it end. */
+  /** Completes when the store's loop ends. Fails if a disk error ended the loop. */
   readonly stopped: Effect.Effect<void, EngineError>
   /** Ends when all accepted requests are answered; `stop` follows, as in a process that gets SIGTERM. */
   readonly prepareStop: Effect.Effect<void>
@@ -82,7 +82,7 @@ export interface OneStore {
   /** Moves the clock, one tick at a time, until the condition holds; fails after `boundMs`. */
   until(what: string, holds: () => boolean, boundMs?: number): Effect.Effect<void>
   forMs(ms: number): Effect.Effect<void>
-  /** On the clock that deadlines are read from. */
+  /** The time on the clock that deadlines use. */
   nowMs(): number
   /** The region that holds the key, as it is now. */
   region(key: string): metapb.Region
@@ -95,7 +95,7 @@ export interface OneStore {
   ): Effect.Effect<AdminDone | RegionError>
 }
 
-/** The answer, however long it takes; the clock moves meanwhile. */
+/** Advances the clock until the request is answered. */
 export const answerOf = <A>(request: Effect.Effect<A>): Effect.Effect<A> =>
   Effect.gen(function* () {
     const waiting = yield* Effect.forkChild(request, { startImmediately: true })

@@ -1,4 +1,4 @@
-/** 5.3: bootstrap may die between any two of its steps, before or after each, and is finished by the next start. */
+/** A bootstrap may crash before or after any of its steps. The next start finishes it. */
 import { describe, expect, test } from "bun:test"
 import { type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
@@ -16,7 +16,7 @@ import {
 import { localScheduler } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 
-/** Kills the process at its n-th step outside of itself. */
+/** Simulates a crash at the n-th disk write or call to the scheduler. */
 class Fuse {
   steps = 0
   private readonly at: number
@@ -70,7 +70,7 @@ const start = (host: Host, client: SchedulerClientService, fuse: Fuse) =>
   })
 
 const anyKey = new Uint8Array([1])
-/** Number of steps of a start that nothing disturbs. */
+/** The number of steps in a start without a crash. */
 const stepsOfStart = 9
 
 describe("5.3 bootstrap", () => {
@@ -88,14 +88,14 @@ describe("5.3 bootstrap", () => {
             const first = readStoreIdent(host.engine.latest)
             const { ident } = yield* start(host, scheduler, safe())
             const [region] = readAllRegionStates(host.engine.latest).map((state) => state.region)
-            // An id that was written is kept; one that was not is burnt.
+            // An id that was written is kept. One that was not written is never used.
             if (first !== undefined) expect(ident).toEqual(first)
             expect(region?.peers.map(({ storeId }) => storeId)).toEqual([ident.storeId])
             expect((yield* scheduler.getRegion(anyKey))?.region.id).toBe(region!.id)
             expect(readAllRegionStates(host.engine.latest)).toHaveLength(1)
             expect(readApplyState(host.engine.latest, region!.id)).toEqual(initialApplyState)
             expect(readPrepareBootstrap(host.engine.latest)).toBeUndefined()
-            // And once done it is done.
+            // A later start does not bootstrap again.
             expect((yield* start(host, scheduler, safe())).region).toBeUndefined()
           })
         ))

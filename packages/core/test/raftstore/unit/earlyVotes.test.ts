@@ -1,4 +1,4 @@
-/** 5.1: vote requests to a region that this store has not created yet. */
+/** Vote requests to a region that this store has not created yet. */
 import { describe, expect, test } from "bun:test"
 import { raft_serverpb } from "@reefkv/wire"
 import { EarlyVotes, earlyVoteAgeMs, earlyVotesMax } from "../../../src/raftstore/state/earlyVotes.ts"

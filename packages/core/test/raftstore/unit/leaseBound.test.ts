@@ -1,4 +1,4 @@
-/** 5.2: a lease ends before a peer that received the leader's heartbeat can vote for another one. */
+/** A lease ends before a peer that received the leader's heartbeat can vote for another one. */
 import { describe, expect, test } from "bun:test"
 import { defaultStoreConfig, leaseBoundMs, validateStoreConfig } from "../../../src/raftstore/contract/StoreConfig.ts"
 

@@ -1,4 +1,4 @@
-/** 5.3: the mailbox is bounded and blocks no caller, and the loop takes many messages in one turn. */
+/** The mailbox is bounded and blocks no caller, and the loop takes many messages in one turn. */
 import { describe, expect, test } from "bun:test"
 import { Effect } from "effect"
 import { Mailbox } from "../../../src/raftstore/state/Mailbox.ts"

@@ -178,7 +178,7 @@ describe("transactional keys", () => {
   test("a boundary that falls onto the region's start is not taken", () =>
     runTest(
       Effect.gen(function* () {
-        // As above, but the region begins exactly at the hot key, and the version that fills the piece is its own.
+        // As above, but the region begins exactly at the hot key, and a version of that key fills the piece.
         const start = encodeMemcomparable(bytes("hot"))
         const data: Data = Array.from({ length: 30 }, (_, i) => ["write" as const, versioned("hot", 1000 - i), 83])
         const result = yield* check(data, { range: { start, end: new Uint8Array(0) } })
@@ -248,7 +248,7 @@ for (const mode of ["raw", "txn"] as const) {
             expect(compareBytes(cut, i === 0 ? range.start : cuts[i - 1]!)).toBeGreaterThan(0)
             expect(keyInRange(cut, range.start, range.end)).toBe(true)
           }
-          // The naive twin: sort entries into pieces by plain comparison.
+          // A naive model: sort entries into pieces by plain comparison.
           const pieceOf = (key: Uint8Array): number => cuts.filter((cut) => compareBytes(cut, key) <= 0).length
           const userKeys = new Map<string, number>()
           const pieces: Array<Array<Data[number]>> = [[], ...cuts.map(() => [])]
@@ -258,7 +258,7 @@ for (const mode of ["raw", "txn"] as const) {
             expect(userKeys.get(user) ?? pieceOf(entry[1])).toBe(pieceOf(entry[1]))
             userKeys.set(user, pieceOf(entry[1]))
           }
-          // Every piece but the last holds at least the split size, and no more than its last user key over it.
+          // Every piece but the last reaches the split size, and exceeds it by at most its last user key.
           for (const piece of pieces.slice(0, -1)) {
             const total = piece.reduce((sum, entry) => sum + sizeOf(entry), 0)
             const lastUser = Buffer.from(userKeyOf(piece[piece.length - 1]![1])).toString("hex")
@@ -268,7 +268,7 @@ for (const mode of ["raw", "txn"] as const) {
             expect(total - lastTotal).toBeLessThan(200)
           }
           if (result.bytes <= 300) expect(cuts).toEqual([])
-          // It gives up only when one user key leaves nothing to cut at.
+          // An oversized region stays whole only if every possible cut would divide a user key.
           else if (cuts.length === 0) {
             let before = 0
             const first = entries.findIndex((entry, i) => {
