@@ -78,7 +78,7 @@ export interface CommitLimit {
 export interface KvTransaction extends KvSnapshot {
   /** The isolation with which the transaction runs. */
   readonly isolation?: Isolation
-  /** Aborted if the time is over or the client is closed while the function runs. Its reason is the error of the call. */
+  /** Aborted on timeout, or if the client is closed while the function runs. Its reason is the error of the call. */
   readonly signal: AbortSignal
   /** Announces a large write, so that the default time limit grows. A `timeoutMs` of the call or of the client stays as it is. */
   allowTimeFor(keys: number, bytes: number): void

@@ -223,8 +223,8 @@ export class WriteQueue {
   }
 
   /**
-   * Resolves with false if the time is over. The default timeout counts only behind a write that has stalled. Many
-   * writes of one key may take longer than that together, but they must not each wait anew for a dead cluster.
+   * Resolves with false on timeout. The default timeout counts only behind a write that has stalled. Many writes of one
+   * key may take longer than that together, but they must not each wait anew for a dead cluster.
    */
   private waitUntilReady(position: QueuePosition, waitMsMax: number | undefined): Promise<boolean> {
     const endMs = this.clock.nowMs() + this.timeoutMs

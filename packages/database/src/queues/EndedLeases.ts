@@ -10,7 +10,7 @@ import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
 import { QueueRows, type Stored } from "./QueueRows.ts"
 
 const intervalMs = 1_000
-/** One look reads at most so many keys, and moves at most about so many messages. */
+/** The maximum number of keys that one scan reads, and the approximate maximum of messages that it moves. */
 const keysMax = 4_096
 const movedMax = 256
 

@@ -39,7 +39,10 @@ import { Promoter, type PromoterOptions } from "./Promoter.ts"
 import { moveToLanes, Promotions, type TakeRows } from "./Promotions.ts"
 import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
 
-/** So many messages are taken, and so many deleted, in one transaction. With usual names its keys are few enough to commit in one round. */
+/**
+ * The maximum number of messages that one transaction takes, and also that it deletes. With names of usual length, the
+ * transaction is small enough to commit in one round.
+ */
 export const messagesAtOnce = 32
 /** The most messages that a consumer jumps over after a conflict. */
 const jumpMax = 768

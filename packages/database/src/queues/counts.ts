@@ -32,7 +32,10 @@ export interface QueueCounts {
   readonly dead: number
 }
 
-/** Older packages do not store their longest lease. So many messages are always read, which finds their jobs in most queues. */
+/**
+ * Older packages do not store their longest lease. This many messages are always read, which finds their jobs in most
+ * queues.
+ */
 const firstRows = 256
 
 /** `stored` is the value of `longestLeaseKey`. */

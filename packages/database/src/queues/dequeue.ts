@@ -22,9 +22,12 @@ import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
 import type { Promoter } from "./Promoter.ts"
 import { joinsGroup, type QueueRows, type Stored } from "./QueueRows.ts"
 
-/** One take moves the heads over at most about so many messages that it cannot take: those of a newer program, and unmoved ones. */
+/**
+ * One take moves the heads over at most about this many messages that it cannot take: those of a newer program, and
+ * unmoved ones.
+ */
 const newerRowsMax = 4_096
-/** A scan of the plain lane reads so many further rows for the next takes. */
+/** A scan of the plain lane reads this many further rows for the next takes. */
 const aheadRows = 16
 const straysMax = 128
 /** A move into a lane writes its front. While one is under way, takes let the front lag, so that the move seldom has to run again. */

@@ -16,7 +16,7 @@ import type { Absence } from "./ReadSet.ts"
 import type { Counted, PeekedKeys, SnapshotReads } from "./SnapshotReads.ts"
 import type { BufferView } from "./WriteBuffer.ts"
 
-/** The property under which a snapshot has them. */
+/** The property that holds a snapshot's DirectReads. */
 export const directReads = Symbol("directReads")
 export interface HasDirectReads {
   readonly [directReads]?: DirectReads | undefined

@@ -37,7 +37,7 @@ const spareMs = 700
 
 /** Each list is in key order. */
 export interface RerunKeys {
-  /** Where the last runs have lost. There are at most `smallRerunKeysMax`. */
+  /** The keys on which earlier attempts conflicted. There are at most `smallRerunKeysMax`. */
   readonly lost: ReadonlyArray<Uint8Array>
   /** What the last two runs have both written. It is empty while a lock on the lost keys may be enough. */
   readonly repeated: ReadonlyArray<Uint8Array>

@@ -64,7 +64,7 @@ export class Reruns {
     this.needsLocks ||= isOtherClient || rerunLock !== undefined || call.nesting.isInner || this.repeated.length > 0
   }
 
-  /** Waits until the function can run again. Fails with `conflict` if the time is over before. */
+  /** Waits until the function can run again. Fails with `conflict` if the call times out first. */
   next(open: OpenTransaction, conflict: KvError): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { call, parts } = this

@@ -59,7 +59,7 @@ export interface CommitLimit {
 /** Reads see the writes of the transaction itself. All methods fail after its end. */
 export interface Transaction extends Snapshot {
   readonly isolation?: Isolation
-  /** Aborted if the time is over or the client is closed while the body runs. Its reason is the error of the call. */
+  /** Aborted on timeout, or if the client is closed while the body runs. Its reason is the error of the call. */
   readonly signal: AbortSignal
   /** Announces a large write, so that the default time limit grows. A `timeoutMs` of the call or of the client stays as it is. */
   readonly allowTimeFor: (keys: number, bytes: number) => void
