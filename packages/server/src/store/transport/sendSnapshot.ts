@@ -2,9 +2,9 @@
  * Sends one snapshot to another store, on a /tikvpb.Tikv/Snapshot stream with a connection of its own, so that it does
  * not delay heartbeats.
  *
- * The raft message is sent first, then the chunks in order, at the pace of the link (PacedWriter.ts). The receiver replies
- * once it has checked the whole snapshot, or earlier if it rejects it, which stops the sender. The call has no deadline
- * and the connection no keepalive, because only the lack of progress may end a transfer.
+ * The Raft message is sent first, then the chunks in order, at the pace of the link (SnapshotPacer.ts). The receiver
+ * replies once it has checked the whole snapshot, or earlier if it rejects it, which stops the sender. The call has no
+ * deadline and the connection no keepalive, because only the lack of progress may end a transfer.
  *
  * If the sender cancels, a receiver on Bun may see a normal end of the stream. So a snapshot is complete only if its
  * end chunk has arrived. Source: tikv `src/server/snap.rs`.
@@ -17,8 +17,8 @@ import { type ClusterId, EMPTY, type raft_serverpb } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Latch, type Scope, Stream } from "effect"
 import { parseAddress } from "../../port/OnePort.ts"
 import { clusterHeaders } from "./clusterHeader.ts"
-import { PacedWriter } from "./PacedWriter.ts"
 import { sealedSnapshot, sealHeaders } from "./raftSeal.ts"
+import { SnapshotPacer } from "./SnapshotPacer.ts"
 
 const reasonOf = (code: number): TransportError["reason"] => {
   switch (code) {
@@ -101,7 +101,7 @@ export const sendSnapshotTo = Effect.fnUntraced(function* (
       room.closeUnsafe()
       return room.await
     })
-  const writer = new PacedWriter({ write: writePart, ping: call.ping, nowMs }, (bytes) => {
+  const writer = new SnapshotPacer({ write: writePart, ping: call.ping, nowMs }, (bytes) => {
     timer?.onProgress()
     onSent?.(bytes)
   })

@@ -33,7 +33,7 @@ interface Piece {
   readonly roundTripMs: Deferred.Deferred<number>
 }
 
-export class PacedWriter {
+export class SnapshotPacer {
   private readonly link: PacedLink
   private readonly onSent: (bytes: number) => void
   private readonly unconfirmed: Array<Piece> = []

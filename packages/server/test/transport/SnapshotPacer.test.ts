@@ -1,7 +1,7 @@
 /** The pace of a snapshot, on a model of a link with one queue, in virtual time. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { PacedWriter, queueMsMax } from "../../src/store/transport/PacedWriter.ts"
+import { queueMsMax, SnapshotPacer } from "../../src/store/transport/SnapshotPacer.ts"
 
 /** `delayMs` is the round trip of an empty link at a given time. */
 const transfer = async (totalBytes: number, bytesPerMs: number, delayMs: (nowMs: number) => number) => {
@@ -18,7 +18,7 @@ const transfer = async (totalBytes: number, bytesPerMs: number, delayMs: (nowMs:
       }),
     ping: (onAnswer: () => void) => void answers.push({ atMs: Math.max(freeAtMs, nowMs) + delayMs(nowMs), onAnswer })
   }
-  const writer = new PacedWriter(link, (bytes) => {
+  const writer = new SnapshotPacer(link, (bytes) => {
     result.sentBytes += bytes
     result.silentMsMax = Math.max(result.silentMsMax, nowMs - result.tookMs)
     result.tookMs = nowMs
