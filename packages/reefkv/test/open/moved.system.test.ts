@@ -3,11 +3,12 @@ import { expect, test } from "bun:test"
 import { cpSync, rmSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { copyRunningStore } from "@reefkv/engine/testing"
-import { directoryBytes, makeWorkplace } from "@reefkv/process/testing"
+import { awaitCondition, directoryBytes, makeWorkplace } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { WriteBatch } from "../../../engine/src/index.ts"
 import { connect } from "../../../engine-sqlite/src/connection.ts"
 import { makeSqliteEngine } from "../../../engine-sqlite/src/index.ts"
+import { readInfo } from "../../../engine-sqlite/src/readInfo.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked() })
@@ -44,6 +45,19 @@ const salvaged = async (directory: string) => {
   expect([0, 4], stderr.toString()).toContain(exitCode)
   return await countIn(`${directory}.new`)
 }
+/** Each `data.db` has a checkpointed mark. Reads a copy, because a reader would hold back the checkpoint. */
+const expectOpenMarks = (directory: string) => {
+  const copy = `${directory}.marks`
+  rmSync(copy, { recursive: true, force: true })
+  copyRunningStore(directory, copy)
+  for (const path of new Bun.Glob("*/data.db").scanSync({ cwd: copy, absolute: true })) {
+    expect(statSync(`${path}-wal`).size, path).toBe(0)
+    const file = connect(path, { cacheBytes: 0, readonly: false })
+    const { neededRecord } = readInfo(file).progress
+    file.close()
+    expect(neededRecord, path).toBeGreaterThan(0)
+  }
+}
 
 test.each(["sqlite", "rocksdb"])("a database on %s moves in two passes", async (engine) => {
   await using workplace = makeWorkplace()
@@ -51,8 +65,8 @@ test.each(["sqlite", "rocksdb"])("a database on %s moves in two passes", async (
   await insert(from, 0, { engine })
   const db = await open(from, { engine })
   await db.in(orders).putMany(rows(200))
-  // The marks of the data are written 200 ms after the start.
-  await Bun.sleep(500)
+  // The store writes its mark when it compacts these rows out of its log, which syncs the data journal.
+  await awaitCondition("the marks of the open store", () => expectOpenMarks(from) ?? true)
   copyRunningStore(from, to)
   await db.in(orders).putMany(rows(400))
   await db.close()
