@@ -81,9 +81,8 @@ export const detached = <Value>(value: Value): Value => {
   if (typeof value === "string") return Buffer.from(value).toString() as Value
   if (typeof value !== "object" || value === null) return value
   // The `slice` of a Buffer would be another view.
-  return (
-    isBytes(value) ? Uint8Array.prototype.slice.call(value) : new Date((value as unknown as Date).getTime())
-  ) as Value
+  if (isBytes(value)) return Uint8Array.prototype.slice.call(value) as Value
+  return isDate(value) ? (new Date(value.getTime()) as Value) : value
 }
 
 /** What a part counts for in the bound on memory. */
