@@ -59,7 +59,7 @@ test("the workload serializable has write skew if its transactions use snapshot 
   expect(failure).toStartWith("G2")
 }, 120_000)
 
-test("a cluster starts when the loss ends that has broken every snapshot for a new member", () => {
+test("a new member gets its snapshot once packet loss stops", () => {
   let startedMs = 0
   const echo = (line) => {
     if (line.endsWith(" started")) startedMs = Number.parseFloat(line)

@@ -20,7 +20,7 @@ const filled = Effect.gen(function* () {
 })
 const limits = { snapshotChunkBytes: 64, scanSliceEntries: 3 }
 
-test("5.2 the engine snapshot is released when the region is not there, when the stream is read to its end or in part, when its reader fails or is interrupted", () =>
+test("the engine snapshot is released when the region is not there, when the stream is read to its end or in part, when its reader fails or is interrupted", () =>
   runTest(
     Effect.gen(function* () {
       const engine = yield* filled

@@ -33,7 +33,7 @@ const withoutQuorum = (config: Partial<StoreConfig> = {}) =>
     }
   })
 
-test("5.2 a store that stops: what was proposed may still take effect, a read and later requests did nothing", () =>
+test("a store that stops: what was proposed may still take effect, a read and later requests did nothing", () =>
   runTest(
     Effect.gen(function* () {
       const { store, answers, write, read, compact } = yield* withoutQuorum()

@@ -26,7 +26,7 @@ const entriesOf = (engine: EngineService): number => {
 
 for (const crashes of [false, true]) {
   const when = crashes ? ", and the next start after a crash continues" : ""
-  test(`5.2 the tombstone is written at once, the data is deleted in slices${when}`, () =>
+  test(`the tombstone is written at once, the data is deleted in slices${when}`, () =>
     runTest(
       Effect.gen(function* () {
         const disk = new MemoryDisk()

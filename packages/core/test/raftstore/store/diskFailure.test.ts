@@ -10,7 +10,7 @@ import { runTest } from "../support/run.ts"
 const failure = new EngineError({ reason: "io", message: "the disk is gone" })
 
 for (const kind of ["engine write", "engine read", "log append"] as const) {
-  test(`5.3 ${kind} fails: every request is answered, and the store ends with the failure`, () =>
+  test(`${kind} fails: every request is answered, and the store ends with the failure`, () =>
     runTest(
       Effect.gen(function* () {
         let isBroken = false

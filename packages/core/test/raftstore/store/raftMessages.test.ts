@@ -57,7 +57,7 @@ test("a peer destroyed twice is destroyed once, and a tombstone message for anot
     })
   ))
 
-test("5.2 a vote request to a removed peer is rejected with the position of the conf change that removed it (decision 9)", () =>
+test("a vote request to a removed peer is rejected with the position of the conf change that removed it (decision 9)", () =>
   runTest(
     Effect.gen(function* () {
       let unreadable = false

@@ -65,8 +65,8 @@ const asked = (
     })
   )
 
-describe("5.1 a split that waits for its ids is answered exactly once", () => {
-  test("5.1 a second split of the region meanwhile is ServerIsBusy, and the first one is done when its ids come", () =>
+describe("a split that waits for its ids is answered exactly once", () => {
+  test("a second split of the region meanwhile is ServerIsBusy, and the first one is done when its ids come", () =>
     asked(({ store, answers, releaseIds }) =>
       Effect.gen(function* () {
         expect((yield* store.admin("a", splitAt("g")))._tag).toBe("ServerIsBusy")
@@ -77,7 +77,7 @@ describe("5.1 a split that waits for its ids is answered exactly once", () => {
       })
     ))
 
-  test("5.1 when the deadline passes: DeadlineExceeded, and ids that come later are not used", () =>
+  test("when the deadline passes: DeadlineExceeded, and ids that come later are not used", () =>
     asked(
       ({ store, answers, releaseIds }) =>
         Effect.gen(function* () {
@@ -90,7 +90,7 @@ describe("5.1 a split that waits for its ids is answered exactly once", () => {
       { deadlineInMs: 100 }
     ))
 
-  test("5.1 when the store stops: ServerIsBusy, because nothing was proposed", () =>
+  test("when the store stops: ServerIsBusy, because nothing was proposed", () =>
     asked(({ store, answers }) =>
       Effect.gen(function* () {
         yield* store.stop
@@ -98,7 +98,7 @@ describe("5.1 a split that waits for its ids is answered exactly once", () => {
       })
     ))
 
-  test("5.1 when the peer is removed from the store: RegionNotFound", () =>
+  test("when the peer is removed from the store: RegionNotFound", () =>
     asked(({ store, answers }) =>
       Effect.gen(function* () {
         store.router.onRaftMessages([tombstoneFor(store.region("m"))])
@@ -107,7 +107,7 @@ describe("5.1 a split that waits for its ids is answered exactly once", () => {
       })
     ))
 
-  test("5.1 too few ids, or not one per peer, are refused, and the next request can succeed", () =>
+  test("too few ids, or not one per peer, are refused, and the next request can succeed", () =>
     asked(
       ({ store, answers, releaseIds }) =>
         Effect.gen(function* () {

@@ -13,7 +13,7 @@ import { StoreState } from "../../../src/raftstore/state/StoreState.ts"
 import { runTest } from "../support/run.ts"
 import { headOf, stagedOf } from "../support/snapshots.ts"
 
-test("5.2 a replica read whose index is applied waits while a snapshot replaces the data", () =>
+test("a replica read whose index is applied waits while a snapshot replaces the data", () =>
   runTest(
     Effect.gen(function* () {
       const store = new StoreState(defaultStoreConfig, yield* Clock.Clock, { listening: () => false, emit: () => {} })

@@ -73,10 +73,10 @@ const anyKey = new Uint8Array([1])
 /** The number of steps in a start without a crash. */
 const stepsOfStart = 9
 
-describe("5.3 bootstrap", () => {
+describe("bootstrap", () => {
   for (let at = 1; at <= stepsOfStart; at++) {
     for (const after of [false, true]) {
-      test(`5.3 dies ${after ? "after" : "before"} step ${at}: the next start finishes it`, () =>
+      test(`dies ${after ? "after" : "before"} step ${at}: the next start finishes it`, () =>
         runTest(
           Effect.gen(function* () {
             const scheduler = yield* localScheduler
@@ -100,7 +100,7 @@ describe("5.3 bootstrap", () => {
           })
         ))
 
-      test(`5.3 dies ${after ? "after" : "before"} step ${at}, and another store wins meanwhile: nothing is left`, () =>
+      test(`dies ${after ? "after" : "before"} step ${at}, and another store wins meanwhile: nothing is left`, () =>
         runTest(
           Effect.gen(function* () {
             const scheduler = yield* localScheduler
@@ -133,7 +133,7 @@ describe("5.3 bootstrap", () => {
       })
     ))
 
-  test("5.2 a second bootstrap is refused: the store joins instead", () =>
+  test("a second bootstrap is refused: the store joins instead", () =>
     runTest(
       Effect.gen(function* () {
         const scheduler = yield* localScheduler

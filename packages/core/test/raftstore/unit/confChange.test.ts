@@ -31,13 +31,13 @@ describe("single changes", () => {
     expect(peersAfter(three, change(RemoveNode, peer(3, 3)))).toBe("1@1 2@2 c11")
   })
 
-  test("5.2 a resent step is idempotent by type and peer id", () => {
+  test("a resent step is idempotent by type and peer id", () => {
     expect(peersAfter(three, change(AddNode, peer(3, 3)))).toBe("Unchanged")
     expect(peersAfter(three, change(RemoveNode, peer(9, 9)))).toBe("Unchanged")
     expect(peersAfter(region(peer(1, 1), peer(4, 4, Learner)), change(AddLearnerNode, peer(4, 4)))).toBe("Unchanged")
   })
 
-  test("5.2 the id decides: an old removal does not remove a later peer", () => {
+  test("the id decides: an old removal does not remove a later peer", () => {
     const replaced = region(peer(1, 1), peer(2, 2), peer(33, 3))
     expect(peersAfter(replaced, change(RemoveNode, peer(3, 3)))).toBe("Unchanged")
   })

@@ -6,8 +6,8 @@ import { EarlyVotes, earlyVoteAgeMs, earlyVotesMax } from "../../../src/raftstor
 const vote = (regionId: number, tag = 0): raft_serverpb.RaftMessage =>
   raft_serverpb.RaftMessage.create({ regionId, fromPeer: { id: tag, storeId: 1, role: 0, isWitness: false } })
 
-describe("5.1 early votes", () => {
-  test("5.1 are returned once, for their region only, in order of arrival", () => {
+describe("early votes", () => {
+  test("are returned once, for their region only, in order of arrival", () => {
     const votes = new EarlyVotes()
     votes.add(vote(7, 1), 0)
     votes.add(vote(8, 2), 0)
@@ -17,14 +17,14 @@ describe("5.1 early votes", () => {
     expect(votes.size).toBe(1)
   })
 
-  test("5.1 are bounded: the oldest are dropped", () => {
+  test("are bounded: the oldest are dropped", () => {
     const votes = new EarlyVotes()
     for (let i = 0; i < earlyVotesMax + 10; i++) votes.add(vote(7, i), 0)
     expect(votes.size).toBe(earlyVotesMax)
     expect(votes.take(7, 1)[0]?.fromPeer?.id).toBe(10)
   })
 
-  test("5.1 are dropped when they are too old", () => {
+  test("are dropped when they are too old", () => {
     const votes = new EarlyVotes()
     votes.add(vote(7), 0)
     votes.add(vote(7), earlyVoteAgeMs - 1)

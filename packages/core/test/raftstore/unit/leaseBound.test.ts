@@ -5,7 +5,7 @@ import { defaultStoreConfig, leaseBoundMs, validateStoreConfig } from "../../../
 const problemsWith = (change: Partial<typeof defaultStoreConfig>) =>
   validateStoreConfig({ ...defaultStoreConfig, ...change })
 
-describe("5.2 the lease ends before the vote promise of the followers", () => {
+describe("the lease ends before the vote promise of the followers", () => {
   test("the longest lease is one tick shorter than the election timeout", () => {
     const ticks = { raftTickMs: 100, electionTicks: 10 }
     expect(leaseBoundMs(ticks)).toBe(900)

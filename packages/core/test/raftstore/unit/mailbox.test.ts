@@ -4,8 +4,8 @@ import { Effect } from "effect"
 import { Mailbox } from "../../../src/raftstore/state/Mailbox.ts"
 import { runTest } from "../support/run.ts"
 
-describe("5.3 the mailbox", () => {
-  test("5.3 rejects messages above its bound, and accepts them once the loop has taken the others", () => {
+describe("the mailbox", () => {
+  test("rejects messages above its bound, and accepts them once the loop has taken the others", () => {
     const box = new Mailbox<string>(4)
     expect([box.offer("a", 2), box.offer("b", 2), box.offer("c", 1)]).toEqual([true, true, false])
     expect(box.takeAll()).toEqual(["a", "b"])

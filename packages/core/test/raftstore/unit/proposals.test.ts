@@ -39,8 +39,8 @@ class Fixture {
   }
 }
 
-describe("5.2 the queue of proposals", () => {
-  test("5.2 the entry is applied: Written", () => {
+describe("the queue of proposals", () => {
+  test("the entry is applied: Written", () => {
     const f = new Fixture()
     f.push(6, 2)
     f.push(7, 2)
@@ -49,7 +49,7 @@ describe("5.2 the queue of proposals", () => {
     f.queue.invariants(6)
   })
 
-  test("5.2 another entry is applied at the index: StaleCommand for this proposal and for all later ones of its term", () => {
+  test("another entry is applied at the index: StaleCommand for this proposal and for all later ones of its term", () => {
     const f = new Fixture()
     f.push(6, 2)
     f.push(7, 2)
@@ -59,7 +59,7 @@ describe("5.2 the queue of proposals", () => {
     expect(f.queue.isEmpty).toBe(true)
   })
 
-  test("5.2 the leader steps down: its proposals wait for their entries, and get UndeterminedResult after the grace period", () => {
+  test("the leader steps down: its proposals wait for their entries, and get UndeterminedResult after the grace period", () => {
     const f = new Fixture()
     f.push(6, 2)
     f.push(7, 2)
@@ -73,7 +73,7 @@ describe("5.2 the queue of proposals", () => {
     expect(f.tags()["7@2"]).toEqual(["UndeterminedResult"])
   })
 
-  test("5.2 elected again: a proposal at the same index in the new term replaces the old one only when it is applied", () => {
+  test("elected again: a proposal at the same index in the new term replaces the old one only when it is applied", () => {
     const f = new Fixture()
     f.push(6, 2)
     f.push(7, 2)
@@ -84,7 +84,7 @@ describe("5.2 the queue of proposals", () => {
     expect(f.tags()).toEqual({ "6@2": ["StaleCommand"], "7@2": ["StaleCommand"], "6@4": ["Written"] })
   })
 
-  test("5.2 the grace period of a lost leadership does not end proposals of the next one", () => {
+  test("the grace period of a lost leadership does not end proposals of the next one", () => {
     const f = new Fixture()
     f.push(6, 2)
     f.queue.onLeadershipLost(1_000)
@@ -97,7 +97,7 @@ describe("5.2 the queue of proposals", () => {
     expect(f.tags()).toMatchObject({ "9@4": [], "10@4": [] })
   })
 
-  test("5.2 a snapshot covers the index: UndeterminedResult, because it may contain the write", () => {
+  test("a snapshot covers the index: UndeterminedResult, because it may contain the write", () => {
     const f = new Fixture()
     f.push(6, 2)
     f.push(7, 2)
@@ -106,7 +106,7 @@ describe("5.2 the queue of proposals", () => {
     expect(f.tags()).toEqual({ "6@2": ["UndeterminedResult"], "7@2": ["UndeterminedResult"], "8@2": [] })
   })
 
-  test("5.2 UndeterminedResult at the deadline of each caller", () => {
+  test("UndeterminedResult at the deadline of each caller", () => {
     const f = new Fixture()
     f.push(6, 2, 300)
     f.push(7, 2, 200)
@@ -119,7 +119,7 @@ describe("5.2 the queue of proposals", () => {
     expect(f.tags()["6@2"]).toEqual(["UndeterminedResult"])
   })
 
-  test("5.2 the peer is destroyed or the store stops: all callers are answered", () => {
+  test("the peer is destroyed or the store stops: all callers are answered", () => {
     const f = new Fixture()
     f.push(6, 2)
     f.push(7, 2)
@@ -136,7 +136,7 @@ describe("5.2 the queue of proposals", () => {
     expect(() => f.push(7, 1)).toThrow("after 6@2")
   })
 
-  test("5.2 once index i is applied, no proposal with an index ≤ i is left, and each caller has one answer at most", () => {
+  test("once index i is applied, no proposal with an index ≤ i is left, and each caller has one answer at most", () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant("propose" as const), count: fc.integer({ min: 1, max: 4 }) }),
       fc.record({ type: fc.constant("apply" as const), count: fc.integer({ min: 1, max: 5 }), own: fc.boolean() }),

@@ -105,7 +105,7 @@ describe("reads that wait", () => {
     expect(queue.size).toBe(0)
   })
 
-  test("5.2 the peer is destroyed: all reads are answered, in every state", () => {
+  test("the peer is destroyed: all reads are answered, in every state", () => {
     const { queue, answers, add, all } = fixture()
     add("indexed")
     queue.onLeaseIndex(50)

@@ -14,7 +14,7 @@ const region = (id: number, start: string, end: string): metapb.Region =>
     peers: [metapb.Peer.create({ id: id * 10, storeId: 1 })]
   })
 
-describe("5.2 the map of regions", () => {
+describe("the map of regions", () => {
   const map = (): RegionMap => {
     const m = new RegionMap()
     m.replace([], [region(1, "", "g"), region(2, "g", "p"), region(3, "s", "")])
@@ -58,7 +58,7 @@ describe("5.2 the map of regions", () => {
     expect(() => map().replace([region(1, "", "g")], [])).toThrow("is not in the map of ranges")
   })
 
-  test("5.2 regions are immutable: a reader cannot change one", () => {
+  test("regions are immutable: a reader cannot change one", () => {
     const m = map()
     const found = m.byKey(bytes("a"))!
     expect(() => {
