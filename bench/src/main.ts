@@ -3,6 +3,7 @@ import { type ParseArgsConfig, parseArgs } from "node:util"
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems, benchAging } from "./aging/aging.ts"
 import { appDefaults, benchApp } from "./app/app.ts"
+import { pairedDefaults, slicesMin } from "./app/paired/pairedPlans.ts"
 import { appRows, appSystems, suiteNames } from "./app/suites.ts"
 import { backupDefaults, benchBackup } from "./backup/backup.ts"
 import { benchContinuous, continuousParts } from "./backup/continuous.ts"
@@ -54,6 +55,11 @@ const flags = {
     json: { type: "string" },
     directory: { type: "string" },
     against: { type: "string" },
+    package: { type: "string" },
+    paired: { type: "boolean" },
+    "warm-up": { type: "string" },
+    slices: { type: "string" },
+    plant: { type: "string" },
     only: { type: "string" },
     time: { type: "string" },
     systems: { type: "string" },
@@ -123,7 +129,7 @@ const plan =
 
 /** For a flag that only some parts of a benchmark use. It is rejected unless one of those `parts` is `chosen`. */
 const forParts = <Part extends string>(
-  flag: Exclude<keyof typeof given, "help" | "tiny">,
+  flag: Exclude<keyof typeof given, "help" | "paired" | "tiny">,
   chosen: ReadonlyArray<Part>,
   parts: ReadonlyArray<NoInfer<Part>>
 ): string | undefined => (parts.some((part) => chosen.includes(part)) ? values[flag] : undefined)
@@ -196,6 +202,17 @@ const steady = async (rate: string, json: string | undefined): Promise<Run> =>
     json
   })
 
+const slicesMax = 10_000
+
+const pairing = () => ({
+  warmUp: ifGiven(values["warm-up"], (text) => whole("warm-up", text, slicesMax, 0)) ?? pairedDefaults.warmUp,
+  slices: ifGiven(values.slices, (text) => whole("slices", text, slicesMax, slicesMin)) ?? pairedDefaults.slices,
+  plantPercent: ifGiven(values.plant, (text) => whole("plant", text, 100)) ?? 0
+})
+
+const unlessPaired = (flag: "clear-size" | "profile" | "rounds" | "seconds"): string | undefined =>
+  values.paired ? undefined : values[flag]
+
 const benches = {
   app: (json: string | undefined) =>
     plan(benchApp, {
@@ -203,14 +220,16 @@ const benches = {
       systems: ifGiven(values.systems, (text) => listOf("systems", text, appSystems)),
       rows: ifGiven(values.rows, (text) => listOf("rows", text, appRows)),
       sizes: values.sizes?.split(",").map((text) => whole("sizes", text, appSizeMax)),
-      clearSize: ifGiven(values["clear-size"], (text) => whole("clear-size", text, appSizeMax)),
+      clearSize: ifGiven(unlessPaired("clear-size"), (text) => whole("clear-size", text, appSizeMax)),
       scale: ifGiven(values.scale, (text) => positive("scale", text)) ?? appDefaults.scale,
-      seconds: ifGiven(values.seconds, (text) => positive("seconds", text)) ?? appDefaults.seconds,
+      seconds: ifGiven(unlessPaired("seconds"), (text) => positive("seconds", text)) ?? appDefaults.seconds,
       firstPort: ifGiven(values.port, (text) => whole("port", text, firstPortMax)),
-      rounds: ifGiven(values.rounds, (text) => whole("rounds", text, roundsMax)) ?? appDefaults.rounds,
+      rounds: ifGiven(unlessPaired("rounds"), (text) => whole("rounds", text, roundsMax)) ?? appDefaults.rounds,
       node: values.node,
       against: values.against?.split(",") ?? [],
-      profile: values.profile,
+      package: values.package,
+      paired: values.paired ? pairing() : undefined,
+      profile: unlessPaired("profile"),
       directory: values.directory,
       json
     }),

@@ -1,6 +1,7 @@
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems } from "./aging/aging.ts"
 import { appDefaults } from "./app/app.ts"
+import { pairedDefaults } from "./app/paired/pairedPlans.ts"
 import { appRows, appSystems, clearSizeMax, defaultSizeOf, onRequest, suiteNames } from "./app/suites.ts"
 import { backupDefaults } from "./backup/backup.ts"
 import { burstDefaults, burstNames } from "./burst/burst.ts"
@@ -58,12 +59,18 @@ app
   --sizes LIST           orders or waiting jobs (default: embedded ${defaultSizeOf("embedded")}, server ${defaultSizeOf("server")}, jobs ${defaultSizeOf("jobs")}, order-entry ${defaultSizeOf("order-entry")})
   --clear-size N         orders for clear and count-cleared (default: the size, but at most ${clearSizeMax})
   --scale N              multiplies the operations of a row (default ${appDefaults.scale})
-  --against LIST         one or more other checkouts, separated by commas
+  --against LIST         one or more other checkouts, or folders of built or installed packages, separated by commas
+  --package DIR          measures this built or installed package in place of this checkout
   --rounds N             measures all systems in turn N times, and reports each row's median (default ${appDefaults.rounds})
   --seconds N            duration of the suite hot-row (default ${appDefaults.seconds})
   --profile DIR          writes a CPU profile of ReefKV's calling process for each row
   --port N               the first of three loopback ports for servers (default: free ones)
   --node FILE            the Node to measure (default: the one on PATH)
+  --paired               compares the CPU time with --against in alternating slices, and gives a verdict for each row;
+                         each version and the control then need three ports
+  --warm-up N            with --paired: slices of a row before its measurement (default ${pairedDefaults.warmUp})
+  --slices N             with --paired: measured slices of a row (default ${pairedDefaults.slices}); twice as many with a server
+  --plant PERCENT        with --paired: slows this version down, to test the measurement
 
 micro
   --engines LIST         names, paths of modules or packages, side by side (default ${engineKinds.join(",")})

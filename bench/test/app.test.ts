@@ -1,9 +1,13 @@
 import { expect, test } from "bun:test"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { failuresOfOther, problemsOf } from "../src/app/problems.ts"
 import { medianRun, type PlanRun, type SystemRun } from "../src/app/runPlan.ts"
 import { type Choice, plansOf, suiteNames } from "../src/app/suites.ts"
 import type { Result } from "../src/app/Task.ts"
 import { tablesOf } from "../src/app/tables.ts"
+import { versionIn } from "../src/app/versions.ts"
 
 const all: Choice = { suites: suiteNames, systems: undefined, rows: undefined, sizes: undefined, clearSize: undefined }
 
@@ -68,4 +72,23 @@ test("several rounds report the median CPU time, or a failure in any of them", (
   const [subject] = rounds(failed)
   expect(medianRun(subject, rounds(counted(7, 9), counted(7, 1), counted(7, 4))).results).toEqual([counted(7, 4)])
   expect(medianRun(subject, rounds(counted(7, 9), counted(7, 1), failed)).results).toEqual([failed])
+})
+
+test("the total CPU time of a phase is the median of the rounds, and is compared with the other checkout's", () => {
+  const run = runOf(counted(7), counted(7))
+  const [own, other] = run.systems
+  const rounds = [9000, 1000, 2000].map((use) => ({ ...own, totalCpuMs: { use } }))
+  const systems = [medianRun(own, rounds), { ...other, totalCpuMs: { use: 3000 } }]
+  expect(tablesOf({ ...run, systems })).toMatch(/total CPU time.*\n.*times faster\n.*\nuse +2\.00 +3\.00 +1\.5$/)
+})
+
+test("a version may be a built package, or a project that has installed one", async () => {
+  const project = mkdtempSync(join(tmpdir(), "reefkv-version-"))
+  using _ = { [Symbol.dispose]: () => rmSync(project, { recursive: true }) }
+  const built = join(project, "node_modules/reefkv")
+  await Bun.write(join(project, "index.js"), "")
+  expect(() => versionIn("package", project)).toThrow(`--package: ${project} is no checkout`)
+  for (const file of ["index.js", "reefkv.js"]) await Bun.write(join(built, file), "")
+  for (const folder of [project, built])
+    expect(await versionIn("against", folder).build("")).toBe(join(built, "index.js"))
 })

@@ -141,7 +141,20 @@ test(
   timeoutMs
 )
 
+test.skipIf(process.platform !== "linux")(
+  "app --paired compares each row that can be paired",
+  async () => {
+    const flags = ["--paired", "--against", "../..", "--suites", "embedded,jobs,order-entry", "--systems", "reefkv"]
+    const { results } = (await runTiny(["app"], ...flags)).json.app
+    const rows = results.flatMap((run) => run.rows)
+    expectRows(rows, 27, ({ comparisons, slicesMs }) => slicesMs.length === 3 && comparisons[0].timesFaster > 0)
+  },
+  timeoutMs
+)
+
 test.each([
+  ["app", "--plant 10", "bench app does not use --plant"],
+  ["app", "--paired --against ../.. --rounds 3", "bench app does not use --rounds"],
   ["split", "--against .", "bench split does not use --against"],
   ["micro", "--rounds 3", "bench micro does not use --rounds"],
   ["failover", "--rate 20 --kills 1", "bench failover does not use --kills"],

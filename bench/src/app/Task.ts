@@ -11,6 +11,7 @@ export type Phase =
   | "jobs"
   | "hot-row"
   | "order-entry"
+  | "paired"
   | "own"
   | "consume"
   | "restock"

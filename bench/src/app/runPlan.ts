@@ -2,10 +2,12 @@
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises"
 import { loadavg } from "node:os"
 import { join } from "node:path"
+import { median } from "../cluster/closedLoop.ts"
 import { otherName } from "../cluster/systems.ts"
 import { spawnChild } from "../process/child.ts"
+import { endedChildrenCpuMs } from "../process/procfs.ts"
 import { peersFolder } from "./peers.ts"
-import { choosePorts, type Launcher, withServer } from "./servers.ts"
+import { choosePorts, type Launcher, type Ports, startServer } from "./servers.ts"
 import { isAboutClear, isAboutStream, isAged, isReefkv, type Plan, type RowName, type SystemName } from "./suites.ts"
 import type { Phase, Result, Task } from "./Task.ts"
 
@@ -30,6 +32,8 @@ export interface SystemRun extends Subject {
   readonly results: ReadonlyArray<Result>
   /** Why a process or a server ended early. */
   readonly crashes: ReadonlyArray<string>
+  /** For each phase, the CPU time of all its processes from their start to their exit. */
+  readonly totalCpuMs?: Readonly<Record<string, number>>
 }
 
 export interface PlanRun {
@@ -63,6 +67,13 @@ const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> =
   return passes.filter((pass) => pass.rows.length > 0)
 }
 
+/** Runs one phase in a new process, while the system's server runs. */
+export const runTask = async (task: Task, launcher: Launcher, ports: Ports): Promise<void> => {
+  await using server = await startServer(task, launcher, ports)
+  const argument = JSON.stringify({ ...task, server: server?.address })
+  await spawnChild(`the phase ${task.phase}`, [...launcher.node, launcher.program, argument]).finished()
+}
+
 const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, setup: Setup): Promise<SystemRun> => {
   const { name, system } = subject
   const dataDirectory = join(setup.directory, "data")
@@ -70,6 +81,7 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
   await writeFile(resultsFile, "")
   const ports = await choosePorts(setup)
   const crashes: Array<string> = []
+  const totalCpuMs: Record<string, number> = {}
   for (const { phases, rows, size } of passesOf(plan)) {
     await mkdir(dataDirectory)
     try {
@@ -90,9 +102,10 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
           profileDirectory: isReefkv(system) ? setup.profileDirectory : undefined,
           server: undefined
         }
-        await withServer(task, setup, ports, (server) =>
-          spawnChild(`the phase ${phase}`, [setup.node, setup.program, JSON.stringify({ ...task, server })]).finished()
-        )
+        const beforeMs = endedChildrenCpuMs(process.pid)
+        await runTask(task, setup, ports)
+        const label = phase === "order-entry" ? rows.join() : phase
+        totalCpuMs[label] = (totalCpuMs[label] ?? 0) + endedChildrenCpuMs(process.pid) - beforeMs
       }
     } catch (error) {
       // The results so far may have taken minutes, so they are still printed. The run fails afterwards.
@@ -101,7 +114,7 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
     await rm(dataDirectory, { recursive: true, maxRetries: 10 })
   }
   const lines = (await readFile(resultsFile, "utf8")).split("\n").filter((line) => line !== "")
-  return { ...subject, results: lines.map((line) => JSON.parse(line) as Result), crashes }
+  return { ...subject, results: lines.map((line) => JSON.parse(line) as Result), crashes, totalCpuMs }
 }
 
 /** A failure in any round is the row's result. Timings are ordered by CPU time. */
@@ -121,7 +134,10 @@ export const medianRun = (subject: Subject, rounds: ReadonlyArray<SystemRun>): S
     ({ row }) => row
   )
   const results = [...byRow.values()].flatMap((ofRow) => medianOf(ofRow) ?? [])
-  return { ...subject, results, crashes: rounds.flatMap(({ crashes }) => crashes) }
+  const totals = rounds.flatMap((round) => Object.entries(round.totalCpuMs ?? {}))
+  const byPhase = [...Map.groupBy(totals, ([phase]) => phase)]
+  const totalCpuMs = Object.fromEntries(byPhase.map(([phase, all]) => [phase, median(all.map(([, ms]) => ms))]))
+  return { ...subject, results, crashes: rounds.flatMap(({ crashes }) => crashes), totalCpuMs }
 }
 
 const subjectsOf = (system: SystemName, setup: Setup): ReadonlyArray<readonly [Subject, reefkvModule: string]> => [

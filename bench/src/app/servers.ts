@@ -6,7 +6,8 @@ import { postgresFolder } from "./peers.ts"
 import { postgresUser, type ServerAddress, type Task } from "./Task.ts"
 
 export interface Launcher {
-  readonly node: string
+  /** The command that starts Node, with its flags. */
+  readonly node: ReadonlyArray<string>
   /** The built `program/runPhase.ts`. */
   readonly program: string
   /** The first of the three ports that servers may use. Default: any that are free. */
@@ -51,16 +52,16 @@ const startRedis = ({ dataDirectory }: Task, port: number): Starting => {
   return { child, port, readyLine: /Ready to accept connections/ }
 }
 
-const startNode = (task: Task, node: string, [port, storePort, statusPort]: Ports): Starting => {
+const startNode = (task: Task, node: Launcher["node"], [port, storePort, statusPort]: Ports): Starting => {
   const child = spawnChild("reefkv node", [
-    ...[node, join(dirname(task.reefkvModule), "reefkv.js"), "node", "--data", task.dataDirectory],
+    ...[...node, join(dirname(task.reefkvModule), "reefkv.js"), "node", "--data", task.dataDirectory],
     ...["--host", `127.0.0.1:${port}`, "--node.store-port", String(storePort), "--node.status-port", String(statusPort)]
   ])
   return { child, port, readyLine: new RegExp(`:${storePort}\\b`) }
 }
 
 const startOwner = (task: Task, { node, program }: Launcher): Starting => {
-  const child = spawnChild("the owner", [node, program, JSON.stringify({ ...task, phase: "own" } satisfies Task)])
+  const child = spawnChild("the owner", [...node, program, JSON.stringify({ ...task, phase: "own" } satisfies Task)])
   return { child, port: undefined, readyLine: /^owns the directory$/ }
 }
 
@@ -86,19 +87,20 @@ const start = async (task: Task, launcher: Launcher, ports: Ports): Promise<Star
   }
 }
 
-/** Runs `body` while the system's server runs, if it has one. */
-export const withServer = async (
+/** Resolves when the system's server is ready, or with undefined if it has none. */
+export const startServer = async (
   task: Task,
   launcher: Launcher,
-  ports: Ports,
-  body: (server: ServerAddress | undefined) => Promise<void>
-): Promise<void> => {
+  ports: Ports
+): Promise<(AsyncDisposable & { readonly address: ServerAddress }) | undefined> => {
   const server = await start(task, launcher, ports)
-  if (server === undefined) return body(undefined)
+  if (server === undefined) return undefined
+  const { child, port, readyLine } = server
   try {
-    await server.child.line(server.readyLine)
-    await body({ pid: server.child.pid, port: server.port })
-  } finally {
-    await server.child.stop()
+    await child.line(readyLine)
+  } catch (error) {
+    await child.stop()
+    throw error
   }
+  return { address: { pid: child.pid, port }, [Symbol.asyncDispose]: () => child.stop() }
 }

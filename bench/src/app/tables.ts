@@ -26,7 +26,7 @@ const megabytes: Figure = (result) => (result?.kind === "size" ? result.bytes / 
 const rounded = (value: number, digits: number): string =>
   Number.isFinite(value) ? value.toLocaleString("en-US", { maximumSignificantDigits: digits }) : "-"
 
-const duration = (ms: number): string => {
+export const duration = (ms: number): string => {
   if (ms < 1) return `${rounded(ms * 1000, 3)} µs`
   return ms < 1000 ? `${rounded(ms, 3)} ms` : `${rounded(ms / 1000, 3)} s`
 }
@@ -82,6 +82,9 @@ const timeCell = (result: Result | undefined): string => {
   return result?.kind === "failure" ? "failed" : "-"
 }
 
+const fasterTitle = ([own, other]: Pair, all: ReadonlyArray<Pair>): string =>
+  `${all.every(([one]) => one === own) ? "" : `${own.name}: `}times faster${other.label === undefined ? "" : ` than ${other.label}`}`
+
 const timeColumns = (run: PlanRun): ReadonlyArray<Column> => [
   ...run.systems.map((system): Column => ({ title: system.name, cell: (row) => timeCell(resultOf(system, row)) })),
   ...withPeers(run).map(
@@ -92,11 +95,25 @@ const timeColumns = (run: PlanRun): ReadonlyArray<Column> => [
   ),
   ...withOthers(run).map(
     ([own, other], _, all): Column => ({
-      title: `${all.every(([one]) => one === own) ? "" : `${own.name}: `}times faster${other.label === undefined ? "" : ` than ${other.label}`}`,
+      title: fasterTitle([own, other], all),
       cell: (row) => ratio(cpuMs, [other, own], row)
     })
   )
 ]
+
+/** Shows the work that a version has moved out of its rows, for example into the start or the close. */
+const totalsSection = (run: PlanRun): ReadonlyArray<string> => {
+  const pairs = withOthers(run)
+  const systems = [...new Set(pairs.flat())]
+  const phases = new Set(systems.flatMap(({ totalCpuMs }) => Object.keys(totalCpuMs ?? {})))
+  if (phases.size === 0) return []
+  const lines = Array.from(phases, (phase) => {
+    const seconds = ({ totalCpuMs }: SystemRun) => (totalCpuMs?.[phase] ?? Number.NaN) / 1000
+    return [phase, ...systems.map(seconds), ...pairs.map(([own, other]) => rounded(seconds(other) / seconds(own), 3))]
+  })
+  const header = ["phase", ...systems.map(({ name }) => name), ...pairs.map((pair) => fasterTitle(pair, pairs))]
+  return [`total CPU time of all processes from start to exit, s\n${table(header, lines)}`]
+}
 
 const failedCalls = (failures: ReadonlyArray<string>): string => {
   const counts = [...Map.groupBy(failures, (reason) => reason)].map(([reason, all]) => `${all.length} ${reason}`)
@@ -130,12 +147,13 @@ export const tablesOf = (run: PlanRun): string => {
     timeColumns(run)
   )
   // With a server, the calling process says little about these.
-  if (suite !== "embedded") return times.join("")
+  if (suite !== "embedded") return [...times, ...totalsSection(run)].join("\n\n")
   const compared = (figure: Figure) => [...figureColumns(run, figure), ...ratioColumns(run, figure)]
   return [
     ...times,
     ...section(run, "KB written by one operation", ["timing"], compared(writtenKb)),
     ...section(run, "longest hold of the event loop, ms", ["timing"], figureColumns(run, holdMs)),
-    ...section(run, "disk space and peak memory, MB", ["size"], compared(megabytes))
+    ...section(run, "disk space and peak memory, MB", ["size"], compared(megabytes)),
+    ...totalsSection(run)
   ].join("\n\n")
 }

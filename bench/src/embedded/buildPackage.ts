@@ -2,6 +2,7 @@
 import { mkdir, symlink } from "node:fs/promises"
 import { dirname, join } from "node:path"
 import { ownRoot } from "../cluster/reefkv.ts"
+import { killAtExit } from "../process/child.ts"
 import { isTiny } from "../tiny.ts"
 
 /** Returns the path of the package's main module. */
@@ -13,6 +14,7 @@ export const buildPackage = async (target: string, root = ownRoot): Promise<stri
     stdout: "inherit",
     stderr: "inherit"
   })
+  killAtExit(build)
   if ((await build.exited) !== 0) throw new Error("the package reefkv cannot be built")
   // `npm install` would put them there.
   const sqlite = dirname(Bun.resolveSync("better-sqlite3/package.json", join(packages, "engine-sqlite")))

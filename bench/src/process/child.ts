@@ -11,7 +11,13 @@ const running = new Set<{ kill(signal: "SIGKILL"): void }>()
 process.once("exit", () => {
   for (const child of running) child.kill("SIGKILL")
 })
-for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1))
+// The listener stays, because `bun run` passes Ctrl-C on, and that second signal must not end the clean-up.
+for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1))
+
+export const killAtExit = (child: Pick<Bun.Subprocess, "exited" | "kill">): void => {
+  running.add(child)
+  void child.exited.then(() => running.delete(child))
+}
 
 export interface Child {
   readonly pid: number
@@ -41,8 +47,7 @@ export const spawnChild = (
     stderr: "pipe",
     env: { ...process.env, ...env }
   })
-  running.add(child)
-  void child.exited.then(() => running.delete(child))
+  killAtExit(child)
   const said: Array<string> = []
   let look = (): void => {}
   const follow = async (stream: ReadableStream<Uint8Array>) => {

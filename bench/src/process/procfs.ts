@@ -21,6 +21,15 @@ const statFields = (pid: number): ReadonlyArray<string> | undefined => {
   }
 }
 
+/** The CPU time of all descendants that have ended and been waited for, in steps of 10 ms. */
+export const endedChildrenCpuMs = (pid: number): number => {
+  const fields = statFields(pid)
+  return fields === undefined ? 0 : ((Number(fields[13]) + Number(fields[14])) * 1000) / ticksPerSecond
+}
+
+/** The core on which this process has last run. */
+export const currentCore = (): number => Number(statFields(process.pid)?.[36] ?? 0)
+
 export interface Memory {
   readonly residentBytes: number
   /** Resident memory without file pages, so the process's own memory. */
@@ -94,9 +103,7 @@ const unlessEnded = (read: () => number): number => {
 /** The CPU time of a process and all its descendants. It is exact for running threads, while `cpuSeconds` has steps of 10 ms. */
 export const treeCpuMs = (pid: number): number =>
   unlessEnded(() => {
-    const fields = statFields(pid)
-    if (fields === undefined) return 0
-    let sumMs = ((Number(fields[13]) + Number(fields[14])) * 1000) / ticksPerSecond // children that have ended
+    let sumMs = endedChildrenCpuMs(pid)
     for (const thread of readdirSync(`/proc/${pid}/task`)) {
       const read = (name: string) => readFileSync(`/proc/${pid}/task/${thread}/${name}`, "latin1").split(" ")
       sumMs += unlessEnded(() => Number(read("schedstat")[0]) / 1e6)

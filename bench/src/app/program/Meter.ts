@@ -11,14 +11,17 @@ import { withProfile } from "./withProfile.ts"
 
 const delayResolutionMs = 10
 
-export interface Repetition {
-  /** The measured calls at a scale of 1. */
-  readonly calls: number
+export interface Calls {
   readonly callers: number
   /** Gets 0, 1, 2 and so on. If it returns numbers, their sum is the row's answer. */
   readonly call: (index: number) => unknown
   /** For writes: reads the answer afterwards, which is not measured. It gets the last index. */
   readonly readBack?: (index: number) => number | Promise<number>
+}
+
+export interface Repetition extends Calls {
+  /** The measured calls at a scale of 1. */
+  readonly calls: number
 }
 
 export class Meter {

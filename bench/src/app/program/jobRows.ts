@@ -7,22 +7,30 @@ import { range } from "../shops/orders.ts"
 import { isReefkv, type RowName } from "../suites.ts"
 import type { Cost, Task } from "../Task.ts"
 import { consumersOf } from "./consumers.ts"
-import { Meter } from "./Meter.ts"
+import { type Calls, Meter } from "./Meter.ts"
 
 const jobsPerCommit = 1000
 const jobsPerNotice = 10
 /** More than four consumers can have fetched or left unreported. */
-const spareJobs = 200
+export const spareJobs = 200
 const latencyWarmUps = 3
 const latencySamples = 25
 const idleMs = 20
 const groups = 1000
 
-const fill = async (jobs: JobQueue, count: number): Promise<void> => {
+export const fill = async (jobs: JobQueue, count: number): Promise<void> => {
   for (let from = 0; from < count; from += jobsPerCommit) {
     await jobs.sendMany(range(from, Math.min(count, from + jobsPerCommit)).map(mailOf))
   }
 }
+
+export const sendsOf = (jobs: JobQueue, callers: number): Calls => ({
+  callers,
+  call: (i) => jobs.send(mailOf(i)),
+  readBack: () => jobs.waiting()
+})
+
+export const countsOf = (jobs: JobQueue): Calls => ({ callers: 1, call: () => jobs.waiting() })
 
 export const measureJobs = async (task: Task): Promise<void> => {
   const meter = new Meter(task)
@@ -31,7 +39,7 @@ export const measureJobs = async (task: Task): Promise<void> => {
 
   const send = async (row: RowName, calls: number, callers: number) => {
     const jobs = await openQueue(row)
-    await meter.repeat(row, { calls, callers, call: (i) => jobs.send(mailOf(i)), readBack: () => jobs.waiting() })
+    await meter.repeat(row, { calls, ...sendsOf(jobs, callers) })
   }
 
   /** Measures the middle of a backlog, so neither the consumers' start nor the last partial batch counts. */
@@ -112,5 +120,5 @@ export const measureJobs = async (task: Task): Promise<void> => {
   if (!meter.wants("send-bulk") && !meter.wants("counts")) return
   const backlog = await openQueue("backlog")
   meter.report("send-bulk", await meter.time("send-bulk", task.size, () => fill(backlog, task.size)))
-  await meter.repeat("counts", { calls: 3, callers: 1, call: () => backlog.waiting() })
+  await meter.repeat("counts", { calls: 3, ...countsOf(backlog) })
 }

@@ -7,10 +7,11 @@ import { brokenIn } from "../orderEntry/conditions.ts"
 import { reefkvWarehouse } from "../orderEntry/reefkvWarehouse.ts"
 import { type Inputs, type Kind, UnknownItem, type Warehouse } from "../orderEntry/Warehouse.ts"
 import { workloadOf } from "../orderEntry/workload.ts"
-import { isReefkv, type RowName } from "../suites.ts"
+import { present } from "../shops/Shop.ts"
+import { isReefkv } from "../suites.ts"
 import type { Task } from "../Task.ts"
 import { callAll } from "./callAll.ts"
-import { Meter } from "./Meter.ts"
+import { type Calls, Meter } from "./Meter.ts"
 
 /** The measured transactions of a row, at a scale of 1. */
 const transactions = 1500
@@ -24,8 +25,11 @@ const openWarehouse = async (task: Task): Promise<Warehouse> =>
 
 const hashOf = (value: unknown): number => createHash("sha256").update(JSON.stringify(value)).digest().readUIntBE(0, 6)
 
-export const measureOrderEntry = async (task: Task): Promise<void> => {
-  const meter = new Meter(task)
+/** Loads a warehouse, and draws `count` requests. Each task has one row. */
+export const openOrderEntry = async (
+  task: Task,
+  count: number
+): Promise<Required<Calls> & Pick<Warehouse, "close">> => {
   const { firstRows, nextRequest } = workloadOf(task.size)
   const warehouse = await openWarehouse(task)
   await warehouse.load(firstRows)
@@ -40,22 +44,33 @@ export const measureOrderEntry = async (task: Task): Promise<void> => {
       if (!(error instanceof UnknownItem)) throw error
     }
   }
-  const measure = (row: RowName, terminals: number): Promise<void> =>
-    meter.row(row, async () => {
-      const measured = Math.max(transactionsMin, Math.ceil(transactions * task.scale))
-      const warmUp = Math.floor(measured / 3)
-      const requests = Array.from({ length: warmUp + measured }, nextRequest)
-      const play = (from: number, to: number) => callAll(from, to, terminals, (index) => enter(requests[index]!))
-      await play(0, warmUp)
-      const timing = await meter.time(row, measured, () => play(warmUp, requests.length))
+  const terminals = task.rows.includes("terminals-1") ? 1 : 10
+  const requests = Array.from({ length: count }, nextRequest)
+  return {
+    callers: terminals,
+    call: (index) => enter(requests[index]!),
+    readBack: async () => {
       const rows = await warehouse.dump()
       const broken = brokenIn(rows, firstRows, committed)
       if (broken.length > 0) throw new Error(`these consistency conditions are broken: ${broken.join(", ")}`)
       // Only one terminal fixes the order of the transactions, and with it every answer and row.
-      return { ...timing, answer: hashOf(terminals === 1 ? [answers, rows] : committed) }
-    })
+      return hashOf(terminals === 1 ? [answers, rows] : committed)
+    },
+    close: () => warehouse.close()
+  }
+}
 
-  await measure("terminals-1", 1)
-  await measure("terminals-10", 10)
-  await warehouse.close()
+export const measureOrderEntry = async (task: Task): Promise<void> => {
+  const meter = new Meter(task)
+  const row = present(task.rows[0])
+  const measured = Math.max(transactionsMin, Math.ceil(transactions * task.scale))
+  const warmUp = Math.floor(measured / 3)
+  const count = warmUp + measured
+  const { call, callers, close, readBack } = await openOrderEntry(task, count)
+  await meter.row(row, async () => {
+    await callAll(0, warmUp, callers, call)
+    const timing = await meter.time(row, measured, () => callAll(warmUp, count, callers, call))
+    return { ...timing, answer: await readBack(count - 1) }
+  })
+  await close()
 }

@@ -8,7 +8,7 @@ import { cityOf, customerOf, draw, idOf, numberOf, orderOf, range, smallTableRow
 import { present, type Shop } from "../shops/Shop.ts"
 import type { RowName } from "../suites.ts"
 import type { Task } from "../Task.ts"
-import { Meter } from "./Meter.ts"
+import { Meter, type Repetition } from "./Meter.ts"
 
 const ordersPerCommit = 2000
 
@@ -63,49 +63,58 @@ export const streamOrders = async (task: Task): Promise<void> => {
   reportPeak(meter, "memory-stream")
 }
 
-const measureReads = async (meter: Meter, shop: Shop, { size, suite }: Task): Promise<void> => {
+/** In the order in which they are measured. A row that the shop lacks is left out. */
+type Repetitions = Map<RowName, Repetition>
+
+export const readsOf = (shop: Shop, { size, suite }: Task): Repetitions => {
+  const rows: Repetitions = new Map()
   const isEmbedded = suite === "embedded"
   const gets = isEmbedded ? 6000 : 1200
   const alone = (row: RowName, calls: number, call: (index: number) => unknown) =>
-    meter.repeat(row, { calls, callers: 1, call })
+    rows.set(row, { calls, callers: 1, call })
   // Each row draws other orders, so that it does not find those of an earlier row in a cache.
   const get = (stream: number) => async (i: number) => present(await shop.get(idOf(draw(i, stream) % size))).total
-  await alone("get", gets, get(20))
-  await meter.repeat("get-32", { calls: 4500, callers: 32, call: get(21) })
-  await alone("get-unique", gets / 2, async (i) => present(await shop.getByNumber(numberOf(draw(i, 22) % size))).total)
-  await alone(
-    "newest-20",
-    300,
-    async (i) => present((await shop.newest(customerOf(draw(i, 23) % size, size))).at(-1)).total
-  )
+  alone("get", gets, get(20))
+  rows.set("get-32", { calls: 4500, callers: 32, call: get(21) })
+  alone("get-unique", gets / 2, async (i) => present(await shop.getByNumber(numberOf(draw(i, 22) % size))).total)
+  alone("newest-20", 300, async (i) => present((await shop.newest(customerOf(draw(i, 23) % size, size))).at(-1)).total)
 
   const scans = Math.ceil((isEmbedded ? 90_000 : 30_000) / size)
-  const firstAndRepeated = async (row: "count" | "count-index", count: () => unknown) => {
-    const first = `${row}-first` as const
-    if (meter.wants(first)) await meter.row(first, () => meter.time(first, 1, count))
-    else if (meter.wants(row)) await count()
-    await alone(row, scans, count)
-  }
-  await firstAndRepeated("count", () => shop.count())
-  await firstAndRepeated("count-index", () => shop.countByStatus("paid"))
-  await alone("page-offset", 10 * scans, async () => {
+  alone("count", scans, () => shop.count())
+  alone("count-index", scans, () => shop.countByStatus("paid"))
+  alone("page-offset", 10 * scans, async () => {
     const { orders, total } = await shop.page(Math.floor(size / 3))
     return total + present(orders.at(-1)).total
   })
-  await alone("scan-filter", scans, async () => (await shop.filter(highTotal)).length)
-  await alone("scan-all", scans, async () => (await shop.filterInProgram(highTotal)).length)
+  alone("scan-filter", scans, async () => (await shop.filter(highTotal)).length)
+  alone("scan-all", scans, async () => (await shop.filterInProgram(highTotal)).length)
   const { largest, revenue, revenueByCity } = shop
-  if (largest !== undefined) await alone("sort-20", scans, async () => present((await largest()).at(-1)).total)
-  if (revenue !== undefined) await alone("sum", scans, revenue)
-  if (revenueByCity !== undefined) await alone("group", scans, async () => present((await revenueByCity())[0]).total)
+  if (largest !== undefined) alone("sort-20", scans, async () => present((await largest()).at(-1)).total)
+  if (revenue !== undefined) alone("sum", scans, revenue)
+  if (revenueByCity !== undefined) alone("group", scans, async () => present((await revenueByCity())[0]).total)
+  return rows
 }
 
-const measureWrites = async (meter: Meter, shop: Shop, { scale, size, suite }: Task): Promise<void> => {
-  const calls = suite === "embedded" ? 600 : 300
-  // Each row gets indexes of its own, so its answer does not depend on how far an earlier row came.
-  const indexesPerRow = 3 * Math.ceil(calls * scale)
+const measureReads = async (meter: Meter, shop: Shop, task: Task): Promise<void> => {
+  for (const [row, repetition] of readsOf(shop, task)) {
+    if (row === "count" || row === "count-index") {
+      const [first, count] = [`${row}-first` as const, () => repetition.call(0)]
+      if (meter.wants(first)) await meter.row(first, () => meter.time(first, 1, count))
+      else if (meter.wants(row)) await count()
+    }
+    await meter.repeat(row, repetition)
+  }
+}
+
+const singleWritesOf = ({ suite }: Task): number => (suite === "embedded" ? 600 : 300)
+
+/** Each row gets indexes of its own, so its answer does not depend on how far an earlier row came. */
+export const writesOf = (shop: Shop, task: Task, indexesPerRow: number): Repetitions => {
+  const rows: Repetitions = new Map()
+  const { size } = task
+  const calls = singleWritesOf(task)
   let nextIndex = size
-  const aloneAndTogether = async (
+  const aloneAndTogether = (
     row: "insert" | "update" | "checkout",
     write: (index: number) => unknown,
     readBack: (index: number) => Promise<number>
@@ -113,7 +122,7 @@ const measureWrites = async (meter: Meter, shop: Shop, { scale, size, suite }: T
     for (const callers of [1, 32]) {
       const first = nextIndex
       nextIndex += indexesPerRow
-      await meter.repeat(callers === 1 ? row : `${row}-32`, {
+      rows.set(callers === 1 ? row : `${row}-32`, {
         calls: callers === 1 ? calls : 2 * calls,
         callers,
         call: (i) => write(first + i),
@@ -127,19 +136,19 @@ const measureWrites = async (meter: Meter, shop: Shop, { scale, size, suite }: T
   const smallTableRows = smallTableRowsOf(size)
   const productOf = (i: number) => draw(i, 25) % smallTableRows
 
-  await aloneAndTogether("insert", (i) => shop.insert(idOf(i), orderOf(i, size)), totalOf)
-  await aloneAndTogether(
+  aloneAndTogether("insert", (i) => shop.insert(idOf(i), orderOf(i, size)), totalOf)
+  aloneAndTogether(
     "update",
     (i) => shop.setStatus(changedId(i), "done"),
     async (i) => Number(present(await shop.get(changedId(i))).status === "done")
   )
-  await aloneAndTogether(
+  aloneAndTogether(
     "checkout",
     (i) => shop.checkout(idOf(i), orderOf(i, size), draw(i, 24) % smallTableRows, productOf(i)),
     async (i) => (await totalOf(i)) + (await shop.stock(productOf(i)))
   )
-  await meter.repeat("hot-row-32", { calls, callers: 32, call: () => shop.restock(0), readBack: () => shop.stock(0) })
-  await meter.repeat("get-put-32", {
+  rows.set("hot-row-32", { calls, callers: 32, call: () => shop.restock(0), readBack: () => shop.stock(0) })
+  rows.set("get-put-32", {
     calls: 2 * calls,
     callers: 32,
     call: async (i) => {
@@ -149,6 +158,12 @@ const measureWrites = async (meter: Meter, shop: Shop, { scale, size, suite }: T
     },
     readBack: async (i) => Number(present(await shop.get(changedId(i))).status === "done")
   })
+  return rows
+}
+
+const measureWrites = async (meter: Meter, shop: Shop, task: Task): Promise<void> => {
+  const indexesPerRow = 3 * Math.ceil(singleWritesOf(task) * task.scale)
+  for (const [row, repetition] of writesOf(shop, task, indexesPerRow)) await meter.repeat(row, repetition)
   await meter.row("add-index", async () => {
     const timing = await meter.time("add-index", 1, () => shop.addCityIndex())
     return { ...timing, answer: await shop.countByCity(cityOf(0)) }

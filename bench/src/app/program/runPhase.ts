@@ -17,6 +17,7 @@ const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
   jobs: measureJobs,
   "hot-row": measureHotRow,
   "order-entry": measureOrderEntry,
+  paired: async (task) => (await import("../paired/serveSlices.ts")).serveSlices(task),
   own: ownDirectory,
   consume: serveConsumers,
   restock: serveRestocks

@@ -20,7 +20,8 @@ export interface JobQueue {
   send(mail: Mail): Promise<unknown>
   sendMany(mails: ReadonlyArray<Mail>): Promise<unknown>
   waiting(): Promise<number>
-  consume(concurrency: number, handle: (mail: Mail) => void): Promise<StopConsuming>
+  /** In ReefKV, a job runs until the promise that `handle` may return has resolved. */
+  consume(concurrency: number, handle: (mail: Mail) => void | Promise<void>): Promise<StopConsuming>
 }
 
 /** With `groups`, ReefKV spreads the mails of `sendMany` over so many groups, and runs one job of each at a time. */
