@@ -10,6 +10,7 @@ export { isUnknownStore, saysNotLeader, saysWrongCluster } from "../errors/pdTex
 export { codeOfText, DATA_DAMAGED, droppedText, isDeadlineExceeded, tikvVersionIn } from "../errors/storeTexts.ts"
 export { FORWARDED_HOST_HEADER } from "../forwarding.ts"
 export { GIVEN_SOURCE } from "../givenSource.ts"
+export { mapKeyOfPrefix } from "../keys/bytes.ts"
 export { copyBytes, viewOf } from "../keys/copyBytes.ts"
 export { firstNotBelow } from "../keys/firstNotBelow.ts"
 export { decodedLength, firstKeyFrom } from "../keys/memcomparable.ts"

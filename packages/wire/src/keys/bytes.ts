@@ -74,7 +74,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
 
 /** True if `start <= key < end`; an empty `end` is +∞. */
 export function keyInRange(key: Uint8Array, start: Uint8Array, end: Uint8Array): boolean {
-  return compareBytes(key, start) >= 0 && (end.length === 0 || compareBytes(key, end) < 0)
+  return (start.length === 0 || compareBytes(key, start) >= 0) && (end.length === 0 || compareBytes(key, end) < 0)
 }
 
 /** Compares two range ends, where empty means +∞. */
@@ -98,9 +98,14 @@ const { latin1Slice } = Buffer.prototype as {
 
 /** The key as text with one character for each byte, for use in a Map or Set. */
 export function mapKey(key: Uint8Array): string {
-  if (key.length > shortKey.length) return latin1Slice.call(key, 0, key.length)
+  return mapKeyOfPrefix(key, key.length)
+}
+
+/** The `mapKey` of the first `length` bytes, without a view of them. */
+export function mapKeyOfPrefix(key: Uint8Array, length: number): string {
+  if (key.length > inHeapBytesMax) return latin1Slice.call(key, 0, length)
   shortKey.set(key)
-  return latin1Slice.call(shortKey, 0, key.length)
+  return latin1Slice.call(shortKey, 0, length)
 }
 const shortKey = new Uint8Array(inHeapBytesMax)
 

@@ -19,7 +19,7 @@
  */
 import { EMPTY } from "../codec/Reader.ts"
 import { WireError } from "../codec/WireError.ts"
-import { compareBytes, concatBytes, partOfBytes, startsWith } from "./bytes.ts"
+import { compareBytes, partOfBytes, startsWith } from "./bytes.ts"
 import { decodeMemcomparable, encodeMemcomparable, firstKeyFrom } from "./memcomparable.ts"
 
 /**
@@ -160,7 +160,13 @@ function plainKeyCodec(api: ApiVersion, mode: KeyMode): KeyCodec {
 }
 
 function keyspaceKeyCodec(mode: KeyMode, prefix: Uint8Array, end: Uint8Array): KeyCodec {
-  const encodeKey = (key: Uint8Array): Uint8Array => concatBytes(prefix, key)
+  const prefixBytes = prefix.length
+  const encodeKey = (key: Uint8Array): Uint8Array => {
+    const out = new Uint8Array(prefixBytes + key.length)
+    for (let at = 0; at < prefixBytes; at++) out[at] = prefix[at] as number
+    out.set(key, prefixBytes)
+    return out
+  }
   const encodeRange = (range: KeyRange): KeyRange => ({
     start: encodeKey(range.start),
     end: range.end.length === 0 ? end : encodeKey(range.end)

@@ -5,7 +5,7 @@
  * otherwise versions of different keys could be mixed in the order.
  */
 import { WireError } from "../codec/WireError.ts"
-import { getUint64, partOfBytes, putUint64 } from "./bytes.ts"
+import { partOfBytes } from "./bytes.ts"
 import { decodeMemcomparable, encodeMemcomparable } from "./memcomparable.ts"
 
 export const TIMESTAMP_BYTES = 8
@@ -54,22 +54,29 @@ export function keyOfVersioned(versioned: Uint8Array): Uint8Array {
   return partOfBytes(versioned, 0, timestampAt(versioned))
 }
 
+// The complement is taken byte by byte, because arithmetic on bigints of 64 bits is slow.
+const readBytes = new Uint8Array(TIMESTAMP_BYTES)
+const readWord = new DataView(readBytes.buffer)
+
 /** The timestamp at the end of a versioned key. */
 export function timestampOf(versioned: Uint8Array): bigint {
-  return TIMESTAMP_MAX - getUint64(versioned, timestampAt(versioned))
+  const at = timestampAt(versioned)
+  for (let i = 0; i < TIMESTAMP_BYTES; i++) readBytes[i] = ~(versioned[at + i] as number)
+  return readWord.getBigUint64(0)
 }
 
-/** The last timestamp that was written, and its stored form. All keys of a commit get the same one. */
-let lastTs = TIMESTAMP_MAX
-const lastStored = new Uint8Array(TIMESTAMP_BYTES)
+/** The last timestamp that was written, and its bytes. All keys of a commit get the same one. */
+let lastTs = 0n
+const lastBytes = new Uint8Array(TIMESTAMP_BYTES)
+const lastWord = new DataView(lastBytes.buffer)
 
 export function putTimestamp(out: Uint8Array, at: number, ts: bigint): void {
   if (ts !== lastTs) {
     if (ts < 0n || ts > TIMESTAMP_MAX) throw new WireError("out-of-range", `${ts} is no timestamp`, -1, "versioned key")
-    putUint64(lastStored, 0, TIMESTAMP_MAX - ts)
+    lastWord.setBigUint64(0, ts)
     lastTs = ts
   }
-  for (let i = 0; i < TIMESTAMP_BYTES; i++) out[at + i] = lastStored[i] as number
+  for (let i = 0; i < TIMESTAMP_BYTES; i++) out[at + i] = ~(lastBytes[i] as number)
 }
 
 function timestampAt(versioned: Uint8Array): number {
