@@ -339,7 +339,7 @@ export class RawNode {
     this.outstanding = undefined
     const { raft } = this
     if (ready.snapshot !== undefined) raft.onSnapshotInstalled(ready.snapshot)
-    const last = ready.entries[ready.entries.length - 1]
+    const last = ready.entries.at(-1)
     if (last !== undefined) raft.log.stableTo(last.index, last.term)
     raft.onDurable(this.handedTerm, this.handedVote)
     countDurableVote(raft)

@@ -359,8 +359,12 @@ export const readApplyState = (view: ReadView, regionId: RegionId): ApplyState |
   const bytes = view.get("raft", applyStateKey(regionId))
   return bytes === undefined ? undefined : decodeApplyState(regionId, bytes)
 }
+/** Each write puts an apply state, usually that of the same region as the write before. */
+let lastApplied: { readonly regionId: RegionId; readonly key: Uint8Array } | undefined
+
 export const putApplyState = (batch: WriteBatch, regionId: RegionId, state: ApplyState): void => {
-  batch.put("raft", applyStateKey(regionId), encodeApplyState(state))
+  if (lastApplied?.regionId !== regionId) lastApplied = { regionId, key: applyStateKey(regionId) }
+  batch.put("raft", lastApplied.key, encodeApplyState(state))
 }
 export const deleteApplyState = (batch: WriteBatch, regionId: RegionId): void => {
   batch.delete("raft", applyStateKey(regionId))

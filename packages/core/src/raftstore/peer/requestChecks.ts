@@ -4,7 +4,7 @@
  *
  * Order and vocabulary: tikv raftstore `check_store_id`, `check_peer_id`, `check_leader`, `check_term`, `check_region_epoch`.
  */
-import { epochOf, keyInRange, type metapb, type PeerId, type RegionId, type StoreId } from "@reefkv/wire"
+import { epochOf, equalBytes, keyInRange, type metapb, type PeerId, type RegionId, type StoreId } from "@reefkv/wire"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { ReadRequest, RequestHeader, WriteCommand } from "../contract/Router.ts"
 import type { Regions } from "../state/Regions.ts"
@@ -116,6 +116,8 @@ export const epochNotMatch = (store: CheckedStore, region: metapb.Region, caller
   return { _tag: "EpochNotMatch", currentRegions: regions }
 }
 
+const hasAllKeys = ({ endKey, startKey }: metapb.Region): boolean => startKey.length + endKey.length === 0
+
 export const checkKey = (key: Uint8Array, region: metapb.Region): RegionError | undefined =>
   keyInRange(key, region.startKey, region.endKey) ? undefined : { _tag: "KeyNotInRegion", key, region }
 
@@ -136,9 +138,10 @@ export const checkRead = (
   if (replicaRead && !peer.isLeader && (peer.mismatch !== undefined || store.rechecks?.has(peer)))
     return regionNotFound(header.regionId)
   const { region } = peer
+  if (hasAllKeys(region)) return undefined
   for (const key of keys) {
     // The ends of a scan are keys too. An empty one stands for the region's start or end, and the region's end is exclusive.
-    if (key.length === 0 || (region.endKey.length > 0 && Buffer.compare(key, region.endKey) === 0)) continue
+    if (key.length === 0 || (region.endKey.length > 0 && equalBytes(key, region.endKey))) continue
     const outside = checkKey(key, region)
     if (outside !== undefined) return outside
   }
@@ -150,6 +153,7 @@ export const checkCommands = (
   commands: ReadonlyArray<WriteCommand>,
   region: metapb.Region
 ): RegionError | undefined => {
+  if (hasAllKeys(region)) return undefined
   for (const command of commands) {
     const refusal =
       command.type === "deleteRange"

@@ -133,7 +133,7 @@ export class ProposalQueue {
   }
 
   push(proposal: Proposal): void {
-    const last = this.items[this.items.length - 1]
+    const last = this.isEmpty ? undefined : this.items[this.items.length - 1]
     // A lower index in a higher term is possible: the next leader has overwritten the entries of the earlier term.
     if (
       last !== undefined &&
@@ -141,8 +141,8 @@ export class ProposalQueue {
     ) {
       throw new Error(`proposal ${proposal.index}@${proposal.term} after ${last.index}@${last.term}`)
     }
-    if (this.items === noProposals) this.items = []
-    this.items.push(proposal)
+    if (this.items === noProposals) this.items = [proposal]
+    else this.items.push(proposal)
     if (proposal.type === "admin") {
       this.callers++
       if (proposal.deadlineMs < this.earliestDeadlineMs) this.earliestDeadlineMs = proposal.deadlineMs
