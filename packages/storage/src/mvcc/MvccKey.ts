@@ -12,6 +12,14 @@ export interface MvccKey {
 /** For the time of a request: the stored form is a view into a slab. */
 export const mvccKey = (user: Uint8Array): MvccKey => ({ user, stored: slabMemcomparable(user) })
 
+/** Compares the timestamps of two versioned keys without decoding them. */
+export const haveSameTimestamp = (a: Uint8Array, b: Uint8Array): boolean => {
+  const endA = a.length
+  const endB = b.length
+  for (let i = 1; i <= versionBytes; i++) if (a[endA - i] !== b[endB - i]) return false
+  return true
+}
+
 /** From the end, where neighbouring keys differ. A call of the runtime would need a view of each row. */
 export const isVersionOf = (stored: Uint8Array, versioned: Uint8Array): boolean => {
   if (versioned.length !== stored.length + versionBytes) return false

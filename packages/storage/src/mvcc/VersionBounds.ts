@@ -9,6 +9,7 @@
 import type { WriteCommand } from "@reefkv/core"
 import { hashOf } from "@reefkv/engine/internal"
 import { TIMESTAMP_BYTES, timestampOf } from "@reefkv/wire"
+import { haveSameTimestamp } from "./MvccKey.ts"
 
 /** The table takes 512 KiB. While 10,000 other keys are written, about a seventh of a transaction's keys lose their bound. */
 const slotBits = 16
@@ -16,15 +17,12 @@ const slotBits = 16
 /** The high bits of this hash depend on all bytes. */
 const slotOf = (key: Uint8Array, length: number): number => hashOf(key, length) >>> (32 - slotBits)
 
-const haveSameTimestamp = (a: Uint8Array, b: Uint8Array): boolean => {
-  for (let i = 1; i <= TIMESTAMP_BYTES; i++) if (a[a.length - i] !== b[b.length - i]) return false
-  return true
-}
-
 /** What a command knows about the versions of its region. Its keys are latched, and in memcomparable form. */
 export interface RegionBounds {
   /** The key has no version at `ts` or later. False: it may have one. */
   readonly isBefore: (key: Uint8Array, ts: bigint) => boolean
+  /** No key of the region, latched or not, has a version after `ts`. False: one may have. */
+  readonly hasNoneAfter: (ts: bigint) => boolean
 }
 
 export class VersionBounds {
@@ -34,9 +32,10 @@ export class VersionBounds {
 
   /** `floor` is undefined if the store knows nothing about the versions of earlier leaders. */
   above(floor: bigint | undefined): RegionBounds {
+    const isKnown = (ts: bigint): boolean => floor !== undefined && floor < ts
     return {
-      isBefore: (key, ts) =>
-        floor !== undefined && floor < ts && (this.highest < ts || (this.slots?.[slotOf(key, key.length)] ?? 0n) < ts)
+      isBefore: (key, ts) => isKnown(ts) && (this.highest < ts || (this.slots?.[slotOf(key, key.length)] ?? 0n) < ts),
+      hasNoneAfter: (ts) => isKnown(ts) && this.highest <= ts
     }
   }
 
@@ -45,7 +44,8 @@ export class VersionBounds {
     let previous: Uint8Array | undefined
     let ts = 0n
     let isHighest = false
-    for (const write of writes) {
+    for (let at = 0; at < writes.length; at++) {
+      const write = writes[at]!
       if (write.type !== "put" || write.cf !== "write" || write.key.length < TIMESTAMP_BYTES) continue
       this.slots ??= new BigUint64Array(2 ** slotBits)
       if (previous === undefined || !haveSameTimestamp(previous, write.key)) {

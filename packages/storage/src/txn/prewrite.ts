@@ -29,9 +29,10 @@ const hasNoFallback = (request: kvrpcpb.PrewriteRequest): boolean =>
  * It can be tight, because a store whose clock is slow only asks the scheduler more often.
  */
 const commitTsMaxOf = (request: kvrpcpb.PrewriteRequest, env: Environment): bigint => {
-  const ofRegion = env.commitTsMax(request.context?.regionId ?? 0)
-  const nextSecond = composeTimestamp((env.nowSeconds() + 1) * 1_000, 0)
-  return hasNoFallback(request) && nextSecond < ofRegion ? nextSecond : ofRegion
+  const ofRegion: bigint = env.commitTsMax(request.context?.regionId ?? 0)
+  if (!hasNoFallback(request)) return ofRegion
+  const nextSecond: bigint = composeTimestamp((env.nowSeconds() + 1) * 1_000, 0)
+  return nextSecond < ofRegion ? nextSecond : ofRegion
 }
 
 export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteResponse>({
@@ -64,9 +65,9 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
   run: (txn, request, env, keys) => {
     const { context, reads } = request
     const memory = env.txnMemory
-    const mayCommit = reads === undefined || areReadsUnchanged(env, txn.reader, context, reads)
+    const mayCommit = reads === undefined || areReadsUnchanged(env, txn, context, reads)
     // Also after a failed check, a repeated request must learn that the first one has committed.
-    const asked = reads === undefined ? request : { ...request, tryOnePc: true }
+    const asked = reads === undefined || request.tryOnePc ? request : { ...request, tryOnePc: true }
     const result = prewrite(txn, asked, {
       keys,
       memory,

@@ -8,12 +8,13 @@
  *
  * So these keys need no latches. Commits that share C take effect in the order of their checks, and no snapshot lies between them.
  */
-import { compareBytes, compareEnds, kvrpcpb, type metapb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { compareBytes, compareEnds, type KeyRange, kvrpcpb, type metapb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
 import type { Environment } from "../command/Command.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import type { MvccReader } from "../mvcc/MvccReader.ts"
+import type { MvccTxn } from "../mvcc/MvccTxn.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { findKey, readOf } from "../mvcc/read.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
@@ -30,12 +31,14 @@ interface Check {
   readonly region: metapb.Region
   /** Reads with it fail at each newer version, and at each lock of a write. */
   readonly context: kvrpcpb.Context
+  /** No version is newer than the reads, so only a lock or a commit under way can change what they have found. */
+  readonly hasNoNewVersions: boolean
 }
 
 /** False also if this store cannot tell. The client then compares the results itself, and gets the errors of ordinary reads. */
 export const areReadsUnchanged = (
   env: Environment,
-  reader: MvccReader,
+  { bounds, reader }: MvccTxn,
   asked: kvrpcpb.Context | undefined,
   reads: kvrpcpb.CheckedReads
 ): boolean => {
@@ -44,17 +47,22 @@ export const areReadsUnchanged = (
   if (reads.keys.length > CHECKED_KEYS_MAX || reads.ranges.length + reads.emptyRanges.length > CHECKED_RANGES_MAX)
     return false
   env.txnMemory.onRead(reads.checkTs)
-  const check = { env, reader, region, context: { ...asked, isolationLevel: kvrpcpb.IsolationLevel.RCCheckTS } }
+  const context = { ...asked, isolationLevel: kvrpcpb.IsolationLevel.RCCheckTS }
+  const check = { env, reader, region, context, hasNoNewVersions: bounds?.hasNoneAfter(reads.readTs) === true }
   return areKeysUnchanged(check, reads) && areRangesUnchanged(check, reads)
 }
 
-const areKeysUnchanged = ({ context, env, reader, region }: Check, reads: kvrpcpb.CheckedReads): boolean => {
+const areKeysUnchanged = (
+  { context, env, hasNoNewVersions, reader, region }: Check,
+  reads: kvrpcpb.CheckedReads
+): boolean => {
   if (reads.keys.length === 0) return true
   if (refusalOfRead(env, context, reads.keys, reads.readTs) !== undefined) return false
   const keys = reads.keys.map(mvccKey)
   const stored = keys.map((key) => key.stored)
   if (keyOutside(stored, region) !== undefined) return false
   if (env.isCommitting(region.id, { ts: TIMESTAMP_MAX, keys: stored, ranges: [] })) return false
+  if (hasNoNewVersions && keys.every((key) => reader.storedLock(key) === undefined)) return true
   const read = readOf(context, reads.readTs)
   return orKeyError(
     () => {
@@ -65,18 +73,32 @@ const areKeysUnchanged = ({ context, env, reader, region }: Check, reads: kvrpcp
   )
 }
 
-const areRangesUnchanged = ({ context, env, reader, region }: Check, reads: kvrpcpb.CheckedReads): boolean => {
+const hasLocks = ({ view }: MvccReader, { end, start }: KeyRange): boolean => {
+  let isFound = false
+  view.scan("lock", { start, end, limit: 1 }, () => {
+    isFound = true
+  })
+  return isFound
+}
+
+const areRangesUnchanged = (
+  { context, env, hasNoNewVersions, reader, region }: Check,
+  reads: kvrpcpb.CheckedReads
+): boolean => {
+  if (reads.ranges.length + reads.emptyRanges.length === 0) return true
   let versionsLeft = versionsMax
   let keysLeft = CHECKED_KEYS_MAX
-  for (const [at, bounds] of [...reads.ranges, ...reads.emptyRanges].entries()) {
+  for (const [at, { endKey, startKey }] of [...reads.ranges, ...reads.emptyRanges].entries()) {
     if (at === reads.ranges.length) keysLeft = 0
-    const request = { ...bounds, context, version: reads.readTs, keyOnly: true, limit: keysLeft + 1 }
+    const request = { startKey, endKey, context, version: reads.readTs, keyOnly: true, limit: keysLeft + 1 }
     const pairs = new ReplyPairs(new ReplyBudget(env.config.replyMaxBytes))
     const scan = planScan(kvrpcpb.ScanRequest.create(request), env, pairs)
     if (scan.type !== "walk") return false
     if (env.isCommitting(region.id, { ts: TIMESTAMP_MAX, keys: [], ranges: scan.ranges })) return false
     for (const range of scan.ranges) {
       if (compareBytes(range.start, region.startKey) < 0 || compareEnds(range.end, region.endKey) > 0) return false
+      // The client has not read `emptyRanges`, so older versions matter there too.
+      if (hasNoNewVersions && at < reads.ranges.length && !hasLocks(reader, range)) continue
       const walk = scan.walk(range, region)
       while (!walk.over && versionsLeft > 0) {
         versionsLeft -= Math.max(1, walk.step(reader.view, Math.min(versionsLeft, env.config.scanSliceEntries)))
