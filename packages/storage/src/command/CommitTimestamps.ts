@@ -19,7 +19,7 @@
  */
 import type { RegionChange, RegionObserver } from "@reefkv/core"
 import { composeTimestamp, EMPTY, type KeyRange, mapKey, type RegionId } from "@reefkv/wire"
-import { ChurnSet, firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow } from "@reefkv/wire/internal"
 import { Effect, Exit, Schedule } from "effect"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { Fork } from "../region/SlicedReads.ts"
@@ -75,7 +75,10 @@ export class CommitTimestamps implements RegionObserver {
   private asked: Set<RegionId> | undefined
   /** The callers of `nextTimestamp` for which no timestamp was requested yet. */
   private unaskedCallers = new Set<(ts: bigint) => void>()
-  private readonly underWay = new Map<RegionId, ChurnSet<CommitUnderWay>>()
+  /** In the order of their proposals, in which they usually end. An empty list stays while its region is ready. */
+  private readonly underWay = new Map<RegionId, Array<CommitUnderWay>>()
+  /** The last result of `max`, which changes once a second. */
+  private limit = { nowSeconds: -1, ts: 0n }
 
   constructor(
     memory: TxnMemory,
@@ -112,7 +115,11 @@ export class CommitTimestamps implements RegionObserver {
 
   /** The highest commit timestamp that can be calculated now; 0n if none can. */
   max(regionId: RegionId): bigint {
-    return this.ready.has(regionId) ? composeTimestamp(this.nowSeconds() * 1_000 + aheadMsMax, 0) : 0n
+    if (!this.ready.has(regionId)) return 0n
+    const nowSeconds = this.nowSeconds()
+    if (nowSeconds !== this.limit.nowSeconds)
+      this.limit = { nowSeconds, ts: composeTimestamp(nowSeconds * 1_000 + aheadMsMax, 0) }
+    return this.limit.ts
   }
 
   /**
@@ -132,24 +139,25 @@ export class CommitTimestamps implements RegionObserver {
       startTs,
       waiting: []
     }
-    const all = this.underWay.get(regionId) ?? new ChurnSet()
-    if (all.size === 0) this.underWay.set(regionId, all)
-    all.add(commit)
+    const all = this.underWay.get(regionId)
+    if (all === undefined) this.underWay.set(regionId, [commit])
+    else all.push(commit)
     return commit
   }
 
   /** The write is applied, or will never be. */
   end(commit: CommitUnderWay): void {
-    const all = this.underWay.get(commit.regionId)
-    all?.delete(commit)
-    if (all?.size === 0) this.underWay.delete(commit.regionId)
+    const all = this.underWay.get(commit.regionId) ?? []
+    if (all[0] === commit) all.shift()
+    else if (all.includes(commit)) all.splice(all.indexOf(commit), 1)
+    if (all.length === 0 && !this.ready.has(commit.regionId)) this.underWay.delete(commit.regionId)
     for (const resume of commit.waiting) resume()
   }
 
   /** A write that the read has to wait for. */
   blocking(regionId: RegionId, { keys, ranges, ts }: ReadAt): CommitUnderWay | undefined {
     const all = this.underWay.get(regionId)
-    if (all === undefined) return undefined
+    if (all === undefined || all.length === 0) return undefined
     const read = keys.map(mapKey)
     const scanned = ranges.map(({ end, start }) => [mapKey(start), mapKey(end)] as const)
     // A commit in one phase can have thousands of keys, and so can a read.
@@ -204,6 +212,7 @@ export class CommitTimestamps implements RegionObserver {
 
   private forget(regionId: RegionId): void {
     this.ready.delete(regionId)
+    if (this.underWay.get(regionId)?.length === 0) this.underWay.delete(regionId)
     this.unasked.delete(regionId)
     // A timestamp that was requested in an earlier leadership may be too low for the present one.
     this.asked?.delete(regionId)

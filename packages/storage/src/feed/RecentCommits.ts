@@ -19,6 +19,7 @@ import {
   TIMESTAMP_BYTES,
   timestampOf
 } from "@reefkv/wire"
+import { haveSameTimestamp } from "../mvcc/MvccKey.ts"
 import { isStoredChange } from "../mvcc/WriteRecord.ts"
 
 /** The store keeps the chunk that it fills, and the one before. A chunk holds about 25,000 keys of a usual length. */
@@ -61,10 +62,18 @@ const load = (engine: EngineService): bigint | undefined => {
   }
 }
 
+/** The timestamp of a versioned key in big-endian form. The key has its complement. */
+const recordOf = (versioned: Uint8Array): Uint8Array => {
+  const record = new Uint8Array(TIMESTAMP_BYTES)
+  const start = versioned.length - TIMESTAMP_BYTES
+  for (let at = 0; at < TIMESTAMP_BYTES; at++) record[at] = ~versioned[start + at]!
+  return record
+}
+
 export class RecentCommits implements RegionObserver, WriteObserver {
   private readonly storeId: StoreId
-  /** Oldest first. */
-  private chunks: ReadonlyArray<Chunk> = []
+  private filling: Chunk | undefined
+  private full: Chunk | undefined
   /** The chunks have every commit after this timestamp. It is undefined until the next commit if the store cannot know. */
   private floorTs: bigint | undefined
   private newestTs: bigint
@@ -78,7 +87,7 @@ export class RecentCommits implements RegionObserver, WriteObserver {
   /** What the store knows at this moment. Later commits do not change the result. */
   capture(): CommitsSince {
     const { floorTs } = this
-    const chunks = this.chunks.map(({ bytes, used }) => bytes.subarray(0, used))
+    const chunks = [this.full, this.filling].flatMap((chunk) => (chunk ? [chunk.bytes.subarray(0, chunk.used)] : []))
     return (sinceTs, { end, start }) => {
       if (floorTs === undefined || sinceTs < floorTs) return undefined
       const tally = new CommitTally()
@@ -86,7 +95,7 @@ export class RecentCommits implements RegionObserver, WriteObserver {
       const seen = new Set<string>()
       for (const bytes of chunks) {
         for (let at = 0; at < bytes.length; ) {
-          const key = bytes.subarray(at + lengthBytes, at + lengthBytes + bytes.readUInt32BE(at))
+          const key = bytes.subarray(at + lengthBytes, at + lengthBytes + bytes.readUInt32LE(at))
           at += lengthBytes + key.length
           if (timestampOf(key) <= sinceTs || !keyInRange(key, start, end) || seen.has(mapKey(key))) continue
           seen.add(mapKey(key))
@@ -98,16 +107,27 @@ export class RecentCommits implements RegionObserver, WriteObserver {
   }
 
   readonly onApply = (_: RegionId, writes: ReadonlyArray<WriteCommand>, batch?: WriteBatch): void => {
-    const before = this.newestTs
-    for (const write of writes) {
+    let newest: Uint8Array | undefined
+    let previous: Uint8Array | undefined
+    for (let at = 0; at < writes.length; at++) {
+      const write = writes[at]!
       if (write.type !== "put" || write.cf !== "write") continue
-      if (write.key.length > TIMESTAMP_BYTES && isStoredChange(write.value)) this.add(write.key)
+      const { key } = write
+      if (key.length <= TIMESTAMP_BYTES || !isStoredChange(write.value)) continue
+      const { filling } = this
+      const chunk = this.add(key)
+      // The keys of one commit share their timestamp.
+      if (chunk === filling && previous !== undefined && haveSameTimestamp(previous, key)) continue
+      previous = key
+      const ts = timestampOf(key)
+      if (ts > chunk.newestTs) chunk.newestTs = ts
+      if (ts <= this.newestTs) continue
+      this.newestTs = ts
+      newest = key
     }
-    if (this.newestTs === before) return
+    if (newest === undefined) return
     this.floorTs ??= this.newestTs
-    const record = Buffer.allocUnsafe(TIMESTAMP_BYTES)
-    record.writeBigUInt64BE(this.newestTs)
-    batch?.put("raft", recordKey, record)
+    batch?.put("raft", recordKey, recordOf(newest))
   }
 
   readonly onWritten = (): void => {}
@@ -120,24 +140,25 @@ export class RecentCommits implements RegionObserver, WriteObserver {
     if (change.type === "replaced" || change.region.peers.some(isOtherVoter)) this.floorTs = undefined
   }
 
-  private add(key: Uint8Array): void {
-    const size = lengthBytes + key.length
-    const last = this.chunks.at(-1)
-    const chunk = last !== undefined && last.used + size <= last.bytes.length ? last : this.beginChunk(size)
-    chunk.bytes.writeUInt32BE(key.length, chunk.used)
-    chunk.bytes.set(key, chunk.used + lengthBytes)
+  private add(key: Uint8Array): Chunk {
+    const { length } = key
+    const size = lengthBytes + length
+    const { filling } = this
+    const chunk = filling !== undefined && filling.used + size <= chunkBytes ? filling : this.beginChunk(size)
+    const { bytes, used } = chunk
+    for (let at = 0; at < lengthBytes; at++) bytes[used + at] = length >>> (8 * at)
+    bytes.set(key, used + lengthBytes)
     chunk.used += size
-    const ts = timestampOf(key)
-    if (ts > chunk.newestTs) chunk.newestTs = ts
-    if (ts > this.newestTs) this.newestTs = ts
+    return chunk
   }
 
   private beginChunk(bytesMin: number): Chunk {
     const chunk = { bytes: Buffer.allocUnsafeSlow(Math.max(chunkBytes, bytesMin)), used: 0, newestTs: 0n }
-    const dropped = this.chunks.at(-2)
+    const dropped = this.full
     if (dropped !== undefined && this.floorTs !== undefined && dropped.newestTs > this.floorTs)
       this.floorTs = dropped.newestTs
-    this.chunks = [...this.chunks.slice(-1), chunk]
+    this.full = this.filling
+    this.filling = chunk
     return chunk
   }
 }

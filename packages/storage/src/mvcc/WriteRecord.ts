@@ -9,9 +9,9 @@
  * log, the same on every replica.
  */
 import type { RowCursor } from "@reefkv/engine/internal"
-import { Reader } from "@reefkv/wire"
+import { Reader, Writer } from "@reefkv/wire"
 import { newBytes } from "@reefkv/wire/internal"
-import { RecordWriter, readByte, readLetter, readRaw, unknownLetter } from "./recordBytes.ts"
+import { readByte, readLetter, readRaw, unknownLetter } from "./recordBytes.ts"
 
 export type WriteType = "put" | "delete" | "lock" | "rollback"
 
@@ -56,12 +56,15 @@ const [valueLetter, overlapLetter] = ["v".charCodeAt(0), "R".charCodeAt(0)]
 /** The type and start timestamp of the last record, with their bytes. Most records of a commit begin alike. */
 let last: { readonly type: WriteType; readonly startTs: bigint; readonly head: Uint8Array } | undefined
 
+/** It writes from the end, and a letter is its own variable-length integer. */
+const headWriter = new Writer()
+
 const headOf = (type: WriteType, startTs: bigint): Uint8Array => {
   if (last?.type !== type || last.startTs !== startTs) {
-    const out = new RecordWriter()
-    out.letter(letters[type])
-    out.varint(startTs)
-    last = { type, startTs, head: out.finish() }
+    headWriter.reset()
+    headWriter.uint64(startTs)
+    headWriter.uint32(letters[type].charCodeAt(0))
+    last = { type, startTs, head: headWriter.finish() }
   }
   return last.head
 }
@@ -70,9 +73,9 @@ const headOf = (type: WriteType, startTs: bigint): Uint8Array => {
 export const encodeWrite = ({ hasOverlappedRollback, shortValue, startTs, type }: WriteRecord): Uint8Array => {
   const head = headOf(type, startTs)
   if (shortValue === undefined && !hasOverlappedRollback) return head
-  const record = newBytes(head.length + (shortValue ? 2 + shortValue.length : 0) + (hasOverlappedRollback ? 1 : 0))
-  let at = 0
-  for (; at < head.length; at++) record[at] = head[at] as number
+  const at = head.length
+  const record = newBytes(at + (shortValue ? 2 + shortValue.length : 0) + (hasOverlappedRollback ? 1 : 0))
+  record.set(head)
   if (shortValue !== undefined) {
     record[at] = valueLetter
     record[at + 1] = shortValue.length

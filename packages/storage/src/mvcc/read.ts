@@ -1,6 +1,6 @@
 /** Reads at a timestamp: the newest value committed at or before it. */
-import { type Derive, type Derived, versionBytes } from "@reefkv/engine"
-import { equalBytes, kvrpcpb, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
+import type { Derive, Derived } from "@reefkv/engine"
+import { equalBytes, keyOfVersioned, kvrpcpb, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
 import { aborted, keyIsLocked, notNewest } from "./KeyFailure.ts"
 import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
@@ -87,7 +87,7 @@ const newestBytes = 100
 const newestOf: Derive = (versioned, bytes, view) => {
   const write = decodeWrite(bytes)
   if (!isChange(write)) return undefined
-  const value = write.type === "put" ? valueAt(view, versioned.subarray(0, -versionBytes), write) : undefined
+  const value = write.type === "put" ? (write.shortValue ?? valueAt(view, keyOfVersioned(versioned), write)) : undefined
   return new Newest(timestampOf(versioned), value)
 }
 

@@ -4,8 +4,12 @@ import { compareBytes, compareEnds, type KeyRange, keyInRange, type metapb } fro
 
 /** The router lets a read end at the region's end key, which is not a key of the region. Point reads are checked here. */
 export const keyOutside = (keys: ReadonlyArray<Uint8Array>, region: metapb.Region): RegionError | undefined => {
-  const key = keys.find((one) => !keyInRange(one, region.startKey, region.endKey))
-  return key === undefined ? undefined : { _tag: "KeyNotInRegion", key, region }
+  const { endKey, startKey } = region
+  for (let at = 0; at < keys.length; at++) {
+    const key = keys[at]!
+    if (!keyInRange(key, startKey, endKey)) return { _tag: "KeyNotInRegion", key, region }
+  }
+  return undefined
 }
 
 /**

@@ -7,7 +7,7 @@
  * can still arrive, and sort before what the client has already seen on another store.
  */
 
-import { type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
+import { EMPTY, type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
 import { PairPage, PairsField, slabJoin, withEncodedList } from "@reefkv/wire/internal"
 import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Command, Environment } from "../command/Command.ts"
@@ -19,7 +19,7 @@ import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { readerOfKeys } from "../mvcc/PagedReader.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
-import { findKey, type MvccRead, readOf } from "../mvcc/read.ts"
+import { findKey, type MvccRead, readKey, readOf } from "../mvcc/read.ts"
 import { PageFill } from "../region/PageFill.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { refusalOfRead } from "./checks.ts"
@@ -34,8 +34,8 @@ const declined = ReadResponse.create()
 const failed = (error: kvrpcpb.KeyError): kvrpcpb.ReadResponse => ReadResponse.create({ error })
 
 interface Reply extends kvrpcpb.ReadResponse {
-  readonly values: Array<Uint8Array>
-  readonly absent: Array<number>
+  values: Array<Uint8Array>
+  absent: Array<number>
   cut: kvrpcpb.PageCut | undefined
 }
 
@@ -91,7 +91,7 @@ const answer = (
   reservation: Reservation | undefined
 ): kvrpcpb.ReadResponse => {
   checkForm(request)
-  const { context, endKey, keys, limit, page, reverse, rowPrefix, startKey } = request
+  const { context, keys, limit, rowPrefix } = request
   // It comes before the look at the leases, so no later leader can have committed below it.
   const version = request.version === 0n ? store.timestamp() : request.version
   if (version === undefined) return declined
@@ -109,6 +109,36 @@ const answer = (
     absent: [],
     cut: undefined
   }
+  // A separate function for the most common read keeps V8 from compiling all the others with it.
+  if (limit === 0 && keys.length === 1 && rowPrefix.length === 0 && version !== TIMESTAMP_MAX)
+    return withOneValue(reply, mvccKey(keys[0]!), store, read, budget)
+  return withAllParts(reply, request, env, store, read, budget)
+}
+
+const withOneValue = (reply: Reply, key: MvccKey, store: LeaseReads, read: MvccRead, budget: ReplyBudget): Reply => {
+  const { view } = store.readable([key], read.ts)
+  if (view === undefined) return reply
+  try {
+    const found = readKey(new MvccReader(view), key, read)
+    if (!(found === undefined ? budget.take(EMPTY, EMPTY) : budget.take(key.user, found.value))) return reply
+    if (found === undefined) reply.absent = [0]
+    reply.values = [found?.value ?? EMPTY]
+  } catch (error) {
+    if (!(error instanceof KeyFailure)) throw error
+  }
+  return reply
+}
+
+const withAllParts = (
+  reply: Reply,
+  request: kvrpcpb.ReadRequest,
+  env: Environment,
+  store: LeaseReads,
+  read: MvccRead,
+  budget: ReplyBudget
+): kvrpcpb.ReadResponse => {
+  const { context, endKey, keys, limit, page, reverse, rowPrefix, startKey } = request
+  const { version } = reply
   if (limit > 0) {
     const pairs = new ReplyPairs(budget, reverse ? "reverse" : "forward", PairsField.read, page)
     const scan = planScan(ScanRequest.create({ context, startKey, endKey, limit, reverse, version }), env, pairs)

@@ -195,3 +195,24 @@ test("a read waits for a commit under way only if it reads one of its keys", () 
   expect([waits([], ["", "c"]), waits([], ["d", "m"]), waits([], ["y", ""])]).toEqual([false, false, false])
   expect([waits([], ["", "d"]), waits([], ["a", "b"], ["m", "n"]), waits([], ["x", ""])]).toEqual([true, true, true])
 })
+
+test("commits under way can end in any order, and outlast the leadership", () => {
+  const commits = new CommitTimestamps(new TxnMemory(), Effect.never, () => 0, Effect.runFork)
+  const keys = ["a", "b", "c"]
+  const [a, b, c] = keys.map((key) => commits.begin(1, [key], 5n))
+  const blocked = () => keys.filter((key) => commits.blocking(1, { ts: 9n, keys: [bytes(key)], ranges: [] }))
+  commits.onRole(1, { isLeader: false })
+  const left = [b, a, c].map((commit) => {
+    commits.end(commit)
+    return blocked()
+  })
+  expect(left).toEqual([["a", "c"], ["c"], []])
+})
+
+test("the highest calculated timestamp follows the clock", async () => {
+  let nowSeconds = 1
+  const commits = new CommitTimestamps(new TxnMemory(), Effect.succeed(1n), () => nowSeconds++, Effect.runFork)
+  commits.onRole(1, { isLeader: true })
+  await Effect.runPromise(commits.nextTimestamp)
+  expect([commits.max(1), commits.max(1)]).toEqual([composeTimestamp(61_000, 0), composeTimestamp(62_000, 0)])
+})

@@ -97,3 +97,16 @@ test("it declines a range that leaves its region, because the lease covers no mo
   expect(await read(search)).toBe("declined")
   expect(await read({ ...search, endKey: bytes("i/2") })).toEqual(["s", ""])
 })
+
+test("a single key is returned, or reported as absent, unless it is being committed, is locked or is too large", async () => {
+  const one = (key: string) => read({ keys: [bytes(key)] })
+  await world.prewrite(20, { large: "x".repeat(4_000) }, onePhase)
+  await world.prewrite(30, { locked: "a" })
+  await world.prewrite(60, { shape: "later" }, onePhase)
+  world.router.hold()
+  const written = world.prewrite(40, { held: "a" }, onePhase)
+  expect(await Promise.all(["shape", "r/a", "r/b", "none"].map(one))).toEqual([["s"], [""], [long], [null]])
+  expect(await Promise.all(["held", "locked", "large"].map(one))).toEqual([[], [], []])
+  world.router.release()
+  await written
+})

@@ -3,8 +3,8 @@
  * no part of it. Keys and bounds are names, which are stored keys as `mapKey` gives them, because strings are small and compare fast.
  */
 import { type ReadView, versionBytes } from "@reefkv/engine"
-import { EMPTY, mapKey } from "@reefkv/wire"
-import { newBytes } from "@reefkv/wire/internal"
+import { EMPTY } from "@reefkv/wire"
+import { mapKeyOfPrefix, newBytes } from "@reefkv/wire/internal"
 import { visibleAt } from "../versionRows.ts"
 
 export interface Block {
@@ -50,7 +50,8 @@ export const isWorthListing = (keys: number, rows: number, { rowsMin }: BlockLim
 /** Sorts after every name. */
 export const openEnd = "\u0100"
 
-export const nameIn = (versioned: Uint8Array): string => mapKey(versioned.subarray(0, -versionBytes))
+export const nameIn = (versioned: Uint8Array): string =>
+  mapKeyOfPrefix(versioned, Math.max(0, versioned.length - versionBytes))
 
 export const bytesOfName = (name: string): Uint8Array => {
   if (name === openEnd) return EMPTY

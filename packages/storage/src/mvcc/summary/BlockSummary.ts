@@ -81,7 +81,7 @@ export class BlockSummary implements WriteObserver {
   /** Scans hold these arrays, so each change makes a new one. */
   private readonly regions = new Map<RegionId, ReadonlyArray<Block>>()
   /** The writes of the batch that is being written. */
-  private readonly applied: Array<ReadonlyArray<WriteCommand>> = []
+  private applied: Array<ReadonlyArray<WriteCommand>> = []
   private recent = new RecentWrites()
   private evictions = 0
   /** The memory of all blocks. */
@@ -110,7 +110,7 @@ export class BlockSummary implements WriteObserver {
       }
       if (written === undefined || recent.bytes > recentBytesMax) this.forgetWrites()
     }
-    this.applied.length = 0
+    if (this.applied.length > 0) this.applied = []
   }
 
   /** The data may have changed without a batch, so what running scans have found is dropped too. */
