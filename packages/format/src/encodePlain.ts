@@ -107,19 +107,26 @@ const { __lookupGetter__: getterOf } = Object.prototype as { __lookupGetter__(na
 const property = (owner: object, name: string | number, depth: number): boolean =>
   getterOf.call(owner, name) === undefined && item((owner as Record<string, unknown>)[name], depth)
 
-const date = (value: Date): boolean => {
+/** True for a date that is stored exactly. `Copier` refuses one that has properties, or would lose its milliseconds. */
+export const isPlainDate = (value: object): value is Date => {
+  if (Object.getPrototypeOf(value) !== Date.prototype) return false
   if (Reflect.ownKeys(value).length > 0 || kindOf(value) !== "Date") return false
-  const ms = value.getTime()
-  const seconds = ms / 1_000
-  // The library has a rule of its own for whole seconds, and `Copier` refuses a date that would lose its milliseconds.
-  if (Number.isInteger(seconds) || Math.round(seconds * 1_000) !== ms) return false
+  const ms = (value as Date).getTime()
+  return Math.round((ms / 1_000) * 1_000) === ms
+}
+
+const date = (value: object): boolean => {
+  if (!isPlainDate(value)) return false
+  const seconds = value.getTime() / 1_000
+  // The library has a rule of its own for whole seconds.
+  if (Number.isInteger(seconds)) return false
   chunk[at++] = initialBytes.time
   return number(seconds)
 }
 
 const container = (value: object, depth: number): boolean => {
   const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype === Date.prototype) return date(value as Date)
+  if (prototype === Date.prototype) return date(value)
   const isArray = Array.isArray(value)
   if (prototype !== (isArray ? Array.prototype : Object.prototype)) return false
   if ((isArray && value.length > end - at) || Object.getOwnPropertySymbols(value).length > 0) return false

@@ -184,7 +184,18 @@ export const newEntriesOf = (
   return entries
 }
 
-/** The same for a stored row. It can be older than the index; if it does not fit, it has no entries. */
+/** True only if the rows have equal values in all fields of the index, and so the same entries. Paths are not compared. */
+export const agreeInIndex = ({ field: name }: Index, one: unknown, other: unknown): boolean => {
+  for (const field of fieldsIn(name)) {
+    if (field.steps !== undefined) return false
+    const a = valuesAt(one, field.name)[0]
+    const b = valuesAt(other, field.name)[0]
+    if (a !== b && !(a instanceof Date && b instanceof Date && a.getTime() === b.getTime())) return false
+  }
+  return true
+}
+
+/** Works like `newEntriesOf`, for a stored row. It can be older than the index; if it does not fit, it has no entries. */
 export const storedEntriesOf: typeof newEntriesOf = (collection, index, row, packed) =>
   unlessUnindexable(() => newEntriesOf(collection, index, row, packed))
 

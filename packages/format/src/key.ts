@@ -91,7 +91,7 @@ export const packAny = (parts: ReadonlyArray<KeyPart>): Uint8Array => new Uint8A
 
 /** The inverse of `packKey`, for parts of the given types, which begin at `start`. */
 export const unpackKey = (bytes: Uint8Array, types: ReadonlyArray<string>, start = 0): Array<KeyPart> =>
-  (types.includes("bigint") ? undefined : unpackShort(bytes, start)) ?? unpackAny(bytes.subarray(start), types)
+  unpackShort(bytes, start, types) ?? unpackAny(bytes.subarray(start), types)
 
 /** The same, always with the library. */
 export const unpackAny = (bytes: Uint8Array, types: ReadonlyArray<string>): Array<KeyPart> =>

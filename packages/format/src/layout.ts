@@ -61,7 +61,7 @@ export const restOf = ({ end, start }: Range, last: Uint8Array, reverse = false)
 /** The limit of TiKV's stores for a whole tuple, with the name of the collection. */
 export const keyBytesMax = 4_092
 
-// Each written row needs these several times, and a tuple with a bigint is packed much more slowly than one without.
+// Each written row needs these several times.
 const rowsPart = packKey([rows])
 const indexesPart = packKey([indexes])
 const shapePart = packKey([shape])
@@ -70,14 +70,24 @@ const allExpiries = packKey([common, expiries])
 /** What the keys of all rows begin with. */
 export const rowsOf = (collection: string): Uint8Array => join(packKey([collection]), rowsPart)
 
-/** The last result of `rowsOf` in `rowKeyOf`. A call mostly has many rows of one collection. */
-let lastRows = { collection: "", prefix: rowsOf("") }
+/** `rowsOf` by collection. The cache is emptied when it has `rowPrefixesMax` entries. */
+const rowPrefixes = new Map<string, Uint8Array>()
+const rowPrefixesMax = 256
+
+/** Works like `rowsOf`, but callers share the result, so they must not change it. */
+export const sharedRowsOf = (collection: string): Uint8Array => {
+  let prefix = rowPrefixes.get(collection)
+  if (prefix === undefined) {
+    if (rowPrefixes.size >= rowPrefixesMax) rowPrefixes.clear()
+    prefix = rowsOf(collection)
+    rowPrefixes.set(collection, prefix)
+  }
+  return prefix
+}
 
 /** The stored key of a row, as a view into a slab. */
-export const rowKeyOf = (collection: string, packed: Uint8Array): Uint8Array => {
-  if (lastRows.collection !== collection) lastRows = { collection, prefix: rowsOf(collection) }
-  return slabJoin(lastRows.prefix, packed)
-}
+export const rowKeyOf = (collection: string, packed: Uint8Array): Uint8Array =>
+  slabJoin(sharedRowsOf(collection), packed)
 
 /** What all entries of an index begin with. */
 export const indexOf = (collection: string, name: string): Uint8Array =>

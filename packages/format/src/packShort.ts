@@ -1,11 +1,16 @@
 /**
- * Packs and unpacks the parts that most keys have, numbers and short strings, in a tenth of the time that `fdb-tuple` needs. Without that a get
- * would spend most of its time on its key. The library does all other keys, and the tests compare both.
+ * Packs and unpacks the parts that most keys have: numbers, short strings and timestamps. That takes a tenth of the time
+ * of `fdb-tuple`, with which a get would spend most of its time on its key. The library does all other keys, and the
+ * tests compare both.
  */
 const numberCode = 0x21
 const numberBytes = 9
 const stringCode = 0x02
 const utf8BytesMax = 3
+/** The code of the integer 0. That of a positive integer is higher by its number of bytes. */
+const zeroCode = 0x14
+/** The keys of messages have timestamps, which are below this bound. */
+const bigintBound = 2n ** 63n
 
 /** Packing is synchronous, so one buffer is enough. */
 const bytes = Buffer.alloc(512)
@@ -19,6 +24,16 @@ const writeText = (text: string, at: number): number => {
     bytes[at + i] = code
   }
   return text.length
+}
+
+/** Writes the code and the bytes without leading zeros, and returns their number. */
+const writeBigint = (value: bigint, at: number): number => {
+  view.setBigUint64(at + 1, value)
+  let zeros = 0
+  while (zeros < 8 && bytes[at + 1 + zeros] === 0) zeros++
+  for (let i = zeros; i < 8; i++) bytes[at + 1 + i - zeros] = bytes[at + 1 + i] as number
+  bytes[at] = zeroCode + 8 - zeros
+  return numberBytes - zeros
 }
 
 /** Undefined if the library has to pack the key. */
@@ -39,6 +54,9 @@ export const packShort = (parts: ReadonlyArray<unknown>): Uint8Array | undefined
       bytes[length] = stringCode
       length += 1 + writeText(part, length + 1)
       bytes[length++] = 0
+    } else if (typeof part === "bigint" && part >= 0n && part < bigintBound) {
+      if (length + numberBytes > bytes.length) return undefined
+      length += writeBigint(part, length)
     } else return undefined
   }
   const packed = new Uint8Array(length)
@@ -48,8 +66,12 @@ export const packShort = (parts: ReadonlyArray<unknown>): Uint8Array | undefined
 }
 
 /** The inverse of `packShort` for the bytes from `start` on. Undefined if the library has to unpack them. */
-export const unpackShort = (packed: Uint8Array, start: number): Array<number | string> | undefined => {
-  const parts: Array<number | string> = []
+export const unpackShort = (
+  packed: Uint8Array,
+  start: number,
+  types: ReadonlyArray<string> = []
+): Array<number | string | bigint> | undefined => {
+  const parts: Array<number | string | bigint> = []
   for (let at = start; at < packed.length; ) {
     if (packed[at] === numberCode && at + numberBytes <= packed.length) {
       const isNegative = (packed[at + 1] as number) < 0x80
@@ -69,6 +91,11 @@ export const unpackShort = (packed: Uint8Array, start: number): Array<number | s
       // 0xff after a zero makes it a part of the string.
       if (at === limit || (++at < packed.length && packed[at] === 0xff)) return undefined
       parts.push(bytes.toString(bits < 0x80 ? "latin1" : "utf8", 0, at - 1 - first))
+    } else if (types[parts.length] === "bigint") {
+      const size = (packed[at++] as number) - zeroCode
+      if (size < 0 || size > 8 || at + size > packed.length) return undefined
+      for (let i = 0; i < 8; i++) bytes[i] = i < 8 - size ? 0 : (packed[at++] as number)
+      parts.push(view.getBigUint64(0))
     } else return undefined
   }
   return parts

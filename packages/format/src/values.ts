@@ -13,7 +13,7 @@ import * as cbor from "cbor-x/decode"
 import { Encoder } from "cbor-x/encode"
 import { Copier, type Limits, noLimits, tags } from "./Copier.ts"
 import { decodePlain, longBytesMax, notPlain, plainBytesMax } from "./decodePlain.ts"
-import { encodePlain, plainDepthMax } from "./encodePlain.ts"
+import { encodePlain, isPlainDate, plainDepthMax } from "./encodePlain.ts"
 
 // Records are an extension that only this library reads. A copy of bytes does not keep the whole received message alive.
 const options = { useRecords: false, mapsAsObjects: true, tagUint8Array: false, copyBuffers: true }
@@ -57,8 +57,10 @@ export const decodeValueAt = (source: Uint8Array, start: number, end: number): u
 }
 
 /** The value as a read would return it. */
-export const copyOf = (value: unknown): unknown =>
-  typeof value === "object" && value !== null ? decodeValue(encodeExactly(value, noLimits)) : value
+export const copyOf = (value: unknown): unknown => {
+  if (typeof value !== "object" || value === null) return value
+  return isPlainDate(value) ? new Date(value.getTime()) : decodeValue(encodeExactly(value, noLimits))
+}
 
 const byteOrderMark = Uint8Array.of(0xef, 0xbb, 0xbf)
 

@@ -70,3 +70,19 @@ test("values that have no order or no bytes of their own are refused", () => {
   expect(problemOf("1", "number")).toBe("expected a number, got string")
   expect(packKey([-0])).toEqual(packKey([0]))
 })
+
+test("bigints of each length have the bytes that the library gives them", () => {
+  const bounds = Array.from({ length: 73 }, (_, bits) => 2n ** BigInt(bits))
+  const types = ["string", "bigint", "number"]
+  for (const value of bounds.flatMap((bound) => [bound - 1n, bound, bound + 1n, -bound])) {
+    const key = ["a", value, 1]
+    const bytes = packAny(key)
+    expect(packShort(key)).toEqual(value >= 0n && value < 2n ** 63n ? bytes : undefined)
+    expect(unpackKey(bytes, types)).toEqual(key)
+    expect(unpackKey(bytes, [])).toEqual(unpackAny(bytes, []))
+  }
+  expect(unpackShort(packAny([2n ** 60n]), 0, ["bigint"])).toEqual([2n ** 60n])
+  expect(unpackShort(packAny([2n ** 60n]).subarray(0, -1), 0, ["bigint"])).toBeUndefined()
+  const long = Array.from({ length: 60 }, () => 2n ** 60n)
+  expect(packKey(long)).toEqual(packAny(long))
+})

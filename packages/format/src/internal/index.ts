@@ -1,6 +1,7 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
 export { tooLarge } from "../Copier.ts"
 export type { IndexFault, IndexReport } from "../check/IndexReport.ts"
+export { isPlainDate } from "../encodePlain.ts"
 export * from "../expansion.ts"
 export * from "../foldCase.ts"
 export * from "../gaps.ts"
