@@ -77,10 +77,11 @@ export const fieldIn = (variants: ReadonlyArray<ObjectOption>, name: string): Ou
 
 /** The outline of the elements of an array, a map or a set. */
 export const elementIn = (outline: Outline, type: "array" | "map" | "set", index = 0): Outline => {
-  const found = outline().flatMap((option) => {
-    if (option.type !== type || !("rest" in option)) return []
-    return [(option.type === "array" ? option.first[index] : undefined) ?? option.rest]
-  })
+  const found: Array<Outline> = []
+  for (const option of outline()) {
+    if (option.type !== type || !("rest" in option)) continue
+    found.push((option.type === "array" ? option.first[index] : undefined) ?? option.rest)
+  }
   return found.length === 0 ? anything : found.length === 1 ? (found[0] as Outline) : oneOf(found)
 }
 

@@ -3,7 +3,7 @@
 import { copyOf, expandsBeyond } from "@reefkv/format/internal"
 import { orElse, ownCopyOf } from "./compare.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
-import { type Container, childrenOf, hasParts, isContainer, objectsIn, withElements } from "./leaves.ts"
+import { type Container, hasParts, isContainer, objectsIn, outlinesIn, withElements } from "./leaves.ts"
 import { anything, type Outline } from "./Outline.ts"
 import type { Schema } from "./parts.ts"
 import type { Fields } from "./withDefaults.ts"
@@ -47,11 +47,12 @@ export const carriesBases = (value: unknown): boolean => [...objectsIn(value)].s
 
 /** Gives each object in the value its base, and returns the copy of the whole value. */
 export const attachBases = (source: Source, value: unknown, outline = inputOutlineOf(source.schema)): unknown => {
-  if (!hasParts(value)) return typeof value === "object" ? copyOf(value) : value
-  let children: ReturnType<typeof childrenOf> | undefined
-  const stored = mapObjects(value, (part, i) => {
-    children ??= childrenOf(outline ?? anything, value)
-    return attachBases(source, part, children[i]?.[2] ?? anything)
+  if (!hasParts(value)) return copyOf(value)
+  let outlineAt: ReturnType<typeof outlinesIn> | undefined
+  const stored = mapObjects(value, (part, at) => {
+    if (!hasParts(part)) return copyOf(part)
+    outlineAt ??= outlinesIn(outline ?? anything, value)
+    return attachBases(source, part, outlineAt(at) ?? anything)
   })
   // A migration can return the same constant for each row.
   if (!baseOf(value) && Object.isExtensible(value)) new Carrier(value, { stored, outline: outline ?? anything, source })
@@ -63,7 +64,9 @@ const plainClasses = new Set<unknown>(["Object", "Array", "Map", "Set", undefine
 /** Instances of classes are not copied, because a schema may ask for them. Throws at a cycle. */
 export const copyWithBases = (value: unknown): unknown => {
   if (!hasParts(value)) return ownCopyOf(value)
-  if (!plainClasses.has(Object.getPrototypeOf(value)?.constructor?.name)) return value
+  const prototype: object | null = Object.getPrototypeOf(value)
+  const isLiteral = prototype === Object.prototype || prototype === Array.prototype
+  if (!isLiteral && !plainClasses.has(prototype?.constructor?.name)) return value
   return withBaseOf(value, mapObjects(value, copyWithBases))
 }
 
@@ -79,16 +82,13 @@ export const withBaseOf = <A extends object>(original: unknown, copy: A): A => {
 }
 
 /** A shallow copy in which `change` has replaced the parts that are objects. */
-const mapObjects = (value: Container | Fields, change: (part: unknown, index: number) => unknown): object => {
+const mapObjects = (value: Container | Fields, change: (part: unknown, at: string | number) => unknown): object => {
   if (isContainer(value)) {
-    const elements = [...value.values()].map((part, i) => (typeof part === "object" ? change(part, i) : part))
+    const elements: Array<unknown> = []
+    for (const part of value.values()) elements.push(typeof part === "object" ? change(part, elements.length) : part)
     return withElements(value, elements)
   }
   const copy = { ...value }
-  let i = 0
-  for (const name in copy) {
-    if (typeof copy[name] === "object") copy[name] = change(copy[name], i)
-    i += 1
-  }
+  for (const name in copy) if (typeof copy[name] === "object") copy[name] = change(copy[name], name)
   return copy
 }

@@ -1,6 +1,6 @@
 /** Compares values by their content. */
 
-import { copyOf, encodeExactly } from "@reefkv/format"
+import { copyOf, encodeExactly, isPlainDate } from "@reefkv/format/internal"
 
 // An import of `node:util` makes Node load its streams and threads too, which slows the start.
 export const isEqual: (a: unknown, b: unknown) => boolean = process.getBuiltinModule("node:util").isDeepStrictEqual
@@ -16,6 +16,8 @@ export const orElse = <A>(encode: () => A, otherwise: A): A => {
 
 /** A copy, unless it would differ from the value, as for an instance of a class. */
 export const ownCopyOf = (value: unknown): unknown => {
+  if (typeof value !== "object" || value === null) return value
+  if (isPlainDate(value)) return new Date(value.getTime())
   const copy = orElse(() => copyOf(value), value)
   return isEqual(copy, value) ? copy : value
 }

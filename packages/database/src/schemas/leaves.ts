@@ -28,17 +28,22 @@ export const partAt = (value: unknown, key: unknown): unknown => {
 /** The outline is undefined for a field that the schema does not know. */
 export type Child = readonly [key: unknown, part: unknown, outline: Outline | undefined]
 
-export const childrenOf = (outline: Outline, value: unknown): Array<Child> => {
+/** Returns a function that finds the outline of a part of `value`, by the name of its field or by its position. */
+export const outlinesIn = (outline: Outline, value: Container | Fields): ((at: string | number) => Child[2]) => {
   if (isFields(value)) {
     const variants = isOpen(outline) ? [] : variantsOf(outline, value)
-    return Object.keys(value).map((name) => [
-      name,
-      value[name],
-      variants.length === 0 ? anything : fieldIn(variants, name)
-    ])
+    return (name) => (variants.length === 0 ? anything : fieldIn(variants, String(name)))
   }
-  if (value instanceof Map) return Array.from(value, ([key, part]) => [key, part, elementIn(outline, "map")])
-  return partsOf(value).map((part, i) => [i, part, elementIn(outline, value instanceof Set ? "set" : "array", i)])
+  const type = value instanceof Map ? "map" : value instanceof Set ? "set" : "array"
+  return (position) => elementIn(outline, type, Number(position))
+}
+
+export const childrenOf = (outline: Outline, value: unknown): Array<Child> => {
+  if (!hasParts(value)) return []
+  const outlineAt = outlinesIn(outline, value)
+  if (isFields(value)) return Object.keys(value).map((name) => [name, value[name], outlineAt(name)])
+  if (value instanceof Map) return Array.from(value, ([key, part], i) => [key, part, outlineAt(i)])
+  return partsOf(value).map((part, i) => [i, part, outlineAt(i)])
 }
 
 /**
