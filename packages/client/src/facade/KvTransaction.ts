@@ -5,6 +5,7 @@ import {
   type HasDirectReads,
   invalidArgument,
   KvError,
+  knownTimestampOf,
   ownTransaction,
   presumeAbsenceIn,
   type Snapshot,
@@ -12,9 +13,10 @@ import {
   type Transaction,
   type TxnClientService,
   toText,
+  viewNowIn,
   writtenIn
 } from "@reefkv/network-client/internal"
-import type { Isolation, TransactionOptions } from "@reefkv/network-client/internal/types"
+import type { FoundNow, Isolation, TransactionOptions } from "@reefkv/network-client/internal/types"
 import { Effect } from "effect"
 import type { KvSnapshot, KvTransaction } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
@@ -64,6 +66,8 @@ const promisedReads = (snapshot: Snapshot): KvSnapshot => ({
 class PromisedTransaction implements KvTransaction {
   private readonly txn: Transaction
   private reads: KvSnapshot | undefined
+  /** A proxy lacks this field, so `viewNow` never bypasses its `get`. */
+  readonly #isUnwrapped = true
 
   constructor(txn: Transaction) {
     this.txn = txn
@@ -71,18 +75,22 @@ class PromisedTransaction implements KvTransaction {
 
   frozen(): FrozenView {
     const reads = frozenReadsOf(this.txn)
-    return { ...snapshotOf(reads), inner: this, isolation: this.isolation, release: reads.release }
+    return Object.assign(snapshotOf(reads), { inner: this, isolation: this.isolation, release: reads.release })
   }
 
   unrecorded(): KvSnapshot & { release(): void } {
     const reads = frozenReadsOf(this.txn, "snapshot")
-    return { ...snapshotOf(reads), release: reads.release }
+    return Object.assign(snapshotOf(reads), { release: reads.release })
   }
 
   static presumeAbsence(promised: KvTransaction): Presumption | undefined {
     if (!(promised instanceof PromisedTransaction && presumeAbsenceIn(promised.txn))) return undefined
     const { txn } = promised
     return { written: (key) => writtenIn(txn, key), stop: () => stopPresumingIn(txn) }
+  }
+
+  static viewNow(promised: object, key: Uint8Array): FoundNow | undefined {
+    return #isUnwrapped in promised ? viewNowIn(promised.txn, key) : undefined
   }
 
   private get snapshot(): KvSnapshot {
@@ -114,7 +122,10 @@ class PromisedTransaction implements KvTransaction {
     return this.snapshot.scan
   }
   get timestamp(): KvTransaction["timestamp"] {
-    return this.snapshot.timestamp
+    return () => {
+      const known = knownTimestampOf(this.txn)
+      return known === undefined ? run(this.txn.timestamp) : Promise.resolve(known)
+    }
   }
   get put(): KvTransaction["put"] {
     return (key, value, ...surplus: ReadonlyArray<unknown>) => {
@@ -177,6 +188,10 @@ export interface Presumption {
 
 /** See `presumeAbsenceIn`. Returns undefined if the transaction has to read. */
 export const presumeAbsence = (txn: KvTransaction): Presumption | undefined => PromisedTransaction.presumeAbsence(txn)
+
+/** See `viewNowIn`. Returns undefined also if `reader` is no transaction, but a buffer or proxy in front of one. */
+export const viewNow = (reader: object, key: Uint8Array): FoundNow | undefined =>
+  PromisedTransaction.viewNow(reader, key)
 
 type PromisedLimit = Parameters<KvTransaction["limitCommit"]>[0]
 type Limit = Parameters<Transaction["limitCommit"]>[0]

@@ -46,7 +46,14 @@ export { type Claim, KeyQueue, type QueuePosition } from "../txn/KeyQueue.ts"
 export type { LookedUp, Lookup } from "../txn/Lookup.ts"
 export { onePhaseBytesMax, onePhaseKeysMax } from "../txn/largeOnePhase.ts"
 export { OnFailure } from "../txn/makeCollector.ts"
-export { frozenReadsOf, presumeAbsenceIn, stopPresumingIn, writtenIn } from "../txn/OpenTransaction.ts"
+export {
+  frozenReadsOf,
+  knownTimestampOf,
+  presumeAbsenceIn,
+  stopPresumingIn,
+  viewNowIn,
+  writtenIn
+} from "../txn/OpenTransaction.ts"
 export { ReadSet, readSetBounds } from "../txn/ReadSet.ts"
 export { ofThisMoment } from "../txn/ReadTimestamp.ts"
 export { recording } from "../txn/RecordedReads.ts"

@@ -28,7 +28,7 @@ import { ReadTimestamp } from "./ReadTimestamp.ts"
 import { RecordedReads } from "./RecordedReads.ts"
 import type { RerunLock } from "./RerunLock.ts"
 import type { RunningBody } from "./RunningBodies.ts"
-import { type ReadOptions, SnapshotReads } from "./SnapshotReads.ts"
+import { ownFound, type ReadOptions, SnapshotReads } from "./SnapshotReads.ts"
 import type { TimeLimit } from "./TimeLimit.ts"
 import type { CommitLimit, Snapshot, Transaction } from "./TxnClient.ts"
 import { conflictAt, hasEnded, mustRead, type TxnParts } from "./TxnParts.ts"
@@ -62,6 +62,18 @@ export const presumeAbsenceIn = (txn: Transaction): boolean => {
 /** Returns the value that the transaction has written to the key, without a read. The caller must not change it. */
 export const writtenIn = (txn: Transaction, key: Uint8Array): Uint8Array | undefined =>
   (txn as OpenTransaction).writes.find(key)?.value
+
+/** Works like `getNow`, without a copy. The caller must not change the value. */
+export const viewNowIn = (txn: Transaction, key: Uint8Array): ReturnType<Snapshot["getNow"]> => {
+  const open = txn as OpenTransaction
+  return open.viewNow(open.writes, key)
+}
+
+/** The result of `timestamp`, if that needs no wait and does not fail. */
+export const knownTimestampOf = (txn: Transaction): bigint | undefined => {
+  const open = txn as OpenTransaction
+  return open.abandoned === undefined ? open.startTs : undefined
+}
 
 /** Gives up a run for which `presumeAbsenceIn` has returned true. However its function ends, it runs again and gets false. */
 export const stopPresumingIn = (txn: Transaction): void => {
@@ -199,7 +211,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     return (key) => this.getAsyncIn(this.writes, key)
   }
   get getNow(): Transaction["getNow"] {
-    return (key) => this.getNowIn(this.writes, key)
+    return (key) => ownFound(this.viewNow(this.writes, key))
   }
   get batchGet(): Transaction["batchGet"] {
     return (keys) => this.batchGetIn(this.writes, keys)
@@ -272,7 +284,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
       timestamp: Effect.suspend(() => this.timestamp),
       get: (key) => this.getIn(view, key, isolation),
       getAsync: (key) => this.getAsyncIn(view, key, isolation),
-      getNow: (key) => this.getNowIn(view, key, isolation),
+      getNow: (key) => ownFound(this.viewNow(view, key, isolation)),
       batchGet: (keys) => this.batchGetIn(view, keys, isolation),
       scan: (options) => Stream.unwrap(this.scanIn(view, options, isolation)),
       release: view.release
@@ -298,11 +310,11 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     const known = writes.find(bytes)
     return known === undefined ? this.readsWith(isolation).getAsync(bytes) : known.value && own(known.value)
   }
-  private getNowIn(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["getNow"]> {
+  viewNow(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["getNow"]> {
     this.checkOpen()
     const bytes = checkedKey(key)
     const known = writes.find(bytes)
-    return known === undefined ? this.readsWith(isolation).getNow(bytes) : { value: known.value && own(known.value) }
+    return known === undefined ? this.readsWith(isolation).viewNow(bytes) : { value: known.value }
   }
   private batchGetIn(writes: Buffered, keys: Iterable<Bytes>, isolation?: Isolation): ReturnType<Snapshot["batchGet"]> {
     return this.started(() => {

@@ -68,6 +68,13 @@ export interface Absence {
   readonly keysMax: number
 }
 
+/** The entries of a scan are sorted, so only those at the ends are compared. */
+const entriesIn = ({ end, start }: Range, entries: ReadonlyArray<Entry>): ReadonlyArray<Entry> => {
+  const isInside = (entry: Entry): boolean => keyInRange(entry[0], start, end)
+  const first = entries.findIndex(isInside)
+  return first < 0 ? [] : entries.slice(first, entries.findLastIndex(isInside) + 1)
+}
+
 export class ReadSet {
   /** By `mapKey`. */
   readonly keys = new Map<string, KeyRead>()
@@ -126,10 +133,10 @@ export class ReadSet {
     const [start, end] = [mapKey(range.start), endId(range)]
     all.add(start, end)
     if (!read.keysOnly) withValues.add(start, end)
-    const inside = read.entries.filter(([key]) => keyInRange(key, range.start, range.end))
-    const bytes = inside.reduce((sum, [key, value]) => sum + key.length + value.length + copyOverheadBytes, 0)
+    const inside = entriesIn(range, read.entries)
+    const bytes = inside.reduce((sum, entry) => sum + entry[0].length + entry[1].length + copyOverheadBytes, 0)
     const entries = this.mayCopy(bytes)
-      ? inside.map(([key, value]): Entry => [this.copyOf(key), this.copyOf(value)])
+      ? inside.map((entry): Entry => [this.copyOf(entry[0]), this.copyOf(entry[1])])
       : undefined
     this.ranges.push({ ...read, range: { start: own(range.start), end: own(range.end) }, entries })
   }

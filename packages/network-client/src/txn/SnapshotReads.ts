@@ -40,6 +40,9 @@ const noEntries: ScanPage = { entries: PairPage.empty, rest: undefined }
 const absent: FoundNow = { value: undefined }
 const nothing = (): void => {}
 
+export const ownFound = (found: FoundNow | undefined): FoundNow | undefined =>
+  found?.value === undefined ? found : { value: own(found.value) }
+
 export interface ReadOptions {
   /** The results are only compared with earlier ones (checkReads.ts). */
   readonly isCheck?: boolean
@@ -154,9 +157,14 @@ export class SnapshotReads {
 
   /** As `get`, without waiting. Undefined: the store is not in this process, or cannot answer now. Then `get` finds out why. */
   getNow(key: Uint8Array): FoundNow | undefined {
+    return ownFound(this.viewNow(key))
+  }
+
+  /** As `getNow`, without a copy. The caller must not change the value. */
+  viewNow(key: Uint8Array): FoundNow | undefined {
     const values = this.lookUpNow({ keys: [key] })?.values
     if (values?.length !== 1) return undefined
-    return values[0] === undefined ? absent : { value: own(values[0]) }
+    return values[0] === undefined ? absent : { value: values[0] }
   }
 
   /** KvRead within the call, like `getNow`. */

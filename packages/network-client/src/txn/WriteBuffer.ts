@@ -126,7 +126,7 @@ export class WriteBuffer {
 
   /** What the transaction knows about the key without a read of the snapshot. */
   find(key: Uint8Array): Known | undefined {
-    return this.known(mapKey(key))
+    return this.version === 0 ? undefined : this.known(mapKey(key))
   }
 
   /** An insert of a locked key that exists. Stores do not look for it: they check inserts only of keys that were not locked. */
@@ -155,7 +155,7 @@ export class WriteBuffer {
     history.newestView = version
     return {
       mark: this.mark(),
-      find: (key) => this.knownAt(mapKey(key), version),
+      find: (key) => (version === 0 ? undefined : this.knownAt(mapKey(key), version)),
       mayHave: (range) => this.mayHave(range),
       mayHaveLocked: (range) => mayHaveKey(this.locked, range),
       unread: (range, reverse) =>

@@ -59,7 +59,7 @@ export const readsForStore = (open: OpenTransaction, mutations: ReadonlyArray<Ke
   for (const { end, start } of ranges) bytes += start.length + end.length
   const region = mutations[0] && parts.routing.cache.locate(mutations[0].key)
   if (region === undefined || bytes > sentBytesMax) return undefined
-  const emptyAt = (ts: bigint) => Array.from(absences.values(), ({ rangeAt }) => rangeAt(ts))
+  const emptyAt = (ts: bigint) => [...absences.values()].map(({ rangeAt }) => rangeAt(ts))
   const isInRegion =
     keys.every((key) => holds(region, key)) &&
     [...ranges, ...emptyAt(startTs)].every((range) => holds(region, range.start) && endsWithin(range, region))
