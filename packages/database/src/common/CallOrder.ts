@@ -20,6 +20,8 @@ export class CallOrder {
   /** The last call in the line. The time limit of the transaction bounds their number. */
   private last: { startNext: (() => void) | undefined } | undefined
   private open = 0
+  /** A call has had to wait for another one, so the function does not await each call in turn. */
+  private hasOverlapped = false
   private onSettled: (() => void) | undefined
 
   /** True if a call that is made now has to wait. */
@@ -78,11 +80,20 @@ export class CallOrder {
       .then(() => this.settled())
   }
 
+  /**
+   * Works like `settled`, for a function of the program. A task that it has not awaited can be between two of its calls
+   * just when the function ends. No call is open then, but the next one begins within this event-loop tick.
+   */
+  settledWithFollowUps(): Promise<void> | undefined {
+    return this.settled() ?? (this.hasOverlapped ? yieldToEventLoop().then(() => this.settled()) : undefined)
+  }
+
   private async inLine<A>(call: () => A | Promise<A>): Promise<A> {
     this.open++
     const previous = this.last
     const own: typeof previous = { startNext: undefined }
     this.last = own
+    this.hasOverlapped ||= previous !== undefined
     if (previous !== undefined) await new Promise<void>((resolve) => (previous.startNext = resolve))
     try {
       return await call()

@@ -259,14 +259,16 @@ export const makeDatabase = (
       ) => {
         checkSurplus("tx.in", 1, surplus)
         expiry()
-        if (!made.has(definition)) {
-          const table = isQueue(definition)
+        let table = made.get(definition)
+        if (table === undefined) {
+          const calls = isQueue(definition)
             ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
             : makeTable(access, definition)
-          made.set(definition, observed.tableIn(access.meter, definition.name, table))
+          table = observed.tableIn(access.meter, definition.name, calls)
+          made.set(definition, table)
         }
         // A copy, as in `liveTableOf`.
-        return { ...made.get(definition) } as Table<K, I, O, F> & QueueWriter<I>
+        return { ...table } as Table<K, I, O, F> & QueueWriter<I>
       },
       add: (key, amount, options, ...surplus: ReadonlyArray<unknown>) => {
         checkSurplus("tx.add", 3, surplus)
@@ -309,7 +311,7 @@ export const makeDatabase = (
         const access = transactionAccess(shapes, txn, stores.intendWriteIn(txn), meter)
         const result = await body(transactionOf(txn, access))
         // Otherwise the commit would have only some of the writes that the function has not awaited.
-        const settling = access.calls.settled()
+        const settling = given === forApplication ? access.calls.settledWithFollowUps() : access.calls.settled()
         if (settling !== undefined) await settling
         if (writes.snapshots !== undefined) await writes.snapshots
         if (given === forApplication) writes.checkNotGivenUp()

@@ -1,0 +1,48 @@
+/** Whether a commit has all writes of a task that its function has not awaited must not depend on microtask counts. */
+import { afterEach, beforeEach, expect, test } from "bun:test"
+import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
+import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+
+const items = collection("items", { key: [Number, Number], value: unchecked<number>() })
+const writesOfTask = 6
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+  await db.in(items).put([-1, 0], 0)
+})
+afterEach(() => world.close())
+
+test.each([
+  ["reads", (tx) => tx.in(items).get(-1, 0)],
+  ["writes", (tx) => tx.in(items).put([-1, 0], 1)]
+])("the commit waits for a task that is between two writes when a function that %s ends", async (_, call) => {
+  for (let microtasks = 0; microtasks < 40; microtasks++) {
+    let outcome: Promise<string> | undefined
+    await db.transaction(async (tx) => {
+      const task = async () => {
+        for (let i = 0; i < writesOfTask; i++) await tx.in(items).put([microtasks, i], i)
+        return "done"
+      }
+      outcome = task().catch(String)
+      await call(tx)
+      for (let i = 0; i < microtasks; i++) await undefined
+    })
+    const rows = await db.in(items).count({ prefix: [microtasks] })
+    expect([microtasks, await outcome, rows]).toEqual([microtasks, "done", writesOfTask])
+  }
+})
+
+test("the function of an update does not run within the call", async () => {
+  const orderIn = async (table) => {
+    const order = []
+    const updating = table.update([-1, 0], () => order.push("function"))
+    order.push("returned")
+    await updating
+    return order
+  }
+  expect(await orderIn(db.in(items))).toEqual(["returned", "function"])
+  expect(await db.transaction((tx) => orderIn(tx.in(items)))).toEqual(["returned", "function"])
+})
