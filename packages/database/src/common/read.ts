@@ -8,7 +8,7 @@
  * The bytes that this module returns must not be changed, because a store in this process may keep them.
  */
 import type { Entry, FoundNow, KvSnapshot } from "@reefkv/client/facade"
-import { directReadsOf, type KvDirectReads } from "@reefkv/client/internal"
+import { directReadsOf, type KvDirectReads, viewNow } from "@reefkv/client/internal"
 import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
 import { isBytes } from "@reefkv/wire"
 import { PairPage } from "@reefkv/wire/internal"
@@ -49,6 +49,9 @@ export function read(from: ReadSource | Reader, what: Uint8Array | Keys | PageRe
 /** Reads a key only if that needs no wait. It is for a shortcut whose alternative reads other keys. */
 export const tryRead = (from: ReadSource, key: Uint8Array): FoundNow | undefined =>
   from.newestNow === undefined ? from().getNow(key) : from.newestNow(key)
+
+/** The same in a transaction. Returns undefined for a buffer in front of one, whose `get` must see each key. */
+export const tryReadIn: (txn: object, key: Uint8Array) => FoundNow | undefined = viewNow
 
 /**
  * Reads keys, index entries and the rows that they name, but only if the store can do that in one request. The entries are

@@ -87,8 +87,10 @@ export const checkKeyFields = (
   output: unknown,
   details: CollectionErrorDetails
 ): void => {
-  for (const [at, field] of keyFields.entries()) {
-    const [part, found] = [details.key?.[at], fieldOf(output, field)]
+  for (let at = 0; at < keyFields.length; at++) {
+    const field = keyFields[at]!
+    const part = details.key?.[at]
+    const found = fieldOf(output, field)
     if (found === part || (found instanceof Uint8Array && part instanceof Uint8Array && equalBytes(found, part)))
       continue
     const problem = `${field} is ${shown(found)}, but it must equal its part of the key. To change a key, delete the row and create another`

@@ -1,6 +1,7 @@
 /** Writes a row with everything that belongs to it: its index entries, its gaps and its expiry. */
 
 import {
+  agreeInIndex,
   decodeRow,
   decodeValue,
   describeKey,
@@ -17,6 +18,7 @@ import {
 import { onRowsRead } from "../../common/CallMeter.ts"
 import { CollectionError, tooLong } from "../../common/errors.ts"
 import type { ExpiryReader } from "../../common/expiries.ts"
+import { tryReadIn } from "../../common/read.ts"
 import { hasExpired } from "../../common/storedRows.ts"
 import { checkSize } from "../../schemas/validated.ts"
 import { entriesNotIn, entriesOf, fieldsOf, type Index } from "../definitions/indexEntries.ts"
@@ -37,7 +39,8 @@ export interface Found extends Row {
 
 export const findRow = async (txn: RowStore, collection: string, packed: Uint8Array): Promise<Found | undefined> => {
   const key = rowKeyOf(collection, packed)
-  const bytes = await txn.get(key)
+  const now = tryReadIn(txn, key)
+  const bytes = now === undefined ? await txn.get(key) : now.value
   if (bytes === undefined) return undefined
   onRowsRead(txn.inner ?? txn, 1)
   const row = decodeRow(bytes)
@@ -86,9 +89,11 @@ export const writeRow = async (
     Number.isFinite(previous.expiresMs) &&
     (await hasExpired(rowKeyOf(collection, packed), previous, txn))
   for (const index of indexes) {
-    const before = previous === undefined ? [] : entriesOf(collection, index, previousValue, packed)
     const after =
       next === undefined ? [] : entriesOf(collection, index, nextValue, packed, index.isAddedTo ? key : undefined)
+    // An update mostly leaves the fields of an index unchanged. `after` has checked that they fit.
+    if (previous && next && !mayLackEntries && agreeInIndex(index, previousValue, nextValue)) continue
+    const before = previous === undefined ? [] : entriesOf(collection, index, previousValue, packed)
     const gone = entriesNotIn(before, after)
     // Until a unique index is whole, rows from before it can have the same value, and the entry may be that of another one.
     const mayBeOfOthers = index.isUnique && (!index.isWhole || mayLackEntries)
@@ -102,7 +107,8 @@ export const writeRow = async (
   if (previous !== undefined && previous.expiresMs !== next?.expiresMs)
     removed.push(...expiryOf(target, packed, previous))
   for (const entry of removed) txn.delete(entry)
-  for (const entry of [...added, ...expiries]) txn.put(entry, packed)
+  for (const entry of added) txn.put(entry, packed)
+  for (const entry of expiries) txn.put(entry, packed)
   const row = rowKeyOf(collection, packed)
   if (value === undefined) txn.delete(row)
   else txn.put(row, value)

@@ -179,14 +179,26 @@ export class Shapes {
     for (;;) {
       if (this.prepared.has(definition)) {
         const shape = this.leased(definition.name) ?? (await this.current(definition.name))
-        if (shape.stored.migrations > definition.migrations.length) checkFit(shape.stored, definition)
-        const writer = this.prepared.get(definition)
-        if (writer?.version === shape.version) {
-          return shape.target.defaulted.length === 0 ? shape : { ...shape, target: { ...shape.target, writer } }
-        }
+        const fitted = this.fitted(definition, shape)
+        if (fitted !== undefined) return fitted
       }
       await this.prepare(definition)
     }
+  }
+
+  /** The result of `forWrite`, or undefined if that needs a wait. */
+  forWriteNow(definition: AnyCollection): Shape | undefined {
+    const shape = this.leased(definition.name)
+    return shape && this.fitted(definition, shape)
+  }
+
+  /** Undefined if the shape is not prepared for the definition. */
+  private fitted(definition: AnyCollection, shape: Shape): Shape | undefined {
+    const writer = this.prepared.get(definition)
+    if (writer === undefined) return undefined
+    if (shape.stored.migrations > definition.migrations.length) checkFit(shape.stored, definition)
+    if (writer.version !== shape.version) return undefined
+    return shape.target.defaulted.length === 0 ? shape : { ...shape, target: { ...shape.target, writer } }
   }
 
   async current(collection: string): Promise<Shape> {

@@ -9,7 +9,7 @@ import {
   type WritePermit,
   type WriteQueue
 } from "@reefkv/client/internal"
-import { decodeValue, type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
+import { decodeValue, type KeyPart, type Range, rowsOf, sharedRowsOf, unpackKey } from "@reefkv/format/internal"
 import { partOfBytes } from "@reefkv/wire"
 import { metered } from "../../common/CallMeter.ts"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../../common/errors.ts"
@@ -30,7 +30,7 @@ import { checkBoundsSet, checkIterable, claimOf, keyIn, packedKey, rangeOf } fro
 import { type InSteps, writesOfList } from "../lists/changeList.ts"
 import type { RowClaim } from "../lists/ListWrite.ts"
 import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
-import type { ReadAccess } from "../rows/ReadAccess.ts"
+import { copySource, type ReadAccess } from "../rows/ReadAccess.ts"
 import { manyRowsMax, writeMany } from "../rows/writeMany.ts"
 import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"
 import type { Shape } from "../shapes/shapes.ts"
@@ -69,7 +69,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   definition: Collection<K, I, O, F>
 ): Table<K, I, O, F> & Pick<LiveTable<K, I, O, F>, "load"> => {
   const { keyFields, limits, name: collection, schema } = definition
-  const rows = rowsOf(collection)
+  const rows = sharedRowsOf(collection)
   const { calls } = access
   const isOwn = calls === undefined
   const withSchema = <A>(work: () => A): A => (calls === undefined || isUnchecked(schema) ? work() : calls.asPart(work))
@@ -95,21 +95,24 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     body: Body<A>,
     preparing = access.shapes.beforeWrite(definition)
   ): Promise<A> =>
-    Promise.resolve(preparing).then(() =>
-      access.write(
-        metered(permit, async (txn) => {
-          permit.begin()
-          const shape = await access.shapes.forWrite(definition)
-          txn.limitCommit(shape.limit)
-          const dropped = droppedCount(txn)
-          try {
-            return await withSchema(() => body(txn, shape))
-          } catch (error) {
-            forgetDropped(txn, dropped)
-            throw explainIndexError(error, definition)
-          }
-        })
-      )
+    // The program's function never runs within the call. In a transaction, `access.write` ensures that.
+    preparing === undefined && !isOwn
+      ? transact(permit, body)
+      : Promise.resolve(preparing).then(() => transact(permit, body))
+  const transact = <A>(permit: WritePermit, body: Body<A>): Promise<A> =>
+    access.write(
+      metered(permit, async (txn) => {
+        permit.begin()
+        const shape = access.shapes.forWriteNow(definition) ?? (await access.shapes.forWrite(definition))
+        txn.limitCommit(shape.limit)
+        const dropped = droppedCount(txn)
+        try {
+          return await withSchema(() => body(txn, shape))
+        } catch (error) {
+          forgetDropped(txn, dropped)
+          throw explainIndexError(error, definition)
+        }
+      })
     )
   const write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
     // The first writes share one attempt to store the shape, so they fail together if the cluster is down.
@@ -143,7 +146,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       const key = unpackKey(packed, definition.keyTypes)
       throw new CollectionError("exists", "there is a row with this key", { collection, key })
     }
-    const next = { encoded, expiresMs: await expiryIn(txn, rows, packed, ttlMs), version }
+    const expiresMs = ttlMs === undefined ? Number.POSITIVE_INFINITY : await expiryIn(txn, rows, packed, ttlMs)
+    const next = { encoded, expiresMs, version }
     const before = previous?.isExpired === false ? decodeValue(previous.encoded) : undefined
     await writeRow(txn, target, packed, previous, next, before)
     const origin =
@@ -152,13 +156,12 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   }
   const putting =
     (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, { encoded, origin, withBase }: PutValue): Body<void> =>
-    async (txn, shape) => {
+    (txn, shape) => {
       const row = { packed, encoded, origin, withBase }
-      const [written = row] =
-        areFinal(definition, shape) && !withBase ? [] : await finalRows(writer, txn, shape, [row], mode)
-      await (mode === "insert"
-        ? insertRow(writer, txn, shape, written, ttlMs)
-        : putRow(txn, shape, mode, written, ttlMs))
+      const put = (final: PackedRow): Promise<void> =>
+        mode === "insert" ? insertRow(writer, txn, shape, final, ttlMs) : putRow(txn, shape, mode, final, ttlMs)
+      if (areFinal(definition, shape) && !withBase) return put(row)
+      return finalRows(writer, txn, shape, [row], mode).then(([final = row]) => put(final))
     }
   const putOne = (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
     try {
@@ -220,8 +223,20 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   const inSteps: InSteps = (claim, work) =>
     access.inOrder(collection, claim, (permit) => work((body) => begin(permit, body)))
 
-  return {
-    ...makeTableReader(access, definition, (...list) => writesOfList(writer, inSteps, ...list)),
+  const reader = makeTableReader(access, definition, (...list) => writesOfList(writer, inSteps, ...list))
+
+  // Each transaction makes its tables. After a spread of `reader`, V8 would add the other methods one by one.
+  const table: ReturnType<typeof makeTable<K, I, O, F>> & Pick<typeof reader, typeof copySource> = {
+    get: reader.get,
+    expiresIn: reader.expiresIn,
+    getMany: reader.getMany,
+    join: reader.join,
+    list: reader.list,
+    count: reader.count,
+    getBy: reader.getBy,
+    by: reader.by,
+    byAny: reader.byAny,
+    listBy: reader.listBy,
     put: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("put", 3, surplus)
       return putOne("put", partsOf(key), value, options)
@@ -294,8 +309,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
         source,
         options
       )
-    }
+    },
+    [copySource]: reader[copySource]
   }
+  return table
 }
 
 /** The write awaits the promise when it gets its permit. Until then a rejection must not count as unhandled. */

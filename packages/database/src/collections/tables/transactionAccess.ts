@@ -3,6 +3,7 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { frozenView } from "@reefkv/client/internal"
 import { attachMeter, type CallMeter } from "../../common/CallMeter.ts"
 import { CallOrder } from "../../common/CallOrder.ts"
+import { tryReadIn } from "../../common/read.ts"
 import { makeSequence } from "../../common/sequence.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { Shapes } from "../shapes/shapes.ts"
@@ -28,12 +29,14 @@ export const transactionAccess = (
   // which reads the row and its index entries first.
   const alone = makeSequence()
   const slices = new TimeSlices()
+  // V8 puts a function literal that is assigned to a property into the old generation, where it retains the transaction.
+  const reader = Object.assign(() => txn, { newestNow: (key: Uint8Array) => tryReadIn(txn, key) })
   return {
     intendWrite,
     shapes,
     calls,
     meter,
-    reader: () => txn,
+    reader,
     view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),
     write: (change) =>
       alone(() => {

@@ -19,6 +19,18 @@ export const keyedRow = (writer: RowWriter, putting: Putting, value: unknown): K
   let key: typeof given
   const keyOf = (output: unknown) => (key ??= keyInOutput(definition, output))
   const encode = (output: unknown) => writer.encode(output, { collection, key: keyOf(output) })
-  const checking = putValue(writer, putting, value, { collection, ...(given && { key: given }) }, encode)
-  return andThen(checking, (row) => ({ ...row, packed: packedKey(rows, definition, keyOf(row.output)) }))
+  const checking = putValue(
+    writer,
+    putting,
+    value,
+    given === undefined ? { collection } : { collection, key: given },
+    encode
+  )
+  return andThen(checking, ({ encoded, origin, output, withBase }) => ({
+    packed: packedKey(rows, definition, keyOf(output)),
+    encoded,
+    origin,
+    withBase,
+    output
+  }))
 }

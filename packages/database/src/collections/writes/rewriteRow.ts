@@ -80,13 +80,16 @@ export const rewriteRow = async (
   // `rewrite` can change its argument.
   const before = hasForms ? await read() : undefined
   let origin: Origin | undefined
-  const result = rewrite(await read(), details, (given, replaced) => {
+  const stored = read()
+  const result = rewrite(stored instanceof Promise ? await stored : stored, details, (given, replaced) => {
     origin = { given, replaced }
   })
-  // Without a schema, the result is the program's own value, and `await` would call its `then`.
-  const next = isUnchecked(schema) ? result : await result
+  // Without a schema, the result is the program's own value, and `encode` refuses a promise.
+  const next = !isUnchecked(schema) && result instanceof Promise ? await result : result
   const row = { packed, encoded: encode(next, details), before }
-  const [final] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], alive ?? "insert")
+  const final = areFinal(definition, shape)
+    ? undefined
+    : (await finalRows(writer, txn, shape, [row], alive ?? "insert"))[0]
   await writeRow(store, shape.target, packed, previous, {
     encoded: (final ?? row).encoded,
     expiresMs: expiresMs ?? alive?.expiresMs ?? Number.POSITIVE_INFINITY,

@@ -31,3 +31,21 @@ test("a copy and a proxy of a transaction have its signal, and the next transact
     })
   expect(await signalOf()).not.toBe(await signalOf())
 })
+
+test("bytes that a transaction has returned share no memory with the store or with its own writes", async () => {
+  const files = collection("files", { key: [Number], value: unchecked() })
+  // The long value and the Buffer are decoded by the library.
+  const values = () => [new Uint8Array(100).fill(1), new Uint8Array(40_000).fill(1), Buffer.alloc(2_000, 1)]
+  const overwriteResults = async (table) => {
+    for (const [id, value] of values().entries()) {
+      const read = await table.get(id)
+      read.fill(2)
+      expect(await table.get(id)).toEqual(value)
+    }
+  }
+  await db.transaction(async (tx) => {
+    for (const [id, value] of values().entries()) await tx.in(files).put([id], value)
+    await overwriteResults(tx.in(files))
+  })
+  await db.transaction((tx) => overwriteResults(tx.in(files)))
+})
