@@ -24,3 +24,12 @@ test("a commit is unknown once a chunk with some of its keys is dropped", () => 
   recent.onApply(1, Array(3).fill(commitAt(20n, chunkBytes / 2)))
   expect(recent.capture()(19n, { start: EMPTY, end: EMPTY })).toBeUndefined()
 })
+
+test("each batch gets one record, with the highest timestamp up to its last write", () => {
+  const recent = new RecentCommits(engine, 1)
+  const [first, second] = [new WriteBatch(), new WriteBatch()]
+  for (const ts of [3n, 9n, 4n]) recent.onApply(1, [commitAt(ts)], first)
+  for (const ts of [10n, 11n]) recent.onApply(1, [commitAt(ts)], second)
+  expect(first.takeOps()).toMatchObject([{ value: Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 9) }])
+  expect(second.takeOps()).toMatchObject([{ value: Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 11) }])
+})

@@ -62,12 +62,10 @@ const load = (engine: EngineService): bigint | undefined => {
   }
 }
 
-/** The timestamp of a versioned key in big-endian form. The key has its complement. */
-const recordOf = (versioned: Uint8Array): Uint8Array => {
-  const record = new Uint8Array(TIMESTAMP_BYTES)
+/** Writes the timestamp of a versioned key in big-endian form. The key has its complement. */
+const fillRecord = (record: Uint8Array, versioned: Uint8Array): void => {
   const start = versioned.length - TIMESTAMP_BYTES
   for (let at = 0; at < TIMESTAMP_BYTES; at++) record[at] = ~versioned[start + at]!
-  return record
 }
 
 export class RecentCommits implements RegionObserver, WriteObserver {
@@ -77,6 +75,9 @@ export class RecentCommits implements RegionObserver, WriteObserver {
   /** The chunks have every commit after this timestamp. It is undefined until the next commit if the store cannot know. */
   private floorTs: bigint | undefined
   private newestTs: bigint
+  /** The last batch with commits, and the value of its record. */
+  private batch: WriteBatch | undefined
+  private record = new Uint8Array(0)
 
   constructor(engine: EngineService, storeId: StoreId) {
     this.storeId = storeId
@@ -127,7 +128,14 @@ export class RecentCommits implements RegionObserver, WriteObserver {
     }
     if (newest === undefined) return
     this.floorTs ??= this.newestTs
-    batch?.put("raft", recordKey, recordOf(newest))
+    if (batch === undefined) return
+    // A memtable keeps every put. So a batch gets one, whose value changes until the batch is written.
+    if (batch !== this.batch) {
+      this.batch = batch
+      this.record = new Uint8Array(TIMESTAMP_BYTES)
+      batch.put("raft", recordKey, this.record)
+    }
+    fillRecord(this.record, newest)
   }
 
   readonly onWritten = (): void => {}
