@@ -38,7 +38,7 @@ type NativeIteratorClass = new (
 ) => NativeIterator
 
 export const stampBytes = 6
-/** The size of the first buffer for keys. A longer key, or two bounds that need more, replace it. */
+/** The initial size of the key buffer. It is replaced if a key or a scan's two bounds do not fit. */
 const keyBufferBytes = 16 * 1024
 const valueBufferBytes = 256 * 1024
 /** RocksDB divides a longer MultiGet into batches of this size anyway. */
@@ -219,7 +219,10 @@ export class Rows {
     this.native.setDefaultKeyBuffer(this.keys)
   }
 
-  /** The rows between the bounds, of one state also if writes follow. Close it. Throws EngineError. */
+  /**
+   * A cursor over the rows between the bounds, which does not see later writes. The caller must close it. Throws
+   * EngineError.
+   */
   scan(space: number, bounds: Bounds, pin: Pin | undefined): Cursor {
     const { end, reverse, start, values } = bounds
     const { constants } = this.binding
@@ -395,7 +398,10 @@ const leave = (reader: Reader | undefined): void => {
   if (reader !== undefined && --reader.users === 0) reader.pin.release()
 }
 
-/** The rows of a scan. `next` moves to the next row; `row` and the stamp in `Rows` are then those of that row. Its bytes stay valid. */
+/**
+ * A scan's cursor. After each `next`, `row` and `Rows.stamp` describe the current row. The row's bytes stay valid when
+ * the cursor moves on.
+ */
 export class Cursor {
   readonly row = new RowCursor()
   readonly values: boolean
@@ -441,8 +447,8 @@ export class Cursor {
 }
 
 /**
- * The functions that the binding calls at the end of its work. They return first: a caller that closed the engine within such
- * a call would block the thread for a second.
+ * The callbacks that the binding calls at the end of its work. They defer `done`, because closing the engine inside
+ * such a callback would block the thread for a second.
  */
 const afterCall = (done: (cause: unknown) => void) =>
   [() => void setImmediate(done, undefined), (cause: unknown) => void setImmediate(done, cause)] as const

@@ -1,6 +1,6 @@
 /** Memory for the rows of scans. Bytes are only appended, so views of them stay valid, and a row needs no object of its own. */
 
-/** A row that a caller keeps holds this much memory, like a small Buffer from Node's pool. */
+/** A caller that keeps one row keeps a whole slab of this size alive, as with a small Buffer from Node's pool. */
 const slabWords = 2048
 /** Up to this length a loop is faster than `set`, which needs a view. */
 const loopWordsMax = 128

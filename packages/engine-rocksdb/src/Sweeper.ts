@@ -1,6 +1,7 @@
 /**
- * Deletes the dead rows under range tombstones, a few at a time: in steps of their own (Reclaimer.ts), or in the commit of each memtable
- * while those do not keep up. So the work of a range delete is spread, and a crash in the middle needs no repair: the range begins at the first row that is not swept.
+ * Deletes the dead rows under range tombstones, a few at a time. This runs in separate steps (Reclaimer.ts), or in each
+ * memtable's commit while those steps fall behind. So the work of a range delete is spread, and a crash in the middle
+ * needs no repair: the range begins at the first row that is not swept.
  */
 import { allFamilies, type ColumnFamily } from "@reefkv/engine"
 import { successor } from "@reefkv/engine/tree"
@@ -26,7 +27,10 @@ export interface Swept {
   deletedBytes: number
 }
 
-/** Returns what is left after this step, and adds to `swept`. `ops` is the number of operations of the write that pays for it. */
+/**
+ * Returns the remaining tombstones, and adds to the totals in `swept`. The step's budget grows with `ops`, the number
+ * of operations in the accompanying write.
+ */
 export const sweep = (rows: Rows, stage: Stage, tombstones: Tombstones, ops: number, swept: Swept): Tombstones => {
   const count = rangesOf(tombstones)
   if (count === 0) return tombstones

@@ -35,7 +35,10 @@ export const dataFolder = "data"
 export const raftFolder = "raft"
 const lockName = "store.lock"
 
-/** For each part a file without which it is empty. RocksDB reads the name of its list of files from CURRENT. */
+/**
+ * For each folder, the file whose absence means that the folder has no database. RocksDB's CURRENT names the MANIFEST,
+ * which lists its files.
+ */
 const firstFile = { [dataFolder]: "CURRENT", [raftFolder]: "raft.db" } as const
 export type Folder = keyof typeof firstFile
 

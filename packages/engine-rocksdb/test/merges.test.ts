@@ -1,4 +1,4 @@
-/** What keeps the merges of files from slowing down requests. */
+/** RocksDB's background merges of files must not slow down requests. */
 import { expect, test } from "bun:test"
 import { readdirSync, readFileSync } from "node:fs"
 import { getPriority } from "node:os"

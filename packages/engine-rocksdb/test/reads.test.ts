@@ -1,4 +1,7 @@
-/** What saves calls to RocksDB: the filter of keys with versions, gaps, the reader's reused iterators, and reads of many keys. */
+/**
+ * The optimisations that avoid calls to RocksDB: the filter of keys with versions, gaps, the reader's reused iterators,
+ * and reads of many keys.
+ */
 import { expect, spyOn, test } from "bun:test"
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"

@@ -1,4 +1,4 @@
-/** The tables in front of RocksDB: reads are the same at each step of a commit. */
+/** Reads return the same rows at every step of a memtable's commit to RocksDB. */
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import {

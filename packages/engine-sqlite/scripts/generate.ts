@@ -33,7 +33,10 @@ export const ${name} = (${parameters}): string => ${name}Texts[\`${key}\`]${name
 
 const anyTable = "cf_*"
 
-/** The texts by their other arguments, if those of the families differ only in the name of the table. */
+/**
+ * One SQL text for all families, keyed by the remaining arguments. Undefined if the families' texts differ in more than
+ * the table name.
+ */
 const forAnyFamily = (texts: Query["texts"]): Query["texts"] | undefined => {
   const shared = new Map<string, string>()
   for (const [args, text] of texts) {

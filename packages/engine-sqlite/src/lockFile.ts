@@ -5,8 +5,9 @@
  * The lock belongs to a descriptor (`lockDescriptor`), so the program may read and copy its open directory. It
  * conflicts with an exclusive transaction of SQLite on that file, which is how earlier releases lock it.
  *
- * Without such locks that transaction is the lock. On Windows it is just as good. Elsewhere a copy releases it, so on
- * Linux (Node on musl, or without its optional package) `lockOwner.ts` keeps other processes out.
+ * Where descriptor locks are unavailable, that transaction serves as the lock. On Windows this is equivalent. Elsewhere
+ * the process loses the lock if it copies the file, so on Linux (Node on musl, or without its optional package)
+ * `lockOwner.ts` keeps other processes out.
  */
 import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
 import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv/disk/internal"
@@ -46,7 +47,7 @@ export const takeLock = (path: string): LockFile => {
       if (typeof Bun !== "undefined" && !Bun.isMainThread && existsSync(process.execPath))
         releases[0] = endingWithThread(lock)
     }
-    // The lock of a descriptor refuses this too. If not, the file system has ignored that lock.
+    // A working descriptor lock makes this transaction fail. If it succeeds, the transaction must serve as the lock.
     const db = beginExclusive(path)
     if (db !== undefined) {
       releases.push(() => db.close())
@@ -78,8 +79,9 @@ const isStillAt = ({ fd }: DescriptorLock, path: string): boolean =>
   fstatSync(fd).ino === statSync(path, { throwIfNoEntry: false })?.ino
 
 /**
- * Bun does not close the descriptors of a worker thread that ends, but it closes its SQLite connections. So one of these gets the only
- * copy of the descriptor. It never reads, and needs a second file only to be opened. Returns the function that releases the lock.
+ * Bun does not close the descriptors of a worker thread that ends, but it closes its SQLite connections. So a
+ * connection gets the only copy of the descriptor. That connection never reads, but cannot be opened without a second
+ * file as its journal. Returns the function that releases the lock.
  */
 const endingWithThread = ({ fd }: DescriptorLock): (() => void) => {
   const options = { readonly: true, journalFd: openSync(process.execPath, "r") }

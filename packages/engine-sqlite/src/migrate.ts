@@ -10,7 +10,7 @@ export interface Migrations {
   readonly lastRecord: string
   /** Creates the newest version in an empty file. */
   readonly create: string
-  /** From version 1 on: the script that makes it from the version before, and the statement that records this. */
+  /** For each version from 1 on: the script that migrates to it, and the statement that records the migration. */
   readonly versions: ReadonlyArray<{ readonly script: string; readonly record: string }>
 }
 

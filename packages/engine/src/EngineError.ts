@@ -53,7 +53,10 @@ export const rejoinAdvice = rejoinLead + salvageAdvice
 /** Precedes the advice for a damaged store if the error `isUnreadable`. */
 export const restartAdvice = `${failedReadAdvice}. If the error returns, `
 
-/** `ctl salvage` reads the files of these engines itself. The advice for a store that does not name its engine includes it too. */
+/**
+ * True if `ctl salvage` can read this engine's files. Also true for a store that does not name its engine, so that its
+ * advice mentions the command.
+ */
 export const isSalvageable = (kind: string | undefined): boolean => !kind || kind === "sqlite" || kind === "rocksdb"
 
 /** Removes the advice that cannot work for a store on this engine. Its Raft log may be on SQLite, whose errors give that advice. */

@@ -92,8 +92,9 @@ export const conversionProblem = (directory: string): string | undefined => {
 const assumedKinds = new Map<string, string | undefined>()
 
 /**
- * Lets a conversion open a directory that its mark closes to every other process. Until the returned function is called, this thread
- * reads the marker as `kind`. With undefined the directory counts as new, so an engine creates its files.
+ * Lets a conversion open a directory whose `ConversionMark` keeps all other processes out. Until the returned function
+ * is called, this thread reads the marker as `kind`. With undefined the directory counts as new, so an engine creates
+ * its files.
  */
 export const assumeMarker = (directory: string, kind: string | undefined): (() => void) => {
   assumedKinds.set(directory, kind)
@@ -109,8 +110,8 @@ export const readDirectoryMarker = (directory: string): string | undefined => {
 }
 
 /**
- * Throws EngineError "other-engine" if the directory holds data of another engine, and "io" if the path is not a directory.
- * Accepts a path that does not exist, and the empty one of a store without files.
+ * Throws EngineError "other-engine" if the directory holds data of another engine, and "io" if the path is not a
+ * directory. Accepts a path that does not exist, and the empty path, which a store without files uses.
  */
 export const checkDirectoryMarker = (directory: string, kind: string): void => {
   if (directory === "") return
@@ -185,8 +186,8 @@ const checkFormat = (directory: string, kind: string): void => {
 }
 
 /**
- * Writes the markers that are absent, after the engine has created its files in the directory. A power loss can leave either one
- * alone. The engine has stored nothing by then, and its next start writes the other.
+ * Writes the markers that are absent, after the engine has created its files in the directory. A power loss can leave
+ * only one of the two. The engine has stored nothing by then, and its next start writes the other.
  */
 export const writeDirectoryMarker = (directory: string, kind: string): void => {
   // A conversion may have retired the directory between the caller's check and its lock. This throws then.

@@ -1,6 +1,9 @@
 /** Whether this runtime can load the native libraries of the engines with files. */
 
-/** better-sqlite3 is built for it, and Node crashes with a segmentation fault if it has a lower one. Source: its binding.gyp. */
+/**
+ * The Node-API version that better-sqlite3 is built for (source: its binding.gyp). With a lower version, Node crashes
+ * with a segmentation fault.
+ */
 const nodeApiNeeded = 10
 
 /** A sentence for the user; undefined if the libraries can be loaded. */

@@ -2,7 +2,7 @@ import type { ColumnFamily } from "./ColumnFamily.ts"
 import type { ReadView, ScanOptions } from "./Engine.ts"
 import { RowCursor, type VisitCursor } from "./RowCursor.ts"
 
-/** Scans any view with a cursor: with its own if it has one, and otherwise with one that follows its `scan`. Throws EngineError. */
+/** Scans a view with its own cursor, or emulates a cursor with `scan` if the view has none. Throws EngineError. */
 export const scanWithCursor = (view: ReadView, cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void => {
   if (view.cursor === undefined) view.scan(cf, options, visitAsCursor(visit))
   else view.cursor(cf, options, visit)

@@ -2,9 +2,10 @@
  * Syncs one journal file, on a thread of the runtime's pool or on the calling thread. A sync covers every write that returned before
  * the sync was requested.
  *
- * After a failed sync the disk may have lost acknowledged data, so all later syncs fail with the same error. Linux reports a lost
- * write once to each descriptor: of two syncs that run on one at the same time, the other would succeed, and might return first.
- * So the pool and the calling thread have a descriptor each, and the pool runs one sync at a time.
+ * After a failed sync the disk may have lost acknowledged data, so all later syncs fail with the same error. Linux
+ * reports a lost write only once per descriptor. If two syncs ran on one descriptor at the same time, one of them would
+ * succeed, and might return first. So the pool and the calling thread have a descriptor each, and the pool runs one
+ * sync at a time.
  */
 import { closeSync } from "node:fs"
 import { openForSync, syncData, syncDataLater } from "@reefkv/disk"
@@ -35,7 +36,7 @@ export class LogSync {
   private failedWith: EngineError | undefined
   private averageMs = 0
   isClosing = false
-  /** A number that the caller gives to its last write, and the last one that a sync has covered. */
+  /** The caller numbers its writes. `written` is the latest write, and `synced` the latest that a sync has covered. */
   written = 0
   synced = 0
 

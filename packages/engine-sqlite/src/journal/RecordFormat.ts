@@ -110,7 +110,7 @@ export class RecordFormat {
       if (crc32(head.subarray(0, headBytes - 4)) !== salt) continue
       this.assertOurs(head, pairId, path)
       const first = options.isOverwritten ? head.readDoubleLE(pairIdEnd) : undefined
-      // After a crash only one of them may be the new one.
+      // After a crash, the two copies of the head can differ. Use the newer one.
       if (found === undefined || (first ?? 0) > (found.first ?? 0)) found = { salt, first }
     }
     return found
@@ -186,7 +186,8 @@ export class RecordFormat {
     let salt: number | undefined
     let end = this.recordsAt
     for (let at = end; at + this.contentAt <= bytes.length; ) {
-      // This spares a checksum at nearly every position, and leaves out the records of the file's earlier uses.
+      // Checking the number first avoids a checksum at nearly every position, and skips the records from earlier uses
+      // of the file.
       const number = bytes.readDoubleLE(at + this.numberAt)
       const isLater = Number.isSafeInteger(number) && number > (records.at(-1)?.number ?? 0)
       const record = isLater

@@ -9,7 +9,10 @@ import { build, countParam, family, flag, oneOf, param, statement } from "./text
 
 const inRange = ({ key }: FamilyTable, hasEnd: boolean) => and(gte(key, param), hasEnd ? lt(key, param) : undefined)
 
-/** Returns a row if the file has any data. It names only what every version has; raw families are never filled alone. */
+/**
+ * Returns a row if the file has any data. It queries only the tables that every version has. That is enough, because
+ * the raw families never have rows while all others are empty.
+ */
 export const anyRow = statement(
   () =>
     sql`SELECT 1 WHERE ${sql.join(
@@ -86,9 +89,10 @@ export const seekRows = statement(
 )
 
 /**
- * The first rows of a range in one row, see RowScans.ts. It begins with the neighbour at which the scan starts, and the one at the
- * other end if there are fewer rows than asked for. Parameters: the near bound, the number of rows, the far bound, the range, the
- * number of rows. An empty end is left out. Aggregates receive the rows of a subquery with a LIMIT in its order.
+ * Packs the first rows of a range into one result row, see RowScans.ts. The result begins with the neighbouring row at
+ * the scan's start. If the range has fewer rows than requested, the neighbour at the other end follows. Parameters: the
+ * near bound, the number of rows, the far bound, the range, the number of rows. An empty end is left out. Aggregates
+ * receive the rows of a subquery with a LIMIT in its order.
  */
 export const joinedRows = statement(
   (cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean) => {
@@ -126,7 +130,10 @@ const sizesIn = (cf: ColumnFamily, hasEnd: boolean) => {
 /** Key and size of the first rows of a range. Parameters: the range, the number of rows. */
 export const rowSizes = statement(sizesIn, family, flag("hasEnd"))
 
-/** Their number, their size and their last key. The inner query computes the lengths, so that SQLite does not read the values. */
+/**
+ * The count, total size and last key of the rows that `rowSizes` returns. The inner query computes the lengths, so that
+ * SQLite does not read the values.
+ */
 export const rowSums = statement(
   (cf: ColumnFamily, hasEnd: boolean) => {
     const rows = sizesIn(cf, hasEnd).as("rows")

@@ -39,7 +39,7 @@ export class OpsWriter extends ByteWriter {
   deleteRange(cf: ColumnFamily, start: Uint8Array, end: Uint8Array | undefined): void {
     this.add(end === undefined ? 3 : 2, cf, start, end ?? nothing)
   }
-  /** A put or delete of a memtable, whose key is copied without an array in between. */
+  /** Adds a put or delete from a memtable. The key is copied directly, without a temporary array. */
   copy(cf: ColumnFamily, writes: Writes, write: number): void {
     const isDeleted = writes.isDeleted(write)
     const value = isDeleted ? nothing : writes.valueView(write)
@@ -62,7 +62,10 @@ export class OpsWriter extends ByteWriter {
     this.bytes.set(second, at + first.length)
   }
 
-  /** Adds an operation without its content, and returns the position of that. `spareBytes` after it may be overwritten. */
+  /**
+   * Writes an operation's header, and returns the position for its content. The caller may also overwrite `spareBytes`
+   * bytes after the content.
+   */
   private head(type: number, cf: ColumnFamily, firstLength: number, secondLength: number, spareBytes = 0): number {
     const at = this.skip(opHeadBytes + firstLength + secondLength + spareBytes)
     this.length -= spareBytes

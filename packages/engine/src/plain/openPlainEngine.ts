@@ -1,4 +1,4 @@
-/** Makes an `EngineService` of a plain engine, and keeps the promises that PlainEngine.ts makes about the order of calls. */
+/** Wraps a plain engine in an `EngineService`, and guarantees the order of calls that PlainEngine.ts describes. */
 import { readdirSync, statfsSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { codeOf } from "@reefkv/disk"
@@ -191,7 +191,7 @@ class PlainService implements EngineService {
   /** After this, no call of the engine is under way or will be made. */
   readonly finish: Effect.Effect<void> = Effect.suspend(() => {
     this.isClosed = true
-    // A peek at the directory writes nothing, and must change no byte.
+    // Sync only after a write: opening a directory just to inspect it must not change its files.
     const hasWritten = this.writes > 1 && this.failure === undefined
     const last = hasWritten ? Effect.orDie(this.syncUpTo(this.writes)) : this.oneSync.withPermit(Effect.void)
     const end = Effect.map(last, () => {

@@ -11,7 +11,7 @@ import type { RowCursor } from "../RowCursor.ts"
 import { newBytes } from "../slab.ts"
 import { BlockPool, ValueBlocks } from "./ValueBlocks.ts"
 
-/** The value of a deleted key, recognised by identity: an empty array of a caller is another one. */
+/** The value of a deleted key. It is compared by identity, so a caller's empty array is not mistaken for it. */
 export const deleted = new Uint8Array(0)
 
 /** The position of a write. */
@@ -88,7 +88,10 @@ export class Writes {
     return words[a]! - words[b]!
   }
 
-  /** The write that decided the key of `newest` when the array ended at `end`; `noWrite` if the key was not known then. */
+  /**
+   * The latest write to the key of `newest` before position `end`. Returns `noWrite` if the memtable did not have the
+   * key at that point.
+   */
   before(newest: Write, end: Write): Write {
     let write = newest
     while (write >= end) write = this.words[write + olderAt]!

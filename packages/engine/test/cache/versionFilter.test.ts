@@ -10,7 +10,7 @@ const versionOf = (n: number, age = 0) => Uint8Array.of(...keyOf(n), 0, 0, 0, 0,
 const numbers = (from: number, count: number, step = 1) => Array.from({ length: count }, (_, i) => from + step * i)
 const put = (n: number, age = 0): WriteOp => ({ type: "put", cf: "write", key: versionOf(n, age), value: keyOf(n) })
 
-/** Reads of a memtable, which count the keys that pass the filter. */
+/** Cached reads over a memtable. `state.seeks` counts the keys that pass the filter. */
 const makeReads = (filterBytes: number) => {
   const memtable = new MemTable()
   const noFile: FileView = { get: () => undefined, cursor: () => {} }

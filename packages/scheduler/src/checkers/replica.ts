@@ -53,7 +53,10 @@ export const replicaTrouble = (
   return isAway(store.meta, store.stats, liveness) ? "away" : undefined
 }
 
-/** A node may leave a cluster that has no other store for its replicas. Its regions then keep one on each store that stays. */
+/**
+ * A node may leave a cluster that has no other store for its replicas. Its regions then keep one replica on each
+ * remaining store.
+ */
 const replicasWanted = (view: ClusterView, region: RegionInfo): number => {
   const { maxReplicas } = view.config
   const leavesWithNode = ({ storeId }: metapb.Peer): boolean => {
@@ -206,7 +209,10 @@ const successor = (view: ClusterView, region: RegionInfo): metapb.Peer | undefin
 const isFollowing = (region: RegionInfo, { id }: metapb.Peer): boolean =>
   downSecondsOf(region, id) === undefined && !isPending(region, id)
 
-/** True if all other voters follow an intact leader. A replica with damaged rows does so if it is needed. */
+/**
+ * True if all other voters are following the leader. They must be intact, except that damaged ones count if the leader
+ * is intact: a replica with damaged rows votes again when its region needs it.
+ */
 const othersCanVote = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boolean => {
   const others = region.meta.peers.filter((one) => one.id !== peer.id && isVoter(one))
   const isIntact = (one: metapb.Peer): boolean => replicaTrouble(view, region, one) === undefined

@@ -71,7 +71,7 @@ export class Cluster {
     for (const observer of this.observers) observer(region, evicted)
   }
 
-  /** Until the returned function is called. */
+  /** Registers the observer, and returns a function that removes it. */
   observe(observer: RegionObserver): () => void {
     this.observers.add(observer)
     return () => this.observers.delete(observer)

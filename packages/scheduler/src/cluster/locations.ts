@@ -100,7 +100,7 @@ export const whyNotIsolated = (topology: Topology, others: Roles, storeId: Store
   return undefined
 }
 
-/** True if the replica on `fromStoreId` is as far from the others on `toStoreId`, or farther. */
+/** True if moving the replica from `fromStoreId` to `toStoreId` does not bring it closer to the other replicas. */
 export const staysApart = (topology: Topology, roles: Roles, fromStoreId: StoreId, toStoreId: StoreId): boolean => {
   const role = roles.get(fromStoreId) ?? "voter"
   const others = new Map(roles)

@@ -23,7 +23,10 @@ export type Fault =
   | { readonly kind: "slow-process"; readonly ms: number }
   | {
       readonly kind: "unreachable"
-      /** `inbound`: it receives nothing from `peerIds`. `scheduler`: they receive its messages, but the scheduler's leader does not. */
+      /**
+       * With `inbound`, the subject receives nothing from `peerIds`. With `scheduler`, those peers receive the
+       * subject's messages, but the schedulers' leader does not.
+       */
       readonly direction: "inbound" | "outbound" | "both" | "scheduler"
       readonly peerIds: ReadonlyArray<number>
       /** Only its links to `peerIds` fail, so the cause may as well be on their side. */
@@ -40,7 +43,7 @@ export type Fault =
 
 export const isShared = (fault: Fault): boolean => "isShared" in fault && fault.isShared
 
-/** True if the subject runs, but counts for no quorum. */
+/** True if the subject is running, but cannot contribute to any quorum. */
 export const takesNoWrites = (fault: Fault | undefined): boolean =>
   fault?.kind === "slow-disk"
     ? fault.isHung

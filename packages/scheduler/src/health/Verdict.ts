@@ -4,7 +4,7 @@
  *   unmeasured ── a report without a fault, and working links ──▶ well ── a fault lasts `confirmMs` ──▶ at fault
  *   at fault ── no fault for its hold ──▶ well, but it leads nothing until its probation ends
  *
- * A fault during the probation doubles the hold, so a machine that comes and goes stays at fault.
+ * A fault during the probation doubles the hold, so a machine with an intermittent fault stays at fault.
  */
 import { type Fault, type Floors, isShared, type Subject } from "./Fault.ts"
 import { hasWorkingLinks, judge, slowProcessMs } from "./judge.ts"
@@ -112,7 +112,8 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
     holdMs: holdMsMin,
     probationEndsMs: Number.NEGATIVE_INFINITY
   }
-  // Silence has a timeout of its own, and ends with the first heartbeat. The signs of lag are old when they are reported.
+  // These two faults need no hold. Silence has its own timeout, and ends with the first heartbeat. The signs of lag are
+  // already old when they are reported.
   const endsAtOnce = state.fault?.kind === "silent" || state.fault?.kind === "lagging-store"
   if (seen === undefined || seen.kind === "silent") {
     state.seenSinceMs = undefined

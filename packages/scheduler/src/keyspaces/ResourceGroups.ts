@@ -25,7 +25,7 @@ const USAGE_WRITTEN_EVERY_MS = 60_000
 
 const { Consumption, GroupMode, ResourceGroup } = resource_manager
 
-/** The group of each keyspace that was not changed. As in PD: no limit, and the priority in the middle. */
+/** A keyspace's `default` group until a client changes it. As in PD, it has no limit and medium priority. */
 const defaultGroup = ResourceGroup.create({
   name: DEFAULT_GROUP,
   mode: GroupMode.RUMode,
@@ -36,7 +36,7 @@ const defaultGroup = ResourceGroup.create({
 type Answer<A> = Effect.Effect<A, EtcdRefusal | SchedulerError>
 
 export interface ResourceGroups {
-  /** By name. With the consumption of each, if asked for. */
+  /** Sorted by name. `withUsage` adds each group's consumption. */
   list(keyspaceId: number, options: { readonly withUsage: boolean }): Answer<Array<resource_manager.ResourceGroup>>
   get(
     keyspaceId: number,
@@ -94,7 +94,7 @@ const addTo = (total: resource_manager.Consumption, more: resource_manager.Consu
 }
 
 export const makeResourceGroups = (etcd: EtcdService, records: Records): ResourceGroups => {
-  // A change reads the group before its write.
+  // Changes run one at a time, because they can read a group before they write it.
   const oneAtATime = Semaphore.makeUnsafe(1)
   const buckets = new Map<string, TokenBucket>()
   const usages = new Map<string, Usage>()

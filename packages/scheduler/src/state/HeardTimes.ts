@@ -22,7 +22,7 @@ export const heardTickMs = 500
 export interface HeardTimes {
   /** Writes the times that are due, with sync: an older time after a crash would make the store seem silent for longer. */
   readonly save: Effect.Effect<void, SchedulerError>
-  /** True if the persisted time of the store is older than `silentBefore` allows for, as after a silence. */
+  /** True if `silentBefore` would count the store as silent if the scheduler restarted now. */
   readonly isLate: (storeId: StoreId) => boolean
   /** Call it when the store's records are deleted. */
   readonly forget: (storeId: StoreId) => void

@@ -2,7 +2,8 @@
  * The steps of the wall clock, as a scheduler judges them. A paused virtual machine cannot be told from a clock that was set
  * forward, so a step forward counts as elapsed time. In a group the wall clock is that of the majority (GroupClock.ts).
  *
- * No program has run during the skipped time, so none could renew what it holds. GC therefore counts that time only after a while.
+ * No program has run during the skipped time, so none could renew its hold on old versions. GC therefore counts that
+ * time only after `settleMs`.
  */
 import type { Clock } from "effect"
 import type { MachineTimeService } from "./MachineTime.ts"

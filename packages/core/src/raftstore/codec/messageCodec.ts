@@ -128,8 +128,8 @@ export const fromEraftSnapshot = (snapshot: eraftpb.Snapshot | undefined): Snaps
 }
 
 /**
- * True if the receiving store may create the peer for this message: a vote request, or a heartbeat with commit index 0, whose
- * leader knows no entry in the receiver's log. Source: tikv `is_initial_msg`.
+ * True if the receiving store may create the peer for this message: a vote request, or a heartbeat with commit index 0.
+ * A leader sends that index while the receiver has acknowledged no entry. Source: tikv `is_initial_msg`.
  */
 export const mayCreatePeer = (message: eraftpb.Message): boolean =>
   message.msgType === eraftpb.MessageType.MsgRequestVote ||

@@ -196,7 +196,7 @@ const applyCommand = (pass: ApplyPass, { peer, region }: PeerApply, command: Wri
       batch.put(command.cf, command.key, command.value)
       pass.bytes += command.key.length + command.value.length
       peer.report.bytesWritten += command.key.length + command.value.length
-      // Deletes are not sampled: most are those of garbage collection.
+      // Only puts are sampled, because most deletes come from garbage collection.
       if (peer.report.sampler?.count(1)) peer.report.sampler.sample([command.key])
       break
     case "delete":

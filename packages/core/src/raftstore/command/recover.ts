@@ -133,8 +133,9 @@ const unreadableCut = ({ storage }: Peer, commit: number, term: number): Readonl
 }
 
 /**
- * True after a failed read of the log that may pass, because the entries may have been acknowledged. They are given up
- * once all checks have failed (peer/recheck.ts). Those must not halt the replica, however late the request is repeated.
+ * True if a read of the log has failed and may still succeed. The recovery must then wait, because the entries may have
+ * been acknowledged. It gives them up once all rechecks have failed (peer/recheck.ts). The rechecks must not halt the
+ * replica, however late the caller repeats its request.
  */
 const mustReadAgain = (store: StoreState, peer: Peer): boolean => {
   if (peer.storage.failedRead === undefined) return false

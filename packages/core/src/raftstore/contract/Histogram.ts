@@ -16,7 +16,7 @@ export class Histogram {
 
   observe(ms: number, times = 1): void {
     const units = ms / this.firstMs
-    // Above 1, the bucket is the number of bits of the whole units below it: (1, 2] is 1, (2, 4] is 2, (4, 8] is 3.
+    // Above 1, the bucket is ceil(log2(units)): (1, 2] is 1, (2, 4] is 2, (4, 8] is 3.
     const bucket = units <= 1 ? 0 : Math.min(this.counts.length - 1, 32 - Math.clz32(Math.ceil(units) - 1))
     this.counts[bucket]! += times
     this.sumMs += ms * times

@@ -22,7 +22,10 @@ export interface RequestHeader {
   readonly regionId: RegionId
   readonly epoch: metapb.RegionEpoch
   readonly peer: metapb.Peer | undefined
-  /** The term in which the caller read from this leader; 0 is not checked. StaleCommand if too old: see requestChecks.ts. */
+  /**
+   * The term in which the caller read from this leader, or 0 to skip the check. If the term is too old, the request
+   * fails with StaleCommand (requestChecks.ts).
+   */
   readonly term: number
   /** Monotonic milliseconds of this store's clock; 0 means `requestTimeoutMs` from now. */
   readonly deadlineMs: number
@@ -133,8 +136,8 @@ export interface AdminRequest {
     | { readonly type: "changePeers"; readonly changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest> }
     | { readonly type: "leaveJoint" }
     /**
-     * Sent to the source region. Answered when the merge has begun; it can still fail. Events and the regions show its
-     * end.
+     * Sent to the source region. The answer only says that the merge has begun, and it can still fail. To learn the
+     * outcome, watch the events or the regions.
      */
     | { readonly type: "merge"; readonly target: metapb.Region }
     | { readonly type: "transferLeader"; readonly peer: metapb.Peer }
@@ -162,8 +165,8 @@ export interface RegionStatus {
   readonly lastTerm: number
   readonly truncatedIndex: number
   /**
-   * The indexes of the last entry that wrote data and of the last that deleted a range. They may be higher if this peer
-   * did not apply those entries itself.
+   * The indexes of the last entry that wrote data and of the last that deleted a range. After a restart or a snapshot
+   * they are only upper bounds.
    */
   readonly lastWriteIndex: number
   readonly lastDeleteRangeIndex: number
@@ -211,8 +214,9 @@ export interface RouterService {
   /** Waits until the view is readable, then runs `use` on it synchronously. */
   readonly readEffect: <A>(request: ReadRequest, use: (done: ReadDone) => A) => Effect.Effect<A | RegionError>
   /**
-   * `read` for callers in this process that want the newest data of one key, in whatever region it is. Undefined if this store
-   * does not lead that region with a valid lease now; `read` says why, or waits.
+   * A synchronous read of the newest data in the region that contains `key`, for callers in this process. Undefined if
+   * this store does not lead that region with a valid lease. The caller then falls back to `read`, which waits or
+   * returns the reason.
    */
   readNow(key: Uint8Array): ReadDone | undefined
   /** The Raft messages of one frame that the transport received. They are dropped and counted while the mailbox is full. */

@@ -37,7 +37,10 @@ export type StoreEvent =
       readonly newRegionIds: ReadonlyArray<RegionId>
     })
   | (AtRegion & { readonly type: "SplitApplied"; readonly regions: ReadonlyArray<metapb.Region> })
-  /** In the events of a merge with a `targetId`, `regionId` is the source. Its leader rejects the merge; nothing has changed. */
+  /**
+   * The source's leader has rejected the merge, and nothing has changed. In all merge events with a `targetId`,
+   * `regionId` is the source.
+   */
   | (AtRegion & { readonly type: "MergeRefused"; readonly targetId: RegionId; readonly reason: string })
   /** The source's leader has proposed PrepareMerge. */
   | (AtRegion & { readonly type: "MergePrepared"; readonly targetId: RegionId; readonly index: number })

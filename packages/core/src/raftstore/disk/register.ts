@@ -3,11 +3,12 @@
  * (docs/decisions/0027-older-copies.md).
  *
  *   1. Compare the directory's mark with the last one that the scheduler received. If it is lower, the directory is an older copy:
- *      all peers that exist by now may have forgotten votes and entries. A new id is the bound between them and later peers.
+ *      all peers that exist by now may have forgotten votes and entries. The store allocates an id, `forgottenBelow`,
+ *      to tell them from later peers, whose ids are higher.
  *   2. Register. The scheduler refuses if another process runs this store, or if the other stores cannot replace these peers.
  *   3. Raise the mark, and register it. From now on every copy that was made before this start is an older one.
  *
- * Nothing is written before step 3, so an older copy does not become a newer one by many refused starts.
+ * Nothing is written before step 3, so repeated refused starts cannot make an older copy look current.
  */
 import { EngineError, type EngineService, type RaftLogService } from "@reefkv/engine"
 import { compareBytes, epochOf, isMarkBehind, metapb, type StoreId, sameEpoch } from "@reefkv/wire"

@@ -62,8 +62,8 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
   const transfer = new Transfer(index, () => store.readClockMs())
   const catchUp = outgoing.track(regionId, to.id, message.term, transfer)
   store.emit({ type: "SnapshotGenerated", storeId: store.storeId, regionId, index, toPeerId: to.id })
-  // The worker calls it after it has taken the engine's snapshot, so the safe points and the range cover all deletes in
-  // that snapshot.
+  // The worker calls `head` after it has taken the engine's snapshot, so the safe points and the range cover all
+  // deletes in that snapshot.
   const head = (snapshot: Message["snapshot"]) => ({
     ...toRaftMessage(envelope, { ...message, snapshot: snapshot && withDeletedRange(store, snapshot) }),
     extraCtx: encodeSafePoints(store.safePoints.all())
@@ -178,7 +178,7 @@ const reportBroken = (store: StoreState, { regionId }: raft_serverpb.RaftMessage
   store.mailbox.put({ type: "result", run })
 }
 
-/** The sync of the staged snapshot makes them durable. */
+/** Stores the sender's safe points. The later sync of the staged snapshot makes them durable. */
 const keepSafePoints = (store: StoreState, head: raft_serverpb.RaftMessage): Effect.Effect<void, EngineError> =>
   Effect.suspend(() => {
     if (head.extraCtx.length === 0) return Effect.void
@@ -187,7 +187,7 @@ const keepSafePoints = (store: StoreState, head: raft_serverpb.RaftMessage): Eff
     return store.engine.write(batch, { sync: false })
   })
 
-/** The sync of the staged snapshot makes it durable. */
+/** Stores the manifest's deleted range. The later sync of the staged snapshot makes it durable. */
 const keepDeletedRange = (store: StoreState, { snapshot }: IncomingSnapshot): Effect.Effect<void, EngineError> =>
   Effect.suspend(() => {
     const { deletedRange } = decodeManifest(snapshot.data)

@@ -17,7 +17,7 @@ import { sendExtra, sendTombstoneOf } from "./send.ts"
 
 const { MsgCheckStalePeer } = raft_serverpb.ExtraMessageType
 
-/** A halted or frozen peer asks sooner, because it keeps snapshots of its range away from the store. */
+/** A halted or frozen peer asks sooner, because the store refuses snapshots of its range while the peer exists. */
 const haltedElectionTimeouts = 5
 
 /** Called at each tick for awake and for damaged peers. */
@@ -66,7 +66,10 @@ const askMembersIfRemoved = (store: StoreState, regionId: RegionId, asked: Peer,
   for (const to of region.peers) sendExtra(store, peer, to, MsgCheckStalePeer, own)
 }
 
-/** Peer `from` was a member at `confVer`, and the scheduler has said that it was removed. Confirms it if this peer has applied that. */
+/**
+ * Peer `from` was a member at `confVer`, and the scheduler has said that it was removed. Replies with a tombstone
+ * message if the local peer has applied that removal.
+ */
 export const answerStalePeer = (store: StoreState, peer: Peer, from: metapb.Peer, confVer: number): void => {
   if (!peer.isInitialized || epochOf(peer.region).confVer <= confVer) return
   if (findPeerById(peer.region, from.id) === undefined) sendTombstoneOf(store, peer, from)

@@ -1,6 +1,6 @@
 /**
- * Lets a peer that was halted for its rows take part in Raft again, if its region finds no leader without it. Otherwise
- * two such replicas would cost a region its quorum, although its third replica could rebuild both.
+ * Lets a peer that was halted because of damaged rows take part in Raft again, if its region finds no leader without
+ * it. Otherwise two such replicas would cost a region its quorum, although its third replica could rebuild both.
  *
  * Voting is safe at any time, because the peer's log and votes are sound, and applying an entry reads no rows. The peer
  * stays `damaged` until it is replaced. So it rejects all requests, sends no snapshot and reports no hash, and its rows

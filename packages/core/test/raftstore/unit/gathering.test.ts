@@ -23,7 +23,7 @@ const entriesOf = (storeId: number) => ({
 })
 const timeout = { type: "roundTimeout" }
 
-/** A store that has had `usual` writes in each round, beside the entries of `leaders`. */
+/** A store that has had `usual` writes in each round, and has also received entries from `leaders`. */
 const underLoad = (usual: number, leaders = [2, 3], writeMs = 2) => {
   const open = { count: usual, bytes: 0 }
   const gathering = new Gathering(open)
