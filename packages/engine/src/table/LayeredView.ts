@@ -137,16 +137,15 @@ export class LayeredView implements ReadView {
   firstVersions(keys: ReadonlyArray<Uint8Array>): Array<VersionRow | undefined> {
     const { file } = this
     if (file.firstRows === undefined) return keys.map((key) => this.scanFirstVersion(key))
-    const families = familiesIn(this.memtables(), "write")
-    const isOnlyInFile = (key: Uint8Array): boolean =>
-      families.every(({ ranges, sorted }) => ranges.count === 0 && !sorted.hasPrefix(key)) ||
-      Overlay.of(families, key, afterVersions(key), false) === undefined
-    const onlyInFile = families.length === 0 ? keys : keys.filter(isOnlyInFile)
+    const memtables = this.memtables()
+    const onlyInFile: Array<Uint8Array> = []
+    for (let i = 0; i < keys.length; i++) if (!touchesVersions(memtables, keys[i]!)) onlyInFile.push(keys[i]!)
     const inFile = file.firstRows("write", onlyInFile)
     const rows: Array<VersionRow | undefined> = []
     for (let i = 0, next = 0; i < keys.length; i++) {
       const key = keys[i]!
-      rows.push(key === onlyInFile[next] ? versionIn(inFile[next++], key) : this.scanFirstVersion(key))
+      const isOnlyInFile = next < onlyInFile.length && key === onlyInFile[next]
+      rows.push(isOnlyInFile ? versionIn(inFile[next++], key) : this.scanFirstVersion(key))
     }
     return rows
   }
@@ -209,6 +208,16 @@ export class LayeredView implements ReadView {
 const versionIn = (row: FileRow | undefined, key: Uint8Array): VersionRow | undefined => {
   if (row === undefined || !isVersionOf(key, row.key)) return undefined
   return { key: row.key, value: typeof row.value === "function" ? row.value() : row.value }
+}
+
+/** True if the memtables have written or deleted a version of the key. */
+const touchesVersions = (memtables: ReadonlyArray<TableState>, key: Uint8Array): boolean => {
+  for (let i = 0; i < memtables.length; i++) {
+    const { ranges, sorted } = memtables[i]!.write
+    if (ranges.count > 0 || (sorted.count > 0 && sorted.hasPrefix(key)))
+      return Overlay.of(familiesIn(memtables, "write"), key, afterVersions(key), false) !== undefined
+  }
+  return false
 }
 
 /** Those that are not empty. */

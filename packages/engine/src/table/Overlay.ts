@@ -96,7 +96,7 @@ export class Overlay {
         // For equal keys the newest memtable counts.
         if (first < 0 || (this.reverse ? order > 0 : order < 0)) first = i
       }
-      const cursor = this.cursors[first]
+      const cursor = first < 0 ? undefined : this.cursors[first]
       if (cursor?.key === undefined || !this.isDeletedBy(first, cursor.key)) {
         this.key = cursor?.key
         this.current = cursor
