@@ -31,6 +31,7 @@ import {
 import { compareBytes } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { getRow } from "./generated/statements.ts"
+import { KeyGaps, type ReadNeighbours } from "./KeyGaps.ts"
 import type { PackedRows, UncheckedRow } from "./PackedRows.ts"
 import { prepareRows, type RowStatement } from "./prepareRows.ts"
 import { RowScans, scanInPieces } from "./RowScans.ts"
@@ -84,6 +85,7 @@ export class SqliteView implements FileView {
   private readonly scans: RowScans
   /** Families that have no row in this transaction; usually the locks, which reads of transactional keys look for. */
   private readonly empty = new Set<ColumnFamily>()
+  private readonly gaps = new KeyGaps((key) => this.neighboursOf(key))
 
   /** `check` runs before each read. It throws if the view is closed, and begins a transaction if needed. */
   constructor(db: Database, path: string, check: () => void, onBadPage?: OnBadPage) {
@@ -99,6 +101,7 @@ export class SqliteView implements FileView {
   /** Must be called when a read transaction ends: the next one can have other rows. */
   onTransactionEnd(): void {
     this.empty.clear()
+    this.gaps.clear()
   }
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
@@ -112,21 +115,56 @@ export class SqliteView implements FileView {
   }
 
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
-    return this.seekEach(this.exact, cf, keys, (key, found) => this.exactValue(cf, key, found))
+    this.check()
+    if (this.empty.has(cf)) return keys.map(() => undefined)
+    try {
+      const values: Array<Uint8Array | undefined> = []
+      for (let at = 0; at < keys.length; at += seeksMax) {
+        const some = keys.length <= seeksMax ? keys : keys.slice(at, at + seeksMax)
+        const found = this.exact.many(cf, some)
+        for (let i = 0; i < some.length; i++) values.push(this.exactValue(cf, some[i]!, found))
+      }
+      return values
+    } catch (cause) {
+      throw toEngineError(cause, `reading ${cf}`, this.path)
+    }
   }
 
-  firstRows(cf: ColumnFamily, starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
-    return this.seekEach(this.from, cf, starts, (_, found) => {
-      const row = this.firstRow(cf, found)
-      return row && { key: row[0], value: this.checkedValue(cf, row, false) }
-    })
+  firstRows(cf: "write", starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
+    this.check()
+    if (this.empty.has(cf)) return starts.map(() => undefined)
+    try {
+      const rows: Array<FileRow | undefined> = []
+      while (rows.length < starts.length) {
+        const sought: Array<Uint8Array> = []
+        const places: Array<number> = []
+        for (let at = rows.length; at < starts.length && sought.length < seeksMax; at++) {
+          rows.push(undefined)
+          if (this.gaps.lacksVersions(starts[at]!)) continue
+          sought.push(starts[at]!)
+          places.push(at)
+        }
+        if (sought.length === 0) break
+        const found = this.from.many(cf, sought)
+        let row: Row | undefined
+        for (let i = 0; i < sought.length; i++) {
+          row = this.firstRow(cf, found)
+          rows[places[i]!] = row && { key: row[0], value: this.checkedValue(cf, row, false) }
+        }
+        // A statement counts once: keys that are sought together do not show that later ones fall into their gap.
+        this.gaps.onSeek(sought[sought.length - 1]!, row?.[0], row?.[1])
+      }
+      return rows
+    } catch (cause) {
+      throw toEngineError(cause, `reading ${cf}`, this.path)
+    }
   }
 
   cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
     const row = new RowCursor()
     scanInPieces(options, (part) => {
       this.check()
-      if (this.empty.has(cf)) return undefined
+      if (this.empty.has(cf) || (cf === "write" && this.gaps.lacksRange(part.start, part.end))) return undefined
       const isSeek = part.limit === 1 && part.reverse !== true && part.keyOnly !== true
       const goesOn = isSeek ? this.visitFirst(cf, part, row, visit) : this.visitPiece(cf, part, row, visit)
       return goesOn ? row.key() : undefined
@@ -168,25 +206,12 @@ export class SqliteView implements FileView {
     return numbers.length / 4 >= limit
   }
 
-  private seekEach<A>(
-    seeks: RowSeeks,
-    cf: ColumnFamily,
-    keys: ReadonlyArray<Uint8Array>,
-    take: (key: Uint8Array, found: PackedRows) => A | undefined
-  ): Array<A | undefined> {
-    this.check()
-    if (this.empty.has(cf)) return keys.map(() => undefined)
-    try {
-      const results: Array<A | undefined> = []
-      for (let at = 0; at < keys.length; at += seeksMax) {
-        const some = keys.length <= seeksMax ? keys : keys.slice(at, at + seeksMax)
-        const found = seeks.many(cf, some)
-        for (let i = 0; i < some.length; i++) results.push(take(some[i]!, found))
-      }
-      return results
-    } catch (cause) {
-      throw toEngineError(cause, `reading ${cf}`, this.path)
-    }
+  private neighboursOf(key: Uint8Array): ReturnType<ReadNeighbours> {
+    const found = this.from.one("write", key)
+    const [below, above] = [found.next(), found.next()]
+    this.checkKey("write", below)
+    this.checkKey("write", above)
+    return [below?.[0], above?.[0]]
   }
 
   private firstInRange(cf: ColumnFamily, { end, start }: ScanOptions): Row | undefined {

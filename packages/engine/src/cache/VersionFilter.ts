@@ -40,7 +40,7 @@ const bitsOf = (hash: number): number => {
 }
 
 /** True if everything that begins with `key` sorts before `bound`. */
-const areVersionsBelow = (key: Uint8Array, bound: Uint8Array): boolean => {
+export const areVersionsBelow = (key: Uint8Array, bound: Uint8Array): boolean => {
   const common = Math.min(key.length, bound.length)
   for (let i = 0; i < common; i++) if (key[i] !== bound[i]) return key[i]! < bound[i]!
   return false

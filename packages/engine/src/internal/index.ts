@@ -1,7 +1,7 @@
 export { mayBeFailedRead } from "@reefkv/disk/internal"
 export { BlockingSyncs } from "../BlockingSyncs.ts"
 export { hashOf } from "../cache/hashOf.ts"
-export { type FilterSource, VersionFilter } from "../cache/VersionFilter.ts"
+export { areVersionsBelow, type FilterSource, VersionFilter } from "../cache/VersionFilter.ts"
 export { isSumOfKeyIn, rowSumIn } from "../checksum/checksum.ts"
 export { damagedRange, disorderedRows, unreadableRange } from "../damaged.ts"
 export {
