@@ -67,7 +67,7 @@ app
   --port N               the first of three loopback ports for servers (default: free ones)
   --node FILE            the Node to measure (default: the one on PATH)
   --paired               compares the CPU time with --against in alternating slices, and gives a verdict for each row;
-                         each version and the control then need three ports
+                         each version then needs six ports
   --warm-up N            with --paired: slices of a row before its measurement (default ${pairedDefaults.warmUp})
   --slices N             with --paired: measured slices of a row (default ${pairedDefaults.slices}); twice as many with a server
   --plant PERCENT        with --paired: slows this version down, to test the measurement

@@ -57,6 +57,7 @@ describe("the schedule", () => {
 
 describe("the verdict", () => {
   const slices = (ms: number, swingMs = 0) => Array.from({ length: 96 }, (_, i) => ms + (i % 2 ? swingMs : -swingMs))
+  const twice = (ms: Array<number>) => [ms, ms] as const
 
   test.each([
     [100, 100, "no difference"],
@@ -65,30 +66,36 @@ describe("the verdict", () => {
     [110, 100, "slower"],
     [100, 110, "faster"]
   ])("%d ms against %d ms, with little noise: %s", (ownMs, otherMs, verdict) => {
-    const comparison = compare(slices(ownMs - 1, 5), slices(ownMs + 1), slices(otherMs))
+    const comparison = compare([slices(ownMs, 5), slices(ownMs + 2)], twice(slices(otherMs)))
     expect(comparison).toMatchObject({ verdict, timesFaster: otherMs / ownMs, marginPercent: 5 })
   })
 
-  test("a control that differs in its sum or in its slices widens the margin", () => {
-    expect(compare(slices(95), slices(105), slices(110)).verdict).toBe("no difference")
-    expect(compare(slices(100, 30), slices(100, -30), slices(110)).verdict).toBe("no difference")
+  test("controls that differ throughout widen the margin", () => {
+    const comparison = compare([slices(100), slices(125)], [slices(110), slices(132)])
+    expect(comparison).toMatchObject({ timesFaster: 1.1, controls: [1.25, 1.2], verdict: "no difference" })
+  })
+
+  test("a slow stretch in one process neither makes a difference nor hides one", () => {
+    const disturbed = [slices(100).fill(300, 10, 20), slices(100).fill(300, 50, 60)] as const
+    expect(compare(twice(slices(100)), disturbed)).toMatchObject({ timesFaster: 1, verdict: "no difference" })
+    expect(compare(twice(slices(110)), disturbed).verdict).toBe("slower")
   })
 
   test("a cost that falls into one slice counts", () => {
     const own = slices(100).with(5, 1100)
-    expect(compare(own, own, slices(100)).verdict).toBe("slower")
+    expect(compare(twice(own), twice(slices(100))).verdict).toBe("slower")
   })
 
   test("the table labels each row that has no verdict", () => {
     const plan = { ...pairedPlansOf(all)[0], rows: ["load", "get", "sum", "insert"] as const }
-    const [own, other] = [slices(10), slices(20)]
+    const [own, other] = [twice(slices(10)), twice(slices(20))]
     const rows = [
-      { row: "get", callsPerSlice: 100, slicesMs: [own, own, other], comparisons: [compare(own, own, other)] },
-      { row: "sum", callsPerSlice: 1, slicesMs: [own, own, []], comparisons: [undefined] }
+      { row: "get", callsPerSlice: 100, slicesMs: [own, other], comparisons: [compare(own, other)] },
+      { row: "sum", callsPerSlice: 1, slicesMs: [own, twice([])], comparisons: [undefined] }
     ] as const
     const text = pairedTablesOf({ plan, others: ["old"], rows, problems: [], loadAverageAfter: 0 })
     expect(text.replaceAll(/ +/g, " ").split("\n").slice(3)).toEqual([
-      "get 100 µs 200 µs 2.000 1.000 5.0% faster",
+      "get 100 µs 200 µs 2.000 1.000; 1.000 5.0% faster",
       "sum 10 ms - - - - the other version lacks it",
       "insert - - - - - not measured: see the error",
       "measured only without --paired: load"

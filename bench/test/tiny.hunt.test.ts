@@ -147,7 +147,7 @@ test.skipIf(process.platform !== "linux")(
     const flags = ["--paired", "--against", "../..", "--suites", "embedded,jobs,order-entry", "--systems", "reefkv"]
     const { results } = (await runTiny(["app"], ...flags)).json.app
     const rows = results.flatMap((run) => run.rows)
-    expectRows(rows, 27, ({ comparisons, slicesMs }) => slicesMs.length === 3 && comparisons[0].timesFaster > 0)
+    expectRows(rows, 27, ({ comparisons, slicesMs }) => slicesMs.length === 2 && comparisons[0].timesFaster > 0)
   },
   timeoutMs
 )

@@ -5,8 +5,8 @@ import type { Slicing } from "./pairedPlans.ts"
 import type { Request } from "./Request.ts"
 import type { Side } from "./Side.ts"
 
-/** The first sides are this version and its control. The other versions follow. */
-export const ownSides = 2
+/** The first sides are this version and its control. The other versions follow, each with its control. */
+const ownSides = 2
 
 /** A side is a little faster right after another has done the same work, so each order is followed by its reverse. */
 export const turnsOf = <A>(sides: ReadonlyArray<A>, round: number): ReadonlyArray<A> => {

@@ -1,21 +1,24 @@
 /** Turns a paired run into one table for each other version. */
 import { type Cell, table } from "../../report.ts"
 import { duration } from "../tables.ts"
-import { ownSides } from "./alternate.ts"
 import { canPair } from "./pairedPlans.ts"
 import type { PairedRow, PairedRun } from "./runPaired.ts"
-import { sumOf } from "./verdict.ts"
+import { totalMsOf } from "./verdict.ts"
 
 const cellsOf = (measured: PairedRow | undefined, otherIndex: number): ReadonlyArray<Cell> => {
   if (measured === undefined) return ["-", "-", "-", "-", "-", "not measured: see the error"]
   const { callsPerSlice, comparisons, slicesMs } = measured
-  const [own, other] = [slicesMs.slice(0, ownSides).flat(), slicesMs[ownSides + otherIndex] ?? []]
-  const times = [own, other].map((ms) => (ms.length === 0 ? "-" : duration(sumOf(ms) / ms.length / callsPerSlice)))
+  const [own, other] = [slicesMs[0]!, slicesMs[otherIndex + 1]!]
+  const times = [own, other].map((timings) => {
+    const calls = timings[0].length * callsPerSlice
+    return calls === 0 ? "-" : duration(totalMsOf(timings) / calls)
+  })
   const comparison = comparisons[otherIndex]
   if (comparison === undefined)
-    return [...times, "-", "-", "-", `${own.length === 0 ? "this" : "the other"} version lacks it`]
-  const { control, marginPercent, timesFaster, verdict } = comparison
-  return [...times, timesFaster.toFixed(3), control.toFixed(3), `${marginPercent.toFixed(1)}%`, verdict]
+    return [...times, "-", "-", "-", `${own[0].length === 0 ? "this" : "the other"} version lacks it`]
+  const { controls, marginPercent, timesFaster, verdict } = comparison
+  const noise = controls.map((ratio) => ratio.toFixed(3)).join("; ")
+  return [...times, timesFaster.toFixed(3), noise, `${marginPercent.toFixed(1)}%`, verdict]
 }
 
 export const pairedTablesOf = ({ loadAverageAfter, others, plan, rows }: PairedRun): string => {
@@ -26,7 +29,7 @@ export const pairedTablesOf = ({ loadAverageAfter, others, plan, rows }: PairedR
   const byName = new Map(rows.map((measured) => [measured.row, measured]))
   const tables = others.map((other, i) =>
     table(
-      ["row", "this version", other, "times faster", "control", "margin", "verdict"],
+      ["row", "this version", other, "times faster", "controls", "margin", "verdict"],
       paired.map((row) => [row, ...cellsOf(byName.get(row), i)])
     )
   )

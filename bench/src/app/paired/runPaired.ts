@@ -1,4 +1,4 @@
-/** `bench app --paired`: starts a process for each version and one for the control, and measures a plan's rows. */
+/** `bench app --paired`: starts a process and a control for each version, and measures a plan's rows. */
 import { mkdtemp, rm } from "node:fs/promises"
 import { loadavg } from "node:os"
 import { join } from "node:path"
@@ -12,13 +12,13 @@ import { alternate } from "./alternate.ts"
 import { canPair, type Pairing, slicingOf } from "./pairedPlans.ts"
 import { type Side, startSide } from "./Side.ts"
 import { steadyNode } from "./steady.ts"
-import { type Comparison, compare } from "./verdict.ts"
+import { type Comparison, compare, type Timings } from "./verdict.ts"
 
 export interface PairedRow {
   readonly row: RowName
   readonly callsPerSlice: number
-  /** The CPU times of this version, its control, and each other version. Empty if the version lacks the row. */
-  readonly slicesMs: ReadonlyArray<ReadonlyArray<number>>
+  /** Of this version, and then of each other one. */
+  readonly slicesMs: ReadonlyArray<Timings>
   /** With each other version, if both have the row. */
   readonly comparisons: ReadonlyArray<Comparison | undefined>
 }
@@ -42,7 +42,10 @@ const startSides = async (plan: Plan, setup: Setup, stack: AsyncDisposableStack)
   const { directory, firstPort, reefkvModule, scale, seconds } = setup
   const { rows, size, suite } = plan
   const steady = { ...setup, node: steadyNode(setup.node) }
-  const versions = [{ name: "this version", reefkvModule }, { name: "the control", reefkvModule }, ...othersOf(setup)]
+  const versions = [{ name: "this version", reefkvModule }, ...othersOf(setup)].flatMap((version) => [
+    version,
+    { ...version, name: `the control of ${version.name}` }
+  ])
   const sides: Array<Side> = []
   for (const [i, version] of versions.entries()) {
     const dataDirectory = await mkdtemp(join(directory, "data-"))
@@ -71,12 +74,13 @@ async function* measureRows(plan: Plan, setup: Setup, pairing: Pairing): AsyncGe
   const callsMax = Math.max(...slicings.map(({ calls, slices, warmUp }) => calls * (warmUp + slices)))
   await Promise.all(sides.map((side) => side.ask({ type: "open", callsMax })))
   for (const { row, ...slicing } of slicings) {
-    const slicesMs = await alternate(sides, row, slicing, pairing.plantPercent)
-    const [own = [], control = [], ...others] = slicesMs
+    const bySide = await alternate(sides, row, slicing, pairing.plantPercent)
+    const timingsOf = (version: number): Timings => [bySide[2 * version]!, bySide[2 * version + 1]!]
+    const [own, others] = [timingsOf(0), setup.others.map((_, i) => timingsOf(i + 1))]
     const comparisons = others.map((other) =>
-      own.length > 0 && other.length > 0 ? compare(own, control, other) : undefined
+      own[0].length > 0 && other[0].length > 0 ? compare(own, other) : undefined
     )
-    yield { row, callsPerSlice: slicing.calls, slicesMs, comparisons }
+    yield { row, callsPerSlice: slicing.calls, slicesMs: [own, ...others], comparisons }
   }
 }
 

@@ -1,36 +1,58 @@
-/** Decides whether two versions differ in a row, from the CPU times of their slices. */
+/**
+ * Decides whether two versions differ in a row, from the CPU times of their slices.
+ *
+ * In a virtual machine, one process can run at half its speed for ten slices while the others do not. Such noise only
+ * adds time, so each version runs twice, and the lower time of each step counts. A median over the slices would remove
+ * that noise too, but also a real cost that falls into few slices.
+ */
+import { median } from "../../cluster/closedLoop.ts"
 
-/** Two builds compile and collect at different moments, which the control cannot show. */
+/** Two builds compile and collect at different moments, which the controls cannot show. */
 const marginMin = 0.05
 
-/** For 99% confidence. */
-const standardErrors = 2.6
+/** The margin of one step, in median gaps between a process and its control. Normal noise needs 3.2 for 99%. */
+const gapsPerMargin = 4
+
+type Slices = ReadonlyArray<number>
+
+/** The slices of a version's process and of its control. Both are empty if the version lacks the row. */
+export type Timings = readonly [first: Slices, control: Slices]
 
 export interface Comparison {
-  /** The other version's time divided by the mean of this version and its control. */
+  /** The other version's time divided by this version's. */
   readonly timesFaster: number
-  /** The control's time divided by this version's. Without noise it is 1. */
-  readonly control: number
+  /** For this version and the other, the control's time divided by the first process's. Without noise it is 1. */
+  readonly controls: ReadonlyArray<number>
   /** With 5, a ratio between 1 / 1.05 and 1.05 is no difference. */
   readonly marginPercent: number
   readonly verdict: "faster" | "slower" | "no difference"
 }
 
-type Slices = ReadonlyArray<number>
+const sumOf = (values: Slices): number => values.reduce((sum, value) => sum + value, 0)
 
-export const sumOf = (values: Slices): number => values.reduce((sum, value) => sum + value, 0)
+/** A step has two slices, because the second reverses the order of the processes. */
+const stepsOf = (timings: Timings) =>
+  Array.from({ length: Math.ceil(timings[0].length / 2) }, (_, i) => {
+    const both = timings.map((slices) => sumOf(slices.slice(2 * i, 2 * i + 2)))
+    const ms = Math.min(...both)
+    return { ms, gap: Math.max(...both) / ms - 1 }
+  })
 
-/** Compares sums, because a median would miss a cost that falls into few slices. */
-export const compare = (own: Slices, control: Slices, other: Slices): Comparison => {
-  const meanMs = (sumOf(own) + sumOf(control)) / 2
-  const timesFaster = sumOf(other) / meanMs
-  const offset = Math.abs(sumOf(own) - sumOf(control)) / meanMs
-  // A difference from the mean of two processes has three quarters of the variance of a difference from one.
-  const standardError = (Math.sqrt(3 / 4) * Math.hypot(...own.map((ms, i) => ms - control[i]!))) / meanMs
-  const margin = Math.max(marginMin, 1.5 * offset, standardErrors * standardError)
+export const totalMsOf = (timings: Timings): number => sumOf(stepsOf(timings).map(({ ms }) => ms))
+
+const marginOf = (timings: Timings): number => {
+  const steps = stepsOf(timings)
+  // For n steps of equal length, this is 1 / √n.
+  const averaging = Math.hypot(...steps.map(({ ms }) => ms)) / totalMsOf(timings)
+  return gapsPerMargin * median(steps.map(({ gap }) => gap)) * averaging
+}
+
+export const compare = (own: Timings, other: Timings): Comparison => {
+  const timesFaster = totalMsOf(other) / totalMsOf(own)
+  const margin = Math.max(marginMin, (marginOf(own) + marginOf(other)) / 2)
   return {
     timesFaster,
-    control: sumOf(control) / sumOf(own),
+    controls: [own, other].map(([first, control]) => sumOf(control) / sumOf(first)),
     marginPercent: 100 * margin,
     verdict: timesFaster > 1 + margin ? "faster" : 1 / timesFaster > 1 + margin ? "slower" : "no difference"
   }
