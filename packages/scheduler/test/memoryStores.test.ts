@@ -76,7 +76,7 @@ scenario("after a graceful stop, the successor joins with the next heartbeats of
   yield* Fiber.join(start)
 })
 
-scenario("right after a kill, it waits until the predecessor is silent, which cannot come back", function* () {
+scenario("a killed predecessor is replaced only once it counts as silent, and cannot come back", function* () {
   const { beat, heartbeat, members, restart } = yield* cluster()
   const start = yield* fork(restart(5))
   yield* beat(3, [1, 4])
@@ -101,7 +101,7 @@ scenario("a durable predecessor is not replaced", function* () {
   expect((yield* refusalOf(restart(5))).message).toContain("ctl remove-store 5 --lost")
 })
 
-scenario("two of three are refused, although one counts as alive for longer than the other", function* () {
+scenario("two of three stores are not replaced, although one counts as alive longer than the other", function* () {
   const { advice, beat, members, restart } = yield* cluster()
   yield* beat(2, [1, 4])
   const starts = yield* Effect.forEach([4, 5], (id) => fork(refusalOf(restart(id))))
@@ -114,7 +114,7 @@ scenario("two of three are refused, although one counts as alive for longer than
   expect(yield* advice).not.toMatch(/again|directory/)
 })
 
-scenario("a second one is refused until the replicas of the first are replaced", function* () {
+scenario("a second successor is refused until the replicas of the first lost store are replaced", function* () {
   const { beat, members, restart } = yield* cluster()
   yield* fork(restart(5))
   yield* beat(4, [1, 4])

@@ -146,7 +146,7 @@ test.each([
   expect(reliefOf(world.view, world.cluster.store(2)!)).toMatchObject({ obstacles: [obstacle] })
 })
 
-test("the balancer does not speak of the past of a disk that is still low on space", () => {
+test("the balancer reports no recent shortage for a disk that is still low on space", () => {
   const { world } = balanceFor(10, 5, { capacity: 500 * gib, othersAt: onFirst(() => 0.853) })
   expect(words(balanceRegion(world.view))).not.toContain("recently")
 })
@@ -155,7 +155,7 @@ test.each([
   ["an extra", metapb.Tenure.Sharing, undefined],
   ["a permanent", metapb.Tenure.Permanent, "Plan"]
 ])(
-  "a better zone waits for a store that was silent repeatedly only if it is extra: %s store",
+  "a move to a better zone is delayed only if the repeatedly silent target is extra: %s store",
   (_, tenure, decision) => {
     const world = new DecisionWorld()
     world.config = { ...world.config, locationLabels: ["zone"] }
@@ -215,7 +215,7 @@ describe("the wait", () => {
     expect(cluster.evacuations.all).toMatchObject([{ seenMs: 5, peaks: [{ atMs: 5 }] }])
   })
 
-  test("does not follow stops with SIGTERM", () => {
+  test("does not apply to a store that was stopped with SIGTERM", () => {
     const isHeld = (isStopping: boolean) => worldAfter(...threeSilences({ isStopping })).view.isUnreliable(1)
     expect([false, true].map(isHeld)).toEqual([true, false])
   })

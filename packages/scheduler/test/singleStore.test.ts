@@ -44,7 +44,7 @@ test("ids, timestamps and safe points continue after a crash", () =>
     })
   ))
 
-test("it reads the records of the scheduler of a cluster, and the other way round", () =>
+test("the schedulers of a single store and of a cluster read each other's records", () =>
   run(
     Effect.gen(function* () {
       const disk = new MemoryDisk()

@@ -67,7 +67,7 @@ describe("a store that is low on space", () => {
     expect(relief(world)).toMatchObject({ obstacles: ["space"] })
   })
 
-  test("the status learns that there is no other store, or that the balancer is paused", () => {
+  test("the status reports that there is no other store, or that the balancer is paused", () => {
     const world = withSmallDisk(0.9)
     world.config = { ...world.config, schedulers: [] }
     expect(relief(world)).toMatchObject({ obstacles: ["paused"] })

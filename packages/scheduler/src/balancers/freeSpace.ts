@@ -12,7 +12,7 @@ import { sampleRegions, whyNotMovable } from "./movable.ts"
 
 export const freeSpaceDesc = "free-space"
 
-/** For the status. `view` must have no randomness. */
+/** What the balancer does for the store, as the status shows it. `view` must come from `withoutRandomness`. */
 export const reliefOf = (view: ClusterView, store: StoreInfo): Relief => {
   const { config } = view
   if (regionCountOf(view.regionsOf(store.meta.id)) === 0) return "no-replicas"
@@ -35,7 +35,10 @@ const canEvict = (view: ClusterView, region: RegionInfo): boolean =>
   view.config.leaderScheduleLimit > 0 &&
   region.meta.peers.some(({ storeId }) => whyNotLeaderOf(view, region, storeId) === undefined)
 
-/** Without a plan, the obstacles say what keeps the replicas on the store. There are none if it has no replicas. */
+/**
+ * Plans a move off `source`. Without a plan, the obstacles say what keeps the replicas on the store. A store without
+ * replicas has no obstacles.
+ */
 export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
   const storeId = source.meta.id
   const { followers, leaders, learners } = view.regionsOf(storeId)

@@ -45,7 +45,10 @@ const triesMax = 32
 
 const words = (desc: string): PlanWords => ({ desc, kind: "hot", priority: Priority.low })
 
-/** For the other balancers: false if a hot region's leader (`leader`) or replica would make the load less even on the new store. */
+/**
+ * For the other balancers: false if moving a hot region's leader (`leader`) or replica to the new store would make the
+ * load less even.
+ */
 export const keepsLoadEven = (
   view: ClusterView,
   region: RegionInfo,
@@ -136,7 +139,7 @@ const split: Rule = (view, region, from, leading) => {
   if (view.leaderLoad(from) <= shareMax * mean || quieter(view, region, from, leading).length > 0) return undefined
   if (loadOf(region) < splitShareMin * mean) return undefined
   if (!relieving(view, from, leading).some((to) => view.leaderLoad(to) < mean)) return undefined
-  // This applies after a failed split. A successful split has changed the range.
+  // Pause only after a failed split, because a successful split has changed the range.
   if (view.sinceOperatorMs(id, "hot", "timeout") < restMs) return undefined
   return planFor(region, {
     ...words("split-hot-region"),

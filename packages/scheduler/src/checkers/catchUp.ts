@@ -11,7 +11,7 @@ export const snapshotHindrance = (region: RegionInfo, peer: Pick<metapb.Peer, "i
   const catchUp = catchUpOf(region, peer.id)
   if (catchUp === undefined) return { reason: `${name} has no snapshot yet`, obstacles: ["snapshot"] }
   const reason = `${name} is behind: ${describeCatchUp(catchUp)}`
-  // The bytes of another attempt do not count as progress while the writes outrun the transfer.
+  // While the writes outrun the transfer, the bytes that a retry sends do not count as progress.
   if (catchUp.slowerThanWrites) return { reason, obstacles: ["slow-link"] }
   return { reason, obstacles: [catchUp.failures > 0 ? "transfer" : "snapshot"], progressMs: catchUp.progressMs }
 }

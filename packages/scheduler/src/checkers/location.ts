@@ -17,7 +17,10 @@ import { type PlanWords, planReplace, planTarget } from "../operators/plans.ts"
 
 const words: PlanWords = { desc: "move-to-better-location", kind: "replica", priority: Priority.normal }
 
-/** An extra store loses its replicas within seconds of each silence. A permanent one keeps them until it is down. */
+/**
+ * An extra store loses its replicas within seconds whenever its heartbeats stop. A permanent store keeps them until it
+ * counts as down.
+ */
 const keepsReplicas = (view: ClusterView, { meta }: StoreInfo): boolean =>
   !(isExtra(meta) && view.isUnreliable(meta.id))
 

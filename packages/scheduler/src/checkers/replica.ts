@@ -293,8 +293,8 @@ const removeLearner = (view: ClusterView, region: RegionInfo): Decision => {
   const { peers } = region.meta
   const learner = worstFirst(view, region, peers.filter(isLearner))[0]
   if (learner === undefined) return nothing("no learner to remove")
-  // After a scheduler restart a down store does not count as down for some time. A learner that should replace its voter
-  // must not be removed in this time.
+  // After a scheduler restart, a dead store does not count as down for some time. Keep the learner meanwhile, because
+  // it may have to replace the voter on that store.
   const unheard = peers.find((peer) => isVoter(peer) && (view.store(peer.storeId)?.silentBeforeMs ?? 0) > 0)
   if (unheard !== undefined) {
     return hindered({

@@ -11,7 +11,7 @@ import { type PlanWords, planReplace } from "../operators/plans.ts"
 
 const words: PlanWords = { desc: "move-to-permanent-store", kind: "replica", priority: Priority.high }
 
-/** Undefined if the extra stores are within their share, or no permanent store runs that lacks a replica. */
+/** Undefined if the extra stores are within their share, or if every running permanent store already has a replica. */
 export const restoreShare = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   if (!isHealthy(region)) return undefined
   let waiting: Decision | undefined

@@ -35,7 +35,7 @@ export interface RunningOperators {
   count(kind: OperatorKind): number
   /** The changes that unfinished steps will still make, by store. */
   influences(): ReadonlyMap<StoreId, Influence>
-  /** What the running operators, and those that have ended since `sinceMs`, do to the disks. */
+  /** The changes in disk usage from the running operators, and from those that have ended since `sinceMs`. */
   spaceChanges(sinceMs: number): ReadonlyMap<StoreId, SpaceChange>
 }
 
@@ -70,13 +70,13 @@ export interface ClusterView {
   space(): SpaceFacts
   /** The hottest first. */
   hotRegions(): ReadonlyArray<RegionInfo>
-  /** The regions that end at its start, or start at its end. */
+  /** The regions directly before and after `region`, without a gap. */
   neighboursOf(region: RegionInfo): ReadonlyArray<RegionInfo>
   /** True if a merge was ever ordered, so that all stores can merge. */
   readonly hasMerged: boolean
   /** Also true for the target of a merge. */
   hasOperator(regionId: RegionId): boolean
-  /** The purpose of that operator. */
+  /** The purpose of the region's running operator. */
   operatorOf(regionId: RegionId): string | undefined
   /** Infinite if the history has no such operator. */
   sinceOperatorMs(regionId: RegionId, kind: OperatorKind, state?: OperatorState): number

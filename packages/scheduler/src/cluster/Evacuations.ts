@@ -2,9 +2,10 @@
  * Remembers the stores whose replicas had to leave, so that the balancers do not refill a store that must soon be emptied
  * again. The causes are a disk that was low on space, and a silent store.
  *
- * A store is held for twice the longest pause between two occurrences of the cause. So a cause that returns at a fixed
- * interval stops moving replicas after the first cycles, and each further refill needs a pause of twice the length. Only
- * a cause that returns less often than `holdMsMax` moves replicas each time. Repairs are never held.
+ * A store is held, which means not refilled, for twice the longest pause between two occurrences of the cause. So a
+ * cause that returns at a fixed interval stops moving replicas after the first cycles, and each further refill needs a
+ * pause of twice the length. Only a cause that returns less often than `holdMsMax` moves replicas each time. A hold
+ * never delays a repair.
  *
  * PD averages the free space over a fixed ten minutes (`avgAvailable` in pd `pkg/core/store_stats.go`), which does not
  * cover longer cycles.
@@ -20,13 +21,16 @@ const hour = 60 * minute
 export const causes = ["space", "silence"] as const
 export type Cause = (typeof causes)[number]
 
-/** `freeRefills`: a store that returns from a crash or a repair is refilled at once, unless that keeps happening. */
+/**
+ * `freeRefills`: how often a store is refilled without a hold. So a store that returns from a crash or a repair is
+ * refilled at once, unless that keeps happening.
+ */
 const rules = {
   space: { freeRefills: 0, holdMsMin: 20 * minute, holdMsMax: 48 * hour },
   silence: { freeRefills: 2, holdMsMin: minute, holdMsMax: 6 * hour }
 } as const
 
-/** A disk that is still within the margin below the limit has hardly recovered. */
+/** The minimum hold for a disk that is still within the margin below the limit, and so has hardly recovered. */
 const nearLimitHoldMsMin = 6 * hour
 /** Readings of a disk are rounded up to this many steps, which is also the maximum number of peaks per store. */
 const peakSteps = 200
@@ -42,7 +46,7 @@ export interface Evacuation {
   /** When the cause was last present. */
   seenMs: number
   longestPauseMs: number
-  /** The used ratios that the disk has not reached again since, the oldest and highest first. */
+  /** The readings of the disk's used ratio that are higher than all later readings, the oldest and highest first. */
   peaks: Array<{ readonly ratio: number; readonly atMs: number }>
 }
 
@@ -77,7 +81,10 @@ const observe = (one: Evacuation, store: StoreInfo, config: SchedulerConfig, now
   one.seenMs = nowMs
 }
 
-/** A store that has given just enough away stays below the limit in later cycles, so coming near it counts too. */
+/**
+ * True if the evacuation can be forgotten. A disk that came near the limit also keeps the entry, because a store that
+ * has given just enough replicas away stays below the limit in later cycles.
+ */
 const isOver = (one: Evacuation, config: SchedulerConfig, nowMs: number): boolean => {
   const sinceMs = nowMs - 2 * rules[one.cause].holdMsMax
   return one.seenMs < sinceMs && peakSince(one, sinceMs) <= Math.max(0, config.lowSpaceRatio - marginRatio)
@@ -120,7 +127,7 @@ export class Evacuations {
     return peakSince(one, nowMs - Math.max(holdMsOf(one), isNearLimit ? nearLimitHoldMsMin : 0))
   }
 
-  /** True if the store keeps falling silent, and has not yet run for its hold. */
+  /** True if the store keeps falling silent, and the hold after its last silence has not ended yet. */
   isUnreliable(storeId: StoreId, nowMs: number): boolean {
     const one = this.find(storeId, "silence")
     return one !== undefined && nowMs - one.seenMs < holdMsOf(one)

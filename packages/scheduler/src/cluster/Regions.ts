@@ -72,7 +72,7 @@ const noRegions = emptyStoreRegions()
 export const regionCountOf = (regions: StoreRegions): number =>
   regions.leaders.size + regions.followers.size + regions.learners.size
 
-/** A heartbeat can be late by seconds, and far fewer merges than this happen in that time. */
+/** How many merges `heirOf` remembers. A heartbeat can be late by seconds, and far fewer merges happen in that time. */
 const heirsMax = 1_024
 
 export class Regions {

@@ -87,7 +87,10 @@ export const livenessOf = (store: StoreInfo, nowMs: number, config: SchedulerCon
 /** A heartbeat may be this late before its store counts as disconnected. */
 const heartbeatLateMsMax = 2_500
 
-/** `storeDisconnectedMs` has to allow for any heartbeat interval. But most stores report their interval. */
+/**
+ * `storeDisconnectedMs` has to allow for any heartbeat interval. Most stores report their interval, so their timeout
+ * can be shorter.
+ */
 const disconnectedAfterMs = ({ run }: StoreInfo, { storeDisconnectedMs }: SchedulerConfig): number =>
   run === undefined ? storeDisconnectedMs : Math.min(storeDisconnectedMs, run.heartbeatIntervalMs + heartbeatLateMsMax)
 

@@ -2,8 +2,9 @@
  * Judges the CPU readings of stores. More regions and more leaders make smaller batches, so each request costs more CPU time.
  * Spreading load therefore pays only if one store cannot work faster, and another store has CPU time to spare.
  *
- * No rule needs to know which stores share a machine or a quota, because such stores report the same spare time. Stores that
- * share a thread report the same use of it. A store that reports no readings, such as TiKV, is judged by its keys alone.
+ * No rule needs to know which stores share a machine or a quota, because such stores report the same spare time. Stores
+ * that share a thread report equal thread usage. A store that reports no readings, such as TiKV, is judged only by its
+ * keys per second.
  */
 import type { metapb, pdpb } from "@reefkv/wire"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
@@ -12,17 +13,22 @@ import type { StoreInfo } from "./StoreInfo.ts"
 /** A condition must hold in this many heartbeats in a row, so that a short burst moves no region. */
 const readingsKept = 3
 const corePercent = 100
-/** A thread that works less than this is not the limit of its store, even if other programs leave it no spare time. */
+/**
+ * A thread that is less busy than this is not its store's bottleneck, even if other programs leave no spare CPU time.
+ */
 const busyPercentMin = 20
 /** The target's thread may use at most this share of what the source's thread uses. */
 const targetThreadShareMax = 0.7
-/** The target needs this share of the source's use as spare time: for the work that moves, and for the smaller batches. */
+/**
+ * The target's spare CPU time must be at least this share of the source's CPU usage. That covers the work that moves,
+ * and the cost of smaller batches.
+ */
 const targetSpareShareMin = 0.8
 
 export const cpuReadingsAfter = (before: StoreInfo, { cpu }: pdpb.StoreStats): StoreInfo["cpuReadings"] =>
   cpu === undefined ? undefined : [...(before.cpuReadings ?? []), cpu].slice(-readingsKept)
 
-/** Undefined if the store is judged by its keys alone. */
+/** Undefined if the store is judged only by its keys per second. */
 const readingsOf = (store: StoreInfo | undefined, config: SchedulerConfig): StoreInfo["cpuReadings"] => {
   if (config.hotRegionCpuRatio === 0) return undefined
   // Before its first heartbeat, it is not known whether a store sends readings.

@@ -1,5 +1,5 @@
 /**
- * An extra node has joined without being one of its own peers, so it may be stopped permanently at any time. The other
+ * An extra node is not in its own list of peers when it joins, so it may be stopped permanently at any time. The other
  * stores are permanent, and keep a majority of each region (docs/decisions/0044-extra-nodes.md).
  */
 import { findPeer, metapb, type StoreId } from "@reefkv/wire"
@@ -12,7 +12,10 @@ import { isUp, type StoreInfo } from "./StoreInfo.ts"
 
 const { Permanent, Sharing } = metapb.Tenure
 
-/** Long enough for the leader of the schedulers to take the node's seat, which it can do only while it knows the store. */
+/**
+ * Long enough for the leader of the schedulers to remove the node from their group. The leader can do that only while
+ * the store's record exists.
+ */
 export const forgetAfterMs = 30_000
 
 export const isExtra = (store: metapb.Store): boolean => store.tenure !== Permanent
@@ -30,7 +33,10 @@ export const isAway = (store: metapb.Store, stats: StoreInfo["stats"], liveness:
 export const tenureAtStart = (store: metapb.Store, before: StoreInfo | undefined): metapb.Tenure =>
   before === undefined || isExtra(before.meta) ? store.tenure : Permanent
 
-/** True if a replica on the store, beside the `others`, is more than extra stores should hold. A learner counts: it may be promoted. */
+/**
+ * True if a replica on the store, in addition to the `others`, would give extra stores more than their share. A learner
+ * counts too, because it may be promoted.
+ */
 export const exceedsShare = (view: ClusterView, others: Roles, storeId: StoreId): boolean => {
   const tenure = view.store(storeId)?.meta.tenure ?? Permanent
   if (tenure !== Sharing) return tenure !== Permanent

@@ -77,8 +77,8 @@ const whyNotLeaderWith = (view: ClusterView, region: RegionInfo, peer: metapb.Pe
   const store = view.store(storeId)
   if (store !== undefined && (saysDamaged(store, region.meta.id) || isForgottenPeer(store, peer.id)))
     return "has a damaged replica of the region"
-  // The store may have stopped together with the last scheduler. A stopping extra store cannot wait until that is
-  // noticed.
+  // The target store may have stopped together with the previous scheduler. The leader's extra store may be stopping,
+  // and then cannot wait until the target counts as disconnected.
   if (store?.stats === undefined && region.leader !== undefined && isExtraAt(view, region.leader.storeId))
     return "has sent no heartbeat since the scheduler started"
   return whyNotLeaderTarget(view, storeId)
@@ -129,9 +129,9 @@ export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | 
 export type Reach = "permanent" | "share" | "repair"
 
 /**
- * The stores that may receive a replica of the region beside the `others`: those with ample space first, and then the emptiest.
- * Only those that are farthest from the others count. If these are busy there are none: a replica in a worse place would have
- * to move again.
+ * The stores that may receive a replica of the region beside the `others`: those with ample space first, and then the
+ * emptiest. Only the stores that are farthest from the other replicas qualify. If all of them are busy, the result is
+ * empty, because a replica in a worse place would have to move again.
  *
  * A store that still reports a damaged replica of the region is excluded, also after that replica was removed: the new one would
  * count as damaged.
@@ -175,7 +175,7 @@ export const replacementTargets = (
   view: ClusterView,
   region: RegionInfo,
   storeId: StoreId,
-  // A move from one extra store to another does not add to what they hold.
+  // A move from one extra store to another does not increase the number of replicas on extra stores.
   reach: Reach = isExtraAt(view, storeId) ? "repair" : "share"
 ): ReadonlyArray<StoreInfo> =>
   replicaTargets(view, region, rolesWithout(region, storeId), rolesWithout(region).get(storeId), reach)

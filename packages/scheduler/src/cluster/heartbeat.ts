@@ -55,7 +55,7 @@ export const checkNotBehind = (regions: Regions, meta: metapb.Region, term: numb
       return `region ${meta.id} at ${epochText(meta)} overlaps region ${other.meta.id} at ${epochText(other.meta)}`
     }
   }
-  // The region that took over its keys can be missing for a moment, after a split.
+  // The region may have been merged. Its merge target can be missing from the tree for a moment, after a split.
   const heir = regions.heirOf(meta.id)
   if (
     heir !== undefined &&

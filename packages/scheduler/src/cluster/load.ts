@@ -9,7 +9,7 @@ export interface RegionLoad {
   /** Whole numbers, so that the sums per store stay exact. */
   readonly readLoad: number
   readonly writeLoad: number
-  /** The time over which they are averaged; 0 if they are not known. */
+  /** The time over which the loads are averaged; 0 if the loads are not known. */
   readonly loadSeconds: number
 }
 

@@ -72,7 +72,7 @@ export const needsSpace = (view: ClusterView, store: StoreInfo): boolean =>
 
 /** True if the store keeps its margin with a replica of the region. */
 export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionInfo): boolean => {
-  // A scheduler that has just started knows no disks. This one may be full.
+  // A scheduler that has just started has no disk reports yet, so this store's disk may be full.
   if (!hasDisk(store)) return store.stats !== undefined
   // A small cluster on a large disk that other files have nearly filled must still be balanced.
   const margin = Math.min(marginRatio, view.space().storeBytes / store.stats!.capacity)
@@ -80,9 +80,10 @@ export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionI
 }
 
 /**
- * True if `target` may take the region's replica from a store that needs space. It must stay emptier than that store by the margin,
- * which also rules out a store on the same disk. The size that a store in memory reports is nominal, so it takes none.
- * A full store may exit, so it also gives replicas to a target that may have to give them away again.
+ * True if `target` may take the region's replica from `source`, which needs space. The target must stay emptier than
+ * the source by the margin, which also rules out a store on the same disk. An in-memory store is never a target,
+ * because the size that it reports is nominal. A source with a full disk may exit, so it also gives replicas to a
+ * target that may have to give them away again.
  */
 export const canRelieve = (
   view: ClusterView,

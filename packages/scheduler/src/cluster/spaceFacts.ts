@@ -2,7 +2,10 @@
 import type { StoreId } from "@reefkv/wire"
 import { isTombstone, type StoreInfo } from "./StoreInfo.ts"
 
-/** The files of a nearly empty store are many times as large as its regions, which says nothing about a further replica. */
+/**
+ * The upper limit for `amplification`. The files of a nearly empty store are many times as large as its regions, but
+ * that ratio does not predict the size of another replica.
+ */
 const amplificationMax = 4
 /** The margin below `lowSpaceRatio`, as a share of a disk. */
 export const marginRatio = 0.05

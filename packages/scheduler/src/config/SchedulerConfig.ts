@@ -19,35 +19,38 @@ export interface SchedulerConfig {
    * region then has too few. PD `isolation-level`.
    */
   readonly isolationLevel: string
-  /** Most running operators that balance leaders. PD `leader-schedule-limit`. */
+  /** The maximum number of running operators that balance leaders. PD `leader-schedule-limit`. */
   readonly leaderScheduleLimit: number
   /**
-   * Most running operators that balance replicas. Each sends a snapshot. PD's default is 2,048, because PD also limits the
-   * rate per store; this scheduler does not.
+   * The maximum number of running operators that balance replicas. Each sends a snapshot. PD's default is 2,048,
+   * because PD also limits the rate per store; this scheduler does not.
    */
   readonly regionScheduleLimit: number
   /**
-   * Most running operators that repair replicas. PD `replica-schedule-limit`. Operators that clients or control tools
-   * request have no limit.
+   * The maximum number of running operators that repair replicas. PD `replica-schedule-limit`. Operators that clients
+   * or control tools request have no limit.
    */
   readonly replicaScheduleLimit: number
-  /** Most running merges that the merge checker has started; 0 turns it off. PD `merge-schedule-limit`. */
+  /**
+   * The maximum number of running merges that the merge checker has started; 0 turns the checker off. PD
+   * `merge-schedule-limit`.
+   */
   readonly mergeScheduleLimit: number
   /**
    * A region is merged into a neighbour only if it has at most this many bytes and keys; 0 turns the merge checker off.
-   * The two must also fit into one region of their stores, so these need no change for small regions. PD
-   * `max-merge-region-size` and `max-merge-region-keys`.
+   * The merged region must also fit the split size of its stores, so these settings need no change if that size is
+   * small. PD `max-merge-region-size` and `max-merge-region-keys`.
    */
   readonly maxMergeRegionBytes: number
   readonly maxMergeRegionKeys: number
   /**
-   * A region is not merged for this time after its split, and none after the scheduler's start. PD's default is an hour; here
+   * A region is not merged for this long after its split, or after the scheduler's start. PD's default is an hour; here
    * the space of deleted data comes back within minutes. PD `split-merge-interval`.
    */
   readonly splitMergeIntervalMs: number
-  /** Most running operators that move or split hot regions. PD `hot-region-schedule-limit`. */
+  /** The maximum number of running operators that move or split hot regions. PD `hot-region-schedule-limit`. */
   readonly hotRegionScheduleLimit: number
-  /** A region is hot from this number of keys read and written per second on. */
+  /** A region is hot if at least this many keys are read and written per second. */
   readonly hotRegionKeyRate: number
   /** Hot regions leave a store only if its thread uses this share of the CPU time that it can get. 0: the keys alone decide. */
   readonly hotRegionCpuRatio: number
@@ -101,9 +104,12 @@ export interface SchedulerConfig {
   readonly maxPendingPeerCount: number
   /** A store that uses a larger share of its disk gets no new replica, and gives some away (cluster/space.ts). PD `low-space-ratio`. */
   readonly lowSpaceRatio: number
-  /** A disk is slow if a write takes this long and four times as long as on the best other one, or five times this long. */
+  /**
+   * A disk is slow if a write takes this long and also four times as long as on the fastest other disk. At five times
+   * this value, a disk is slow regardless of the others.
+   */
   readonly slowDiskMs: number
-  /** The same for a round trip between two stores, or two schedulers. */
+  /** Like `slowDiskMs`, for a round trip between two stores or two schedulers. */
   readonly slowNetworkMs: number
   /**
    * The number of leaders of two stores may differ by one, and by this share of the average. PD tolerates a fixed number of
@@ -116,7 +122,10 @@ export interface SchedulerConfig {
   readonly regionFlushIntervalMs: number
   /** How long `splitRegions` waits until a region starts at each key. */
   readonly splitRegionsTimeoutMs: number
-  /** The persisted upper limit of timestamps is raised in steps of at most this length. After a crash they wait as long. */
+  /**
+   * The persisted upper limit of timestamps is raised in steps of at most this length. After a crash, requests for
+   * timestamps wait up to this long.
+   */
   readonly tsoSaveIntervalMs: number
   /** Number of ids that one write reserves. */
   readonly idReserveStep: number
@@ -253,7 +262,7 @@ export const withinReserveLimits = (settings: Partial<SchedulerConfig>): Partial
 
 export const locationLabelsMax = 6
 
-/** The form of PD, so that the same labels work with both. */
+/** Label keys must have PD's format, so that the same labels work with PD and with this scheduler. */
 export const whyNotLabelKey = (key: unknown): string | undefined =>
   typeof key === "string" && /^\$?[a-z\d]([\w./-]{0,251}[a-z\d])?$/i.test(key)
     ? undefined

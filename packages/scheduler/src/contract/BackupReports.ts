@@ -4,7 +4,7 @@ import type { SchedulerError } from "../common/SchedulerError.ts"
 
 /** What the scheduler knows of the cluster's continuous backups. */
 export interface BackupReports {
-  /** The reports as they hold now, by the name of the archive. */
+  /** The current reports, by the name of the archive. */
   all(): ReadonlyArray<BackupReport>
   /** The scheduler replaces `reported_ms` by its own time. */
   report(report: BackupReport): Effect.Effect<void, SchedulerError>

@@ -51,7 +51,7 @@ export const kindsOfBothSeverities: ReadonlyArray<ProblemKind> = ["disk-full", "
 export interface Problem {
   readonly kind: ProblemKind
   readonly severity: "critical" | "warning"
-  /** How many regions or stores have it. */
+  /** How many regions or stores have the problem. */
   readonly count: number
   /** What is wrong: `2 regions have no quorum`. */
   readonly text: string
@@ -60,7 +60,7 @@ export interface Problem {
   readonly storeIds: ReadonlyArray<StoreId>
   /** At most `problemRegionsMax`. */
   readonly regionIds: ReadonlyArray<RegionId>
-  /** The address of the node that has it, or of a store or scheduler in a process of its own. */
+  /** The address of the affected node, or of the affected store or scheduler if that runs in a process of its own. */
   readonly machine?: string
   /** Of a `stalled-change`: the kind of the change, such as `placement` or `repair`. */
   readonly change?: string

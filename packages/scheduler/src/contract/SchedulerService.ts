@@ -63,7 +63,7 @@ export interface RegionFigures {
   readonly bytesRead: number
   readonly keysWritten: number
   readonly keysRead: number
-  /** The time in which this was read and written. */
+  /** The length of the interval that the read and write counts cover. */
   readonly intervalSeconds: number
   /** Keys per second in the last interval of at least a second. */
   readonly writeKeysRate: number
@@ -98,7 +98,7 @@ export type OperatorRequest =
       readonly policy: "scan" | "approximate" | "usekey"
       readonly keys: ReadonlyArray<Uint8Array>
     }
-  /** `regionId` is the source, which ends. */
+  /** `regionId` is the source, which the merge removes. */
   | { readonly kind: "merge-region"; readonly regionId: RegionId; readonly targetRegionId: RegionId }
   | { readonly kind: "scatter-region"; readonly regionId: RegionId; readonly group: string }
 

@@ -147,8 +147,9 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     return Effect.matchCause(written, { onSuccess: publish, onFailure: (cause) => revert(batch, cause) })
   })
   /**
-   * `change` returns a refusal before it has changed anything. `undo` reverts what it changed besides the keys, if it ran.
-   * The first waiting request writes the batch, also for those behind it, which then find their answers.
+   * If `change` returns a refusal, it must not have changed anything. If `change` ran, `undo` reverts its effects other
+   * than those on the keys. The first waiting request writes the whole batch, and sets the answers of the other
+   * requests in that batch.
    */
   const write = <A>(
     change: () => A | EtcdRefusal,
@@ -244,7 +245,9 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   }
   const revokeExpired = (id: bigint) => revoke(id, (lease) => leases.isExpired(lease))
 
-  /** Looks at a lease between two writes if `mustWait`: the changes of a write under way may still be lost. */
+  /**
+   * If `mustWait`, runs `look` between two writes, because a running write may fail and lose its changes to the lease.
+   */
   const whenSaved = <A>(mustWait: () => boolean, look: () => Answer<A>): Answer<A> =>
     Effect.suspend(() => (mustWait() ? Effect.flatten(writing.withPermit(Effect.sync(look))) : look()))
 

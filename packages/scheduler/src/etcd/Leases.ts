@@ -7,7 +7,7 @@
 import type { mvccpb } from "@reefkv/wire"
 import { nameOf } from "./KeyRange.ts"
 
-/** A shorter TTL is raised to it. As in etcd with its default election timeout. */
+/** A shorter TTL is raised to this value, as in etcd with its default election timeout. */
 export const leaseTtlSecondsMin = 2
 /** As in etcd. */
 export const leaseTtlSecondsMax = 9_000_000_000
@@ -76,7 +76,7 @@ export class Leases {
     this.unsaved.add(lease.id)
   }
 
-  /** `keys` are all that exist. */
+  /** `keys` must contain every existing key. */
   attachAll(keys: ReadonlyArray<mvccpb.KeyValue>): void {
     this.leaseOfKey.clear()
     for (const lease of this.leases.values()) lease.keys.clear()

@@ -65,8 +65,8 @@ interface Writes {
 }
 
 /**
- * What the operations may write, or undefined if one key could be written twice. Of an inner transaction only one branch
- * runs, so both may put the same key.
+ * What the operations may write, or undefined if one key could be written twice. Only one branch of an inner
+ * transaction runs, so both branches may put the same key.
  */
 const writesOf = (ops: Ops): Writes | undefined => {
   const puts = new Set<string>()

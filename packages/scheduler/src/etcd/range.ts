@@ -38,7 +38,7 @@ export const readRange = (
       (maxCreateRevision === 0n || createRevision <= maxCreateRevision) &&
       createRevision >= minCreateRevision
   )
-  // Keys are found in order. Any other target sorts ascending, also without an order.
+  // The scan is already sorted by key. Any other sort target is sorted ascending, even if the request has no order.
   const order = orders.get(request.sortTarget)
   if (order !== undefined) kvs.sort(order)
   if (request.sortOrder === DESCEND) kvs.reverse()

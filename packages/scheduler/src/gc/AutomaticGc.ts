@@ -80,7 +80,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
     const found = Effect.catchTag(etcd.range(request), "EtcdRefusal", Effect.die)
     return Effect.map(found, ({ kvs }) => kvs.map((kv) => nameOf(kv.key)))
   }
-  /** A TiDB has a life time of its own, and makes its first move only some minutes after its start. */
+  /** TiDB has its own GC life time, and first moves the safe point only some minutes after its start. */
   const hasTidb = Effect.gen(function* () {
     if ((yield* keysBelow(tidbPrefix)).length > 0) return true
     return (yield* keysBelow(keyspacesEtcdPrefix)).some((key) => {

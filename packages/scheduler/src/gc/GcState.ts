@@ -5,9 +5,9 @@
  * A client raises the txn safe point first, and the GC safe point after it. The txn safe point is limited by barriers, and by
  * the start timestamps of running transactions, which TiDB servers write to etcd.
  *
- * Service safe points are the older form of both: that of `gc_worker` is the txn safe point, and any other is a barrier.
- * Clients that are older still raise only the GC safe point. The txn safe point is then raised with it, because deleted
- * versions must not be read. A keyspace can have safe points of its own: see gc/Scopes.ts.
+ * Service safe points are the older form of the txn safe point and of barriers: that of `gc_worker` is the txn safe
+ * point, and any other is a barrier. Even older clients raise only the GC safe point. The txn safe point is then raised
+ * with it, because deleted versions must not be read. A keyspace can have safe points of its own: see gc/Scopes.ts.
  * Source: PD `pkg/gc/gc_state_manager.go`.
  */
 
@@ -259,14 +259,16 @@ export const makeGcState = (
             if (ttlSeconds < ttlForever) {
               return yield* schedulerError("refused", `${gcWorker} never expires: its TTL must be ${ttlForever}`)
             }
-            // A lower safe point asks for the current one. PD rejects it now, but did not when this call was in use.
+            // A request with a lower safe point only reads the current one. PD now rejects such a request, but accepted
+            // it when this call was in use.
             if (safePoint <= points.txn) return smallest()
             const { blockerId, newTxnSafePoint } = yield* advanceTxnSafePoint(safePoint)
             return smallest(newTxnSafePoint === safePoint ? gcWorker : blockerId)
           }
           const kind = isBackup(serviceId) ? "global-barrier" : "barrier"
           if (ttlSeconds <= 0n) yield* dropHold(kind, serviceId)
-          // A safe point that is too low is not stored. The caller sees this in the answer, which is above it.
+          // A safe point that is too low is not stored. The caller can tell, because the answer has a higher safe
+          // point.
           else if (safePoint >= floorOf(kind)) yield* setBarrier(kind, serviceId, safePoint, ttlSeconds)
           // An earlier release stored the safe point of `ctl backup` as a plain barrier.
           if (kind === "global-barrier") yield* dropHold("barrier", serviceId)

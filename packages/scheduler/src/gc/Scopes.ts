@@ -1,7 +1,7 @@
 /**
- * The safe points of the cluster, and of each keyspace that has its own: `gc_management_type` is `keyspace_level` in its
- * configuration. Only a client moves those, and the cluster's safe point does not apply to that keyspace. Global barriers hold all.
- * Source: PD `pkg/gc/gc_state_manager.go`, redirectKeyspace.
+ * The safe points of the cluster, and of each keyspace whose `gc_management_type` is `keyspace_level`. Only a client
+ * moves the safe points of such a keyspace, and the cluster's safe point does not apply there. Global barriers hold
+ * back all safe points. Source: PD `pkg/gc/gc_state_manager.go`, redirectKeyspace.
  */
 
 import { KEYSPACE_ID_MAX, type keyspacepb, type pdpb } from "@reefkv/wire"
@@ -23,7 +23,7 @@ import {
 import { makeOldestStart } from "./oldestStart.ts"
 import { makeSavedSafePoint } from "./savedSafePoint.ts"
 
-/** TiDB puts it before all its etcd keys, if it runs in a keyspace. */
+/** The prefix of all etcd keys of a TiDB that runs in a keyspace. */
 export const keyspacesEtcdPrefix = "/keyspaces/tidb/"
 export const etcdPrefixOf = (keyspaceId: number): string =>
   keyspaceId === nullKeyspaceId ? "" : `${keyspacesEtcdPrefix}${keyspaceId}`
@@ -42,7 +42,7 @@ export interface Scopes {
    */
   toMove(keyspaceId: number | undefined): Effect.Effect<GcStateService, SchedulerError>
   safePoints(): Array<pdpb.KeyspaceSafePoint>
-  /** Writes a new keyspace, which `command` does, together with its safe points. */
+  /** Writes `command`, which creates the keyspace, together with the keyspace's safe points. */
   create(keyspace: keyspacepb.KeyspaceMeta, command: Command): Effect.Effect<void, SchedulerError>
 }
 

@@ -41,7 +41,7 @@ export class TimestampRanges {
     return true
   }
 
-  /** The position of the piece that starts at the key. The search tries `first` first, which is the most frequent answer. */
+  /** The position of the piece that starts at the key. The search begins at `first`, the most likely position. */
   private positionOf(key: Uint8Array, first: number): number | undefined {
     let high = this.pieces.length
     for (let low = first, at = first; low < high; at = (low + high) >>> 1) {

@@ -52,7 +52,7 @@ export const makeResolvedReports = (parts: Parts, loaded: bigint) => {
           ranges ??= new TimestampRanges()
           ranges.raise(resolved, ({ resolvedTs }) => resolvedTs)
         }
-        // What holds for all keys holds for those of this store.
+        // A timestamp that is resolved for all keys is also resolved for the keys of this store.
         const least = ranges === undefined ? 0n : later(ranges.lowest.ts, saved)
         reported.set(storeId, later(ts, least))
         return Effect.void

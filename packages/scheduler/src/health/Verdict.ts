@@ -24,7 +24,7 @@ const cutProbationMs = 10_000
 interface State {
   fault: Fault | undefined
   isMeasured: boolean
-  /** Since when `judge` has found a fault without a break, and when it last did. */
+  /** The start of the unbroken period in which `judge` has found a fault, and the last time that it found one. */
   seenSinceMs: number | undefined
   lastSeenMs: number
   holdMs: number
@@ -34,7 +34,7 @@ interface State {
 const probationMsOf = (fault: Fault): number => {
   if (isShared(fault) || fault.kind === "silent" || fault.kind === "lagging-store") return 0
   if (fault.kind !== "unreachable") return slowProbationMs
-  // Such a store still serves requests normally.
+  // A store that is cut off only from the scheduler still serves requests normally.
   return fault.direction === "scheduler" ? 0 : cutProbationMs
 }
 
@@ -50,8 +50,8 @@ export class Verdict {
     return this.states.get(id)?.isMeasured ?? false
   }
   /**
-   * It is not measured yet, or shows a fault that is not confirmed yet. For a new leader of the schedulers, every
-   * existing fault begins in this state.
+   * True if the subject is not measured yet, or shows a fault that is not confirmed yet. For a new leader of the
+   * schedulers, every existing fault begins in this state.
    */
   isSuspected(id: number): boolean {
     const state = this.states.get(id)
@@ -65,7 +65,10 @@ export class Verdict {
     return this.avoided.includes(id)
   }
 
-  /** A new process runs the subject, perhaps before the old one counted as silent. That ends a probation, as after a repair. */
+  /**
+   * Called when a new process runs the subject, perhaps before the old process counted as silent. A restart counts as a
+   * repair, so it ends the probation.
+   */
   onRestart(id: number): void {
     const state = this.states.get(id)
     if (state === undefined) return

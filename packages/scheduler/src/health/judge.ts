@@ -10,7 +10,7 @@ import { cutAfterMs, judgeLinks, linkOf, standsOut } from "./links.ts"
 /** A write that has not returned for this long is hung. */
 const hungMs = 2_000
 export const slowProcessMs = 300
-/** A process that has ended was last heard by its peers at most this long after its last heartbeat. */
+/** If a process has exited, its peers received its last message at most this long after its last heartbeat. */
 const heardAfterEndMsMax = 2_000
 
 export const judge = (subjects: ReadonlyArray<Subject>, floors: Floors): ReadonlyMap<number, Fault> => {

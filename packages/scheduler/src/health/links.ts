@@ -58,7 +58,10 @@ const pairsOf = (subjects: ReadonlyArray<Subject>): ReadonlyArray<Pair> =>
 
 const isCut = ({ isDeaf }: Pair): boolean => isDeaf[0] || isDeaf[1]
 
-/** `subjects`: those without another fault. A store that is dead, or waits for its disk, answers late on a good network too. */
+/**
+ * `subjects` must have no other fault, because a store that is dead or waits for its disk answers late even on a good
+ * network.
+ */
 export const judgeLinks = (subjects: ReadonlyArray<Subject>, floors: Floors): ReadonlyMap<number, Fault> => {
   const pairs = pairsOf(subjects)
   const open = pairs.filter((pair) => !isCut(pair))

@@ -60,7 +60,7 @@ export const keyspaceIdOf = (
     : Effect.succeed(named?.keyspace?.value ?? nullKeyspaceId)
 
 const refuse = (message: string) => Effect.fail(schedulerError("refused", message))
-/** As PD writes it. */
+/** The error has the same text as in PD. */
 const notFound = (name: string) =>
   Effect.fail(
     schedulerError("notFound", `[PD:resourcemanager:ErrGroupNotExists]the ${name} resource group does not exist`)

@@ -2,9 +2,9 @@
  * The tokens of one resource group. They come in at a steady rate, and the group saves them up to its burst limit.
  * Clients ask for the tokens of the next period, usually five seconds, and spend them on their requests.
  *
- * A client that needs more than the group has saved borrows what comes in during the period, and has to spread it over
- * that time. Clients share this evenly, but the one that asks first can have it all: the others wait for a period. So
- * the group never spends more than its rate in the long run.
+ * A client that needs more than the group has saved borrows the tokens that are added during the period, and has to
+ * spread them over that time. Clients share these tokens evenly, but the first client to ask can get all of them, and
+ * the others then wait for a period. So the group never spends more than its rate in the long run.
  *
  * Source of the protocol: pd `pkg/mcs/resourcemanager/server/token_buckets.go`, which shares by demand.
  */
@@ -49,7 +49,7 @@ export class TokenBucket {
   /** Negative if tokens were borrowed. Undefined before the first request, which finds the bucket full. */
   private saved: number | undefined
   private atMs = 0
-  /** The times of their last requests, oldest first. */
+  /** The time of each client's last request, oldest first. */
   private readonly clients = new Map<bigint, number>()
 
   /** Time is monotonic. */

@@ -76,7 +76,7 @@ export interface Operator {
   state: OperatorState
   currentStep: number
   stepStartedMs: number
-  /** The last progress of a snapshot that it has waited for. Its timeout counts from then. */
+  /** The last progress of a snapshot that the operator has waited for. The operator's timeout counts from then. */
   progressMs?: number
   /** Sum of `confVerDelta` of the steps before `currentStep`. */
   confVerExplained: number
@@ -119,7 +119,7 @@ export const kindText = (operator: Operator): string => {
   return words.join(",")
 }
 
-/** Gives an id to each new peer (id 0). It is the same in all steps for one store. */
+/** Gives an id to each new peer (id 0). All steps for one store get the same id. */
 export const withPeerIds = (steps: ReadonlyArray<OperatorStep>, allocId: () => number): ReadonlyArray<OperatorStep> => {
   const given = new Map<StoreId, PeerId>()
   const fill = <R extends ReplicaId>(replica: R): R => {
@@ -146,7 +146,7 @@ export const withPeerIds = (steps: ReadonlyArray<OperatorStep>, allocId: () => n
   })
 }
 
-/** Adds the replicas that the operator has created and removed to `into`, and those that it still will. */
+/** Records in `into` the replicas that the operator has created or removed, or will still create or remove. */
 export const addSpaceChanges = (operator: Operator, region: RegionInfo, into: Map<StoreId, SpaceChange>): void => {
   const { currentStep, state, steps } = operator
   for (const [at, step] of steps.entries()) {

@@ -7,7 +7,7 @@ import { allowsRestart } from "@reefkv/wire/internal"
 import type { Problem, ProblemKind } from "../contract/Problem.ts"
 import { hostOf, thisMachine } from "./machineRisks.ts"
 
-/** A machine has one of these at a time. The first names the cause best. */
+/** A machine has one of these faults at a time. Earlier kinds in the list describe the cause better. */
 const faultKinds: ReadonlyArray<ProblemKind> = [
   "slow-disk",
   "slow-process",
@@ -67,7 +67,8 @@ export const foldProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Pr
     groups.find((group) => group.some(({ kind, storeIds }) => faultKinds.includes(kind) && storeIds.includes(id)))
   const causes = down?.storeIds.map(causeOf) ?? []
   const isExplained = causes.length > 0 && !causes.includes(undefined)
-  // A rolling restart waits for the measurement, so a warning that it does not wait for must not hide that.
+  // A rolling restart waits while a store is `unmeasured`, so only a problem that also blocks the restart may hide that
+  // line.
   const hasFailure = all.some((problem) => problem.kind !== "unmeasured" && !allowsRestart(problem))
   return groups
     .filter(([first]) => !(isExplained && first === down) && !(hasFailure && first?.kind === "unmeasured"))

@@ -9,7 +9,7 @@ import type { Problem } from "../contract/Problem.ts"
 const lateMsMin = 3_600_000
 /** After a start the stores have this long to report their regions. */
 const startMs = 60_000
-/** A backup keeps the versions after it for the next one, so a barrier may hold for a week and a day. */
+/** A backup keeps all later versions for the next backup, so a barrier may hold the safe point for a week and a day. */
 const barrierMsMax = 8 * 24 * 3_600_000
 
 const setLifeTime = "`ctl config gc-life-time 10m`"

@@ -71,7 +71,7 @@ export const findLocationProblems = (
   return found
 }
 
-/** The failure domain without which the others are no majority. */
+/** The failure domain whose loss would leave the region without a majority. */
 const majorityOf = (domains: ReadonlyArray<string | undefined>): string | undefined =>
   domains.find(
     (domain) => domain !== undefined && domains.filter((other) => other === domain).length * 2 >= domains.length

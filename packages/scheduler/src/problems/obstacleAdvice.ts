@@ -52,7 +52,7 @@ const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
   }
 }
 
-/** Each obstacle concerns another store, so removing one of them is usually enough. */
+/** Each obstacle concerns a different store, so removing one obstacle is usually enough. */
 export const obstacleAdvice = (obstacles: ReadonlyArray<Obstacle>, config: SchedulerConfig): string =>
   obstacles.length === 0
     ? "`ctl schedulers` shows what the scheduler is waiting for."

@@ -54,7 +54,7 @@ export const findRegionProblems = (
   /** The regions without a quorum or without an intact copy. The scheduler cannot change them, whatever stores it has. */
   const beyondRepair = new Set<RegionId>()
   const isSilent = (store: StoreInfo): boolean => isTombstone(store) || livenessOf(store) !== "alive"
-  /** Stores on which a replica may be lost, with true if all are. */
+  /** The stores on which a replica may be lost. With `isSilent`, all replicas of the store count as lost. */
   const suspects = new Map<StoreId, { readonly store: StoreInfo; readonly isSilent: boolean }>()
   for (const store of stores) {
     const mayHaveDamage = store.damage.size > 0 || isForgottenPeer(store, 0)
@@ -66,7 +66,7 @@ export const findRegionProblems = (
   const unknownStores = new Set<StoreId>()
   const onLost = (region: RegionInfo): boolean => {
     const { id, peers } = region.meta
-    // An only voter keeps serving what it can read.
+    // A region's only voter keeps serving the data that it can still read.
     const voters = peers.filter(isVoter)
     const onlyVoter = voters.length === 1 ? voters[0] : undefined
     const corrupt: Array<StoreId> = []

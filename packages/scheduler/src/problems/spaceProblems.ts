@@ -18,7 +18,7 @@ export interface SpaceNow {
   readonly reliefOf: (store: StoreInfo) => Relief | undefined
 }
 
-/** Deleting data is no remedy for a full disk on which the store has less than this share. */
+/** Deleting data does not help if the store's files take less than this share of the full disk. */
 const ownShareMin = 0.05
 
 const adviceOn = (store: StoreInfo, now: SpaceNow): string => {

@@ -60,7 +60,7 @@ const findWrongClocks = (stores: ReadonlyArray<StoreInfo>, scheduler: Named | un
     return aheadMs === undefined ? [] : [{ store, aheadMs }]
   })
   const differing = (fromMs: number) => read.filter(({ aheadMs }) => Math.abs(aheadMs - fromMs) >= notableGapMs)
-  // If most stores agree with each other and not with the scheduler, its clock is the wrong one.
+  // If most stores agree with each other and not with the scheduler, the scheduler's clock is wrong.
   const middleMs = read.map(({ aheadMs }) => aheadMs).sort((a, b) => a - b)[Math.floor(read.length / 2)] ?? 0
   const agreeing = read.length - differing(middleMs).length
   const isOutvoted =

@@ -61,7 +61,7 @@ export const skipLostWindows = Effect.fnUntraced(function* (log: CommandLog, now
   )
 })
 
-/** Fails if the data is not that of a scheduler, or of another cluster than `wanted`. */
+/** Fails if the data is not a scheduler's, or if it belongs to a cluster other than `wanted`. */
 export const checkIdentity = Effect.fnUntraced(function* (
   persisted: Pick<Persisted, "clusterId" | "foreign">,
   wanted?: ClusterId

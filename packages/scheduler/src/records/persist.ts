@@ -95,7 +95,7 @@ export interface Persisted {
   readonly config: unknown
   readonly idWindowEnd: number
   readonly tsoWindowMs: number
-  /** Undefined if the limit was written without it. */
+  /** Undefined if the timestamp limit was written without the time. */
   readonly time: SavedTime | undefined
   readonly stores: ReadonlyArray<metapb.Store>
   /** Persisted times of the last heartbeats, in Unix milliseconds. Older versions did not persist them. */
@@ -251,7 +251,7 @@ export interface CommandLog {
   readonly logFailure?: (text: string) => Effect.Effect<void>
   /** Atomic. Durable on return with `sync`; otherwise a crash can lose the latest writes. */
   write(commands: ReadonlyArray<Command>, options: { readonly sync: boolean }): Effect.Effect<void, SchedulerError>
-  /** Makes every earlier write durable. Other requests run meanwhile, which a write with `sync` may block. */
+  /** Makes every earlier write durable. Other requests keep running meanwhile; a write with `sync` may block them. */
   readonly sync: Effect.Effect<void, SchedulerError>
   /** Loads all records but those of other services. Fails if one cannot be read: the scheduler must not start without it. */
   readonly load: Effect.Effect<Persisted, SchedulerError>

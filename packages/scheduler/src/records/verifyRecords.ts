@@ -16,7 +16,7 @@ import { idWindowRange } from "./persist.ts"
 const verifyAfterMs = 1_000
 const verifyEveryMs = 60_000
 
-/** The pauses before unreadable records are checked again. Ids and a new leader's term can wait for them. */
+/** The pauses before unreadable records are checked again. They can delay id allocation and a new leader's term. */
 const recheckPausesMs = [100, 400, 1_500, 3_000]
 
 /**

@@ -14,7 +14,7 @@ import type { Records } from "../records/Records.ts"
 
 const recordKey = "backup-reports"
 const reportsMax = 8
-/** A new leader sees reports of at most this age. It must be well below `backupSilentMs`. */
+/** The saved reports that a new leader loads are at most this old. Must be well below `backupSilentMs`. */
 const saveEveryMs = 10_000
 
 /** A record that cannot be read must not stop the scheduler. Each running writer reports again within seconds. */

@@ -1,6 +1,6 @@
 /**
- * Decides whether a process may register as a store, or send its heartbeats (docs/decisions/0027-older-copies.md). A store is its
- * id and its directory. Its address may change, and may be one that another store had.
+ * Decides whether a process may register as a store, or send its heartbeats (docs/decisions/0027-older-copies.md). A
+ * store is identified by its id and its directory. Its address may change, and may be one that another store had.
  */
 import { isMarkBehind, type metapb, pdpb, type StoreId } from "@reefkv/wire"
 import type { Cluster } from "../cluster/Cluster.ts"
@@ -37,7 +37,7 @@ export const nodeRival = (old: StoreInfo): Rival => ({
   )
 })
 
-/** The regions of `old` that have no quorum among the other stores that count. */
+/** The regions of `old` that have no quorum among the other stores for which `counts` is true. */
 const withoutQuorum = (cluster: Cluster, old: StoreInfo, counts: (store: StoreInfo) => boolean): Affected => {
   const { id } = old.meta
   const regions = [...cluster.regions.all()].filter(({ meta }) => meta.peers.some(({ storeId }) => storeId === id))
@@ -52,8 +52,8 @@ const lostMemoryAdvice = (cluster: Cluster, failed: ReadonlyArray<StoreId>): str
     : `To go on with the replicas that are left, which may lack the newest writes, see \`ctl unsafe remove-failed-stores ${failed.join(" ")}\`. Then start this process again`
 
 /**
- * A predecessor is given up only if each of its regions has a quorum without it: its disk may only be unmounted. While the
- * scheduler has not heard of the other stores, they do not count.
+ * A predecessor is given up only if each of its regions has a quorum without it, because its disk may just be
+ * unmounted. Only stores whose heartbeats this scheduler receives count for that quorum.
  */
 export const whyNotGiveUp = (
   cluster: Cluster,
@@ -134,8 +134,8 @@ const addressRival = (holder: StoreInfo, { address, id }: metapb.Store): Rival =
 })
 
 /**
- * A new store at the address of another one is usually that store with its disk wiped or not mounted, so an operator must decide.
- * A store that has started before only moves: see `findRival`.
+ * A new store at the address of another one is usually that store with its disk wiped or not mounted, so an operator
+ * must decide. A store that has started before is only changing its address: see `findRival`.
  */
 export const whyNotAtAddress = (cluster: Cluster, store: metapb.Store): SchedulerError | undefined => {
   const [clash] = othersAt(cluster, store)

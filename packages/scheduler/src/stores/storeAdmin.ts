@@ -117,7 +117,10 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     return store === undefined ? yield* notFound(storeId) : store
   })
 
-  /** When a new store first asked for the address of a store in memory, by the id of the latter. A call may time out and be repeated. */
+  /**
+   * For each in-memory store, the new store that wants its address, and when it first asked. The request may time out
+   * and be repeated.
+   */
   const successors = new Map<StoreId, { readonly id: StoreId; readonly askedMs: number }>()
   const firstAskedMs = (oldId: StoreId, id: StoreId): number => {
     const first = successors.get(oldId)
@@ -182,7 +185,10 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     return undefined
   })
 
-  /** The terms of regions without other peers begin again at those of the copy, and their heartbeats must not count as stale. */
+  /**
+   * When a store starts from an older copy, its regions without other peers fall back to the terms in that copy. Resets
+   * the known terms, so that the heartbeats of those regions do not count as stale.
+   */
   const forgetTerms = (storeId: StoreId): void => {
     for (const region of [...cluster.regions.all()]) {
       if (region.meta.peers.every((peer) => peer.storeId === storeId)) cluster.putRegion({ ...region, term: 0 })

@@ -105,8 +105,8 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
     aheadMs: saved.aheadOfSchedulerMs,
     catchUpRate,
     // Answers differ by their network delay. If the first answer differs by more, one of the two clocks was set while
-    // the store was stopped. If this machine's clock is before the saved record, it is the one that was set. Otherwise
-    // the earlier time counts.
+    // the store was stopped. If this machine's clock is behind the saved record, that clock was set, and the store
+    // takes the scheduler's time. Otherwise the store takes the earlier of the two times.
     elapsedOf: (stepMs) =>
       Math.abs(stepMs) < notableGapMs || (answeredAtMs === undefined && (isSetBack || stepMs < 0)) ? stepMs : 0
   })
@@ -145,7 +145,8 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   const check = Effect.gen(function* () {
     const lastMs = answeredAtMs
     if (lastMs === undefined || hasJumped() || monotonicMsOf(clock) - lastMs >= askEveryMs) yield* ask
-    // After a crash a sync would wait for all that the store applies again, so a record that is still right gets none.
+    // A record that is still correct is saved without a sync. After a crash, a sync would wait for all the entries that
+    // the store applies again.
     const isNews = hasJumped() || (lastMs === undefined && stored === undefined)
     if (lastMs === undefined || isNews) yield* Effect.andThen(save(isNews), warnOfGaps)
     else if (time.nowMs() - saved.atMs >= saveEveryMs) yield* save(false)

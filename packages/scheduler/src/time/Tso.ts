@@ -42,14 +42,15 @@ const raisedMsMax = Date.UTC(3_000, 0)
 /** The window of a process that has just started. */
 const windowMsMin = 100
 /**
- * A short window only shortens the wait after a crash. At the end of a window, a synchronous read gets no timestamp.
+ * The window with `IsVolatile`. It is long because a synchronous read gets no timestamp at the end of a window, and the
+ * only benefit of a short window is a shorter wait after a crash.
  */
 const volatileWindowMs = 60_000
 /** True if the records end with the process, so that no restart waits for the limit. */
 export const IsVolatile = Context.Reference<boolean>("@reefkv/scheduler/IsVolatile", { defaultValue: () => false })
 /** The window of releases that saved no time, unless it was configured. */
 const oldWindowMs = 3_000
-/** The gap to the wall clock is saved when it has changed by this. A crash can move the time by as much. */
+/** The gap to the wall clock is saved when it has changed by this much, so a crash can shift the time by this much. */
 const unsavedGapMsMax = 250
 
 export interface Tso {
@@ -177,7 +178,7 @@ export const makeTso = Effect.fnUntraced(function* (
   const saveEarly = Effect.forever(
     Effect.gen(function* () {
       yield* isHalfUsed.await
-      // The caller that reaches the limit saves it again, and gets the error.
+      // If this save fails, the caller that reaches the limit retries the save, and receives any error.
       yield* Effect.catch(saveIfDue, ({ message }) => {
         saveFromMs = saved
         return Effect.logDebug(`the next limit of timestamps was not saved early: ${message}`)

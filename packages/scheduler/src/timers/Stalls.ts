@@ -98,12 +98,14 @@ export class Stalls {
     if (hindrance !== undefined) this.look(view, wait, hindrance)
   }
 
-  /** The checkers do not run for a region with an operator, so the change is the one that they wanted before. */
+  /**
+   * The checkers skip a region with an operator, so this keeps the change that they wanted before the operator began.
+   */
   onRunning(view: ClusterView, region: RegionInfo, operator: Operator): void {
     const wanted = this.ofRegions.get(region.meta.id)?.wanted ?? checkCatchUp(view, region)?.wanted
     if (wanted === undefined || operator.plan.regionId !== region.meta.id) return
     const wait = this.waitOf(view, region, wanted)
-    // The steps of another attempt do not count as progress, because it may fail at the same point.
+    // The steps of a retry do not count as progress, because the retry may fail at the same point.
     this.look(
       view,
       wait,
@@ -135,7 +137,7 @@ export class Stalls {
     })
   }
 
-  /** All changes of whole stores that are wanted now. A change makes progress when less is `left`. */
+  /** Takes all currently wanted changes of whole stores. A change makes progress when its `left` falls. */
   onStores(view: ClusterView, all: ReadonlyArray<Wanted & Hindrance & { readonly left: number }>): void {
     const before = new Map(this.ofStores)
     this.ofStores.clear()

@@ -34,7 +34,7 @@ describe("balance-leader", () => {
     expect(words(balanceLeader(view))).toBe("leaders are even")
   })
 
-  test("BalanceLeaderScheduleStrategy: by count, whatever the sizes", () => {
+  test("BalanceLeaderScheduleStrategy: leaders are balanced by count, regardless of region sizes", () => {
     const world = withLeaders([1, 3, 2])
     const big = world.region({ stores: [1, 2, 3], bytes: 2 ** 40 })
     expect(big.approximateBytes).toBe(2 ** 40)
@@ -42,7 +42,7 @@ describe("balance-leader", () => {
     expect(words(balanceLeader(world.view))).toBe("leaders are even")
   })
 
-  test("BalanceLeaderTolerantRatio: stores that lead many may differ by more", () => {
+  test("BalanceLeaderTolerantRatio: the tolerated difference grows with the number of leaders", () => {
     const threshold = (counts: ReadonlyArray<number>) => {
       const { view } = withLeaders(counts)
       return leaderThreshold(view, view.stores)

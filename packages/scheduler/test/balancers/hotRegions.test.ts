@@ -19,7 +19,7 @@ const worldOf = (stores, ...regions) => {
 }
 const three = [1, 2, 3]
 
-test("one hot region is split at its key, and stays if it has none or if there is no other store", () => {
+test("a single hot region is split, unless it has no split key or there is no other store", () => {
   expect(balanceHotRegion(worldOf(three, hot(three, 3_000, divisible)).view).plan.steps).toMatchObject([
     { type: "split", keys: [divisible.loadSplitKey] }
   ])
@@ -33,7 +33,7 @@ test("no region is split while the load is even", () => {
   expect(descOf(balanceHotRegion(world.view))).toBe("nothing")
 })
 
-test("a region with a small share of the load is not split, also if its store has too much", () => {
+test("a region with a small share of the load is not split, even if its store is overloaded", () => {
   const splitsAt = (load) =>
     descOf(
       balanceHotRegion(
@@ -147,7 +147,7 @@ test.each([
   ["a source without readings, and busy machines", false, undefined, [20, 10]],
   ["targets without readings", true, full, undefined],
   ["targets without readings, and a thread with time left", false, [30, 200], undefined]
-])("with %s, it is %p that load is spread", (_, spreads, source, others) => {
+])("with %s, load is spread: %p", (_, spreads, source, others) => {
   const decide = (...regions) =>
     descOf(balanceHotRegion(withCpu(worldOf(three, ...regions), source, others, others).view))
   expect(decide(hot(three, 3_000, divisible))).toBe(spreads ? "split-hot-region" : "nothing")
@@ -174,7 +174,7 @@ test("a follower moves only from a store with a saturated thread to one with spa
   ])
 })
 
-test("with hot-region-cpu-ratio 0, the keys alone decide", () => {
+test("with hot-region-cpu-ratio 0, only the key rate decides", () => {
   const world = withCpu(worldOf(three, hot(three, 3_000, divisible)), [5, 0], [5, 0], [5, 0])
   world.config = { ...world.config, hotRegionCpuRatio: 0 }
   expect(descOf(balanceHotRegion(world.view))).toBe("split-hot-region")

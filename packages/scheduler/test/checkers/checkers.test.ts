@@ -73,7 +73,7 @@ describe("replica checker", () => {
     expect(checkReplica(world.view, region)._tag).toBe("Nothing")
   })
 
-  test.each([1, 2])("Offline: the last vote does not go to the silent store %d", (silent) => {
+  test.each([1, 2])("Offline: the replica on the silent store %d does not become the only voter", (silent) => {
     const world = new DecisionWorld().stores(1, 2).store(silent, { silentMs: 60_000 })
     const region = world.store(3, { state: Offline, nodeAddress: "c:2379" }).region({ stores: [3, 1, 2] })
     world.carryOut(checkReplica(world.view, region).plan)
@@ -148,7 +148,7 @@ describe("replica checker", () => {
     expect(words(checkReplica(world.view, region))).toBe("as many replicas as wanted")
   })
 
-  test("down peers: of too many replicas the down one is removed, without a replacement", () => {
+  test("down peers: if a region has too many replicas, the down one is removed without a replacement", () => {
     const world = new DecisionWorld().stores(1, 2, 4).store(3, { silentMs: downMs })
     const decision = checkReplica(world.view, world.region({ stores: [1, 2, 3, 4] }))
     expect([descOf(decision), words(decision)]).toEqual(["remove-extra-down-replica", ["remove peer on store 3"]])
@@ -159,7 +159,7 @@ describe("replica checker", () => {
     expect(descOf(checkReplica(world.view, world.region({ stores: [1, 2, 3] })))).toBe("replace-down-replica")
   })
 
-  test("down before offline", () => {
+  test("a down replica is replaced before an offline one", () => {
     const world = new DecisionWorld().stores(1, 4).store(2, { state: Offline }).store(3, { silentMs: downMs })
     expect(descOf(checkReplica(world.view, world.region({ stores: [1, 2, 3] })))).toBe("replace-down-replica")
   })

@@ -36,7 +36,7 @@ const scaledOut = Effect.fnUntraced(function* (tenure, disk = new MemoryDisk()) 
 const storeOf = (service, id) => Effect.map(service.getStore(id), ({ store }) => store)
 const idsOf = (service) => Effect.map(service.stores, (all) => all.map(({ store }) => store.id))
 
-test("extra nodes hold one replica of three, and those of an application none", () =>
+test("extra nodes hold one of three replicas, and an application's nodes hold none", () =>
   run(
     Effect.gen(function* () {
       expect((yield* scaledOut(Sharing)).onExtras()).toEqual(Array(12).fill(1))
@@ -137,7 +137,7 @@ test("a permanent store stays permanent, also with a new volume, and an extra on
 const targetOf = (decision) => decision.plan?.steps.find(({ type }) => type === "addLearner")?.storeId
 
 test.each([Sharing, Spare])(
-  "beyond its share an extra store is the last resort, until a permanent one is back",
+  "an extra store exceeds its share only as a last resort, until a permanent store is back",
   (tenure) => {
     const world = new DecisionWorld().stores(1).store(4, { tenure }).store(5, { tenure })
     const down = { silentMs: world.config.maxStoreDownMs + 1 }

@@ -20,11 +20,14 @@ test.each([
   ["is in a joint change", { stores: [1, 2, 3, 4], roles: { 2: IncomingVoter, 4: DemotingVoter } }, true],
   ["is a voter", { stores: [1, 2, 3], learners: [4] }, false],
   ["is stopping", { stores: [1, 2, 4], learners: [3] }, false]
-])("without an operator, whether an extra store waits for a successor that %s", (_, region, expected) => {
-  const world = scalingIn()
-  world.region(region)
-  expect(waits(world)).toBe(expected)
-})
+])(
+  "without an operator, an extra store waits only for an unfinished handover: the successor %s",
+  (_, region, expected) => {
+    const world = scalingIn()
+    world.region(region)
+    expect(waits(world)).toBe(expected)
+  }
+)
 
 test("an extra store waits until all regions have reported to a new scheduler", () => {
   expect([waits(scalingIn(), false), waits(scalingIn(), true)]).toEqual([true, false])

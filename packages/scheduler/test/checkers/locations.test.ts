@@ -57,7 +57,7 @@ describe("placing", () => {
     expect(votersOf(world)).toEqual([1, 2, 5])
   })
 
-  test("a lost zone is replaced on another host, and gets its replica back", () => {
+  test("the replica of a lost zone is replaced on another host, and moves back when the zone returns", () => {
     const world = worldOf("a1 b1 c1 a1 a2").store(3, { labels: labelsOf("c1"), ...down })
     world.region({ stores: [1, 2, 3] })
     settle(world)
@@ -67,7 +67,7 @@ describe("placing", () => {
     expect(votersOf(world)).toEqual([1, 2, 3])
   })
 
-  test("with isolation-level a lost zone is not replaced in another one", () => {
+  test("with isolation-level, the replica of a lost zone is not replaced in another zone", () => {
     const world = worldOf("a1 b1 c1 a2", { isolationLevel: "zone" }).store(3, { labels: labelsOf("c1"), ...down })
     const region = world.region({ stores: [1, 2, 3] })
     expect(words(checkRegion(world.view, region))).toContain("store 4 shares its zone with store 1")
@@ -149,7 +149,7 @@ describe("the status", () => {
   })
 })
 
-test("settings that name no place are refused", () => {
+test("invalid location-labels and isolation-level settings are refused", () => {
   const refusals = (config) => validateSchedulerConfig({ ...defaultSchedulerConfig, ...config }).join()
   expect(refusals({ isolationLevel: "zone" })).toContain("one of locationLabels (none)")
   expect(refusals({ locationLabels: ["zone", "Zone"] })).toContain("different keys")

@@ -62,7 +62,7 @@ describe("the merge checker", () => {
     ])
   })
 
-  test("takes no replica from the source if the target lacks one", () => {
+  test("refuses a merge if the target has fewer replicas than the source", () => {
     const world = worldOf()
     const source = world.region(quiet())
     const target = world.region(quiet({}, { stores: [1, 2] }))
@@ -197,7 +197,7 @@ describe("a merge in the service", () => {
       })
     ))
 
-  test("of stored regions that overlap, the older one is deleted, in any order", () => {
+  test("if stored regions overlap, the older one is deleted, regardless of the load order", () => {
     for (const records of [
       [left, merged],
       [merged, left]

@@ -32,7 +32,7 @@ const { StoreState } = metapb
 const quiet = { haltScheduling: true }
 
 describe("bootstrap", () => {
-  test("Bootstrap: exactly one call succeeds, also of two at the same time", () =>
+  test("Bootstrap: exactly one call succeeds, even if two run concurrently", () =>
     run(
       Effect.gen(function* () {
         const { service, events } = yield* startScheduler(new MemoryDisk(), quiet, { slowWrites: true })
@@ -158,7 +158,7 @@ test("data of a version with ids below 2^53 can be opened, and keeps its ids", (
     })
   ))
 
-test("a corrupt cluster id on disk is rejected by name", () =>
+test("a corrupt cluster id on disk is rejected, and the error names the record", () =>
   run(
     Effect.gen(function* () {
       for (const damaged of ["", "0", "-1", "1e3", "18446744073709551616"]) {

@@ -95,7 +95,7 @@ test("a start revision that is compacted cancels the watch and names the oldest 
     })
   ))
 
-test("a client that does not read costs no memory, and gets everything later, or the compaction", () =>
+test("a client that does not read costs no memory, and later gets all events or a compaction notice", () =>
   withEtcd((etcd) =>
     Effect.gen(function* () {
       const [slow, slower] = [connect(etcd), connect(etcd)]

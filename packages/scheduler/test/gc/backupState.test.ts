@@ -54,7 +54,7 @@ describe.each([
       })
     ))
 
-  test("a hold that expires during a stop binds for a while after the start, unless it expired long ago", () =>
+  test("a hold that expires during a stop still applies for a while after the start, unless it expired long ago", () =>
     run(
       Effect.gen(function* () {
         const disk = new MemoryDisk()

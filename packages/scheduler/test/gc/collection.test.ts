@@ -59,7 +59,7 @@ const inCluster = (body) =>
     }).pipe(Effect.provide(MemoryEngine.layer({ disk: new MemoryDisk() })))
   )
 
-test("a new cluster keeps ten minutes, less what locks, reads and barriers hold", () =>
+test("a new cluster keeps ten minutes of history, or more if locks, reads or barriers hold the safe point", () =>
   inCluster(function* (c) {
     yield* c.restartAt(9)
     expect(yield* c.safePoint()).toBe("none")
@@ -131,7 +131,7 @@ test.each([
   ["the service gc_worker", (service) => service.updateServiceGcSafePoint("gc_worker", 2n ** 63n - 1n, at(5))],
   ["a put of the etcd key", (service) => service.etcd.put(put(SAVED_SAFE_POINT_KEY, at(5)))],
   ["a TiDB that has not moved it yet", (service) => service.etcd.put(put("/tidb/server/info/1", "{}"))]
-])("after %s the program is in charge, also behind the safe point, until the life time is set", (_, move) =>
+])("%s stops automatic GC until the life time is set, even with a target below the safe point", (_, move) =>
   inCluster(function* (c) {
     yield* c.restartAt(30)
     expect(yield* c.safePoint()).toBe(20)
@@ -184,7 +184,7 @@ test("a keyspace with its own GC has its own safe points, barriers and etcd key;
     expect((yield* service.getGcState(scopeOf(1))).txnSafePoint).toBe(at(64))
   }))
 
-test("such a keyspace of an earlier release begins at the cluster's safe point", () =>
+test("a keyspace with its own GC from an earlier release begins at the cluster's safe point", () =>
   inCluster(function* (c) {
     yield* c.service.keyspaces.create("own", new Map([["gc_management_type", "keyspace_level"]]))
     for (const name of ["safe-point", "txn-safe-point"]) yield* c.service.deleteRecord(`gc/keyspace/1/${name}`)

@@ -54,7 +54,7 @@ test.each(raises)("%s: a safe point more than a minute in the future is refused,
   )
 )
 
-test("a timestamp that was given is a valid safe point, also after the clock was set back and a restart", () =>
+test("an allocated timestamp is a valid safe point, even after the clock is set back and the scheduler restarts", () =>
   run(
     Effect.gen(function* () {
       const disk = new MemoryDisk()
@@ -103,7 +103,7 @@ describe("UpdateServiceGCSafePoint", () => {
   const update = (service: SchedulerServiceShape, id: string, ttl: bigint, ts: bigint) =>
     Effect.map(service.updateServiceGcSafePoint(id, ttl, ts), (answer) => [answer.serviceId, answer.minSafePoint])
 
-  test("gc_worker raises the txn safe point, up to the barriers of other services, and gets the one that limits it", () =>
+  test("gc_worker raises the txn safe point up to the lowest barrier, and the answer names the limiting service", () =>
     inWorld((service) =>
       Effect.gen(function* () {
         expect(yield* update(service, "gc_worker", forever, 50n)).toEqual(["gc_worker", 50n])

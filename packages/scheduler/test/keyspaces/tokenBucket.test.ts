@@ -8,7 +8,7 @@ const request = (tokens: number, clientId = 1n, periodMs = 5_000) => ({ tokens, 
 describe("one client", () => {
   const settings = { fillRate: 100, burstLimit: 1_000 }
 
-  test("saved tokens are granted at once; what is missing comes in during the period", () => {
+  test("saved tokens are granted at once, and the rest is spread over the period", () => {
     const bucket = new TokenBucket()
     expect(bucket.request(settings, request(600), 0)).toEqual({ tokens: 600, trickleMs: 0, burstLimit: 1_000 })
     // 400 are left, and 200 of the next 500 are enough.
@@ -28,7 +28,7 @@ describe("one client", () => {
   })
 })
 
-test("two clients that always want more get the same after the first period", () => {
+test("two clients that always want more get equal shares after the first period", () => {
   const bucket = new TokenBucket()
   const settings = { fillRate: 100, burstLimit: 100 }
   const granted = [0, 0]
@@ -41,7 +41,7 @@ test("two clients that always want more get the same after the first period", ()
   expect(granted).toEqual([2_250, 2_250])
 })
 
-test("property: never more than the burst, the rate, and one period ahead; never less than the rate to those who want it", () => {
+test("property: grants stay within the burst, the refill and one borrowed period, and greedy clients get the rate", () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 100_000 }),

@@ -74,14 +74,14 @@ describe("a silent store", () => {
     )
   })
 
-  test("whose replicas have been replaced is only to be removed", () => {
+  test("gets only the advice to remove it once its replicas have been replaced", () => {
     expect(adviceIn(worldOf({}, {}, {}, { silentMs: 3_600_000 }))).toEndWith(
       "`ctl remove-store 4`. It has no replicas."
     )
   })
 })
 
-test("a store that is low on space names silent stores only if there is one", () => {
+test("the advice for low space mentions silent stores only if a store is silent", () => {
   const low = { stats: { available: 100 } }
   expect(adviceIn(worldOf(low, {}, {}), "low-space")).not.toContain("silent")
   expect(adviceIn(worldOf(low, {}, {}, dead), "low-space")).toContain("Start the stores that are silent")
@@ -90,7 +90,7 @@ test("a store that is low on space names silent stores only if there is one", ()
 describe("a rolling restart", () => {
   const of = (kind: ProblemKind) => problem(kind, kind, "")
 
-  test("waits for nothing that `ctl status` accepts, and for all that a restart causes", () => {
+  test("ignores the risks that `ctl status` accepts, and waits for every problem that a restart causes", () => {
     const risks = (Object.keys(problemSeverities) as Array<ProblemKind>).map(of).filter(isRisk)
     expect(risks.filter((risk) => !allowsRestart(risk))).toEqual([])
     const caused = ["silent-store", "silent-scheduler", "lagging-store", "down-replica", "unmeasured"] as const

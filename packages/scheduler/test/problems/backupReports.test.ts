@@ -62,7 +62,7 @@ test("a writer that stops reporting is a problem for the next leader, until the 
     expect(c.service.backups.all()).toEqual([])
   }))
 
-test("writers that restart and never reach the archive show the whole lag", () =>
+test("the lag keeps growing if writers restart and never reach the archive", () =>
   inCluster(function* (c) {
     yield* c.report({})
     for (const seconds of [20, 40, 60]) {
@@ -90,7 +90,7 @@ test.each([
   })
 )
 
-test("a new archive of the option replaces the old one, and the number of other writers is bounded", () =>
+test("a newly configured archive replaces the old one, and the number of other writers is bounded", () =>
   inCluster(function* (c) {
     yield* c.report({})
     yield* c.report({ to: "new" })

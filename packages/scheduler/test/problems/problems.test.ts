@@ -116,7 +116,7 @@ describe("problems", () => {
     })
   })
 
-  test("a damaged only voter keeps its quorum, and the advice is to keep its directory", () => {
+  test("a region whose only voter is damaged keeps its quorum, and the advice is to keep the directory", () => {
     const world = three().store(1, { stats: { ...roomy, damagedRegionsId: [1] } })
     world.region({ stores: [1] })
     expect(problemsOf(world)[0]).toMatchObject({

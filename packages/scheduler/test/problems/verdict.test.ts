@@ -157,7 +157,7 @@ describe("over time", () => {
     [3, [1, 2, 3], []],
     [5, [1, 2, 3], [1, 2]],
     [2, [1], []]
-  ])("of %d stores with the slow ones %j, leaders leave %j", (count, ids, avoided) => {
+  ])("with %d stores of which %j are slow, leaders leave %j", (count, ids, avoided) => {
     const { run, verdict } = start()
     run(3_000, subjectsOf(count, Object.fromEntries(ids.map((id) => [id, slow]))))
     expect(verdict.avoidedIds).toEqual(avoided)
@@ -187,7 +187,7 @@ describe("over time", () => {
   })
 })
 
-test("a process is not ready with a hung disk, or if it is cut off, but with a slow disk or one dead peer", () => {
+test("a process is not ready if its disk hangs or it is cut off, but stays ready with a slow disk or one dead peer", () => {
   const reasons = (count, own, link) => ownFaults(subjectsOf(count, { 1: own }, link)[0].report)
   expect(reasons(3, { diskWaitMs: 2_500 })).toEqual([expect.stringContaining("the disk hangs")])
   expect(reasons(3, {}, () => unheard)).toEqual([expect.stringContaining("cut off")])
@@ -230,7 +230,7 @@ describe("the lines of the status", () => {
     expect(linesOf([{ notices }])).toEqual(["m1:20160: a file is broken"])
   })
 
-  test("a dead node is one line, and another machine has its own", () => {
+  test("the problems of a dead node share one line, and another machine gets a separate line", () => {
     const problem = (kind, machine, storeIds, regionIds = []) => ({
       kind,
       text: kind,

@@ -131,7 +131,7 @@ describe("one region", () => {
       })
     ))
 
-  test("RegionChangeLeader3C: leader counts follow", () =>
+  test("RegionChangeLeader3C: the leader counts are updated", () =>
     inWorld(({ beat, first, store }) =>
       Effect.gen(function* () {
         const region = at(first, 1, 3, { peers: threePeers })
@@ -142,7 +142,7 @@ describe("one region", () => {
       })
     ))
 
-  test("RegionChangeApproximateSize3C: sizes of the stores follow", () =>
+  test("RegionChangeApproximateSize3C: the sizes of the stores are updated", () =>
     inWorld(({ beat, first, store }) =>
       Effect.gen(function* () {
         yield* beat(first, { approximateSize: 144, approximateKeys: 10 })

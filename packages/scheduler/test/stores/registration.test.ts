@@ -102,7 +102,7 @@ test("a silent store that comes back at an address which another one has taken i
     })
   ))
 
-test("one older copy of three is a problem at once, also after a restart of the scheduler, and a second one is refused", () =>
+test("a store on an older copy is reported at once and after a scheduler restart; a second of three is refused", () =>
   run(
     Effect.gen(function* () {
       const disk = new MemoryDisk()
@@ -162,7 +162,7 @@ test("after a restart of the whole cluster, a store at a new address does not wa
     })
   ))
 
-test("a probe is refused like a start, and changes nothing if it is not", () =>
+test("a probe is refused like a real start, and an accepted probe changes nothing", () =>
   run(
     Effect.gen(function* () {
       const { beat, restart, service } = yield* cluster()

@@ -71,7 +71,7 @@ const storiesOf = (...errors: Array<number>) =>
   )
 const runs = { numRuns: 100 }
 
-test("property: after any steps and restarts the time rises, dates are the clock's, and a step counts only beyond the clock offset", () =>
+test("property: over clock steps and restarts, the time rises, dates match the clock, and a step closes the offset first", () =>
   fc.assert(
     fc.asyncProperty(storiesOf(-epochMs, -year, -hour, 5_000, hour, year), async (story) => {
       const machine = await new Machine().start()
@@ -87,7 +87,7 @@ test("property: after any steps and restarts the time rises, dates are the clock
     runs
   ))
 
-test("property: a clock that falls back to any earlier year ends nothing early, and leaves no trace", () =>
+test("property: a clock that is set back by years expires nothing early, and leaves no offset once corrected", () =>
   fc.assert(
     fc.asyncProperty(storiesOf(-epochMs, -30 * year, -year), async (story) => {
       const machine = await new Machine().start()

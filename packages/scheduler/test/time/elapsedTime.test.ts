@@ -122,7 +122,7 @@ describe("the time of timestamps", () => {
       })
     ))
 
-  test("no timestamp follows the close, because the limit was lowered", () =>
+  test("no timestamp is allocated after close, because the limit was lowered", () =>
     run(
       Effect.gen(function* () {
         const tso = yield* tsoOn(yield* machine, new MemoryDisk())

@@ -93,7 +93,7 @@ describe("ids", () => {
       })
     ))
 
-  test("an id that would leave no others is refused, and the scheduler can start again", () =>
+  test("an id that would exhaust the id space is refused, and the scheduler can start again", () =>
     run(
       Effect.gen(function* () {
         const log = makeCommandLog(makeMemoryEngine())
