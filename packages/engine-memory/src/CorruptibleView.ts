@@ -1,4 +1,7 @@
-/** Reads of a MemoryDisk's trees, which tests may corrupt: every value is checked first. An engine without a disk has none of this. */
+/**
+ * Reads of a MemoryDisk's trees, which tests may corrupt: every value is checked first. An engine without a disk skips
+ * these checks.
+ */
 import type { ColumnFamily, ScanOptions, Visit } from "@reefkv/engine"
 import type { Rot } from "./Rot.ts"
 import { noValue, TreesView } from "./TreesView.ts"

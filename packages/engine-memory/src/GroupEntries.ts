@@ -33,7 +33,7 @@ export class GroupEntries {
       this.entries.length = keep
       for (let i = 0; i < entries.length; i++) {
         const entry = entries[i]!
-        // Copy a view into a larger buffer: it would keep the whole buffer (a network frame) in memory.
+        // Copy data that is a view, because it would keep its whole buffer (a network frame) in memory.
         this.entries.push(entry.data.byteOffset === 0 ? entry : { ...entry, data: new Uint8Array(entry.data) })
         this.bytes += sizeOf(entry)
       }

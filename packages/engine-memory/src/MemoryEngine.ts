@@ -43,7 +43,7 @@ export const makeMemoryEngine = (options: MemoryEngineOptions = {}): MemoryEngin
   const viewOf = (of: Trees, check: () => void): TreesView =>
     disk === undefined ? new TreesView(of, check) : new CorruptibleView(of, check, disk.rot)
   const treesView = viewOf(trees, checkRead)
-  // A transactional read searches three trees, and finds its rows here by one look-up.
+  // A transactional read would search three trees. The cache finds its rows with one lookup.
   const latest = new CachedReads(treesView, checkRead)
 
   const write: EngineService["write"] = (batch, { sync }) =>

@@ -102,7 +102,9 @@ export class Rot {
     return true
   }
 
-  /** Replaces the value in all trees that hold it: those of the open engine, and the synced ones for after a crash. */
+  /**
+   * Replaces the value in all trees that hold it: those of the open engine, and the synced ones that survive a crash.
+   */
   private replace(
     trees: ReadonlyArray<Trees>,
     cf: ColumnFamily,

@@ -14,7 +14,7 @@ export const applyOps = (trees: Trees, ops: ReadonlyArray<WriteOp>): void => {
     const tree = trees[op.cf]
     switch (op.type) {
       case "put":
-        // Copy a view into a larger buffer: it would keep the whole buffer (a network frame) in memory.
+        // Copy bytes that are a view, because they would keep their whole buffer (a network frame) in memory.
         tree.put(
           op.key.byteOffset === 0 ? op.key : new Uint8Array(op.key),
           op.value.byteOffset === 0 ? op.value : new Uint8Array(op.value)

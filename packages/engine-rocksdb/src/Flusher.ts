@@ -1,6 +1,6 @@
 /**
- * Makes RocksDB write its memtables to files. One flush runs at a time. Requests meanwhile wait for
- * its end, and then one flush covers them all.
+ * Makes RocksDB write its memtables to files. One flush runs at a time. Requests that arrive during a flush wait, and
+ * the next flush covers them all.
  *
  * After a failed flush RocksDB still has the data in memory and writes all of it to new files later, so a later flush can
  * succeed.
@@ -27,7 +27,7 @@ export class Flusher {
     this.threaded = threaded
   }
 
-  /** Covers every write that returned before. */
+  /** Covers every write that returned before the flush was requested. */
   readonly flush: Result = Effect.suspend(() => {
     if (this.threaded) {
       return Effect.callback<void, EngineError>((resume) => {

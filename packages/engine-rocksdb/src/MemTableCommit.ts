@@ -14,7 +14,10 @@ import { rangesOf, type Swept, sweep } from "./Sweeper.ts"
 import { spaceOf } from "./spaces.ts"
 import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
 
-/** Rows of one event-loop tick: about 2 ms. A memtable with fewer is committed on the calling thread. */
+/**
+ * The rows to stage per event-loop tick, which takes about 2 ms. A memtable with fewer rows is committed on the calling
+ * thread.
+ */
 const rowsPerYield = 512
 /**
  * A commit can collide with a checkpoint that changes RocksDB's own memtables; then it is retried. This is the maximum
@@ -35,7 +38,7 @@ export interface MemTableCommitOptions {
   /** Sweeps as much as a write with this many operations. */
   readonly sweepOps: number
   readonly swept: Swept
-  /** False: everything happens in `start`. */
+  /** If false, `start` runs the whole commit on the calling thread. */
   readonly threaded: boolean
   /** Called before RocksDB's state changes. Throws EngineError. */
   readonly beforeCommit: () => void

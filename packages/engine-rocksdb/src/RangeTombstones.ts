@@ -24,12 +24,13 @@ export interface RangeTombstone {
 }
 
 /**
- * The lowest and highest key that were put into the range of a tombstone after its delete. All rows outside of them are dead, so a scan jumps over
- * them. Also used for the parts of a range that was cut, and by snapshots, for which it may be wider than necessary.
+ * The lowest and highest key that were put into the range of a tombstone after its delete. All rows outside of them are
+ * dead, so a scan jumps over them. Snapshots and the parts of a split range share these bounds, so they may be wider
+ * than necessary.
  */
 export interface Refilled {
   low: Uint8Array | undefined
-  /** Empty: unknown, as after a start of the engine. */
+  /** Empty if unknown, for example after the engine starts. */
   high: Uint8Array
 }
 
@@ -111,14 +112,15 @@ export const notePut = ({ refilled }: RangeTombstone, key: Uint8Array): void => 
 }
 
 /**
- * The bound from which a scan can continue after a dead row with this key: no row between them is alive. Forward the next
- * start, reverse the next end, which is exclusive. `undefined`: continue with the next row.
+ * The bound from which a scan can continue after a dead row with this key: no row between them is alive. The bound is
+ * the next start of a forward scan, or the next exclusive end of a reverse scan. Undefined if the scan must continue
+ * with the next row.
  */
 export const jumpOver = (range: RangeTombstone, key: Uint8Array, reverse: boolean): Uint8Array | undefined => {
   const { high, low } = range.refilled
   const isAbove = low !== undefined && high.length > 0 && compare(key, high) > 0
   const isUnder = low !== undefined && compare(key, low) < 0
-  // What was put may lie outside of this range, if the range is a part of a larger one.
+  // The refilled keys may lie outside of this range, if the range is a part of a larger one.
   if (reverse) {
     if (low === undefined || isUnder || (isAbove && compare(high, range.start) < 0)) return range.start
     return isAbove ? successor(high) : undefined

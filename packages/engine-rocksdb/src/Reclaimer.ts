@@ -18,7 +18,10 @@ import { toEngineError } from "./rocksdbError.ts"
 
 /** Reclaiming less than this is not worth a pass. */
 const worthBytes = 4 * 1024 * 1024
-/** In idle steps: how often the files are asked for their deletions, and how long a store must not write to count as quiet. */
+/**
+ * Both are in idle steps: the interval for counting the deletions in the files, and the time without writes after which
+ * a store counts as quiet.
+ */
 const lookSteps = 60
 const quietSteps = 30
 /**
@@ -50,7 +53,7 @@ export class Reclaimer {
   reserveBytes = 0
   private freedBytes = 0
   private lastFileBytes: number
-  /** Since the last pass. Locks do not count, and the bytes are estimated. */
+  /** The writes since the last pass. Locks do not count, and the bytes are estimated. */
   readonly since = { puts: 0, deletes: 0, deletedBytes: 0 }
   /** False while writes have to sweep. */
   keepsUp = false

@@ -76,7 +76,7 @@ const journalShare = 7 / 8
 const journalBytesMin = 4 * 1024 * 1024
 /** A separate sweep step does as much as a write with this many operations: about 10 ms. */
 const sweepOps = 1024
-/** With more range tombstones writes help to sweep, because each write and read searches them. */
+/** Above this number of range tombstones, writes help to sweep, because each read and write searches them. */
 const rangesMax = 2048
 
 /** Opens the files of a directory whose lock the caller holds. Throws EngineError. */
@@ -102,7 +102,7 @@ class RocksdbEngineState {
   private readonly copying = Semaphore.makeUnsafe(1)
   /** The latest state of RocksDB, without our memtables. */
   private state: State
-  /** The number of the last batch that RocksDB has. */
+  /** The number of the last batch that was committed to RocksDB. */
   private lastBatch: number
   private readonly threaded: boolean
   private closeFailure: EngineError | undefined
@@ -114,7 +114,7 @@ class RocksdbEngineState {
     this.threaded = options.syncThread ?? defaults.syncThread
     this.gaps = new Gaps(options.slowSeekMs ?? defaults.slowSeekMs)
     const { blocks, bsize } = statfsSync(options.directory)
-    // The journal has what these memtables have.
+    // The journal holds the writes of both memtables, so their size must fit the volume.
     const wantedBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
     const bothMemTablesBytes = fittingVolume(blocks * bsize, wantedBytes, defaults.writeBufferBytes)
     const writeBufferBytes = Math.ceil(bothMemTablesBytes * (1 - memtableShare))
@@ -319,7 +319,7 @@ class RocksdbEngineState {
         this.rows.copyTo(join(target, dataFolder), (cause) => {
           if (cause !== undefined) return fail(cause)
           try {
-            // First the name of the data, then the marker.
+            // The data folder's name must be durable before the marker is written.
             syncDirectory(target)
             writeDirectoryMarker(target, kind)
             syncDirectory(dirname(target))

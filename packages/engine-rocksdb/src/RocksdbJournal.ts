@@ -76,7 +76,7 @@ const identityOf = (path: string): string => {
 
 interface Segment extends JournalSegment {
   lastBatch: number
-  /** About what its batches take in RocksDB's memtable. */
+  /** The approximate size of the segment's batches in RocksDB's memtable. */
   bytes: number
 }
 
@@ -161,7 +161,7 @@ export class RocksdbJournal {
     })
   }
 
-  /** Flushes RocksDB, and empties the file that it no longer needs. */
+  /** Flushes RocksDB, and empties the journal file that is then no longer needed. */
   readonly trim: Effect.Effect<void, EngineError> = this.mutex.withPermit(
     Effect.suspend(() => {
       const { firstBatch, isOdd, lastBatch } = this.current

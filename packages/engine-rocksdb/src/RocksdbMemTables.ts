@@ -17,7 +17,7 @@ export interface RocksdbMemTablesOptions {
   readonly pool: BlockPool
   /** Has the batches that were replayed from the journal. */
   readonly first: MemTable
-  /** The size of a memtable until one has more than `tableBytes`. */
+  /** The size limit that applies until a memtable has exceeded `tableBytes`. */
   readonly firstBytes: number
   /** Returns a commit that is not started. It calls `onEnd` once. */
   readonly commitOf: (memtable: MemTable, sweeps: boolean, onEnd: OnEnd) => MemTableCommit

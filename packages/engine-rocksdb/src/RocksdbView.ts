@@ -18,7 +18,10 @@ import type { Cursor, Pin, Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 import type { Tombstones } from "./tombstoneRecords.ts"
 
-/** What a view reads. `pin` is set by the first commit after the snapshot; until then the latest state is the same. */
+/**
+ * What a view reads. `pin` is set by the first commit after the snapshot; until then the snapshot equals the latest
+ * state.
+ */
 export interface State {
   readonly tombstones: Tombstones
   readonly pin: Pin | undefined
@@ -58,7 +61,7 @@ export class RocksdbView implements FileView {
     return values
   }
 
-  /** For the row that was read last. */
+  /** Uses `Rows.stamp`, so `key` must be the row that was read last. */
   private unlessDead(ranges: RangeTombstones, key: Uint8Array, value: Uint8Array | undefined): Uint8Array | undefined {
     if (value === undefined || ranges.list.length === 0) return value
     const range = ranges.at(key)

@@ -50,7 +50,7 @@ export interface Pin {
   readonly release: () => void
 }
 
-/** It is released when it has been replaced and its last cursor is closed. */
+/** A reader is released when it has been replaced and its last cursor is closed. */
 interface Reader {
   readonly pin: Pin
   users: number
@@ -62,7 +62,9 @@ export interface Stage {
   delete(space: number, key: Uint8Array): void
   /** Applies the changes on the calling thread. Throws EngineError. */
   commit(): void
-  /** Applies them on a thread of RocksDB, which may wait there; calls `done` once, with the error if it failed. */
+  /**
+   * Applies the changes on a thread of RocksDB, which may wait there; calls `done` once, with the error if it failed.
+   */
   commitLater(done: (cause: unknown) => void): void
   abort(): void
 }
@@ -112,7 +114,7 @@ export class Rows {
   private readonly lengths = new Uint32Array(2)
   private readonly putKeys = new Scratch()
   private readonly putValues = new Scratch()
-  /** Written with each put. */
+  /** The stamp that each put stores. */
   private stampNow = 0
   /** The stamp of the row that `get` or a cursor returned last. */
   stamp = 0

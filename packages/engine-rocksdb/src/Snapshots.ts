@@ -1,7 +1,7 @@
 /**
- * Snapshots of an engine: the memtables as they are, and RocksDB's latest state until the next commit. That commit first makes
- * RocksDB keep its state (a pin), once for all snapshots since the commit before. A snapshot that is taken during a commit has the
- * whole memtable of that commit, so it reads the same before and after it.
+ * Snapshots of an engine: the memtables as they are, and RocksDB's latest state until the next commit. That commit
+ * first makes RocksDB keep its state (a pin), once for all snapshots since the commit before. A snapshot that is taken
+ * during a commit has the whole memtable of that commit, so the commit does not change what it reads.
  */
 
 import type { EngineError, ReadView } from "@reefkv/engine"

@@ -12,11 +12,11 @@ import type { Tombstones } from "./tombstoneRecords.ts"
 
 /** The minimum number of rows that a write reads if there are range tombstones: about 50 µs. */
 const rowsPerWrite = 64
-/** Beginning with a range costs as much as this many rows. */
+/** Starting to sweep a range costs as much as reading this many rows. */
 const rangeCost = 8
 /** Reading this many bytes of values costs as much as a row. */
 const bytesPerRow = 4096
-/** With more ranges than this, each write sweeps more: twice as much with twice as many. */
+/** Above this number of ranges, the work per write grows in proportion to their number. */
 const rangesUsual = 256
 
 export const rangesOf = (tombstones: Tombstones): number =>

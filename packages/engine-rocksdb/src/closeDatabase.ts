@@ -16,7 +16,10 @@ const closeAttemptsMax = 5000
 const isOpenWithoutHandle = (binding: Binding, path: string): boolean =>
   binding.registryStatus().some((entry) => entry.path === path && entry.closables === 0)
 
-/** Closes a database that is open for writing. `attach` returns a new handle of it, whose close tries again. */
+/**
+ * Closes a database that is open for writing. `attach` returns a new handle of the database. Closing that handle
+ * retries the close.
+ */
 export const closeDatabase = (binding: Binding, path: string, handle: Handle, attach: () => Handle): void => {
   handle.close()
   for (let attempts = 1; isOpenWithoutHandle(binding, path); attempts++) {

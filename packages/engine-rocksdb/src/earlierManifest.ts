@@ -29,7 +29,7 @@ export const useEarlierManifest = (folder: string): (() => void) | undefined => 
   const repaired = `MANIFEST-${String(earlier).padStart(6, "0")}\n`
   writeWholeFile(path, repaired)
   return () => {
-    // An open for writing has replaced it with a valid one.
+    // If CURRENT has changed, an open for writing has made it valid, so keep it.
     if (readFileSync(path, "latin1") === repaired) writeWholeFile(path, current)
   }
 }

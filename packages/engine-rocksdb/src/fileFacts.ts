@@ -13,7 +13,7 @@ export const rowsInFiles = (rows: Rows): { readonly entries: number; readonly de
   return { entries: count("entries"), deletions: count("deletions") }
 }
 
-/** The last key of each file of the lowest level that has any, ascending. */
+/** The last key of each file in the lowest non-empty level, in ascending order. */
 export const fileEndsOf = (rows: Rows): ReadonlyArray<Uint8Array> => {
   const levels = rows.textProperty("rocksdb.sstables").split(/^--- /m)
   const ends = levels.map((level) =>

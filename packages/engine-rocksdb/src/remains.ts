@@ -30,7 +30,7 @@ const unlessDamaged = <A>(read: () => A): A | undefined => {
 const keysAfter = (key: Uint8Array): ReadonlyArray<Uint8Array> =>
   [...key].flatMap((byte, at) => (byte === 0xff ? [] : Uint8Array.of(...key.subarray(0, at), byte + 1))).reverse()
 
-/** After a damaged block it finds a later key that is readable, and reads back from there to the damage. */
+/** After a damaged block, finds a later readable key and scans backwards from there to the damage. */
 function* readFamily(rows: Rows, tombstones: Tombstones | undefined, cf: ColumnFamily): Generator<Finding> {
   /** Returns the last key before a damaged block, or undefined if it met none. */
   function* scan(start: Uint8Array, end: Uint8Array, reverse: boolean): Generator<Finding, Uint8Array | undefined> {

@@ -28,7 +28,7 @@ const mayBeDamage = /\.(sst|blob): No such file|Failed to load persisted column 
 /** After a failed read of a merge, RocksDB cannot resume its writes, and the binding cannot close it. */
 const failedReadHint = "check the disk, and restart the process if writes keep failing"
 
-/** True for errors that RocksDB, its binding and the file system do not throw: those of the language. */
+/** True for programming errors, such as a TypeError. RocksDB, its binding and the file system do not throw those. */
 export const isDefect = (cause: unknown): boolean =>
   !(cause instanceof Error) ||
   cause instanceof TypeError ||
@@ -47,7 +47,7 @@ export const missingFile = (directory: string, name: string): EngineError =>
     path: join(directory, name)
   })
 
-/** `what` names the operation, for the message. Throws a defect again. */
+/** `what` names the operation, for the message. Rethrows a defect. */
 export const toEngineError = (cause: unknown, what: string, path: string): EngineError => {
   if (cause instanceof EngineError) return cause
   if (isDefect(cause)) throw cause

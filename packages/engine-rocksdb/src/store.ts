@@ -43,7 +43,7 @@ const parts = <A>(
       attempt(options, () => openDirectory(binding, options.directory, folders)),
       ({ release }) => Effect.sync(release)
     )
-    // The data is complete without it, so a failure at the end is only reported.
+    // The data is complete without `adoptFiles`, so its failure at the close is only logged.
     yield* Effect.addFinalizer(() =>
       Effect.catch(attempt(options, directory.adoptFiles), ({ message }) => Effect.logWarning(message))
     )

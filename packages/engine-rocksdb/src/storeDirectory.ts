@@ -73,8 +73,8 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     checkDirectoryMarker(directory, kind)
     makeDirectory(directory)
     ensureFile(join(directory, lockName))
-    // RocksDB's own LOCK is a POSIX lock: it does not exclude a second store of this process, and a copy of the directory releases
-    // it. This one belongs to its descriptor (`flock`).
+    // RocksDB's own LOCK is a POSIX lock: it does not exclude a second store of this process, and a copy of the
+    // directory releases it. Our lock belongs to its descriptor (`flock`).
     lock = binding.tryFileLock(join(directory, lockName))
     if (lock === 0) {
       throw new EngineError({
@@ -90,7 +90,7 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     } else {
       for (const folder of folders) ensureFolder(join(directory, folder))
       discardUnfinishedCreation(join(directory, dataFolder))
-      // RocksDB must write to this file at each start. Its other files it only reads, replaces or deletes.
+      // RocksDB must write to this file at each start. It only reads, replaces or deletes its other files.
       ensureFile(join(directory, dataFolder, "LOCK"))
     }
     return {
@@ -144,7 +144,7 @@ const checkParts = (directory: string, folders: ReadonlyArray<Folder>): void => 
 const complete = (directory: string, folders: ReadonlyArray<Folder>): void => {
   const id = randomUUID()
   for (const folder of folders) writeWholeFile(pairFile(directory, folder), id)
-  // First the names of the parts, then the marker.
+  // The names of the parts must be durable before the marker is written.
   syncDirectory(directory)
   writeDirectoryMarker(directory, kind)
 }

@@ -58,7 +58,7 @@ export const stageTombstones = (stage: Stage, before: Tombstones, after: Tombsto
     const old = before.families[cf].list
     const now = after.families[cf].list
     if (old === now) continue
-    // Most ranges are the same: skip them at both ends.
+    // Most ranges are unchanged, so skip the common prefix and suffix of the two lists.
     let from = 0
     while (from < old.length && old[from] === now[from]) from++
     let back = 0

@@ -71,8 +71,8 @@ export class DataFile {
 
   /**
    * Reads of `latest` share one read transaction until another memtable has been written to the file, because a
-   * transaction per read costs twice as much. Whether it sees the memtable that the worker is writing does not matter:
-   * that one is also in memory.
+   * transaction per read costs twice as much. The transaction need not see the memtable that the worker is writing,
+   * because that memtable is still in memory.
    */
   beginRead(): void {
     const refusal = this.owner.refusal()
@@ -103,7 +103,7 @@ export class DataFile {
     copier.close(() => worker.close(done))
   }
 
-  /** After `endThreads`. See `OpenFile.close`. */
+  /** Call this after `endThreads`. See `OpenFile.close`. */
   close(options: { readonly checkpoint: boolean }): void {
     this.readers.close()
     this.opened.close(options)

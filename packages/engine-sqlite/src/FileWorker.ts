@@ -124,7 +124,7 @@ export class FileWorker {
       return undefined
     }
     try {
-      // Not imported above: Node takes 5 ms to load it, and a small store never starts a thread.
+      // Loaded lazily, because Node takes 5 ms to load this module, and a small store never starts a thread.
       const threads = process.getBuiltinModule("node:worker_threads")
       const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
       const worker = new threads.Worker(program, { workerData, resourceLimits: resourceLimitsOf(this.file) })
@@ -153,7 +153,7 @@ export class FileWorker {
     this.enabled = false
     const left = [...this.underWay.values()]
     this.underWay.clear()
-    // Execute all of them before the first answer, which may cause new requests.
+    // Run all remaining requests before delivering the first answer, which may cause new requests.
     const answers = left.map(({ request }) => this.answerHere(request))
     for (const [i, { done }] of left.entries()) done(answers[i]!)
   }

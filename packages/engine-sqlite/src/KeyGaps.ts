@@ -3,7 +3,7 @@
  * as serial numbers and times, all fall between the same two rows of the file, and need no seek once that is known.
  *
  * Invariant: a gap lies between two adjacent rows of the current read transaction, whose keys have passed their checks.
- * Learning one costs two seeks. Random keys seldom meet in a gap, so they only pay for being counted.
+ * Learning a gap costs two seeks. Random keys seldom fall into the same gap, so their only cost is counting the misses.
  */
 import { areVersionsBelow } from "@reefkv/engine/internal"
 import { compareBytes, successor } from "@reefkv/engine/tree"

@@ -61,9 +61,9 @@ export class OpenFile {
   }
 
   /**
-   * All other connections must be closed. A checkpoint copies the write-ahead log into the file and deletes it. After a failed sync
-   * that is wrong: it would trust the next sync, and does not check the pages that it reads.
-   * If a sync of the checkpoint fails, the file is closed with its log, and that failure is thrown.
+   * All other connections must be closed. A checkpoint copies the write-ahead log into the file and deletes it. After a
+   * failed sync a checkpoint is unsafe: it would trust the next sync, and does not check the pages that it reads. If a
+   * sync of the checkpoint fails, the file is closed with its log, and that failure is thrown.
    */
   close({ checkpoint }: { readonly checkpoint: boolean }): void {
     const failure = checkpoint ? this.tryCheckpoint() : undefined

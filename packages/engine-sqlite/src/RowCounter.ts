@@ -19,7 +19,7 @@ const writtenPerRowMax = 2
 
 export class RowCounter implements SizeSource {
   private readonly db: Database
-  /** By their text. Prepared at their first use: a new store has nothing to count. */
+  /** Statements by their SQL text. Each is prepared at its first use, because a new store has nothing to count. */
   private readonly statements = new Map<string, RowStatement<unknown>>()
   private readonly memtables: () => ReadonlyArray<TableState>
 
@@ -34,8 +34,8 @@ export class RowCounter implements SizeSource {
   }
 
   /**
-   * See `Skip`. The first key that a memtable has among the skipped rows stands for all of its keys there: new,
-   * replaced or deleted.
+   * See `Skip`. The first key that a memtable has among the skipped rows serves as a sample: if that key is new,
+   * replaced or deleted, all its keys there count as such.
    */
   skip(cf: ColumnFamily, { end, start }: KeyRange, count: number): Skipped | undefined {
     const last = this.keyAfter(cf, start, count - 1)

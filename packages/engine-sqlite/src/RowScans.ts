@@ -14,7 +14,7 @@ export interface Piece {
   readonly neighbours: PackedRows
 }
 
-/** The rows are null if there is none. */
+/** `rows` is null if the range has no row. */
 type Joined = readonly [neighbours: Uint8Array, rows: Uint8Array | null]
 
 const nothing = new Uint8Array(0)

@@ -7,7 +7,7 @@ import { PackedRows } from "./PackedRows.ts"
 
 /** The maximum number of keys per statement. It bounds the memory of the result. */
 export const seeksMax = 128
-/** A place among the joined keys is the position, counted from 1, times this number, plus the length. */
+/** Locates a key among the joined keys as `position * positionFactor + length`. Positions start at 1. */
 const positionFactor = 2 ** 24
 
 type Seek = Statement<Array<Uint8Array | string>, Uint8Array>

@@ -81,7 +81,7 @@ const checkedHereBytesMax = 2 * 1024 * 1024
 /** After this many failures on an unreadable page without a success between them, background work reports damage. */
 const unreadableStepsMax = 3
 
-/** The part of the memory for versions that filters absent keys. By default that serves three million keys. */
+/** The share of the version cache's memory for the filter of absent keys. The default serves three million keys. */
 const filterShare = 1 / 12
 
 class SqliteEngineState {
@@ -276,7 +276,10 @@ class SqliteEngineState {
     return Effect.flatMap(step, (result) => (result === "worked" ? Effect.succeed(result) : this.buildDigests()))
   }
 
-  /** For a file that an older release has written. It comes after the steps that free space, since it needs a little itself. */
+  /**
+   * Builds the digests of a file that an older release has written. Runs after the steps that free space, because the
+   * digests need some space.
+   */
   private buildDigests(): Reclaim {
     if (this.memtables.isFlushing || this.file.isLost()) return Effect.succeed("idle")
     return Effect.catch(
@@ -295,7 +298,7 @@ class SqliteEngineState {
   private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
     const step = this.exclusively(() => {
       if (this.closed || !this.file.opened.db.open) return Effect.fail(closedError("engine", this.path))
-      // The path does not lead to this engine's rows. The store reports that by `lostFile`.
+      // The data file was deleted, moved or replaced. The store reports that through `lostFile`.
       if (this.file.isLost()) return Effect.succeed({ next: undefined, found: [] })
       return this.digests.verify(cf, range)
     })

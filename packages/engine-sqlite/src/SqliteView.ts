@@ -151,7 +151,8 @@ export class SqliteView implements FileView {
           row = this.firstRow(cf, found)
           rows[places[i]!] = row && { key: row[0], value: this.checkedValue(cf, row, false) }
         }
-        // A statement counts once: keys that are sought together do not show that later ones fall into their gap.
+        // Count one seek per statement. Keys that are sought together do not show that later keys will fall into their
+        // gap.
         this.gaps.onSeek(sought[sought.length - 1]!, row?.[0], row?.[1])
       }
       return rows
@@ -225,7 +226,7 @@ export class SqliteView implements FileView {
     }
   }
 
-  /** The first rows of a range. Its ends and their order are checked, but not their checksums. */
+  /** The first rows of a range. Checks the ends of the range and the order of the rows, but not the rows' checksums. */
   private piece(cf: ColumnFamily, options: ScanOptions): OrderedRows {
     try {
       const { neighbours, rows } = this.scans.read(cf, options)

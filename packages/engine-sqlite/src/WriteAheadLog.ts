@@ -34,7 +34,10 @@ export class WriteAheadLog {
   private readonly path: string
   private fd: number | undefined
 
-  /** `path` is that of the SQLite file. Each thread needs its own: Deno does not share descriptors between threads. */
+  /**
+   * `path` is that of the SQLite file. Each thread needs its own instance, because Deno does not share descriptors
+   * between threads.
+   */
   constructor(path: string) {
     this.path = `${path}-wal`
   }

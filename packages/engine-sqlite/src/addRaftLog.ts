@@ -1,6 +1,6 @@
 /**
- * Turns the directory of a standalone engine into that of a store, by adding an empty log. The caller must know that it
- * never had a log.
+ * Turns the directory of a standalone engine into that of a store, by adding an empty log. The caller must know that
+ * the directory never had a log.
  */
 import { isPresent } from "@reefkv/disk/internal"
 import type { EngineError } from "@reefkv/engine"

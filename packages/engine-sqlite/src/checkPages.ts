@@ -7,7 +7,7 @@ const cacheBytes = 1024 * 1024
 /** The check does not throw for a page that it cannot read. It returns one of these texts of btree.c. */
 const failedRead = /unable to get the page|failed to get page|Failed to read ptrmap/
 
-/** Throws as the binding does. It opens its own connection, because the cache of another one could hide the damage. */
+/** Throws the binding's errors. Opens its own connection, because the cache of another one could hide the damage. */
 export const checkPages = (path: string): void => {
   const db = connect(path, { cacheBytes, readonly: true })
   try {

@@ -7,8 +7,8 @@ import { busyTimeoutMs } from "./options.ts"
 
 /**
  * Call it before each connection. SQLite gives its log and the log's index the mode of the database, but the owner and
- * the group only if it runs as root. Where a group shares the directory, the two would have the primary group of their
- * creator and keep the others out.
+ * the group only if it runs as root. Where a group shares the directory, both files would get their creator's primary
+ * group, which locks the other users out.
  */
 export const prepareLogFiles = (path: string): void => {
   if (process.platform === "win32" || !existsSync(path) || (statSync(dirname(path)).mode & 0o020) === 0) return

@@ -32,7 +32,7 @@ export const copyDataFile = Effect.fnUntraced(function* (
   const publish = (): void => {
     removeJournalMark(file)
     syncFile(file)
-    // First the name of the data, then the marker.
+    // The data file's name must be durable before the marker is written.
     syncDirectory(target)
     writeDirectoryMarker(target, kind)
     syncDirectory(dirname(target))

@@ -1,6 +1,6 @@
 /**
- * The two kinds of corruption that work on a SQLite file can throw. Both are told by their code, which is all that an
- * error keeps between threads. Runs on the worker thread too, so it must not import Effect.
+ * The two kinds of corruption that work on a SQLite file can throw. Both are identified by their code, which is all
+ * that an error keeps between threads. Runs on the worker thread too, so it must not import Effect.
  */
 import { codeOf } from "@reefkv/disk"
 
@@ -10,8 +10,8 @@ const wrongContentCode = "CORRUPT_CONTENT"
 export const wrongContent = (message: string): Error => Object.assign(new Error(message), { code: wrongContentCode })
 
 /**
- * SQLite could not read or parse a page. It gives both the same code: `unixRead` returns `SQLITE_IOERR_CORRUPTFS` for
- * EIO, ENXIO, ERANGE and EDEVERR, and a statement turns that into `SQLITE_CORRUPT`. So this proves no damage.
+ * SQLite could not read or parse a page. Both failures have the same code: `unixRead` returns `SQLITE_IOERR_CORRUPTFS`
+ * for EIO, ENXIO, ERANGE and EDEVERR, and a statement turns that into `SQLITE_CORRUPT`. So this proves no damage.
  */
 export const isUnreadablePage = (cause: unknown): boolean => codeOf(cause) === "SQLITE_CORRUPT"
 

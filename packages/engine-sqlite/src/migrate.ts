@@ -1,4 +1,7 @@
-/** Brings a file to the newest version in one transaction, with SQL that drizzle has generated. A new file gets it in one step. */
+/**
+ * Brings a file to the newest version in one transaction, with SQL that drizzle has generated. A new file is created at
+ * that version directly.
+ */
 import type { Database } from "better-sqlite3"
 import { fillFunctions } from "./schema/fillFunctions.ts"
 

@@ -4,14 +4,14 @@ export interface SqliteOptions {
   /** The directory of `data.db` and `raft.db`; created if absent. */
   readonly directory: string
   /**
-   * Writes gather in a memtable until it has this size, keys and values with 32 bytes for each operation. Then
-   * it is written to the file, while a second memtable receives writes. That one grows to half of this size
-   * meanwhile. Default 36 MiB; at most 1 GiB, and less on a small volume.
+   * The size at which a memtable is full, counting keys, values and 32 bytes per operation. A full memtable is written
+   * to the file, while a second one receives writes and grows to half of this size meanwhile. Default 36 MiB; at most 1
+   * GiB, and less on a small volume.
    */
   readonly tableBytes?: number
   /**
-   * The first memtable has another size on each store. Replicas receive the same writes, and would otherwise all write their memtables
-   * at the same time, so that no quorum is fast. Default false.
+   * The first memtable has a different size on each store. Replicas receive the same writes, and would otherwise all
+   * write their memtables at the same time, so that no quorum is fast. Default false.
    */
   readonly isStaggered?: boolean
   /** Page cache of the connection for `latest` reads. Default 4.5 MiB. */

@@ -38,8 +38,8 @@ export const isSqliteOrFileError = (cause: unknown): boolean => {
 }
 
 /**
- * `what` names the operation, for the message. A `cause` that is not from SQLite or the file system is a defect: throws it
- * again.
+ * `what` names the operation, for the message. A `cause` that is not from SQLite or the file system is a defect, and is
+ * rethrown.
  */
 export const toEngineError = (cause: unknown, what: string, path: string): EngineError => {
   if (cause instanceof EngineError) return cause

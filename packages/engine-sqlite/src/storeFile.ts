@@ -142,7 +142,8 @@ const isEmpty = (db: Database.Database, path: string, role: FileRole): boolean =
   try {
     return anyRow.get() === undefined
   } catch (cause) {
-    // A corrupt first page of a table may have had rows. It fails the reads that need it, as any other page does.
+    // A table whose first page is corrupt may have had rows. Like any corrupt page, it fails only the reads that need
+    // it.
     if (role === dataRole && toEngineError(cause, "reading", path).reason === "corrupt") return false
     throw cause
   }
@@ -160,8 +161,8 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
 }
 
 /**
- * Like `createFile` for each role, with one sync of the directory. A power loss can leave either file alone. It is empty then, so the
- * next start creates its partner.
+ * Like `createFile` for each role, with one sync of the directory. A power loss can leave only one of the files. That
+ * file is empty, so the next start creates its partner.
  */
 export const createFiles = (directory: string, roles: ReadonlyArray<FileRole>, pairId: string | undefined): void => {
   let id = pairId

@@ -214,7 +214,10 @@ export class FileServant {
     this.inDraft(write)
   }
 
-  /** A memtable must not fail because of the draft. The copy then begins again, and reports a cause that remains. */
+  /**
+   * A failure of the draft must not fail the memtable's flush. The copy restarts instead, and reports the error if it
+   * persists.
+   */
   private inDraft(write: (writer: MemTableWriter) => void): void {
     try {
       if (this.draft !== undefined) this.withDraft(this.draft, ({ writer }) => write(writer))

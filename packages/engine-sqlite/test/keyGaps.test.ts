@@ -121,7 +121,7 @@ test("a row that is written into a gap is found before and after its flush, also
     })
   ))
 
-test.each([50, 550])("the leaf of row %d in the place of another one hides no row of an intact leaf", (from) =>
+test.each([50, 550])("a misplaced copy of the leaf with row %d hides no row of an intact leaf", (from) =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath

@@ -159,8 +159,8 @@ export interface Digests {
    */
   readonly mismatches: () => ReadonlyArray<EngineError>
   /**
-   * Names the keys at which the engine should start a new digest in the data families, so that a mismatch stays within one region.
-   * The engine calls `keys` when it writes to its files. They must be ascending.
+   * Names the keys at which the engine should start a new digest in the data families, so that a mismatch stays within
+   * one region. The engine calls `keys` when it writes to its files. The keys must be ascending.
    */
   readonly setBoundaries: (keys: () => ReadonlyArray<Uint8Array>) => void
 }

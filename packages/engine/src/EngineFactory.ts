@@ -19,7 +19,9 @@ export interface EngineFactory {
   readonly durable: boolean
   /** Opens engine and raft log of one store in a directory, which is created if absent. The layer's scope closes both. */
   readonly layer: (options: StoreFiles) => Layer.Layer<Engine | RaftLog, EngineError>
-  /** Fails where `layer` would refuse the directory. The scope holds its lock. An engine without files needs none. */
+  /**
+   * Fails where `layer` would refuse the directory. The scope holds its lock. An engine without files needs no `peek`.
+   */
   readonly peek?: (directory: string) => Effect.Effect<Peek, EngineError, Scope.Scope>
 }
 
@@ -28,8 +30,9 @@ export interface EngineFactory {
  */
 export interface DataEngineFactory extends Pick<EngineFactory, "kind" | "durable"> {
   /**
-   * Opens the engine, which the scope closes. A durable engine gets a directory that exists and is its own; any other must ignore
-   * the directory. A start can open and close the engine once before, to check whose data it has.
+   * Opens the engine, which the scope closes. A durable engine gets a directory that exists and is its own; any other
+   * must ignore the directory. A starting store may first open and close the engine once, to check which store the data
+   * belongs to.
    */
   readonly openEngine: (files: StoreFiles) => Effect.Effect<EngineService, EngineError, Scope.Scope>
 }

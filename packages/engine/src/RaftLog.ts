@@ -72,8 +72,9 @@ export interface RaftLogService {
   /** Deletes the groups with entries, state and mark; durable on return. Unknown ids are ignored. */
   destroy(groupIds: ReadonlyArray<number>): Effect.Effect<void, EngineError>
   /**
-   * For a log that can tell whether its files still have what it wrote: an error with `groupId` for each group that had lost a write when
-   * the log was opened. Such a group can be read, but its state and entries may be outdated. The error stays until it is destroyed.
+   * For a log that can tell whether its files still have what it wrote: an error with `groupId` for each group that had
+   * lost a write when the log was opened. Such a group can be read, but its state and entries may be outdated. The
+   * error stays until the group is destroyed.
    */
   readonly mismatches?: () => ReadonlyArray<EngineError>
   readonly stats: () => {

@@ -23,7 +23,7 @@ export interface Measured {
   readonly last: Uint8Array | undefined
   /** True if no entry follows in the range. */
   readonly complete: boolean
-  /** What it cost, in entries of usual size. */
+  /** The cost of the step, as a number of entries of the usual size. */
   readonly cost: number
 }
 

@@ -1,4 +1,7 @@
-/** Backpressure for writes: while the gate is closed, writes wait in the order of their calls. Each caller adds at most one. */
+/**
+ * Backpressure for writes: while the gate is closed, writes wait in the order of their calls. Each caller adds at most
+ * one waiting write.
+ */
 import { Deferred, Effect } from "effect"
 import type { EngineError } from "./EngineError.ts"
 

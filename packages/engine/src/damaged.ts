@@ -53,7 +53,7 @@ export const damagedGroup = (groupId: number, what: string, path?: string): Engi
     groupId,
     ...(path === undefined ? {} : { path })
   })
-/** Any data of the file may be unreadable. A store whose regions have other replicas stops. */
+/** Any data of the file may be unreadable. The store stops, unless it has the only voter of some region. */
 export const damagedFile = (what: string, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",

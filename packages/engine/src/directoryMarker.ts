@@ -50,7 +50,7 @@ export interface ConversionMark {
   readonly kind: string
   readonly source: string
   readonly target: string
-  /** The same in all marks of one conversion. */
+  /** Identifies the conversion. All its marks have this id. */
   readonly id: string
 }
 
@@ -190,7 +190,7 @@ const checkFormat = (directory: string, kind: string): void => {
  * only one of the two. The engine has stored nothing by then, and its next start writes the other.
  */
 export const writeDirectoryMarker = (directory: string, kind: string): void => {
-  // A conversion may have retired the directory between the caller's check and its lock. This throws then.
+  // A conversion may have retired the directory between the caller's check and its lock. In that case this call throws.
   readDirectoryMarker(directory)
   const markers = [
     [join(directory, formatName), `${dataFormat.newest}\n`],

@@ -16,7 +16,7 @@ import { WriteBatch } from "./WriteBatch.ts"
 export const checkPositionKey: Uint8Array = /* @__PURE__ */ new TextEncoder().encode("store/check-position")
 type Place = readonly [cf: ColumnFamily, hex: string]
 
-/** With more findings, the position stays before the next one. */
+/** The maximum number of saved findings. The position does not advance past a further finding. */
 export const savedFindingsMax = 32
 /** The time between saves doubles, so that a run that is killed early keeps about half of its work. */
 const saveAfterMs = { min: 500, max: 60_000 }

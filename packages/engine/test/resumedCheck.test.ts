@@ -70,7 +70,7 @@ const diskOf = (keys: number, stepMs = 20) => {
 }
 const longMs = 1_000_000
 
-test.each(["close", "kill"] as const)("runs of one step each that end by a %s reach all keys", async (end) => {
+test.each(["close", "kill"] as const)("all keys are checked even if a %s ends each run after one step", async (end) => {
   const disk = diskOf(4)
   const checked = []
   while (checked.length < disk.all.length) checked.push(...(await disk.run(100, end)).checked)
@@ -105,7 +105,7 @@ test("a check without a pause writes nothing, nor does a run that ends before it
 })
 
 test.each(["close", "kill"] as const)(
-  "after a %s each run repeats earlier findings first, and goes on",
+  "after a %s, each run rechecks earlier findings and then resumes",
   async (end) => {
     const disk = diskOf(4)
     disk.damaged = new Set(["default 1", "write 2"])

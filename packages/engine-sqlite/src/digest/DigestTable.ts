@@ -126,7 +126,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     return { cf, start: position.subarray(1), end, ...totalsOf(row) }
   }
 
-  /** The ranges that overlap `range`. The caller may change each before it takes the next. */
+  /** The ranges that overlap `range`. The caller may change each range before taking the next. */
   *overlapping({ cf, end, start }: FamilyRange): Generator<RangeDigest> {
     for (let key: Uint8Array | undefined = start; key !== undefined; ) {
       if (end !== undefined && compareBytes(key, end) >= 0) return

@@ -37,8 +37,9 @@ export const isCounted = ({ rows }: Totals): boolean => rows >= 0
 export const noRows: Readonly<Totals> = { rows: 0, bytes: 0, sum: 0 }
 
 /**
- * What a row's checksum adds to a digest. A CRC is linear, so in a plain sum the same change in two rows would cancel out too often.
- * The factor depends on the key alone and is odd, so a change of one row always changes the sum. queries/digests.ts has the same in SQL.
+ * What a row's checksum adds to a digest. A CRC is linear, so in a plain sum the same change in two rows would cancel
+ * out too often. The factor depends on the key alone and is odd, so a change of one row always changes the sum.
+ * queries/digests.ts computes the same weight in SQL.
  */
 export const weightOf = (rowSum: number): number => Math.imul(rowSum % 2 ** 32, (rowSum / 2 ** 32) | 1) >>> 0
 

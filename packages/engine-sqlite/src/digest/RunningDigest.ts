@@ -29,7 +29,10 @@ import { isUndersized, RangeSizes, sizeOf } from "./RangeSizes.ts"
 /** The state that the engine passes to the writer. */
 export interface DigestContext {
   readonly boundaries: Boundaries
-  /** The writer records them in the file. A later range delete can then clear exactly the keys that it covers. */
+  /**
+   * The writer records these mismatches in the file. A later range delete can then clear exactly the keys that it
+   * covers.
+   */
   readonly mismatches: ReadonlyArray<FamilyRange>
 }
 
@@ -214,7 +217,7 @@ export class RunningDigest {
 
   /**
    * Computes the first digests of about `stepRanges` ranges of the usual size. False if only unreadable ranges remain
-   * without one. The next call then tries those again.
+   * without a digest. The next call then tries those again.
    */
   buildNext(stepRanges: number): boolean {
     this.begin()

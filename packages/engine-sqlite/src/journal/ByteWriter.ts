@@ -70,7 +70,7 @@ export class ByteWriter {
   }
 }
 
-/** `set` of an array of bytes would take a string or an array of numbers too, and write something else. */
+/** `Uint8Array.set` also accepts a string or an array of numbers, and would silently write wrong bytes. */
 export const assertBytes = (bytes: Uint8Array): void => {
   if (!isBytes(bytes)) throw new TypeError("keys, values and entries are bytes")
 }

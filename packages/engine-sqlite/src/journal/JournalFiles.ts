@@ -50,7 +50,10 @@ export class JournalFiles {
     return this.files.reduce((sum, { length }) => sum + length, 0)
   }
 
-  /** Makes the names of the open files durable; call it before each sync of one on the calling thread. Returns `failed`. */
+  /**
+   * Makes the names of the open files durable; call it before each sync of a file on the calling thread. Returns
+   * `failed`.
+   */
   syncNames(): EngineError | undefined {
     if (this.names.areDurable || this.failed !== undefined) return this.failed
     try {

@@ -66,7 +66,7 @@ export class LogSync {
     this.start((error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
   })
 
-  /** The same with a callback. */
+  /** Like `sync`, with a callback. */
   start(done: Done): void {
     this.waiting.push(done)
     if (!this.isRunning) this.runOnPool()
@@ -104,8 +104,9 @@ export class LogSync {
   })
 
   /**
-   * For a small write of an embedded database. Waking a thread and being woken by it takes longer than a quick disk, and costs more CPU time
-   * than the rest of the write. So such a disk blocks the calling thread; a slow one does not.
+   * For a small write of an embedded database. Waking a thread and being woken by it takes longer than a sync on a fast
+   * disk, and costs more CPU time than the rest of the write. So such a disk blocks the calling thread; a slow one does
+   * not.
    */
   readonly syncSmall: Effect.Effect<void, EngineError> = Effect.suspend(() =>
     !this.isRunning && this.averageMs < quickMs ? this.syncHere : this.sync

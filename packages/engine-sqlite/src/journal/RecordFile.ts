@@ -111,7 +111,8 @@ export class RecordFile {
       for (let at = 0; at < count; at += zeros.length) this.write(zeros, end + at)
       this.allocated = end + count
     } catch {
-      // The disk may be full. Records can be written without the space, and report the error if there is none for them.
+      // The disk may be full. Appends work without preallocated space, and report the error if their record does not
+      // fit.
     }
   }
 
@@ -119,7 +120,10 @@ export class RecordFile {
     for (let done = 0; done < bytes.length; ) done += writeSync(this.fd, bytes, done, bytes.length - done, at + done)
   }
 
-  /** The records from byte `at` on, of about `bytes`, and where the next one begins. Throws if the first one is corrupt. */
+  /**
+   * Returns about `bytes` of records from offset `at`, and the offset of the next record. Throws if the first record is
+   * corrupt.
+   */
   read(at: number, bytes: number): { readonly records: ReadonlyArray<StoredRecord>; readonly next: number } {
     const { format } = this.options
     const piece = this.bytes(at, Math.min(this.length, at + bytes))

@@ -32,7 +32,7 @@ export interface RecordFormatOptions {
   readonly fixedBytes: number
 }
 
-/** One use of a file. */
+/** Identifies one use of a journal file. Each reuse of the file writes a new head. */
 export interface JournalHead {
   /** The salt that all its records share. */
   readonly salt: number

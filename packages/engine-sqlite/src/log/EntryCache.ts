@@ -5,7 +5,7 @@
 import type { LogEntry } from "@reefkv/engine"
 import { cacheBytesOf, type GroupIndex } from "./GroupIndex.ts"
 
-/** Appends without cached entries are removed from the list when it has doubled, and has at least this many. */
+/** Appends without cached entries are removed once the list has doubled and has at least this length. */
 const appendsMin = 1_024
 
 export class EntryCache {

@@ -42,7 +42,7 @@ export class GroupIndex {
     return this.rows.length / rowLength
   }
 
-  /** Where the entry's numbers start in `rows`; outside of it if the log does not have the entry. */
+  /** The entry's offset in `rows`. Out of bounds if the log does not have the entry. */
   private rowOf(index: number): number {
     return (index - this.truncated.index - 1) * rowLength
   }
@@ -62,7 +62,9 @@ export class GroupIndex {
     return index === this.truncated.index ? this.truncated.term : this.rows[this.rowOf(index) + termAt]
   }
 
-  /** Rows of the entries from `index` on, the last first. Deleted in this order, the rest never has a gap. */
+  /**
+   * Rows of the entries from `index` on, in reverse order. Deleting them in this order never leaves a gap in the log.
+   */
   tailRuns(index: number): Array<DeadRun> {
     const runs: Array<DeadRun> = []
     const first = Math.max(index, this.truncated.index + 1)

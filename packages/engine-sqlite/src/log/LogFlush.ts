@@ -27,7 +27,7 @@ import type { RaftFile } from "./RaftFile.ts"
  */
 const stepBytes = 64 * 1024
 const bytesPerAppended = 4
-/** At the end the files are moved in pieces of this size. */
+/** `moveAll` moves the files in pieces of this size. */
 const pieceBytes = 4 * 1024 * 1024
 /** Rows that are deleted with each step. */
 const deadRowsPerStep = 1_024
@@ -108,7 +108,7 @@ export class LogFlush {
     this.changed.add(groupId)
   }
 
-  /** After an append of this size. A failure is reported when the journal has no more space. */
+  /** Call this after each append. A failure is reported when the journal has no more space. */
   step(appendedBytes: number): void {
     if (this.worker.holdsFile) return
     this.failure = undefined
@@ -165,7 +165,7 @@ export class LogFlush {
     })
   }
 
-  /** The older file must be free. If it throws, the current file stays in use. */
+  /** The older file must be free. If this method throws, the current file stays in use. */
   startNext(): void {
     const move = this.moveOfCurrent()
     this.journal.startNext()
@@ -178,7 +178,7 @@ export class LogFlush {
     return { part: journal.part, lastMoved: journal.last, nextSeq: log.nextSeq, at: undefined, state: "moving" }
   }
 
-  /** One transaction. */
+  /** Moves about `bytes` of records to `raft.db`, in one transaction. */
   private moveNext(move: Move, bytes: number): void {
     const { changed, file, journal, log } = this
     const { lastMoved, nextSeq, part } = move

@@ -18,7 +18,7 @@ import type { RecordFile } from "../journal/RecordFile.ts"
 import { decodeRecord, encodeRecord, type JournalRecord, logFormat } from "./journalRecords.ts"
 import type { LogChange } from "./logChange.ts"
 
-/** One use of a file, in which entries are found by their rows. */
+/** The records of a journal file since it was last reused. Finds entries by their row numbers. */
 export class JournalPart {
   readonly file: RecordFile
   /** The first row and the place of each record with entries. */
@@ -39,7 +39,10 @@ export class JournalPart {
     this.places.push(place)
   }
 
-  /** The records from byte `at` on, of about `bytes`, and where the next one begins. Throws if one is corrupt. */
+  /**
+   * Returns about `bytes` of records from offset `at`, and the offset of the next record. Throws if a record is
+   * corrupt.
+   */
   read(at: number, bytes: number): { readonly records: ReadonlyArray<JournalRecord>; readonly next: number } {
     const { next, records } = this.file.read(at, bytes)
     return { records: records.map(decodeRecord), next }
@@ -87,9 +90,9 @@ export class LogJournal {
   private readonly writer = new ByteWriter()
   /** Number of the last record. */
   last: number
-  /** The first record of the file that has the last one. */
+  /** The number of the first record in the file that contains record `last`. */
   private firstOfFile: number
-  /** Since the start. */
+  /** The bytes appended since the journal was opened. */
   appendedBytes = 0
 
   /** Replaces the existing files, whose records must be durable in `raft.db`. */
@@ -152,13 +155,16 @@ export class LogJournal {
     const error = how === "sync" ? this.files.failed : this.files.syncNames()
     return error === undefined ? this.current.file.log[how] : Effect.fail(error)
   }
-  /** The same on the calling thread, unless all records are durable already. Throws EngineError. */
+  /** Syncs on the calling thread, unless all records are durable already. Throws EngineError. */
   syncNow(): void {
     const { log } = this.current.file
     const error = log.synced === log.written ? this.files.failed : (this.files.syncNames() ?? log.syncNow())
     if (error !== undefined) throw error
   }
-  /** Runs `work` between two appends. If these do not overlap, all records are durable then, so `syncNow` does not block. */
+  /**
+   * Runs `work` between two appends. If appends do not overlap, all records are durable then, so `syncNow` does not
+   * block.
+   */
   afterSync(work: () => void): void {
     this.current.file.log.afterSync(work)
   }
@@ -173,8 +179,8 @@ export class LogJournal {
   }
 
   /**
-   * Continues in the other file, whose records must be durable in `raft.db`. First makes this one durable: a sync of later
-   * records does not cover it. Throws EngineError.
+   * Continues in the other file, whose records must be durable in `raft.db`. First syncs the current file, because a
+   * sync of later records does not cover it. Throws EngineError.
    */
   startNext(): void {
     this.syncNow()

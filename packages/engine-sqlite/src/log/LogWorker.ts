@@ -23,13 +23,13 @@ export class LogWorker {
   private readonly mayBlock: boolean
   private usesPool: boolean
   private fd: number | undefined
-  /** Work is under way that `worker` does not know of. */
+  /** True during a sync or a restart of the write-ahead log that does not run on `worker`. */
   private isSyncing = false
   private isRestarting = false
   /** Set while the write-ahead log is empty since the start. Makes the worker for `beforeFirstWrite`. */
   restarter: (() => FileWorker) | undefined
   private afterSync: (() => void) | undefined
-  /** A second sync would succeed and prove nothing. */
+  /** The first failed sync is kept, because a second sync would succeed and prove nothing. */
   private syncFailure: unknown
 
   onCheckpointed: () => void = () => undefined
@@ -67,7 +67,10 @@ export class LogWorker {
     )
   }
 
-  /** Keeps the write-ahead log short, and with `truncates` its file too. Calls `done` once, possibly within the call. */
+  /**
+   * Keeps the write-ahead log short. With `truncates`, also shrinks its file. Calls `done` once, possibly within the
+   * call.
+   */
   checkpoint(done: Done, truncates = false): void {
     if (this.isSmall()) done(undefined)
     else this.request({ truncates }, done)
@@ -80,7 +83,7 @@ export class LogWorker {
     })
   }
 
-  /** The same, and all commits are durable afterwards. Call it again only after `done`. */
+  /** Like `checkpoint`, but also makes all commits durable. Call it again only after `done`. */
   makeDurable(done: Done): void {
     if (this.syncFailure !== undefined) done(this.syncFailure)
     else if (this.isSmall()) this.syncOnPool(done)

@@ -1,8 +1,8 @@
 /**
  * The tables of `raft.db`. One has the entries of all groups in the order of their appends, the other the state of each
- * group. `LogFlush` adds entries in several transactions. They count from the last one on, which also writes the groups: a
- * file that is opened before that deletes them again. The groups can be newer than the entries: then the journal has the
- * remaining entries, and `load` adds them.
+ * group. `LogFlush` adds entries in several transactions. The entries become valid with the last transaction, which
+ * also writes the groups. If the file is opened before that, they are deleted. The groups can be newer than the
+ * entries: then the journal has the remaining entries, and `load` adds them.
  *
  * Rows of entries that are not needed any more are deleted at two times:
  *
@@ -151,7 +151,7 @@ export class RaftFile {
     }
   }
 
-  /** Returns the row after those of the appends, the first of which belongs to row `seq`. */
+  /** Numbers the entries from row `seq` on, inserts those that are still needed, and returns the next row number. */
   private insertNeeded(
     appends: ReadonlyArray<GroupAppend>,
     seq: number,
@@ -198,7 +198,7 @@ export class RaftFile {
     return this.dead.length > 0
   }
 
-  /** Deletes up to this many rows, in a transaction of its own: of each run the last ones first (see `tailRuns`). */
+  /** Deletes up to `rows` dead rows in a separate transaction. Each run is deleted from its end (see `tailRuns`). */
   deleteDead(rows: number): void {
     if (this.dead.length === 0) return
     const runs: Array<DeadRun> = []

@@ -53,8 +53,8 @@ export interface SqliteRaftLogHandle extends RaftLogService, Syncing {
 }
 
 /**
- * The maximum number of entries in a small append. With more, further requests are arriving, which this thread can
- * receive during the sync.
+ * The maximum number of entries in a small append. A larger append suggests that further requests are arriving, which
+ * this thread can receive during the sync.
  */
 const smallAppendEntries = 4
 const nothing = { marks: [], destroyed: [], appends: [] } as const
@@ -210,7 +210,8 @@ class SqliteRaftLogState {
   private destroy(groupIds: ReadonlyArray<number>): Effect.Effect<void, EngineError> {
     const refusal = this.writeRefusal()
     if (refusal !== undefined) return Effect.fail(refusal)
-    // Older releases cannot replay the destruction of an unknown group. So one that has only its digest left is created first.
+    // Older releases cannot replay the destruction of an unknown group. So a group that has only its digest left is
+    // created first.
     const appends = groupIds
       .filter((groupId) => this.file.digests.mismatches.has(groupId) && !this.groups.has(groupId))
       .map((groupId) => ({ groupId, entries: [] }))
@@ -246,7 +247,7 @@ class SqliteRaftLogState {
     }
   }
 
-  /** A step can need a durable journal, so before the sync it would have to sync on this thread. */
+  /** A step may need a durable journal. If it ran before the sync, it would have to sync on this thread. */
   private readonly stepAfterSync = (): void => {
     if (!this.closed) this.flush.step(this.unsteppedBytes)
     this.unsteppedBytes = 0

@@ -1,4 +1,4 @@
-/** Lets the journal be replayed on groups that do not match their digests, so that they do not prevent the start of the others. */
+/** Lets the journal be replayed on groups that do not match their digests, so that the other groups can still start. */
 import type { GroupAppend, TruncationMark } from "@reefkv/engine"
 import type { GroupIndex } from "./GroupIndex.ts"
 import type { LogChange } from "./logChange.ts"

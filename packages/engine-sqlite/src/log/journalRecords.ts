@@ -11,7 +11,7 @@ const seqBytes = 8
 
 export const logFormat = new RecordFormat({
   magic: "RKVl",
-  // Since version 2 `raft.db` can depend on the entries of records whose other changes it has already.
+  // Since version 2, `raft.db` can contain a record's other changes while its entries are still only in the journal.
   version: 2,
   title: "the log's journal",
   database: "raft.db",

@@ -61,7 +61,10 @@ interface EntryInRow {
   readonly entry: LogEntry
 }
 
-/** The entries of these records that are not replaced or compacted after the last one. `groups` are from that time. */
+/**
+ * The entries of these records that are neither replaced nor compacted as of the last record. `groups` must be the
+ * state after that record.
+ */
 export const currentEntries = (
   records: ReadonlyArray<JournalRecord>,
   groups: ReadonlyMap<number, GroupIndex>

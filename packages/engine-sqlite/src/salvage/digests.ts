@@ -19,7 +19,7 @@ import { gap, type Roots, walkTree } from "./trees.ts"
 export interface Mismatch extends KeyRange {
   /**
    * - `differs`: the rows are not those that were written.
-   * - `lacksRows`: the same, and there are fewer of them.
+   * - `lacksRows`: like `differs`, and there are fewer rows than expected.
    * - `unverified`: the digest is unreadable, or it counts rows that are unreadable. The checksums of those rows are lost with them, so
    *   the remaining rows cannot be compared.
    */
@@ -65,9 +65,9 @@ interface Tally {
   readonly start: Uint8Array
   readonly expected: Totals | undefined
   readonly found: Totals
-  /** The correction to `found.sum` if, in the rows that fail their checksums, only the checksum is damaged. */
+  /** The correction to `found.sum`, assuming that each row that fails its checksum has an intact key and value. */
   otherSum: number
-  /** The number of rows in SQLite's index. The index is read only if the table has a gap. */
+  /** The number of this range's rows in SQLite's index. The index is read only if the table has a gap. */
   indexed: number
   hasGap: boolean
   hasStray: boolean

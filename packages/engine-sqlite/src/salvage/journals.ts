@@ -4,7 +4,7 @@ import type { RecordFormat, StoredRecord } from "../journal/RecordFormat.ts"
 import { format } from "../table/Journal.ts"
 import { readFileSectors } from "./sectors.ts"
 
-/** This many bytes at a position show whether a record starts there. */
+/** The number of bytes needed to tell whether a record starts at a position. */
 const markBytes = 4
 
 const salvageFile = (path: string, journal: RecordFormat) => {
@@ -35,7 +35,7 @@ export const intactRecords = (path: string, journal: RecordFormat) => {
 }
 
 export interface Batches {
-  /** These continue the engine's files without a gap. */
+  /** The batches that continue the engine's files without a gap. */
   readonly next: ReadonlyArray<Uint8Array>
   readonly afterGap: ReadonlyArray<Uint8Array>
   /** The newest batches may be in sectors that the disk cannot read. */

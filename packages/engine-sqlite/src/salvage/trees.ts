@@ -8,7 +8,7 @@ import { type FileRole, raftRole } from "../storeFile.ts"
 import { type Cell, type Column, isInterior, readTreePage } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
 
-/** Rows may be missing between the cells before and after it. */
+/** Rows may be missing between the cells before and after this marker. */
 export const gap = "gap"
 type Step = Cell | typeof gap
 

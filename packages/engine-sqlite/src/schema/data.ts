@@ -14,8 +14,8 @@ export const familyTable = <Name extends string>(name: Name) =>
   })
 
 /**
- * Its values may be large, so they are stored in the order of their writes, with an index for their keys. A new value
- * then does not write a page for each scattered key: the index has a few pages for the keys of many.
+ * A table for values that may be large. Rows are stored in write order, with an index on their keys. Scattered keys
+ * then do not cost a page write each, because a few index pages hold many keys.
  */
 const valuesTable = <Name extends string>(name: Name) =>
   sqliteTable(name, {

@@ -9,8 +9,8 @@ const list = (parts: ReadonlyArray<SQL>): SQL => sql.join([...parts], sql.raw(",
 const named = ({ name }: { readonly name: string }): SQL => sql`${sql.identifier(name)}`
 
 /**
- * Each table is STRICT. One whose key is not an integer is WITHOUT ROWID: its rows are in the tree of the key, with no
- * second tree.
+ * Each table is STRICT. A table whose key is not an integer is WITHOUT ROWID: its rows are in the tree of the key, with
+ * no second tree.
  */
 export const createTable = (table: SQLiteTable): string => {
   const { checks, columns, foreignKeys, indexes, name, primaryKeys, uniqueConstraints } = getTableConfig(table)

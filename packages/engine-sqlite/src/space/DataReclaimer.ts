@@ -79,7 +79,10 @@ export class DataReclaimer {
   awaitsFlush = false
   /** While this is true, nothing may be committed to the file. */
   isReplacing = false
-  /** The active memtable at the last step: its first batch, the steps since it has writes, and `deletedBytes` before them. */
+  /**
+   * The active memtable at the last step: its first batch, the number of steps since its first write, and
+   * `deletedBytes` before that write.
+   */
   private memtable: { readonly firstBatch: number; steps: number; readonly deletedBefore: number }
   private deletedAtStep = 0
   private isShrinking = false
@@ -109,7 +112,7 @@ export class DataReclaimer {
     const roomBytes = bavail * bsize - this.reserveBytes
     const isShort = roomBytes < this.reserveBytes
     if (this.isMemTableDue(space, isShort)) {
-      // Otherwise steady deletes would leave no step for the file.
+      // Shrink the file in this step too. Under steady deletes, flushes would otherwise take every step.
       return Effect.flatMap(this.flushEarly(), () => Effect.as(this.shrinkFile(roomBytes, isShort), "worked" as const))
     }
     return this.shrinkFile(roomBytes, isShort)
@@ -172,7 +175,7 @@ export class DataReclaimer {
     const hasRoom = roomBytes + draftBytes > usedBytes * 1.25
     if (draftBytes > 0 && hasRoom) return { type: "copyNext" }
     if (draftBytes > 0) return { type: "dropDraft" }
-    // Steps would be lost while a snapshot holds the checkpoint back, and fill the write-ahead log.
+    // While a snapshot blocks the checkpoint, further steps would free nothing and only fill the write-ahead log.
     if (sizeOf(`${this.parts.path}-wal`) > 4 * shrinkStepBytes && this.parts.file().readers.openSnapshots > 0)
       return undefined
     const isDue = isWorthShrinking(space) || freeBytes > (this.isShrinking ? 0 : isShort ? worthBytes : Infinity)
@@ -242,7 +245,7 @@ export class DataReclaimer {
     return sizeOf(this.parts.path) + sizeOf(`${this.parts.path}-wal`)
   }
 
-  /** True if the work is complete. A read transaction from before it would hold its checkpoint back. */
+  /** True if the work is complete. An older read transaction would block the work's checkpoint. */
   private request(work: Work): Effect.Effect<boolean, EngineError> {
     return Effect.callback<boolean, EngineError>((resume) => {
       const file = this.parts.file()

@@ -20,7 +20,7 @@ import { WriteAheadLog } from "../WriteAheadLog.ts"
 export const draftPath = (path: string): string => `${path}.next`
 
 export const removeDraft = (path: string): void => {
-  // The file first: without its log it would lack commits.
+  // Delete the database file first, because it would lack commits if it remained without its write-ahead log.
   for (const suffix of ["", "-wal", "-shm"]) rmSync(draftPath(path) + suffix, { force: true })
 }
 
@@ -57,7 +57,10 @@ export class Draft {
   private readonly source: Database
   private readonly statements: WriterStatements
 
-  /** Undefined if there is no draft, or it did not fit `source`, the connection to `path`. A new one has no rows and no batch. */
+  /**
+   * Undefined if there is no draft, or it did not fit `source`, the connection to `path`. A new draft has no rows and
+   * no batch.
+   */
   static open(source: Database, path: string, statements: WriterStatements, mayBeNew: boolean): Draft | undefined {
     if (!existsSync(draftPath(path))) return undefined
     let db: Database | undefined
@@ -81,9 +84,9 @@ export class Draft {
   }
 
   /**
-   * Copies the next rows durably, except those in `deleted`. True if the draft has all.
-   * `vouchFor` must throw if the source's rows in a range differ from their
-   * digests, because the draft computes its own digests from the rows that it gets. If this throws, the draft must be dropped.
+   * Copies the next rows durably, except those in `deleted`. True if the draft is complete. `vouchFor` must throw if
+   * the source's rows in a range differ from their digests, because the draft computes its own digests from the rows
+   * that it gets. If this throws, the draft must be dropped.
    */
   copyNext(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void): boolean {
     const { db, source, statements } = this

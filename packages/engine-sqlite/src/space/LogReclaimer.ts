@@ -156,7 +156,7 @@ export class LogReclaimer {
     return isLogOversized(path, spaceOf(db))
   }
 
-  /** The worker has copied and synced the pages then, so little is left for this thread. */
+  /** The worker copies and syncs the pages first, so truncating the log leaves little work for this thread. */
   private checkpoint(): Effect.Effect<void, EngineError> {
     const { file, flush, mayBlock } = this.parts
     if (!mayBlock) return flush.checkpoint(this.isLogOversized())

@@ -11,7 +11,9 @@ const mib = 1024 * 1024
 export interface FileSpace {
   readonly usedBytes: number
   readonly freeBytes: number
-  /** True with `auto_vacuum = INCREMENTAL`: SQLite can move pages. A file without it must be rewritten to get it. */
+  /**
+   * True with `auto_vacuum = INCREMENTAL`: SQLite can move pages. Enabling this setting requires a rewrite of the file.
+   */
   readonly isIncremental: boolean
 }
 
@@ -44,7 +46,9 @@ export const isWorthShrinking = ({ freeBytes, usedBytes }: FileSpace): boolean =
 export const isLogOversized = (path: string, { usedBytes }: FileSpace): boolean =>
   sizeOf(`${path}-wal`) > Math.max(worthBytes, usedBytes / 8)
 
-/** SQLite searches its list of free pages for each page that it drops. So a step takes fewer from a long list. */
+/**
+ * SQLite searches its list of free pages for each page that it drops. So a step drops fewer pages if that list is long.
+ */
 const searchedPagesMax = 2 ** 27
 const stepPagesMin = 16
 

@@ -41,7 +41,8 @@ export const syncBeforeReplacing = async (path: string): Promise<boolean> => {
  */
 export const replaceByDraft = (path: string, syncs = true): void => {
   const draft = draftPath(path)
-  // The last connection deletes the write-ahead log. One that stays, or returns after a power loss, would be applied to the new file.
+  // The last connection deletes the write-ahead log. A log that stays, or returns after a power loss, would be applied
+  // to the new file.
   if (isPresent(`${path}-wal`) || isPresent(`${draft}-wal`))
     throw new EngineError({ reason: "locked", message: "another program has data.db open; close it", path })
   keepMode(draft, path)

@@ -126,7 +126,7 @@ export class Journal {
     }
     return before - this.sizeBytes
   }
-  /** Starts a sync on a thread if much is not synced. */
+  /** Starts a background sync once a file's unsynced bytes reach the bound `unsyncedBytesMax`. */
   syncAhead(): void {
     syncAhead(this.even)
     syncAhead(this.odd)
@@ -141,7 +141,7 @@ export class Journal {
     if (this.files.syncNames() !== undefined) return false
     return Effect.runSync(Effect.isSuccess(sync(isOdd ? this.odd : this.even, true)))
   }
-  /** The same on a thread of the runtime's pool. Afterwards `failed` tells whether it has succeeded. */
+  /** Like `syncMemTable`, but on a thread of the runtime's pool. Afterwards `failed` tells whether it has succeeded. */
   syncMemTableLater({ isOdd }: JournalSegment, done: () => void): void {
     const own = isOdd ? this.odd : this.even
     own.unsyncedBytes = 0

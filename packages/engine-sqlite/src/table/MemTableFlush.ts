@@ -39,7 +39,7 @@ export interface MemTableFlushOptions {
   readonly mayCommitPart: () => boolean
   /** Called after each piece, with the share of the memtable that is written. */
   readonly onProgress: (share: number) => void
-  /** Called once: the memtable is in the file and durable, or `failure` says why not. It can then be written again. */
+  /** Called once: the memtable is in the file and durable, or `failure` says why not. A failed flush can be retried. */
   readonly onEnd: (failure: Error | undefined) => void
 }
 

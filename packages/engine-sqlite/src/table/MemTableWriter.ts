@@ -26,8 +26,8 @@ type RareStatement = "sumsOfRange" | "sumsFrom" | "rowsFrom" | "rowsOfRange"
 type Sums = readonly [rows: number, bytes: number | null, last: unknown]
 
 /**
- * Deleted ranges with more than this are cleared in steps, so that the write-ahead log stays small. Long values are not
- * written to it.
+ * Deleted ranges with more rows or bytes than this are cleared in steps, so that the write-ahead log stays small.
+ * Deleting a long value does not write it to that log.
  */
 const clearRowsMax = 8192
 const clearBytesMax = 64 * 1024 * 1024
@@ -74,8 +74,8 @@ export class MemTableWriter {
   }
 
   /**
-   * If the deleted ranges `ops` have many rows, commits the deletion of the first ones as a part of their memtable (`commitPart`), and
-   * returns true. Otherwise changes nothing.
+   * If the deleted ranges `ops` have many rows, commits the deletion of the first rows as a part of their memtable
+   * (`commitPart`), and returns true. Otherwise changes nothing.
    */
   clearSome(ops: ReadonlyArray<WriteOp>, lastBatch: number): boolean {
     const step = this.firstOf(ops)
@@ -102,7 +102,8 @@ export class MemTableWriter {
         continue
       }
       if (bytes! > left.bytes) [, , last] = sums.get(start, ...ends, Math.ceil((rows * left.bytes) / bytes!))!
-      // A corrupt key is left to the deletion of the whole range. It could make steps that never end.
+      // A corrupt key is left to the deletion of the whole range. With such a key as their bound, the steps might never
+      // end.
       const isInside = (key: Uint8Array) =>
         Buffer.compare(key, start) >= 0 && ends.every((end) => Buffer.compare(key, end) < 0)
       if (!(last instanceof Uint8Array && isInside(last))) return undefined
@@ -122,8 +123,9 @@ export class MemTableWriter {
   }
 
   /**
-   * Commits what is written of a memtable, copies it from the write-ahead log into the file, and begins the next transaction. From then
-   * on the file is only right together with the journal up to `lastBatch`, which must be durable.
+   * Commits what is written of a memtable, copies it from the write-ahead log into the file, and begins the next
+   * transaction. From then on the file is only consistent together with the journal up to `lastBatch`, which must be
+   * durable.
    */
   commitPart(lastBatch: number): void {
     this.setInfo.run("needed_batch", String(lastBatch))
@@ -162,7 +164,7 @@ export class MemTableWriter {
     return this.db.prepare<[Uint8Array], KeyRow>(this.texts[cf][side]).get(key)
   }
 
-  /** After the failure of a piece the later ones arrive nevertheless. They must not be written without it. */
+  /** Later pieces still arrive after a piece has failed. They must not be written without the failed piece. */
   private assertBegun(): void {
     if (this.db.inTransaction) return
     throw Object.assign(new Error("an earlier part of the memtable was not written"), { code: "SQLITE_ABORT" })

@@ -21,8 +21,8 @@ import { readOps } from "./opsCodec.ts"
 /**
  * Sizes of the active memtable, in `tableBytes`, up to which writes are admitted during a flush: before its first piece
  * is in the file, before its last one, and after that. The worker reports no progress before the first piece, because
- * it runs the checkpoint of the previous memtable, and after the last piece, because it commits. Without room for these
- * times, all writes would wait for their end.
+ * it runs the checkpoint of the previous memtable, and after the last piece, because it commits. Without spare room,
+ * all writes would stall during these two phases.
  */
 const sizeFirst = 0.05
 const sizeWritten = 0.45
@@ -49,7 +49,7 @@ export interface SqliteMemTablesOptions {
   readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
   /** Called when the frozen memtable is in the file, before it is dropped. */
   readonly onFlushed: () => void
-  /** Lets a flush wait. It must call `start` once. */
+  /** A hook that can delay a flush. It must call `start` once. */
   readonly beforeFlush?: (memtable: NumberedMemTable, start: () => void) => void
   /** True if the file may have a part of this memtable without the rest. Default: never. */
   readonly mayCommitPart?: (memtable: NumberedMemTable) => boolean

@@ -85,7 +85,7 @@ export class CachedReads implements ReadView {
       if (op.cf === "lock") this.locks.onWrite(op)
       else if (op.cf === "write") {
         const read = this.versions.onWrite(op)
-        // It will probably be read again, and now its value is in memory.
+        // The key will probably be read again, so derive its value now, while the row is in memory.
         if (read !== undefined) this.deriveIfPossible(read)
       }
     }

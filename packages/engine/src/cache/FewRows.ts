@@ -20,7 +20,7 @@ export class FewRows {
   private readonly cf: ColumnFamily
   private rows: Map<string, Uint8Array> | undefined
   private bytes = 0
-  /** Rows to be deleted before the next attempt to read the family. */
+  /** The number of rows that must be deleted before the family is read again. */
   private deletesLeft = 0
 
   constructor(cf: ColumnFamily) {

@@ -81,7 +81,10 @@ export class VersionFilter {
     this.words[place]! |= bits
   }
 
-  /** Starts again if the filter is full, mostly of deleted keys. Call it only while the source has the rows of all added keys. */
+  /**
+   * Clears the filter if it is full and most of its keys are deleted. Call it only while the source has the rows of all
+   * added keys.
+   */
   clearIfStale(): void {
     if (this.keys < this.keysMax || !this.source.hasShrunk(this.keysMax)) return
     this.words.fill(0)

@@ -2,9 +2,9 @@
  * The newest versions of keys that were read or written before. Versions of a key are rows whose keys differ only in
  * the last eight bytes, the newest first (`ScanOptions.versions`).
  *
- * For each known key it has the first rows in the engine without a gap, so the next row after them is the first unknown
- * one. Writes change the rows here too. A write after the last row is not added if there may be unknown rows between
- * them.
+ * For each known key the cache has the first rows in the engine without a gap, so the next row after them is the first
+ * unknown one. Writes change the rows here too. A write after the last row is not added if there may be unknown rows
+ * between them.
  */
 
 import { type Derive, type Derived, versionBytes } from "../Engine.ts"
@@ -50,7 +50,7 @@ export class KnownVersions {
     this.hash = hash
   }
 
-  /** True for the key in the first `length` bytes. */
+  /** True if the first `length` bytes of `bytes` equal this key. */
   isOf(bytes: Uint8Array, length: number): boolean {
     if (this.key.length !== length) return false
     for (let i = length - 1; i >= 0; i--) if (this.key[i] !== bytes[i]) return false
@@ -65,7 +65,7 @@ export class KnownVersions {
   }
 }
 
-/** Stands for each key without a version that is not kept. */
+/** A shared placeholder for all keys that have no version and are not cached. */
 const noVersions = new KnownVersions(new Uint8Array(0), 0)
 noVersions.isAll = true
 
@@ -111,8 +111,9 @@ export class VersionRows {
   }
 
   /**
-   * A read of many keys has found this first row. Keeping a row costs about as much as reading it, and most rows of such reads are
-   * not read again soon. So it is kept when it is offered the second time. A key without versions is probably about to be written.
+   * A read of many keys has found this first row. Keeping a row costs about as much as reading it, and most rows of
+   * such reads are not read again soon. So a row is kept when it is offered the second time. A key without versions is
+   * probably about to be written.
    */
   offer(key: Uint8Array, first: TreeEntry | undefined): void {
     const hash = hashOf(key, key.length)
@@ -136,7 +137,7 @@ export class VersionRows {
     return fresh
   }
 
-  /** The known versions of a key, given without the bytes of a version; undefined if there are none. */
+  /** The known versions of a key, given without its version suffix; undefined if there are none. */
   at(key: Uint8Array): KnownVersions | undefined {
     const known = this.find(key, key.length)
     return known && this.onHit(known)
@@ -157,8 +158,8 @@ export class VersionRows {
   }
 
   /**
-   * Must be called for each change of the family, after it is visible. Returns the known versions of a key that was read
-   * before, if the first one is new.
+   * Must be called for each change of the family, after it is visible. Returns the known versions of a key that was
+   * read before, if its first version has changed.
    */
   onWrite(op: WriteOp): KnownVersions | undefined {
     if (this.recent.size === 0 && this.older.size === 0) return undefined

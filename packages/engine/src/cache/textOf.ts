@@ -1,4 +1,4 @@
-/** Takes a Uint8Array too. A Buffer over the same memory would take much longer. */
+/** This Buffer method also works on a Uint8Array. Wrapping the array in a Buffer would take much longer. */
 const { latin1Slice } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string
 }

@@ -27,7 +27,7 @@ export const rowSum = (key: Uint8Array, value: Uint8Array): number => {
   const head = crc32(key)
   return together(head, crc32(value, head))
 }
-/** `rowSum` of a key that its value follows directly. */
+/** `rowSum` for a key and a value that are adjacent in one buffer. */
 export const rowSumIn = (view: DataView, keyStart: number, keyEnd: number, valueEnd: number): number => {
   const head = crc32In(view, keyStart, keyEnd, 0)
   return together(head, crc32In(view, keyEnd, valueEnd, head))

@@ -9,7 +9,7 @@ type Entry = readonly [key: Uint8Array, value: Uint8Array]
 const shownBytesMax = 16
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
-/** Short, and different for different bytes. */
+/** Formats bytes as a short text that differs for different bytes. */
 export const show = (bytes: Uint8Array | undefined): string => {
   if (bytes === undefined) return "absent"
   if (!isBytes(bytes)) throw new TypeError(`expected a Uint8Array, and found ${String(bytes)}`)

@@ -16,7 +16,7 @@ import {
 } from "./PlainEngine.ts"
 
 const { keyBytesMax, valueBytesMax } = engineLimits
-/** Users always get this seed, so that their tests pass or fail whenever they run. */
+/** Users always get this seed, so that their tests give the same result on every run. */
 export const usersSeed = 20261229
 
 /** Returns a function that gives whole numbers below its argument. */
@@ -38,7 +38,7 @@ const filled = (length: number, first = 0): Uint8Array =>
 const put = (key: Uint8Array, value = filled(3, key.at(-1))): EngineChange => ({ type: "put", key, value })
 const remove = (key: Uint8Array): EngineChange => ({ type: "delete", key })
 const removeRange = (start: Uint8Array, end: Uint8Array): EngineChange => ({ type: "deleteRange", start, end })
-/** Each number gives another state, and so does each part of its changes. */
+/** Each `n` leads to a distinct state, and so does each partial application of its changes. */
 const numbered = (n: number): Array<EngineChange> => [
   put(key(n), filled(500, n)),
   put(Uint8Array.of(3, n), filled(0)),

@@ -20,7 +20,7 @@ export class FamilyTable {
     this.olderKeys = olderKeys
   }
 
-  /** `deleted` if the key has no value, undefined if the memtable does not know that. */
+  /** Returns `deleted` if the key is known to have no value, and undefined if older data must be searched. */
   get(key: Uint8Array): Uint8Array | undefined {
     const { ranges, sorted } = this
     const value = sorted.get(key, this.end ?? sorted.writes.end)

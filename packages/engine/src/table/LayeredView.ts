@@ -220,14 +220,14 @@ const touchesVersions = (memtables: ReadonlyArray<TableState>, key: Uint8Array):
   return false
 }
 
-/** Those that are not empty. */
+/** The memtables' non-empty tables of this family. */
 const familiesIn = (memtables: ReadonlyArray<TableState>, cf: ColumnFamily): Array<FamilyTable> => {
   const families: Array<FamilyTable> = []
   for (const { [cf]: family } of memtables) if (family.sorted.count + family.ranges.count > 0) families.push(family)
   return families
 }
 
-/** `deleted` if the key was deleted, undefined if no memtable knows it. */
+/** Returns `deleted` if the key is known to have no value, and undefined if the files must be searched. */
 const writtenIn = (memtables: ReadonlyArray<TableState>, cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
   for (const memtable of memtables) {
     const value = memtable[cf].get(key)

@@ -23,8 +23,7 @@ const rangeBytes = 128 * 1024
 /** The extra size that a deleted key counts as, beyond its memory, because scans have to skip these keys. */
 const deletionBytes = 512
 /**
- * The remaining locks are copied to new memory once this many locks have ended, and they make up this share of all
- * locks.
+ * The remaining locks are copied to new memory once the ended locks reach both this number and this share of all locks.
  */
 const endedLocksMin = 1_024
 const endedShareMin = 3 / 4
@@ -45,7 +44,7 @@ export class MemTable {
   bytes = 0
   /** While a snapshot is open, no other memtable may use the memory of this one. */
   openSnapshots = 0
-  /** Since the locks were last copied: their memory, and how many have ended. */
+  /** The memory of the locks, and the number of ended locks, since the locks were last copied. */
   private lockBytes = 0
   private endedLocks = 0
   private freedKeys = 0
@@ -56,7 +55,7 @@ export class MemTable {
     this.families = perFamily((cf) => new FamilyTable(new SortedWrites(cf === "lock" ? new Writes() : writes)))
   }
 
-  /** The different keys that were written. A lock counts again if its key was freed in between. */
+  /** The number of distinct keys that were written. A lock counts again if its key was freed in between. */
   get keys(): number {
     return Object.values(this.families).reduce((sum, { sorted }) => sum + sorted.count, this.freedKeys)
   }

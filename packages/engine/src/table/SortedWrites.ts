@@ -52,7 +52,10 @@ export class SortedWrites {
     this.bounds.splice(index, 0, right[0]!)
   }
 
-  /** The leaf and the position in it of the first key at or after `key`; an undefined one is +∞. May be the end of the leaf. */
+  /**
+   * The leaf and the position in it of the first key at or after `key`; an undefined key is +∞. May be the end of the
+   * leaf.
+   */
   find(key: Uint8Array | undefined): readonly [leaf: number, at: number] {
     if (key === undefined) return [this.bounds.length, this.leaves.at(-1)!.length]
     const wanted = this.writes.stage(key)

@@ -9,7 +9,7 @@ const copiedBytesMax = 8 * 1024
 /** Up to this length, a loop copies faster than a call into the runtime. */
 const loopBytesMax = 128
 
-/** Blocks that no memtable uses. New ones would stay in memory until the next full garbage collection. */
+/** Blocks that no memtable uses. Without reuse, they would stay in memory until the next full garbage collection. */
 export class BlockPool {
   private readonly free: Array<Uint8Array> = []
   private readonly bytesMax: number

@@ -44,7 +44,9 @@ export class Writes {
     this.values = new ValueBlocks(pool)
   }
 
-  /** Puts a key at `end`, to compare it with others and perhaps to `add` it. It is there until the next call. */
+  /**
+   * Puts a key at `end`, to compare it with others and perhaps to `add` it. The key stays there until the next call.
+   */
   stage(key: Uint8Array): Write {
     const { end } = this
     const { length } = key
@@ -63,7 +65,9 @@ export class Writes {
     return end
   }
 
-  /** Adds a write of the staged key. After an undefined value the memtable does not know the key any more. */
+  /**
+   * Adds a write of the staged key. An undefined value removes the key from the memtable, without leaving a deletion.
+   */
   add(value: Uint8Array | undefined, older: Write): void {
     const { end, words } = this
     words[end + olderAt] = older
@@ -126,7 +130,7 @@ export class Writes {
     return (length & 3) === 0 || (words[write + last]! ^ words[prefix + last]!) >>> (32 - 8 * (length & 3)) === 0
   }
 
-  /** For a result of `before`. */
+  /** `write` must be a result of `before`. */
   value(write: Write): Uint8Array {
     const length = this.words[write + lengthAt]!
     return length === deletedLength ? deleted : this.values.read(this.words[write + placeAt]!, length)

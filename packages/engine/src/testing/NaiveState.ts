@@ -58,7 +58,7 @@ export class NaiveState {
 
 export const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 
-/** The same lines for a view of a real engine. */
+/** Like `NaiveState.dump`, for a view of a real engine. */
 export const dumpView = (view: ReadView): Array<string> =>
   columnFamilies.flatMap((cf) => {
     const lines: Array<string> = []

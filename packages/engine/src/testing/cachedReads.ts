@@ -9,7 +9,7 @@ import { WriteBatch, type WriteOp } from "../WriteBatch.ts"
 import { batchOf } from "./arbitraries.ts"
 import { hex, NaiveState } from "./NaiveState.ts"
 
-/** More than an engine keeps of one key, and of the locks. */
+/** These counts exceed the versions per key and the locks that an engine caches. */
 const versionsMax = 24
 const locks = 9_000
 
@@ -49,7 +49,7 @@ const scanned = (view: ReadView, start: Uint8Array, end: Uint8Array, limit: numb
   return show(found)
 }
 
-/** Shows from which row it was derived. */
+/** A derived value that records its source row. */
 class FirstRow implements Derived {
   readonly bytes = 100
   readonly row: string
@@ -66,7 +66,7 @@ const firstOf = (view: ReadView, name: Uint8Array, derive = firstRow): string | 
   return derived instanceof FirstRow ? derived.row : undefined
 }
 
-/** `make` a new, empty engine. */
+/** `make` returns a new, empty engine. */
 export const cachedReads = (
   runScoped: <A>(effect: Effect.Effect<A, EngineError, Scope.Scope>) => Promise<A>,
   make: Effect.Effect<EngineService, EngineError, Scope.Scope>,

@@ -2,7 +2,7 @@
 import { readdirSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
 
-/** Threads of the engine may change files during a copy. Then it is made again, at most this often. */
+/** Threads of the engine may change files during a copy. The copy is then retried, up to this many attempts. */
 const attemptsMax = 200
 
 const namesAndSizes = (directory: string): string =>

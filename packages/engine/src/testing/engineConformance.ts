@@ -312,7 +312,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
     it("a snapshot is released with its scope and unusable afterwards", (engine) =>
       Effect.gen(function* () {
         yield* engine.write(new WriteBatch().put("default", key("a"), bytes(1)), noSync)
-        // More snapshots, one after the other, than a pool of connections holds.
+        // Take and release more snapshots than a pool has connections.
         for (let i = 0; i < 100; i++) {
           const view = yield* Effect.scoped(engine.snapshot)
           expect(reasonOf(() => view.get("default", key("a")))).toBe("closed")

@@ -159,7 +159,7 @@ const printLog = (log: GroupLog | undefined): string =>
     ? "absent"
     : `${log.truncated.index}/${log.truncated.term}…${log.lastIndex}/${log.lastTerm} ${printValue(log.state)}`
 
-/** The same for two raft logs. */
+/** Like `makeMirrorEngine`, for two raft logs. */
 export const makeMirrorRaftLog = (a: RaftLogService, b: RaftLogService): RaftLogService => ({
   kind: kindOf(a, b),
   append: (groups) => bothEffects("append", a.append(groups), b.append(groups)),
