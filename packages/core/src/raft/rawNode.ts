@@ -86,7 +86,7 @@ export class RawNode {
     return this.state instanceof Rested
   }
 
-  /** The full state, for changes. A resting node resumes. */
+  /** The full state, for callers that change it. Resumes a resting node. */
   private get raft(): Raft {
     const { state } = this
     if (state instanceof Raft) return state
@@ -95,7 +95,7 @@ export class RawNode {
     return raft
   }
 
-  /** The full state, for reading. A resting node keeps resting. */
+  /** The full state, for reading. A resting node does not resume. */
   private get view(): Raft {
     const { state } = this
     return state instanceof Raft ? state : this.resumed(state)
@@ -267,8 +267,8 @@ export class RawNode {
   }
 
   /**
-   * True if the next Ready has entries to write, and may be taken a little later, to share its sync with other groups: it has
-   * no change of term, role or members, no snapshot, and nothing that a caller of this peer waits for.
+   * True if the next Ready has entries to write and can be delayed briefly, to share its sync with other groups. Such a
+   * Ready has no change of term, role or members, no snapshot, and nothing that a caller of this peer waits for.
    */
   get isOnlyAppending(): boolean {
     const { state: raft } = this
@@ -292,7 +292,10 @@ export class RawNode {
     return state instanceof Raft && state.log.hasUnstable
   }
 
-  /** For a leader that `isOnlyAppending`: takes the `messages` of the next Ready, so that its followers need not wait for it. */
+  /**
+   * For a leader that `isOnlyAppending`: takes the `messages` of the next Ready, so that they can be sent to the
+   * followers while the Ready is delayed.
+   */
   takeAppends(): ReadonlyArray<Message> {
     const { raft } = this
     if (raft.role.kind !== "leader" || !this.isOnlyAppending) fail("takeAppends() of a peer that has more to do")

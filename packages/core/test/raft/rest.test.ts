@@ -47,7 +47,7 @@ describe("a resting group", () => {
     expect(c.node(1).leaseBasis()).toBe(200)
   })
 
-  test("keeps its promise to ignore vote requests, and elects a leader after it", () => {
+  test("keeps its promise to ignore vote requests, and elects a leader once the promise expires", () => {
     const c = quietCluster()
     restAll(c)
     c.isolate(1)

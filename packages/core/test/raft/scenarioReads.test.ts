@@ -235,7 +235,7 @@ describe("lease", () => {
     expect(p.node.leaseBasis()).toBe(500)
   })
 
-  test("an answer to a round before TimeoutNow does not end the block", () => {
+  test("stays blocked if the target answers a round that was sent before TimeoutNow", () => {
     const p = leased()
     p.node.setNow(200)
     p.node.tick()
@@ -260,7 +260,7 @@ describe("lease", () => {
     expect([reads.round, reads.instantOf(70), reads.instantOf(200)]).toEqual([200, 700, 5000])
   })
 
-  test("there is none while a transfer waits for a slow target", () => {
+  test("does not exist while a transfer waits for a slow target", () => {
     const p = leased()
     round(p, 200, 201, [2])
     // 3 has acknowledged nothing, so the leader does not send TimeoutNow yet.

@@ -54,6 +54,6 @@ for (const [error, member, value] of table) {
   })
 }
 
-test("clients find the deadline by its text", () => {
+test("DeadlineExceeded has the message by which clients recognise it", () => {
   expect(toErrorpb({ _tag: "DeadlineExceeded" }).message).toBe("Deadline is exceeded")
 })

@@ -122,7 +122,7 @@ describe("data entries", () => {
     )
   })
 
-  test("any bytes give a command or a CommandError", () => {
+  test("arbitrary bytes decode to a command or throw CommandError", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
         try {
@@ -178,7 +178,7 @@ describe("conf change entries", () => {
   const change = (changeType: number, id: number) => ({ changeType, peer: metapb.Peer.create({ id, storeId: id }) })
   const { AddNode, RemoveNode, AddLearnerNode } = eraftpb.ConfChangeType
 
-  test("one change is direct, several are an explicit joint change, none leaves it", () => {
+  test("one change is direct, several enter an explicit joint configuration, and an empty list leaves it", () => {
     const context = bytes("command")
     expect(confChangeOf([change(AddLearnerNode, 4)], context)).toEqual({
       transition: "auto",

@@ -30,7 +30,7 @@ test.each([
   expect(update(new Pace(defaultStoreConfig), report, delays).fasterMajority(voters, 1, 1)).toHaveLength(count)
 })
 
-test("a slow network must last for two probes", () => {
+test("a store counts as behind only after its network has been slow for two probes", () => {
   const pace = new Pace(defaultStoreConfig)
   const isBehindAt = (nowMs) => update(pace, { roundTrips: [200, 200] }, [1, 1], nowMs).isBehind
   expect([0, 500, 600].map(isBehindAt)).toEqual([false, false, true])

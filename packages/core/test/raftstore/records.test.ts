@@ -95,7 +95,7 @@ test("records come back from the engine as they were put, and region states in o
   ))
 
 describe("decoding is total", () => {
-  test("any bytes give a state or a RecordError that names the key", () => {
+  test("arbitrary bytes decode to a state or throw a RecordError that names the key", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (input) => {
         for (const decode of [decodeRegionState, decodeApplyState]) {

@@ -15,7 +15,7 @@ export const encodeSafePoints = (points: ReadonlyArray<SafePoint>): Uint8Array =
   return new Uint8Array(view.buffer)
 }
 
-/** Bytes of another length have no safe points. */
+/** Returns no safe points if the length is not a multiple of `pointBytes`. */
 export const decodeSafePoints = (bytes: Uint8Array): ReadonlyArray<SafePoint> => {
   if (bytes.length % pointBytes !== 0) return []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

@@ -37,7 +37,7 @@ export const handOverIfSlow = (store: StoreState): void => {
     pace.onHandOver(nowMs)
     const hasJustAnswered = heardMs(target) >= nowMs - config.heartbeatTicks * config.raftTickMs
     transferLeader(store, peer, target, () => {}, others)
-    // On this store, another round trip to see whether the target is alive would be slow too.
+    // Skip the round trip that checks whether the target is alive, because it would be slow on this store.
     if (hasJustAnswered) startTransferIfReady(store, peer, target.id)
     if (++transfers === transfersPerTick) return
   }

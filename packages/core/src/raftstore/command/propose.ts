@@ -60,7 +60,7 @@ const checkSizes = (
   if (writes >= config.proposalsMaxPerRegion) {
     return { _tag: "ServerIsBusy", reason: `region ${peer.regionId}: ${writes} writes wait for their commit` }
   }
-  // A lock that could not be removed would block reads.
+  // Writes that remove a lock are still accepted, because a remaining lock would block reads.
   if (store.writeRefusal !== undefined && !commands.some((one) => one.type === "delete" && one.cf === "lock")) {
     return { _tag: "Refused", message: store.writeRefusal }
   }
@@ -87,7 +87,7 @@ export const proposePending = (store: StoreState, peer: Peer): void => {
     proposeWrites(store, peer, from === 0 && to === writes.length ? writes : writes.slice(from, to))
     from = to
   }
-  // Last: if a failed assertion in Raft stops the store, it answers the writes that are still in this list.
+  // Clear the list last: if a failed assertion in Raft stops the store, the store answers the writes in this list.
   peer.pendingWrites = undefined
 }
 

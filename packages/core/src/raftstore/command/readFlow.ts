@@ -36,7 +36,7 @@ const checkRoom = ({ reads, regionId }: Peer): RegionError | undefined =>
 export const askReadIndex = (store: StoreState, peer: Peer): void => {
   const { reads, raft } = peer
   if (reads.waiting.length === 0) return
-  // The writes that arrived before are proposed by now.
+  // The writes that arrived before these reads have been proposed by now.
   const atLeast = reads.isAfterWrites ? raft.lastIndex : 0
   if (peer.hasLease(store.nowMs, store.config.leaseMs)) {
     reads.onLeaseIndex(Math.max(raft.commit, atLeast))

@@ -116,8 +116,8 @@ const refusalOf = (store: StoreState, peer: Peer | undefined, request: KeepAlone
 }
 
 /**
- * The last index, or the one before the first entry that would remove this peer or cannot be read: applying it would
- * delete the data, or halt the peer.
+ * The log's last index, or the index before the first entry that removes this peer or cannot be read. Applying a
+ * removal would delete the data, and an unreadable entry would halt the peer.
  */
 const committableIndex = ({ appliedIndex, id, storage }: Peer): number =>
   lastBefore(storage, appliedIndex, (command) => removes(command, id))
@@ -177,7 +177,7 @@ const removes = (command: Command, peerId: PeerId): boolean =>
     ({ changeType, peer }) => changeType === eraftpb.ConfChangeType.RemoveNode && peer?.id === peerId
   )
 
-/** `entries` replace those of the log from the first one's index on. */
+/** `entries` overwrite the log, starting at the index of the first of them. */
 const saveHardState = (store: StoreState, peer: Peer, state: HardState, entries: ReadonlyArray<Entry> = []) =>
   store.services.raftLog.append([{ groupId: peer.regionId, entries, state: encodeHardState(state) }])
 
@@ -199,7 +199,7 @@ const restartPeer = (store: StoreState, old: Peer, region: metapb.Region): Peer 
 const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: metapb.Region) {
   const meta = findPeer(region, store.storeId)
   if (meta === undefined || region.peers.length !== 1) return refused("a new region has one peer, on this store")
-  // Such a range can pass the check for overlaps below, and then breaks the order of the store's regions.
+  // An empty or reversed range can pass the check for overlaps below, and would break the order of the store's regions.
   if (region.endKey.length > 0 && compareBytes(region.startKey, region.endKey) >= 0) {
     return refused("a new region must start before its end")
   }

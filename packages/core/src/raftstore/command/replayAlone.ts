@@ -36,7 +36,7 @@ export interface Replay {
   readonly writes: ReadonlyArray<WriteCommand>
   /** The key ranges of the regions for which writes may be missing. */
   readonly incomplete: ReadonlyArray<KeyRange>
-  /** The records show other replicas, or lack a part of the keys. */
+  /** True if the records list other replicas, or if their regions do not cover all keys. */
   readonly needsOtherStores: boolean
 }
 
@@ -100,7 +100,7 @@ export const replayAlone = (
       else if (raisesVersion.has(command.admin.type)) versionMin = version + 1
     }
   }
-  // A key that moves to another region gets a higher version there.
+  // Sorting by version keeps each key's writes in order: a key only moves to a region with a higher version.
   const writes = accepted.sort((a, b) => a.version - b.version).flatMap(({ commands }) => commands)
   const regions = [...groups.values()].flatMap(({ state }) => (state?.kind === "Normal" ? state.region : []))
   return { writes, incomplete, needsOtherStores: !isAlone(regions) }

@@ -281,7 +281,8 @@ export const applySplit = (
     if (skip === undefined) {
       putRegionState(pass.batch, { kind: "Normal", region: child, removedPeerId: 0 })
       putApplyState(pass.batch, child.id, initialApplyState)
-      // In the same batch, or the child would count as intact after a crash. `publishSplit` halts it.
+      // Write the child's damage record in the same batch, or the child would count as intact after a crash.
+      // `publishSplit` halts the child.
       const { damaged: message, haltKind: kind } = apply.peer
       if (message !== undefined) putDamage(pass.batch, child.id, formatDamage({ kind, message }))
     } else {
@@ -374,7 +375,7 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
   store.regions.split(parent, outcome.parent, children)
   for (const [child, why] of damage) markDamaged(store, child, why)
   if (parent.damaged !== undefined) {
-    // A damaged parent has applied the split because it was needed as a voter. Each child may have its wrong rows.
+    // A damaged parent has applied the split because it was needed as a voter. Any child may inherit the wrong rows.
     const error = new EngineError({ reason: "corrupt", message: parent.damaged })
     for (const child of children) execute(store, child, parent.haltKind, error)
   }

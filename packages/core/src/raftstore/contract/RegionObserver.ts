@@ -29,7 +29,10 @@ export type RegionChange =
   /** The peer was destroyed. It may never have had a range. */
   | { readonly type: "removed"; readonly regionId: RegionId }
 
-/** Versions that only reads below `ts` can see may be deleted: in one keyspace, or with `KEYSPACE_ID_NONE` in all others. */
+/**
+ * Versions may be deleted if they are visible only to reads below `ts`. A safe point applies to one keyspace, or with
+ * `KEYSPACE_ID_NONE` to all other keyspaces.
+ */
 export interface SafePoint {
   readonly keyspaceId: number
   readonly ts: bigint
@@ -52,9 +55,15 @@ export interface RegionObserver {
    * the safe points that are already known.
    */
   readonly onSafePoints?: (points: ReadonlyArray<SafePoint>) => void
-  /** The store sends a snapshot of this region. The result covers its range deletions, which leave no trace in the data. */
+  /**
+   * Called when the store sends a snapshot of this region. The result covers the region's range deletions, which leave
+   * no trace in the data.
+   */
   readonly deletedRangeIn?: (region: metapb.Region) => raft_serverpb.DeletedRange | undefined
-  /** A snapshot has brought the result of its sender's `deletedRangeIn`. `batch` is durable before the snapshot is applied. */
+  /**
+   * Called on the receiver of a snapshot, with the result of the sender's `deletedRangeIn`. `batch` is durable before
+   * the snapshot is applied.
+   */
   readonly onDeletedRange?: (range: raft_serverpb.DeletedRange, batch: WriteBatch) => void
 }
 

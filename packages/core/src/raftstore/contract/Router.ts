@@ -262,8 +262,8 @@ export interface RouterService {
   /** Unsafe: for a region that has permanently lost its quorum. See Recovery.ts. */
   recover(request: RecoveryRequest): Effect.Effect<RecoveryAnswer>
   /**
-   * A client's request has read this many keys of the region; its next heartbeat reports them. `at` has the keys at
-   * which it read, in stored form.
+   * Counts the keys that a client's request has read, for the region's next heartbeat. `at` lists the keys at which the
+   * request read, in stored form.
    */
   onKeysRead(regionId: RegionId, keys: number, at?: ReadonlyArray<Uint8Array>): void
   /**

@@ -59,9 +59,15 @@ export interface SchedulerClientService {
   readonly allocId: Effect.Effect<number, SchedulerError>
   /** A timestamp above all that the scheduler gave before, as `physical << 18 | logical`. */
   readonly timestamp: Effect.Effect<bigint, SchedulerError>
-  /** A timestamp for which the scheduler writes nothing. It is above all earlier ones, but can be behind the time. */
+  /**
+   * A timestamp that the scheduler can issue without a write. It is above all earlier timestamps, but can lag behind
+   * the clock.
+   */
   readonly savedTimestamp?: () => bigint | undefined
-  /** Versions of transactional keys that only reads below it can see may be deleted. 0n: none. */
+  /**
+   * Versions of transactional keys may be deleted if they are visible only to reads below this timestamp. 0n if there
+   * is no safe point.
+   */
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
   /** Returns no orders if the scheduler is a PD or an older release: then `gcSafePoint` applies. */
   readonly reportResolved?: (

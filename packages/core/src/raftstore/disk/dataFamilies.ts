@@ -4,7 +4,10 @@ import type { EngineService } from "@reefkv/engine"
 import { commonFamilies, type DataFamily, dualFamilies } from "../contract/DataFamily.ts"
 import { readStoreIdent } from "./records.ts"
 
-/** An ident never changes, so it is read once. Later damage to it then cannot fail the work on a region. */
+/**
+ * A store's ident never changes, so it is read only once. If the ident is damaged later, work on regions does not fail
+ * because of it.
+ */
 const dualEngines = new WeakMap<EngineService, boolean>()
 
 /** Throws RecordError and EngineError, but not after it has found the ident once. */

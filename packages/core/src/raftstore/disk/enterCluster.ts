@@ -15,7 +15,7 @@ import { register } from "./register.ts"
 import { readOwnRegions, startAlone, untilSilent } from "./startAlone.ts"
 
 interface EnterOptions {
-  /** Without its id. */
+  /** The store's id is not set yet. */
   readonly store: metapb.Store
   readonly apiVersion: ApiVersion
   /** If undefined, the store waits for its scheduler forever. */

@@ -9,7 +9,7 @@ import { Effect } from "effect"
 import { readEngine } from "./readEngine.ts"
 import { deleteDamage, readAllRegionStates, readDamage } from "./records.ts"
 
-/** The damage records of those releases have nothing but this text. */
+/** The damage records of those releases can be recognised only by this text. */
 export const isHaltedByLeaderHash = (record: string | undefined): boolean =>
   record !== undefined &&
   /^at index \d+ the data of this replica has hash [\da-f]+, that of the leader [\da-f]+$/i.test(record)

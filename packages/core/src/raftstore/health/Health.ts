@@ -14,7 +14,9 @@ const keepAlivesPerTimeout = 3
 export const ticksPerRound = (config: StoreConfig): number =>
   Math.max(1, Math.floor(config.electionTicks / keepAlivesPerTimeout))
 
-/** A store that has no region in common with this one is answered for this many rounds after its last probe. */
+/**
+ * If a store shares no region with this one, this store keeps answering it for this many rounds after its last probe.
+ */
 const answeredRounds = 10
 const answeredStoresMax = 256
 /**
@@ -75,7 +77,7 @@ export class Health {
   recentRoundTripMs(storeId: StoreId): number {
     return this.links.get(storeId)?.recentRoundTripMs ?? 0
   }
-  /** How long each of the last appends waited for the disk, at least. It rises seconds before `syncMs` of the report. */
+  /** The shortest disk wait among the last appends. It rises seconds earlier than the report's `syncMs`. */
   get recentAppendMs(): number {
     return this.appends.largest(recentAppends)
   }
@@ -91,7 +93,7 @@ export class Health {
     this.timerMs = nowMs
     const { bytes, endsMs, sumMs, sumOfSquares, writes } = this.period
     if (nowMs < endsMs) return
-    // The mean hides a stall among many quick writes, so the mean that weights each write by its length counts too.
+    // The plain mean hides a stall among many quick writes. So also use a mean that weights each write by its duration.
     if (writes > 0) this.syncs.add(sumMs === 0 ? 0 : Math.max(sumMs / writes, (stallShare * sumOfSquares) / sumMs))
     this.lastPeriodBytes = bytes
     this.period = { endsMs: nowMs + periodMs, sumMs: 0, sumOfSquares: 0, writes: 0, bytes: 0 }

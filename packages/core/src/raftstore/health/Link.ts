@@ -92,7 +92,7 @@ export class Link {
     this.roundTrips.add(arrivedMs - probe.echoSentMs - probe.echoHeldMs - bulkMs)
   }
 
-  /** It rises sooner than the round trip of the report, and is less certain. */
+  /** Rises sooner than the round-trip time in `report`, but is less reliable. */
   get recentRoundTripMs(): number {
     return this.roundTrips.largest(recentRank, recentRoundTrips)
   }

@@ -21,8 +21,8 @@ const factor = 4
 /** After a fault of the whole network, the measurements of all stores return to normal within this many probes. */
 const linkConfirmProbes = 2
 /**
- * The delay may have been caused by the work of leading. It then ends with the leader transfers, and would return with
- * the leaders.
+ * How long a store does not ask for leaders after it has transferred its own. The work of leading may have caused its
+ * delay, which would then end with the transfers and return with the leaders.
  */
 const restMs = 30_000
 

@@ -19,7 +19,10 @@ export class Samples {
   get sum(): number {
     return this.values.reduce((sum, value) => sum + value, 0)
   }
-  /** The `rank`-th largest value, from 1. It is 0 while there are fewer, so a few outliers never count. */
+  /**
+   * The `rank`-th largest value; rank 1 is the maximum. Returns 0 while there are fewer than `rank` values, so a few
+   * outliers never count.
+   */
   largest(rank: number, ofLast = this.size): number {
     return this.values.slice(-ofLast).sort((a, b) => b - a)[rank - 1] ?? 0
   }

@@ -233,7 +233,7 @@ const trimLogsAtStop = (store: StoreState): Effect.Effect<void> => {
       peer.damaged === undefined && peer.destroyOrder === undefined && !store.incoming.replacesData(peer.regionId)
   )
   const regions = sound.map(({ region }) => region)
-  // The next start truncates them.
+  // If this fails, the next start truncates the logs.
   return Effect.catch(trimLogs(store.services, store.config, regions), ({ message }) =>
     Effect.logWarning(`the Raft logs were not truncated: ${message}`)
   )
@@ -262,14 +262,14 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   const checkRecords = yield* Effect.cached(checkAtStart(store, undefined))
   for (const region of whole) {
     if (store.services.run.hasForgotten(findPeer(region, store.storeId)?.id ?? Number.POSITIVE_INFINITY)) {
-      // Without a damage record: the scheduler decides this at each start.
+      // No damage record is written, because the scheduler decides at each start whether this peer is halted.
       addHalted(store, { region, message: "the data directory is an older copy, which may lack votes and entries" })
       continue
     }
     const record = yield* readEngine(() => recordedHalt(store, region))
     if (record?.kind === "halt unless needed") haltedForRows.set(region.id, record.message)
     else if (record !== undefined) {
-      // The check precedes the peer, so that a resumed peer starts exactly as it would after a crash.
+      // Run the check before creating the peer, so that a resumed peer starts exactly as it would after a crash.
       const mayResume = record.kind === "halt until readable" && (yield* checkRecords) !== undefined
       const errors = mayResume ? yield* checkAtStart(store, region) : undefined
       if (errors === undefined) {
@@ -333,8 +333,9 @@ const recordedHalt = ({ engine, storeId }: StoreState, region: metapb.Region): D
 }
 
 /**
- * A string is the reason why the region's peer must not run: its apply state or log is corrupt, or its log has lost a
- * write that another voter may rely on. Otherwise returns the reset that the log needs before the peer may run, if any.
+ * Returns a string with the reason if the region's peer must not run: its apply state or log is corrupt, or its log has
+ * lost a write that another voter may rely on. Otherwise returns the reset that the log needs before the peer may run,
+ * if any.
  */
 const damageOrReset = (store: StoreState, region: metapb.Region): string | GroupAppend | undefined => {
   const regionId = region.id
@@ -362,8 +363,8 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
 }
 
 /**
- * True for a damage record whose cause every later read finds again, so that an only voter may run in spite of it.
- * Releases up to 0.5 wrote such records for only voters too. They have nothing but the text.
+ * True if every later read detects the recorded damage again, so that an only voter may run despite the record.
+ * Releases up to 0.5 wrote such records for only voters too. The records can be recognised only by their text.
  */
 const isFoundByReads = (record: string): boolean =>
   /^(the value (of|that) |entry \d+ of group \d+ is corrupt)/.test(record)
@@ -444,7 +445,8 @@ const finishInterrupted = Effect.fnUntraced(function* (
   const kept = new Set<number>()
   for (const { kind, mergedInto, region } of states) {
     if (kind === "Tombstone") {
-      // The lost write may be the vote of a newer peer. Keep the log, so that this peer is halted. A merged region gets no peer.
+      // If the log has lost a write, that write may be the vote of a newer peer. Keep the log, so that the newer peer
+      // is halted. A merged region is exempt, because it never gets another peer.
       if (mergedInto === undefined && logMismatchOf(raftLog, region.id) !== undefined) continue
       if (yield* readEngine(() => isLeftOver(raftLog, region.id))) removed.push(region.id)
     } else if (kind === "Normal") {

@@ -21,7 +21,10 @@ const mayWait = (peer: Peer): boolean =>
   peer.damaged === undefined &&
   !peer.destroyed
 
-/** Returns the peers of this pass: `touched` without those that wait, or together with all that have waited. */
+/**
+ * Returns the peers to handle in this pass. While entries are gathered, these are the `touched` peers that do not wait.
+ * Otherwise they are all `touched` peers and all peers that have waited.
+ */
 export const gatherEntries = (store: StoreState, touched: ReadonlyArray<Peer>): ReadonlyArray<Peer> => {
   const { gathering, waitingPeers } = store
   // If one peer needs the sync, all share it.

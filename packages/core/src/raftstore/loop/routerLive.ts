@@ -153,7 +153,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       const run = () => {
         if (!containReadDamage(store, error, regionId)) throw error
       }
-      // Not through the mailbox: a program may end as soon as its read has failed.
+      // Bypass the mailbox, because a program may exit as soon as its read has failed.
       if (isOnlyCopy(store, peer))
         return void contain(store, peer, error.isUnreadable === true ? "failed read" : "corrupt value", error)
       if (error.isUnreadable === true)
@@ -201,7 +201,7 @@ export const makeRouter = (store: StoreState): RouterService => {
 const onMismatch = (store: StoreState, error: EngineError): void => {
   if (store.phase !== "running") return
   const listed = store.engine.digests?.mismatches()
-  // Not through the mailbox: a program may end as soon as its backup has failed.
+  // Bypass the mailbox, because a program may exit as soon as its backup has failed.
   for (const one of (listed ?? [error]).filter(isProvenDamage)) {
     for (const peer of ownersOf(store, one))
       if (isOnlyCopy(store, peer)) contain(store, peer, "lost write in rows", one)

@@ -98,7 +98,7 @@ export const runLoop = Effect.fnUntraced(function* (store: StoreState): Effect.f
 const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   store.counters.passes++
   store.nowMs = store.readClockMs()
-  // The traced writes of the last pass that were rejected.
+  // Discard the traces of writes that the last pass rejected.
   if (store.traced.length > 0 && store.waitingPeers.size === 0) store.traced = []
   const taken = store.gathering.select(store.mailbox.takeAll(), store.nowMs, store.stopping !== undefined)
   store.taken = taken
@@ -181,7 +181,8 @@ const endPass = (
     // `collect` never takes the Ready of a halted peer. If it were touched again, the loop would never wait.
     if (peer.destroyed || peer.isHalted || peer.destroyOrder?.isByTarget) continue
     answerReads(store, peer)
-    // Do not touch the peer for entries that it cannot read or apply, or the loop would never wait. The next tick does.
+    // Do not touch the peer for entries that it cannot read or apply, or the loop would never wait. The next tick
+    // touches the peer instead.
     if (peer.storage.failedRead !== undefined) noticeLogDamage(store, peer)
     else if (peer.raft.hasReady()) store.touch(peer)
     if (mayApply(store, peer)) store.touch(peer)

@@ -1,4 +1,4 @@
-/** Follows the peers that catch up by a snapshot (state/CatchUp.ts), and describes them for the region's heartbeat. */
+/** Tracks the peers that catch up from a snapshot (state/CatchUp.ts), and describes them for the region's heartbeat. */
 import { findPeerById, type metapb, pdpb } from "@reefkv/wire"
 import type { CatchUp } from "../state/CatchUp.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -30,7 +30,7 @@ export const watchCatchUps = (store: StoreState): void => {
 const catchUpsOf = (store: StoreState, peer: Peer): ReadonlyArray<CatchUp> =>
   store.outgoing.catchUpsOf(peer.regionId).filter(({ term }) => term === peer.raft.term)
 
-/** The indexes after which peers need the log, because they have received their snapshots and are still behind. */
+/** For each peer that has received its snapshot and is still behind, the index after which it needs the log. */
 export const replayIndexes = (store: StoreState, peer: Peer): Array<number> =>
   catchUpsOf(store, peer).flatMap(({ neededIndex, phase }) => (phase === "replaying" ? (neededIndex ?? []) : []))
 

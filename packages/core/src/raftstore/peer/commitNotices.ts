@@ -16,7 +16,7 @@ import { Effect } from "effect"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 
-/** A store is busy if its leaders commit this often within `commitDelayMs`, or has this many open writes. */
+/** A store is busy if its leaders commit this many times within `commitDelayMs`, or if it has this many open writes. */
 const busyWrites = 4
 
 const delaysCommits = (store: StoreState, peer: Peer): boolean =>

@@ -34,7 +34,7 @@ export const heartbeatAll = (store: StoreState): void => {
   for (const peer of store.peers.values()) heartbeatNow(store, peer)
 }
 
-/** Unlike `heartbeatNow`, also for the child of a split, which is campaigning and has no leader yet. */
+/** Unlike `heartbeatNow`, this also works for the child of a split, which is campaigning and has no leader yet. */
 export const sendRegionHeartbeat = (store: StoreState, peer: Peer): void => {
   peer.report.nextMs = store.nowMs + store.config.regionHeartbeatIntervalMs
   const interval = intervalSince(store, peer.report.sentAtSeconds || store.startedAtSeconds)
@@ -57,7 +57,7 @@ const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInter
   const { sampler } = peer.report
   const loadSplitKey = sampler?.version === epochOf(region).version ? sampler.splitKey : undefined
   const pendingPeers = pendingPeersOf(peer)
-  // Most peers keep the empty list that they share.
+  // Skip the assignment if both lists are empty, so that most peers keep sharing one empty list.
   if (pendingPeers.length + peer.report.pendingPeerIds.length > 0)
     peer.report.pendingPeerIds = pendingPeers.map((pending) => pending.id)
   return pdpb.RegionHeartbeatRequest.create({

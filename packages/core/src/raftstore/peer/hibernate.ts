@@ -60,8 +60,8 @@ const endSleep = (store: StoreState, peer: Peer): void => {
 }
 
 /**
- * The election timer counts from the last message of the leader's store. Otherwise idle regions would elect seconds
- * after busy ones.
+ * The election timer counts from the last message of the leader's store. Otherwise idle regions would elect their
+ * leaders seconds later than busy regions.
  */
 const countSilence = ({ config, neighbours, nowMs }: StoreState, { leader, raft }: Peer): void => {
   const heardMs = (leader && neighbours.lastHeardMs(leader.storeId)) ?? nowMs
@@ -204,7 +204,10 @@ export const wakeOthers = (store: StoreState, peer: Peer): void => {
 
 // ---- keep-alive messages between stores
 
-/** These messages announce that a store reports hashes. A consistency check waits for that, however long the election timeout is. */
+/**
+ * Keep-alive messages announce that a store reports hashes, and a consistency check waits for that announcement. So
+ * during a check they are sent at least this often, however long the election timeout is.
+ */
 const checkingTicksMax = 10
 
 /** Called at each tick of the store. Also wakes the peers that depend on a store which has become silent. */
@@ -216,7 +219,7 @@ export const exchangeKeepAlives = (store: StoreState): void => {
   for (const region of store.regions.all()) for (const peer of region.peers) shared.add(peer.storeId)
   shared.delete(store.storeId)
   neighbours.onRegions(shared, nowMs)
-  // Also without hibernation, because the messages carry the probes.
+  // Keep-alive messages are sent even if hibernation is disabled, because they carry the probes.
   for (const [storeId, probe] of store.health.nextProbes(shared, runIdOf(store), store.readDurationsMs())) {
     store.send(
       storeId,

@@ -14,7 +14,7 @@ export const onLeadership = (store: StoreState, peer: Peer): void => {
   if (ledTerm !== peer.seen.ledTerm) {
     const lostTerm = peer.seen.ledTerm
     peer.seen.ledTerm = ledTerm
-    // Also if this peer leads again in a later term: the requests of the earlier term must not wait any longer.
+    // This applies even if the peer leads again in a later term: the requests of the earlier term must stop waiting.
     if (lostTerm !== 0) onLost(store, peer, lostTerm)
     // Observers must not read the rows of a damaged leader (voteWhileDamaged.ts).
     store.regions.onRole(regionId, ledTerm !== 0 && peer.damaged === undefined, raft.term)

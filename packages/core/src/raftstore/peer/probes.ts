@@ -6,10 +6,12 @@ import { hashNotices } from "./undecided.ts"
 
 const lagCheckMs = 1_000
 
-/** Never 0, which in a probe means that none has arrived. */
+/** Never 0, because a probe uses 0 to say that its sender has not received a probe yet. */
 export const runIdOf = (store: StoreState): number => store.services.incarnation + 1
 
-/** Called before the messages wait in the mailbox: that wait says nothing about the network. */
+/**
+ * Called before the messages enter the mailbox, because the time that they wait there says nothing about the network.
+ */
 export const noteProbes = (store: StoreState, messages: ReadonlyArray<raft_serverpb.RaftMessage>): void => {
   for (const { fromPeer, probe, toPeer } of messages) {
     if (probe === undefined || fromPeer === undefined || toPeer?.storeId !== store.storeId) continue

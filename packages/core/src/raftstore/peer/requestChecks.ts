@@ -71,7 +71,8 @@ export const checkRequest = (
   if (peer === undefined || peer.destroyed) return regionNotFound(header.regionId)
   if (!peer.isInitialized) return { _tag: "RegionNotInitialized", regionId: header.regionId }
   if (peer.damaged !== undefined) return regionNotFound(header.regionId)
-  // A snapshot of another region is replacing its data. The peer need not be frozen: it may have been removed before the merge.
+  // A snapshot of another region is replacing this peer's data. The peer is not necessarily frozen: it may have been
+  // removed before the merge.
   if (peer.destroyOrder?.isByTarget) return regionNotFound(header.regionId)
   if (needs.leader && !peer.isLeader) return peer.notLeader()
   if (asked !== undefined && asked.id !== 0 && asked.id !== peer.id) {

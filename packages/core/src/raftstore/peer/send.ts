@@ -15,7 +15,10 @@ const uninitializedEpoch: metapb.RegionEpoch = Object.freeze({ confVer: 0, versi
 export const epochOfPeer = (peer: Peer): metapb.RegionEpoch =>
   peer.isInitialized ? epochOf(peer.region) : uninitializedEpoch
 
-/** True if the message may create the receiving peer. It then contains the region's range, which must be free there. */
+/**
+ * True if the message may create the receiving peer. The message then contains the region's range, which must be free
+ * on the receiving store.
+ */
 const mayCreate = (message: Message): boolean =>
   message.type === MessageType.requestVote ||
   message.type === MessageType.requestPreVote ||
@@ -66,8 +69,9 @@ export const sendTombstone = (
 }
 
 /**
- * The tombstone message of a member. After a restart or a snapshot it does not know the position of its last conf change, and
- * sends that of its last applied entry, which is committed too, and not earlier.
+ * Sends a tombstone message from the member `peer`. After a restart or a snapshot, `peer` does not know the position of
+ * its last conf change. It then sends the position of its last applied entry, which is also committed and is not before
+ * the conf change.
  */
 export const sendTombstoneOf = (store: StoreState, peer: Peer, to: metapb.Peer): void => {
   const change = peer.lastConfChange ?? { index: peer.appliedIndex, term: peer.appliedTerm }

@@ -35,7 +35,7 @@ export const heartbeatStore = (store: StoreState): void => {
   store.reportedKeysRead = counters.keysRead
   store.reportedBytesRead = counters.bytesRead
   const roomBytes = checkDiskRoom(store, stats)
-  // Free space inside the files may already count as room.
+  // `roomBytes` may already include free space inside the files.
   const reusedBytes = (roomBytes ?? 0) - (stats.availableBytes ?? 0)
   const { isAlone, report } = store.services.run
   if (isAlone) return
@@ -81,7 +81,10 @@ export const heartbeatStore = (store: StoreState): void => {
  */
 const stuckHeartbeatsMsMax = 300_000
 
-/** Called by the timer at each tick that the loop has not taken. Without it, a hung disk would look like a dead process. */
+/**
+ * Called by the timer at each tick that the loop has not handled. Without these heartbeats, a hung disk would look like
+ * a dead process.
+ */
 export const heartbeatWhileStuck = (store: StoreState): void => {
   const { config, lastHeartbeat } = store
   const { diskWaitMs } = store.health
@@ -91,12 +94,12 @@ export const heartbeatWhileStuck = (store: StoreState): void => {
   const noTraffic = { bytesWritten: 0, keysWritten: 0, bytesRead: 0, keysRead: 0 }
   store.services.workers.storeHeartbeat.submit(
     { ...lastHeartbeat, ...noTraffic, isBusy: true, slowScore: slowScoreOf(health), health },
-    // The next heartbeat of the loop gets the same answer, and acts on it.
+    // Ignore the answer: the loop gets the same answer to its next heartbeat, and acts on it then.
     () => {}
   )
 }
 
-/** The end of `registerLate`. An error ends the store. */
+/** Handles the result of `registerLate`. An error stops the store. */
 export const onRegisteredLate = (store: StoreState, result: Result.Result<Registration, EngineError>): void => {
   if (Result.isFailure(result)) throw result.failure
   const { run } = store.services

@@ -26,7 +26,7 @@ export const endTrafficWindow = (store: StoreState, peer: Peer): void => {
   report.sampler.endWindow(keys)
   const isReportedOften = store.config.regionHeartbeatIntervalMs <= windowsPerHeartbeat * trafficWindowMs
   if (isReportedOften || report.sampler.windows % windowsPerHeartbeat === 0) return
-  // The regular heartbeat stays due, because the region is measured with it.
+  // Do not postpone the regular heartbeat, because it also triggers the measurement of the region's size.
   const { nextMs } = report
   heartbeatNow(store, peer)
   report.nextMs = nextMs

@@ -15,7 +15,7 @@ export const reportUndecided = (store: StoreState, peer: Peer, index: number, ha
   store.emit({ type: "ReplicasDiffer", storeId: store.storeId, regionId, index, hashes })
 }
 
-/** For the store's heartbeat. The status shows them, also with a scheduler of an older release. */
+/** The notices for the store's heartbeat. The status shows them even if the scheduler runs an older release. */
 export const hashNotices = (store: StoreState): Array<metapb.Notice> => {
   const undecided = [...store.checks.undecided].flatMap(([regionId, compared]) => {
     const region = store.peers.get(regionId)?.region

@@ -45,8 +45,8 @@ export class CatchUp {
   private firstFailureMs: number | undefined
   private pausedUntilMs = 0
   /**
-   * Set during the pause after the writes have outrun an attempt: the leader's last write, and how long after that
-   * write the pause ends early.
+   * Set during the pause after the writes have outrun an attempt. Describes the leader's last write: if no other write
+   * follows within `quietMs`, the pause ends early.
    */
   private lastWrite: { index: number; atMs: number; readonly quietMs: number } | undefined
   /** While `replaying`: the index that the peer is to reach next, and when it was chosen. */

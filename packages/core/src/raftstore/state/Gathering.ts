@@ -152,8 +152,8 @@ export class Gathering {
   }
 
   /**
-   * Makes the next round wait for less. It no longer waits for the missing leaders, and waits for fewer writes if
-   * writes were missing.
+   * After a timeout, the next round does not wait for the leaders that were missing. If writes were missing, it also
+   * waits for fewer writes.
    */
   private onTimeout(nowMs: number): void {
     this.hasTimedOut = true

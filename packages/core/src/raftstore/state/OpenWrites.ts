@@ -15,8 +15,8 @@ export class OpenWrites {
   }
 
   /**
-   * Returns `answer`, which must be called once for the write to end; undefined if the write would exceed the limit. A write alone
-   * may have any size. `diskBytesMax` is a further limit.
+   * Returns a wrapper of `answer`, which must be called once to release the write's bytes. Returns undefined if the
+   * write would exceed the store's limit or `diskBytesMax`. If no other write is open, a write may have any size.
    */
   begin(
     commands: ReadonlyArray<WriteCommand>,

@@ -141,7 +141,7 @@ export interface PeerOptions {
   /** The same object for all peers of a store. */
   readonly raftConfig: Config
   readonly size: RegionSize
-  /** See Raft's `Config.voteQuietTicks`: 0 for a new peer, undefined for one that may have voted before. */
+  /** See Raft's `PeerStart.voteQuietTicks`: 0 for a new peer, undefined for one that may have voted before. */
   readonly voteQuietTicks: number | undefined
   readonly nowMs: number
 }

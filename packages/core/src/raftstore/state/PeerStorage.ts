@@ -162,7 +162,8 @@ export class PeerStorage implements Storage {
     try {
       return this.raftLog.term(this.regionId, index) ?? "unavailable"
     } catch (error) {
-      // Raft would take "unavailable" for another term. So its step is aborted, and the error must name the peer.
+      // Do not return "unavailable", which Raft would treat as a different term. Throwing aborts Raft's step, so the
+      // error must name the peer's group.
       if (!isUnreadable(error)) throw error
       const { message, path, reason } = error
       throw new EngineError({ reason, message, path, groupId: this.regionId, isUnreadable: true, cause: error })

@@ -6,7 +6,7 @@ import type { Registration } from "../disk/register.ts"
  * one. So a copy of the directory has a lower mark if it lacks a vote or an entry from before the last heartbeat.
  */
 export class Run {
-  /** Its mark is durable. */
+  /** The mark in this report is durable. */
   report: metapb.StoreRun
   isWitnessed: boolean
   /** The store has started without its scheduler, and sends no heartbeats before it has registered: see disk/startAlone.ts. */

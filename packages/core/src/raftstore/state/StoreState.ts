@@ -86,7 +86,10 @@ export interface Recheck extends HandOvers {
   /** The number of checks that have failed in a row. */
   failures: number
   dueMs: number
-  /** A recovery without a quorum waits for the result. It refuses a halted replica, so this one keeps running. */
+  /**
+   * A recovery without a quorum waits for the result. A recovery refuses a halted replica, so this replica must keep
+   * running.
+   */
   isForRecovery?: true
 }
 
@@ -136,14 +139,19 @@ export class StoreState {
   readonly garbage: GarbageRanges = new GarbageRanges()
   /** True while less than the reserve is free: writes are rejected. */
   diskFull = false
-  /** The result of the last disk check. The next check is due when `counters` has written `lookAtBytes`. */
+  /**
+   * The result of the last disk check. The next check is due when the written bytes in `counters` exceed `lookAtBytes`.
+   */
   disk = {
     reserveBytes: 0,
     writeBytesMax: Number.POSITIVE_INFINITY,
     logBytesMax: Number.POSITIVE_INFINITY,
     lookAtBytes: Number.POSITIVE_INFINITY
   }
-  /** What `counters` had written and read at the last store heartbeat, and its time in Unix seconds. */
+  /**
+   * The write and read totals of `counters` at the last store heartbeat, and the time of that heartbeat in Unix
+   * seconds.
+   */
   reportedBytes = 0
   reportedKeys = 0
   reportedBytesRead = 0

@@ -60,9 +60,9 @@ export class ReadQueue {
   }
 
   /**
-   * The highest timestamp among the waiting reads; 0n if none has one. `TIMESTAMP_MAX` counts only if no read has
-   * another one. It means "the newest version", so with it the leader would not keep its commit timestamps above those
-   * of the other reads.
+   * The highest timestamp among the waiting reads; 0n if none has one. `TIMESTAMP_MAX`, which means "the newest
+   * version", is returned only if no read has another timestamp. Otherwise it would hide those timestamps, and the
+   * leader would not keep its commit timestamps above them.
    */
   get waitingTs(): bigint {
     let highest = 0n

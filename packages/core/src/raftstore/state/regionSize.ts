@@ -27,7 +27,10 @@ export class RegionSize {
   private grownKeys = 0
   /** Upper bound of the keys deleted since the last scan. */
   private deletedKeys = 0
-  /** When the next scan is due if the split that the last one requested has not been applied. See `expectSplit`. */
+  /**
+   * The time at which the region is scanned again, if the split that the last scan requested has not been applied by
+   * then. See `expectSplit`.
+   */
   private splitExpectedMs = Number.POSITIVE_INFINITY
   /** True if `bytes` and `keys` are based on a scan, or the region was empty. */
   private measured: boolean

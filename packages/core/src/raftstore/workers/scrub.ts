@@ -30,7 +30,7 @@ const logPageBytes = 256 * 1024
 /** The share of the thread's time that the scan of a large region takes. No client waits for it. */
 const timeShare = 0.02
 const pauseMsMin = 50
-/** A slice can take very long if the process stands still meanwhile. */
+/** A slice can take very long if the process is paused meanwhile. */
 const pauseMsMax = 1_000
 const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 

@@ -17,7 +17,10 @@ interface Files {
   readonly raftLog: RaftLogService
 }
 
-/** The store's loop must not run. Also finishes the truncations that any region has applied, but not yet done. */
+/**
+ * Call this only while the store's loop is not running. In any region, it also truncates a log whose compaction was
+ * applied but not carried out yet.
+ */
 export const trimLogs = Effect.fnUntraced(function* (
   files: Files,
   config: StoreConfig,
@@ -36,7 +39,10 @@ export const trimLogs = Effect.fnUntraced(function* (
   yield* compactLogs(files.engine, files.raftLog, tasks)
 })
 
-/** A failed read, or damage in one region, is left to the peer or the scrub that meets it next. */
+/**
+ * Ignores a failed read, and damage that is limited to one region. The peer or the scrub handles these when it next
+ * reads the data.
+ */
 const trimmedUnlessDamaged = (files: Files, config: StoreConfig, region: metapb.Region): ApplyState | undefined => {
   try {
     return trimmed(files, config, region)

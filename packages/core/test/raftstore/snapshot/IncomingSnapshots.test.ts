@@ -97,7 +97,7 @@ describe("incoming snapshots", () => {
     expect(incoming.open(headOf(first, 99))).toMatchObject({ regionId: 1 })
   })
 
-  test("a state out of order throws", () => {
+  test("an invalid state transition throws", () => {
     const incoming = make()
     expect(() => incoming.move(1, staged())).toThrow("is unknown, cannot become staged")
     incoming.open(headOf(first))

@@ -89,7 +89,7 @@ const receive = (
   return "_tag" in known ? Effect.fail(known) : receiveSnapshot(engine, head, known, chunks)
 }
 
-describe("a snapshot's way", () => {
+describe("transferring a snapshot", () => {
   test("index, term, membership and data of one moment arrive in the other engine", () =>
     runTest(
       Effect.gen(function* () {
@@ -254,7 +254,7 @@ describe("crashes", () => {
       })
     )
 
-  test("after any prefix of the writes the snapshot is not there, staged, applying and complete, or applied", async () => {
+  test("a crash after any write leaves the snapshot absent, staged, applying with all its chunks, or applied", async () => {
     const whole = await run(new MemoryDisk())
     const seen = new Set<string>()
     for (let keepWrites = 0; keepWrites <= whole.writes; keepWrites++) {
@@ -313,7 +313,7 @@ describe("clearRange", () => {
       { numRuns: 60 }
     ))
 
-  test("in slices, when there is more than one", () =>
+  test("deletes a large range in slices", () =>
     runTest(
       Effect.gen(function* () {
         const engine = makeMemoryEngine()

@@ -33,7 +33,7 @@ const withoutQuorum = (config: Partial<StoreConfig> = {}) =>
     }
   })
 
-test("a store that stops: what was proposed may still take effect, a read and later requests did nothing", () =>
+test("a stop answers proposals with UndeterminedResult, and a waiting read and later requests with ServerIsBusy", () =>
   runTest(
     Effect.gen(function* () {
       const { store, answers, write, read, compact } = yield* withoutQuorum()

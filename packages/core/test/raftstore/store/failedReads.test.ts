@@ -83,7 +83,7 @@ test("the first report does not wait for the checks of all other replicas", () =
     })
   ))
 
-test("a follower leaves follower reads and stale reads to other replicas until its check has passed", () =>
+test("after a failed read, a follower rejects follower reads and stale reads until its check has passed", () =>
   runTest(
     Effect.gen(function* () {
       let isBroken = false
@@ -157,7 +157,7 @@ test("a Raft message whose record cannot be read is dropped, and the store conti
     })
   ))
 
-test("a proven cause overwrites the record of an unreadable page, and a failed read never overwrites it back", () =>
+test("proven damage replaces the damage record of an unreadable page, but not the other way round", () =>
   runTest(
     Effect.gen(function* () {
       const { b } = yield* startThreeStores()

@@ -22,7 +22,7 @@ class Gate {
   }
 }
 
-test("a stop waits for a write that arrived before it rejects requests, also if the loop has not taken it yet", () =>
+test("a graceful stop waits for an accepted write, even if the write is still in the mailbox", () =>
   runTest(
     Effect.gen(function* () {
       const log = new Gate()
@@ -31,7 +31,7 @@ test("a stop waits for a write that arrived before it rejects requests, also if 
         raftLog: (real) => ({ ...real, append: (groups) => log.pass(real.append(groups)) }),
         engine: (real) => ({ ...real, write: (batch, options) => engine.pass(real.write(batch, options)) })
       })
-      // Once this write is answered, all entries from the start have been applied.
+      // Once this write is answered, the entries that were pending at startup have been applied.
       expect(yield* store.write("k")).toBe("Written")
       const region = store.region("k")
       const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }

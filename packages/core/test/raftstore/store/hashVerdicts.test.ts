@@ -92,7 +92,7 @@ test("a region with one replica is not checked periodically", () =>
     })
   ))
 
-test("the next periodic check waits until a slow hash is within the share of time", () =>
+test("a slow hash delays the next periodic check, so that hashing stays within its share of the time", () =>
   runTest(
     Effect.gen(function* () {
       const store = yield* startOneStore({ config: { consistencyCheckIntervalMs: 10 } })

@@ -31,7 +31,8 @@ for (const [name, isLater, waitMs] of [
 
 test("truncations that wait for the engine are not pending work until they are overdue", () =>
   Effect.gen(function* () {
-    // Consistency checks fill the log without any client, so a new truncation is due as soon as one is submitted.
+    // Consistency checks fill the log without any client, so the next truncation is due as soon as the previous one is
+    // submitted.
     const store = yield* startOneStore({
       config: { logGcIntervalMs: intervalMs, logGcThreshold: 2 },
       engine: (engine) => ({ ...engine, prefersLaterSync: () => true })

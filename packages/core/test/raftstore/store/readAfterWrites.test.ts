@@ -18,7 +18,7 @@ const read = (store: OneStore, isAfterWrites: boolean, seen: Array<string>): voi
   })
 }
 
-test("other reads with a valid lease are answered before a write that is under way", () =>
+test("a read with isAfterWrites waits for a pending write, but an ordinary lease read does not", () =>
   runTest(
     Effect.gen(function* () {
       const store = yield* startOneStore()
@@ -32,7 +32,7 @@ test("other reads with a valid lease are answered before a write that is under w
     })
   ))
 
-test("it also waits for writes that are held since a leader transfer", () =>
+test("a read with isAfterWrites waits for writes that were held during a leader transfer", () =>
   runTest(
     Effect.gen(function* () {
       const store = yield* startOneStore()

@@ -7,7 +7,7 @@ import { runTest } from "../support/run.ts"
 import { peerOn, startThreeStores } from "../support/threeStores.ts"
 import { bytes } from "../support/values.ts"
 
-test("a merge whose probe has timed out is refused once, and a later order succeeds", () =>
+test("a merge whose probe has timed out is refused once, and a later merge request succeeds", () =>
   runTest(
     Effect.gen(function* () {
       const { a, c, held, hold, release } = yield* startThreeStores()
@@ -84,7 +84,7 @@ test("a consistency check that finds a difference is incomplete if its verdict i
     })
   ))
 
-test("a snapshot brings the range deletions that its sender knows to the receiver's observers", () =>
+test("a snapshot passes its sender's range deletions to the receiver's observers", () =>
   runTest(
     Effect.gen(function* () {
       const { a, c, held, hold, release } = yield* startThreeStores()

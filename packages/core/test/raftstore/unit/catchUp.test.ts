@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { CatchUp } from "../../../src/raftstore/state/CatchUp.ts"
 
-test("a peer that replays the log needs only the entries after its match, and the same match again is no progress", () => {
+test("a replaying peer needs only the entries after its match index, and an unchanged index is not progress", () => {
   const catchUp = new CatchUp(1, 2, 5, { index: 10, startedMs: 0, sentBytes: 0, nowMs: () => 0 })
   expect(catchUp.neededIndex).toBe(10)
   catchUp.onMatch(20, 100, 50, 1_000)

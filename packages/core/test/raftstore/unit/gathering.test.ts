@@ -82,7 +82,7 @@ test("nothing waits if writes are large, if the store stops, or if its own load 
   expect(ended.select(...writes(1))).toHaveLength(1)
 })
 
-test("the limit of a round follows the time of a write, up to a bound", () => {
+test("a round's timeout scales with the write latency, up to a bound", () => {
   for (const [writeMs, limitMs] of [
     [2, 4],
     [500, roundMsMax]

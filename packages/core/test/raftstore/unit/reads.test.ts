@@ -139,12 +139,12 @@ describe("what a follower tells its leader about its reads", () => {
     expect(queueOf({}).waitingTs).toBe(0n)
   })
 
-  test("one timestamp that a program has passed in marks the whole request", () => {
+  test("one read with a caller-supplied timestamp sets isGiven for the whole request", () => {
     expect(queueOf({ readTs: 5n }, { readTs: 7n, isGiven: true }).hasGivenTs).toBe(true)
     expect(queueOf({ readTs: 5n }).hasGivenTs).toBe(false)
   })
 
-  test.each([false, true])("the context keeps its other fields if the mark is %p", (isGiven) => {
+  test.each([false, true])("the context keeps its other fields if isGiven is %p", (isGiven) => {
     const context = encodeReadContext(42, 1, 3, 7n, isGiven)
     expect([decodeReadContext(context, 42, 1), readTsOf(context), isGivenIn(context)]).toEqual([3, 7n, isGiven])
   })

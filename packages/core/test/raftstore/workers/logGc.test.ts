@@ -40,7 +40,7 @@ describe("how far to compact", () => {
     expect(choose({ ...slow, appliedIndex: 150 })).toBe(90)
     expect(choose({ ...slow, appliedIndex: 205 })).toBe(204)
   })
-  test("always inside what is kept and below what is applied", () => {
+  test("always at or above the first index, and below the applied index", () => {
     const index = fc.nat({ max: 400 })
     fc.assert(
       fc.property(

@@ -75,7 +75,7 @@ describe("raw keys", () => {
       })
     ))
 
-  test("one over the limit is cut at the first key past the split size", () =>
+  test("a region over the limit is cut at the first key past the split size", () =>
     runTest(
       Effect.gen(function* () {
         const result = yield* check(numbered(16, 95))
@@ -84,7 +84,7 @@ describe("raw keys", () => {
       })
     ))
 
-  test("a large one is cut into many pieces at once, at most batchSplitLimit, and measured to its end", () =>
+  test("a large region is cut into many pieces at once, at most batchSplitLimit, and measured to its end", () =>
     runTest(
       Effect.gen(function* () {
         const result = yield* check(numbered(500, 95))
@@ -268,7 +268,7 @@ for (const mode of ["raw", "txn"] as const) {
             expect(total - lastTotal).toBeLessThan(200)
           }
           if (result.bytes <= 300) expect(cuts).toEqual([])
-          // An oversized region stays whole only if every possible cut would divide a user key.
+          // An oversized region stays whole only if every cut beyond the split size would divide a user key.
           else if (cuts.length === 0) {
             let before = 0
             const first = entries.findIndex((entry, i) => {

@@ -64,8 +64,8 @@ const canAllAnswer = (store: StoreState, peer: Peer): boolean => {
 }
 
 /**
- * An entry resets the idle timer that leads to hibernation. So a check uses an entry only if a request has just reset
- * that timer anyway.
+ * An entry resets the idle timer that leads to hibernation. So a check proposes an entry only if a request has just
+ * reset that timer anyway.
  */
 const isIdle = ({ config }: StoreState, { hibernation }: Peer): boolean =>
   hibernation.asleep || hibernation.ask !== undefined || hibernation.idleTicks > config.heartbeatTicks

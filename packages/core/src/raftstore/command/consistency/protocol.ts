@@ -41,7 +41,9 @@ export const isMajorityContext = (context: Uint8Array): boolean => equalBytes(co
  */
 const announcedElectionTimeouts = 2
 
-/** True if the store has lately announced that it reports hashes of this store's method. */
+/**
+ * True if the given store has recently announced that it reports hashes, and uses the same hash method as this store.
+ */
 export const reportsHashes = ({ config, neighbours, nowMs, storeId: own }: StoreState, storeId: StoreId): boolean => {
   if (storeId === own) return true
   const run = neighbours.runOf(storeId)

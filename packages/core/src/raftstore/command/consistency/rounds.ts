@@ -17,7 +17,7 @@ import { isEpochUnchanged, ownsItsData, reportsHashes, sendRequest, verdictComma
 /** The share of a store's time that the periodic checks of all leaders together may use for hashing. */
 export const hashTimeShare = 0.02
 const periodicRoundMsMax = periodicHashMsMax + 5_000
-/** As long as `ctl consistency-check` waits. */
+/** Equal to the time for which `ctl consistency-check` waits. */
 const manualRoundMsMax = 120_000
 /** A store that has just started drops its first report, so a long election timeout must not delay the next request. */
 const repeatTicksMax = 10

@@ -18,7 +18,7 @@ export const onMergeMessage = (store: StoreState, message: raft_serverpb.RaftMes
     return
   }
   const subject = { target, index: extra.index }
-  // An abort must not depend on the local source: its damage may be the reason.
+  // An abort must not depend on the local replica of the source, whose damage may be the reason for the abort.
   if (extra.type === Type.MsgCommitMerge || extra.type === Type.MsgAbortMerge) {
     onDecisionWanted(store, regionId, subject, extra.type === Type.MsgCommitMerge)
     return

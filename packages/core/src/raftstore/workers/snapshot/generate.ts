@@ -43,7 +43,10 @@ export interface GeneratedSnapshot {
 
 export type GenerateLimits = Pick<StoreConfig, "snapshotChunkBytes" | "scanSliceEntries">
 
-/** `wasCleared`: true if rows of the region may have been deleted with their replica since the call. That hides a mismatch. */
+/**
+ * `wasCleared` returns true if the region's rows may have been deleted with their replica since the snapshot was
+ * started. Such a deletion hides a mismatch.
+ */
 export const generateSnapshot = Effect.fnUntraced(function* (
   engine: EngineService,
   regionId: RegionId,

@@ -46,7 +46,8 @@ export const snapshotSender = (config: StoreConfig, engine: EngineService, trans
       transfer.sentBytes += bytes
       timer.onProgress()
     }
-    // A transport reports a failure of the chunks as its own, but the store must learn of damage.
+    // The transport reports a failure to read the chunks as a transport error. Keep the original error, because the
+    // store must detect damage.
     let unreadable: SpoolError | undefined
     const chunks = spool.chunks.pipe(
       Stream.tap(() => Effect.sync(timer.onProgress)),
