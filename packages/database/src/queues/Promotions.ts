@@ -22,6 +22,13 @@ export interface TakeRows {
   readonly nowMs: number
 }
 
+interface Handled {
+  /** No due promotion is left for the next take. */
+  readonly isComplete: boolean
+  /** False if all were left to `Promoter`, so that what the take has read before is still true. */
+  readonly hasWritten: boolean
+}
+
 export class Promotions {
   private readonly heads: Heads
   private readonly promoter: Promoter
@@ -41,8 +48,8 @@ export class Promotions {
     return key
   }
 
-  /** Handles the promotions that are due, from `first` on. Returns false if some are left for the next take. */
-  async handle(take: TakeRows, first: QueueKey | undefined): Promise<boolean> {
+  /** Handles the promotions that are due, from `first` on. */
+  async handle(take: TakeRows, first: QueueKey | undefined): Promise<Handled> {
     const { afterCommit, due, nowMs } = take
     const { heads, promoter } = this
     const size = new PageSize(promotionsMax / 4)
@@ -85,7 +92,7 @@ export class Promotions {
       heads.promotionsFromMs = this.resumeAt === undefined ? leftMs : Math.min(leftMs, heads.promotionsFromMs)
       this.resumeAt = from
     })
-    return from === undefined
+    return { isComplete: from === undefined, hasWritten: count > 0 }
   }
 
   /** For due messages of groups that the take has passed in the plain lane. An older package moves them without a promotion. */

@@ -21,6 +21,7 @@ import { Alarm } from "../common/Alarm.ts"
 import type { Clock } from "../common/Clock.ts"
 import { lookAgainMs, type Notice, watch } from "../common/changes.ts"
 import type { Heads } from "./Heads.ts"
+import type { Taken } from "./JobLease.ts"
 import { isBefore, keyAfter } from "./keyOrder.ts"
 import type { Batch } from "./Taker.ts"
 
@@ -34,6 +35,8 @@ const blockedTakesMax = 8
 const blockedMsMax = 500
 /** With news of more lanes between two takes, the consumer reads all. */
 const lanesMax = 16_384
+/** With more puts during one take, the consumer takes again without checking them. */
+const uncheckedMax = 64
 
 const ranges = {
   lanes: { from: ["waiting"], to: ["waiting", lanesEnd] },
@@ -45,12 +48,23 @@ type Part = keyof typeof ranges
 
 export type TakeResult = Pick<Batch, "isBlocked" | "isPaused" | "nextMs" | "taken">
 
+interface Put {
+  readonly key: QueueKey
+  readonly revision: bigint | undefined
+}
+
+const isSeenAt = (timestamp: bigint, { revision }: Put): boolean => revision !== undefined && revision <= timestamp
+
+/** Whether a put has written the lease of this job, or its message before it was taken. */
+const isPutOf = ({ key, message }: Taken, put: Put): boolean =>
+  put.key[2] === key[2] && put.key[3] === key[3] && (put.key[1] === key[1] || isSeenAt(message.lease.taken, put))
+
 export class QueueWatch {
   private readonly store: ByteStore
   private readonly prefix: Uint8Array
   private readonly heads: Heads
   private readonly clock: Clock
-  private readonly alarm: Alarm
+  private alarm: Alarm
   /** Changes in the store do not ring it. */
   private readonly ownAlarm: Alarm
   private readonly watches = new Map<Part, { readonly ending: AbortController; neededAt: number }>()
@@ -62,6 +76,9 @@ export class QueueWatch {
   private readonly added = new Map<number, QueueKey>()
   private readonly freed = new Set<number | undefined>()
   private hasGap = false
+  /** The result of the last take. It is undefined during a take, and puts then wait in `unchecked`. */
+  private taken: ReadonlyArray<Taken> | undefined
+  private unchecked: Array<Put> = []
 
   constructor(store: ByteStore, queue: string, clock: Clock, heads: Heads) {
     this.store = store
@@ -72,7 +89,7 @@ export class QueueWatch {
     this.ownAlarm = new Alarm(clock)
   }
 
-  /** Ends the current wait, or else the next one. */
+  /** Ends the current wait, or the wait after the current take. */
   ring(): void {
     this.alarm.ring()
     this.ownAlarm.ring()
@@ -81,6 +98,8 @@ export class QueueWatch {
   /** Call it after each take. It ends after `nextMs`, after a change of the messages or the end of the pause, or without a reason. */
   async next({ isBlocked, isPaused, nextMs, taken }: TakeResult, takeMs: number): Promise<void> {
     this.takes += 1
+    this.taken = taken
+    if (nextMs > 0 && !isPaused && this.unchecked.some((put) => this.needsTake(put))) this.alarm.ring()
     if (nextMs > 0) this.need(isPaused ? "pause" : "times")
     if (this.heads.blocked.size > 0) this.need("slots")
     for (const [part, { ending, neededAt }] of this.watches) {
@@ -99,6 +118,10 @@ export class QueueWatch {
   /** Call it before each take. A take that has begun might not see a commit, and would move the head past it. */
   async updateHeads(): Promise<void> {
     const { added, freed, heads } = this
+    // This take sees whatever has happened so far, so none of it is a reason for a further take.
+    this.alarm = new Alarm(this.clock)
+    this.taken = undefined
+    this.unchecked = []
     if (!this.watches.has("lanes")) this.need("lanes", await this.store.snapshot().timestamp())
     for (const key of added.values()) heads.add(key)
     for (const lane of freed) heads.unblock(lane)
@@ -138,14 +161,24 @@ export class QueueWatch {
       this.hasGap ||= part === "lanes"
       return true
     }
-    const { hasMetHold, timestamp = 0n } = this.heads
+    const { hasMetHold } = this.heads
     if (notice.type !== (part === "slots" ? "delete" : "put")) return part === "times" && hasMetHold
     const key = unpackKey(notice.key, ["string", "number", "bigint", "number"], this.prefix.length) as QueueKey
     const lane = Math.min(key[1], lanesEnd)
     if (part === "slots") this.noteFreeSlot(groupOfSlot(key))
     else if (this.added.size >= lanesMax) this.hasGap = true
     else if (!isBefore(this.added.get(lane) ?? key, key)) this.added.set(lane, key)
+    return part === "slots" || this.needsTake({ key, revision: notice.revision })
+  }
+
+  /** During a take it returns false, and `next` asks again. */
+  private needsTake(put: Put): boolean {
+    const { timestamp = 0n } = this.heads
     // The last take has seen an earlier commit, unless that is behind a head.
-    return key[1] <= msOf(timestamp) + 1 || (notice.revision ?? timestamp) >= timestamp
+    if (put.key[1] > msOf(timestamp) + 1 && isSeenAt(timestamp, put)) return false
+    if (this.taken !== undefined) return !this.taken.some((one) => isPutOf(one, put))
+    if (this.unchecked.length === uncheckedMax) return true
+    this.unchecked.push(put)
+    return false
   }
 }

@@ -1,6 +1,27 @@
 /**
  * The transaction of one consumer that deletes the messages of finished jobs and takes the next ones. It also decides what becomes of a
  * message whose lease has ended.
+ *
+ * A take shares state with `Heads`, `Promoter` and `Promotions`, so the order of its steps matters. A consumer runs
+ * one take at a time, and consume.ts calls the first and the last step.
+ *
+ * Before the transaction, so that its snapshot has every commit that the heads know of:
+ *  1. `QueueWatch.updateHeads` adds the commits that the watch has reported, and forgets earlier wake-ups.
+ *  2. `awaitMoves` waits briefly, if the previous take has found an unmoved message of a higher priority.
+ *  3. `Promoter.settle` raises the limits of the lanes whose moves have committed.
+ *  4. The groups of finished jobs are unblocked. In a backlog, `EndedLeases` moves lost jobs to the front.
+ *
+ * In the transaction. It can fail or run again, so no head may pass a message yet:
+ *  5. `begin` reads the pause, the finished messages and the new locators. Then the heads look back.
+ *  6. The full scan continues, and the finished messages are deleted, which frees their slots for step 8.
+ *  7. `Promotions.handle` moves each due message into its lane, or reports it to `Promoter`, which limits that lane.
+ *     If any is left unread, the take chooses nothing, because it could overtake that message.
+ *  8. `Dequeue.choose` chooses messages, and `lease` writes their leases.
+ *
+ * After the commit:
+ *  9. The `afterCommit` functions advance the heads.
+ * 10. `Promoter.startMoves` starts the moves of the reported lanes. They run beside the next takes.
+ * 11. The jobs start, and `QueueWatch.next` waits until there is a reason for another take.
  */
 
 import type { KvTransaction } from "@reefkv/client/facade"
@@ -111,7 +132,7 @@ export class Taker {
   private waitsForMovesFromMs = 0
   private isWaitWanted = false
   private hasWaited = false
-  private last = { isFull: false, isCut: false }
+  private last = { isFull: false, isCut: false, isIdle: false }
   private takenMs = 0
   private promotionsAtMs = 0
   private conflicts = 0
@@ -210,8 +231,11 @@ export class Taker {
     if (free > 0) await heads.continueFullScan(due)
     const aheadMs = heads.hasLanes || !this.last.isFull ? momentMs : promotionsMs
     const looksForPromotions = free > 0 && (aheadMs === momentMs || nowMs >= this.promotionsAtMs)
-    const [next] = await Promise.all([
+    // An idle consumer seldom finds enough for all its capacity. If it learns now how long to wait, it saves a take.
+    const expectsWait = this.last.isIdle && free > 1
+    const [next, knownWaitMs] = await Promise.all([
       looksForPromotions ? promotions.next(due, nowMs + aheadMs) : undefined,
+      expectsWait ? this.waitMs(run) : undefined,
       free > 0 && choice.readAhead(found.slice(1 + finished.length))
     ])
     const [isPaused = false, ...deleted] = found.slice(0, 1 + finished.length).map((row) => row !== undefined)
@@ -225,10 +249,11 @@ export class Taker {
     if (looksForPromotions) {
       this.promotionsAtMs = next?.[1] ?? nowMs + Math.floor(aheadMs)
       const first = next !== undefined && next[1] < nowMs + momentMs ? next : undefined
-      if (!(await promotions.handle(run, first))) return { ...idle, nextMs: promoter.isFull ? promotionsMs : 0 }
+      const { hasWritten, isComplete } = await promotions.handle(run, first)
+      if (!isComplete) return { ...idle, nextMs: promoter.isFull ? promotionsMs : 0 }
       this.isWaitWanted = this.shouldWait()
       if (this.isWaitWanted) return { ...idle, nextMs: 0 }
-      if (first !== undefined) await choice.readAhead()
+      if (hasWritten) await choice.readAhead()
     }
     await choice.choose()
     const { chosen, hasOverdue, isCut, isFull, newerVersion, strays, unmoved } = choice
@@ -238,21 +263,23 @@ export class Taker {
       choice.advanceHeads()
       for (const [, message] of strays) heads.rewind(keyAt(laneOf(message)))
       heads.promotionsFromMs = Math.min(heads.promotionsFromMs, nowMs)
-      this.last = { isCut, isFull }
+      this.last = { isCut, isFull, isIdle: !isFull && chosen.length === 0 }
       if (chosen.length > 0) this.takenMs = nowMs
     })
     const batch = { ...idle, ...(await this.lease(run, chosen)), newerVersion }
     if (isFull || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
     // Nothing is left unread before a wait.
-    const looksAgain = !looksForPromotions || chosen.length + strays.length > 0
+    if (!looksForPromotions || strays.length > 0 || batch.taken.length < chosen.length) return { ...batch, nextMs: 0 }
+    // `knownWaitMs` was read before the new leases were written.
+    if (chosen.length > 0) return { ...batch, nextMs: Math.min(knownWaitMs ?? 0, promotionsMs) }
+    const nextMs = knownWaitMs ?? (await this.waitMs(run))
     // The late renewal of an overdue message ends the wait.
-    const nextMs = looksAgain ? 0 : await this.waitMs(run, hasOverdue ? overdueMs : lookAgainMs)
-    return { ...batch, nextMs }
+    return { ...batch, nextMs: hasOverdue ? Math.min(nextMs, overdueMs) : nextMs }
   }
 
-  private async waitMs({ due, nowMs }: Run, mostMs: number): Promise<number> {
+  private async waitMs({ due, nowMs }: Run): Promise<number> {
     const horizonMs = horizonFactor * (nowMs - this.takenMs)
-    const endMs = nowMs + Math.min(mostMs, Math.max(promotionsMs, horizonMs))
+    const endMs = nowMs + Math.min(lookAgainMs, Math.max(promotionsMs, horizonMs))
     const [next] = await due.keys(keyAt(nowMs + momentMs), keyAt(endMs), 1)
     return (next?.[1] ?? endMs) - nowMs
   }
