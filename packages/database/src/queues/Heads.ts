@@ -42,6 +42,8 @@ export class Heads {
   readonly cursors = new Map<number, QueueKey>()
   /** The keys that were seen next in the plain lane. To get them costs less than a scan. */
   ahead: ReadonlyArray<QueueKey> = []
+  /** The last take has ended among recent messages. The next one reads those again, so it has no use for `ahead`. */
+  isAmongRecent = false
   /** The plain lane had more messages than the consumer took. */
   isBacklog = false
   promotionsFromMs = lanesEnd

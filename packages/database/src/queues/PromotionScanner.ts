@@ -74,6 +74,8 @@ export class PromotionScanner {
 
   private async serve(): Promise<void> {
     this.isScanning = true
+    // Moves that have started together ask in consecutive microtasks. With one scan they also commit together.
+    await Promise.resolve()
     while (this.requests.length > 0) {
       const requests = this.requests.splice(0)
       try {

@@ -21,7 +21,6 @@ import { Alarm } from "../common/Alarm.ts"
 import type { Clock } from "../common/Clock.ts"
 import { lookAgainMs, type Notice, watch } from "../common/changes.ts"
 import type { Heads } from "./Heads.ts"
-import type { Taken } from "./JobLease.ts"
 import { isBefore, keyAfter } from "./keyOrder.ts"
 import type { Batch } from "./Taker.ts"
 
@@ -55,10 +54,6 @@ interface Put {
 
 const isSeenAt = (timestamp: bigint, { revision }: Put): boolean => revision !== undefined && revision <= timestamp
 
-/** Whether a put has written the lease of this job, or its message before it was taken. */
-const isPutOf = ({ key, message }: Taken, put: Put): boolean =>
-  put.key[2] === key[2] && put.key[3] === key[3] && (put.key[1] === key[1] || isSeenAt(message.lease.taken, put))
-
 export class QueueWatch {
   private readonly store: ByteStore
   private readonly prefix: Uint8Array
@@ -76,9 +71,10 @@ export class QueueWatch {
   private readonly added = new Map<number, QueueKey>()
   private readonly freed = new Set<number | undefined>()
   private hasGap = false
-  /** The result of the last take. It is undefined during a take, and puts then wait in `unchecked`. */
-  private taken: ReadonlyArray<Taken> | undefined
-  private unchecked: Array<Put> = []
+  /** Those of the last take that got messages. The watch reports these leases, and may report their messages late. */
+  private leases: ReadonlyArray<{ readonly key: QueueKey; readonly timestamp: bigint }> = []
+  /** The puts that were reported during the current take. Undefined during a wait. */
+  private unchecked: Array<Put> | undefined
 
   constructor(store: ByteStore, queue: string, clock: Clock, heads: Heads) {
     this.store = store
@@ -98,8 +94,10 @@ export class QueueWatch {
   /** Call it after each take. It ends after `nextMs`, after a change of the messages or the end of the pause, or without a reason. */
   async next({ isBlocked, isPaused, nextMs, taken }: TakeResult, takeMs: number): Promise<void> {
     this.takes += 1
-    this.taken = taken
-    if (nextMs > 0 && !isPaused && this.unchecked.some((put) => this.needsTake(put))) this.alarm.ring()
+    const { unchecked = [] } = this
+    this.unchecked = undefined
+    if (taken.length > 0) this.leases = taken.map(({ key, message }) => ({ key, timestamp: message.lease.taken }))
+    if (nextMs > 0 && !isPaused && unchecked.some((put) => this.needsTake(put))) this.alarm.ring()
     if (nextMs > 0) this.need(isPaused ? "pause" : "times")
     if (this.heads.blocked.size > 0) this.need("slots")
     for (const [part, { ending, neededAt }] of this.watches) {
@@ -120,7 +118,6 @@ export class QueueWatch {
     const { added, freed, heads } = this
     // This take sees whatever has happened so far, so none of it is a reason for a further take.
     this.alarm = new Alarm(this.clock)
-    this.taken = undefined
     this.unchecked = []
     if (!this.watches.has("lanes")) this.need("lanes", await this.store.snapshot().timestamp())
     for (const key of added.values()) heads.add(key)
@@ -174,11 +171,17 @@ export class QueueWatch {
   /** During a take it returns false, and `next` asks again. */
   private needsTake(put: Put): boolean {
     const { timestamp = 0n } = this.heads
+    const [, timeMs, sent, number] = put.key
     // The last take has seen an earlier commit, unless that is behind a head.
-    if (put.key[1] > msOf(timestamp) + 1 && isSeenAt(timestamp, put)) return false
-    if (this.taken !== undefined) return !this.taken.some((one) => isPutOf(one, put))
-    if (this.unchecked.length === uncheckedMax) return true
-    this.unchecked.push(put)
-    return false
+    if (timeMs > msOf(timestamp) + 1 && isSeenAt(timestamp, put)) return false
+    if (this.unchecked !== undefined) {
+      if (this.unchecked.length === uncheckedMax) return true
+      this.unchecked.push(put)
+      return false
+    }
+    const lease = this.leases.find(({ key }) => key[2] === sent && key[3] === number)
+    if (lease === undefined) return true
+    const isLeaseOfLastTake = lease.timestamp === timestamp && lease.key[1] === timeMs
+    return !isLeaseOfLastTake && !isSeenAt(lease.timestamp, put)
   }
 }

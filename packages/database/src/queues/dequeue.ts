@@ -129,7 +129,7 @@ export class Dequeue {
     this.plainPage =
       last !== undefined && rows.length === count
         ? { from, end: keyAfter(last), rows }
-        : await this.read(from, dueEnd, count < aheadRows ? count + aheadRows : count)
+        : await this.read(from, dueEnd, count < aheadRows && !this.heads.isAmongRecent ? count + aheadRows : count)
   }
 
   async choose(): Promise<void> {
@@ -165,6 +165,7 @@ export class Dequeue {
       else heads.cursors.set(lane, at)
       if (lane !== plainLane) continue
       heads.isBacklog = state === "open"
+      heads.isAmongRecent = state === "open" && next !== at
       const seen = page?.rows.map(({ stored }) => stored[0]) ?? []
       const keys = seen[0] === heads.ahead[0] ? heads.ahead : seen
       heads.ahead = state === "open" && next === at ? keys.filter((key) => !isBefore(key, at)) : []

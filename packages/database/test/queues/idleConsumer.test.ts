@@ -30,8 +30,8 @@ test.each([0, 20])("a delayed job of %d ms in a group also costs a take, a scan 
   expect(await transactionsFor(["a"], jobMs)).toBe(5)
 })
 
-test("four groups have a move each, and share three takes and two scans", async () => {
-  expect(await transactionsFor(["a", "b", "c", "d"], 0)).toBe(9)
+test("four groups have a move each, and share three takes and one scan", async () => {
+  expect(await transactionsFor(["a", "b", "c", "d"], 0)).toBe(8)
 })
 
 test("a message that becomes due soon after a take starts on time", async () => {
@@ -87,4 +87,13 @@ test("a job of the last take that is postponed starts again on time", async () =
   )
   await pause(1_500)
   expect(attempts.map((atMs) => atMs - Math.min(...attempts))).toEqual([0, 30])
+})
+
+test("a take among recent messages does not read ahead, because the next take reads them again", async () => {
+  const [{ jobs }, worker] = [start(), start()]
+  for (let i = 0; i < 40; i++) await jobs.send("x")
+  const scanned: Array<number> = []
+  worker.jobs.consume(() => scanned.push(worker.cost.scanned))
+  await pause(50)
+  expect([scanned.length, Number(scanned[11]) - Number(scanned[10])]).toEqual([40, 2])
 })
