@@ -10,7 +10,7 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["live", [1, 2, 3], ["results", "changes", "currentLoops"]],
   ["migrations", [1, 2, 3], ["upgrade", "downgrade", "lockedOut", "rowsChecked"]],
   ["queues", [2, 3, 4], ["furtherRuns", "cancelled", "keptIds", "postponed", "jobTransactions", "messagesChecked"]],
-  ["tenants", [2, 3, 4], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
+  ["tenants", [2, 3, 4, 5, 6], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
   ["job-groups", [1], ["ordersChecked", "atHighLimit", "atLowLimit", "rollsBack"]],
   ["busy-groups", [1], ["ordersChecked", "busyWaitsChecked", "quietWaitsChecked"]],
   ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
