@@ -130,7 +130,8 @@ export class QueueRows {
     this.groups = new GroupRows(table as KeyLists, messages.isUnordered !== true)
     this.dates = table as Rows<GivenDate>
     this.slots = table as Rows<Slot>
-    this.timestamp = () => tx.timestamp()
+    // V8 would put a function literal here into the old generation, where it would retain the whole transaction.
+    this.timestamp = tx.timestamp.bind(tx)
   }
 
   async nowMs(): Promise<number> {

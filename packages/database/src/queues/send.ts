@@ -204,5 +204,6 @@ const checked = (name: string, options: SendOptions) => {
     ...(id === undefined ? {} : { id }),
     ...(keepId === undefined ? {} : { keepMs: millisOf(`${name}: keepId`, keepId) })
   }
-  return { atMs: at === undefined ? undefined : atMs, delayMs: millisOf(`${name}: delay`, delay ?? "0s", 0), fields }
+  const delayMs = delay === undefined || delay === null ? 0 : millisOf(`${name}: delay`, delay, 0)
+  return { atMs: at === undefined ? undefined : atMs, delayMs, fields }
 }
