@@ -56,6 +56,7 @@ import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
 import { embeddedOf } from "./embeddedOf.ts"
 import { ObservedCalls, withCallers } from "./ObservedCalls.ts"
 import { makeSchemaChanges, type SchemaChanges } from "./SchemaChanges.ts"
+import { tableWithCallers } from "./tableWithCallers.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
@@ -261,10 +262,10 @@ export const makeDatabase = (
         expiry()
         let table = made.get(definition)
         if (table === undefined) {
-          const calls = isQueue(definition)
-            ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
-            : makeTable(access, definition)
-          table = observed.tableIn(access.meter, definition.name, calls)
+          table = isQueue(definition)
+            ? withCallers(checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter), true)
+            : tableWithCallers(makeTable(access, definition))
+          observed.onTableIn(access.meter, definition.name)
           made.set(definition, table)
         }
         // A copy, as in `liveTableOf`.

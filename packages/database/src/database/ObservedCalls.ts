@@ -68,10 +68,9 @@ export class ObservedCalls {
     return withCallers(this.slowMs === undefined ? calls : { ...this.timedAll("db", "", calls), transaction })
   }
 
-  /** Its calls are part of the transaction that has the meter. */
-  tableIn<A extends object>(meter: CallMeter | undefined, collection: string, calls: A): A {
+  /** The transaction that has the meter uses the collection. */
+  onTableIn(meter: CallMeter | undefined, collection: string): void {
     if (meter !== undefined && meter.collections.size < collectionsMax) meter.collections.add(collection)
-    return withCallers(calls, true)
   }
 
   /** `run` gets the meter, if slow calls are reported. */

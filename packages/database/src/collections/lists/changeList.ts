@@ -6,6 +6,7 @@ import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkSurplus, frozenView, unrecordedView } from "@reefkv/client/internal"
 import { join, unpackKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
+import { slabCopy } from "@reefkv/wire/internal"
 import { CollectionError, errorIn, KvError, messageOfThrown } from "../../common/errors.ts"
 import { afterPart } from "../../common/rowsChanged.ts"
 import { held } from "../../common/storedRows.ts"
@@ -25,6 +26,8 @@ import { type Selection, selectRows, skipping, unlimited } from "./selectRows.ts
 
 /** The most rows of one transaction, outside of the program's own. The pages of a list bound their bytes. */
 const pageRowsMax = 128
+/** A list in a transaction keeps up to `pageRowsMax` found rows of this total size, instead of reading them again. */
+const keptBytesMax = 2 ** 18
 
 /** Calls `work` after the earlier writes of the rows, and before the later ones. Each `step` is a transaction, or a part of the open one. */
 export type InSteps = <A>(claim: RowClaim, work: (step: <B>(body: Body<B>) => Promise<B>) => Promise<A>) => Promise<A>
@@ -87,13 +90,20 @@ const openChecked = async ({ call, query, writer }: Change, view: KvSnapshot, un
 const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): Promise<number> => {
   const { call, selection, writer } = change
   const keys: Array<Uint8Array> = []
+  let kept: Array<Found> | undefined = []
+  let keptBytes = 0
   const [view, unrecorded] = [frozenView(txn), unrecordedView(txn)]
   try {
     const finder = await openChecked(change, view, unrecorded)
     // Keys alone would need a search for expired rows, now and again in the commit.
     for await (const page of selectRows(...(await skipping(finder, selection)))) {
-      // A key can be a part of a buffer with the values of its page.
-      for (const [key] of page) keys.push(new Uint8Array(key.subarray(writer.rows.length)))
+      for (const { 0: key, 1: row } of page) {
+        // A key or a row can be a part of a buffer with its whole page.
+        keys.push(new Uint8Array(key.subarray(writer.rows.length)))
+        keptBytes += row.encoded.length
+        if (keys.length > pageRowsMax || keptBytes > keptBytesMax) kept = undefined
+        kept?.push({ encoded: slabCopy(row.encoded), expiresMs: row.expiresMs, version: row.version, isExpired: false })
+      }
       if (keys.length <= manyRowsMax) continue
       const problem = `${call} of a list can change at most ${manyRowsMax} rows in a transaction; give it a limit, or call it outside`
       throw errorIn(writer.definition.name, problem)
@@ -102,7 +112,7 @@ const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): P
     view.release()
     unrecorded.release()
   }
-  return changeRows(change, txn, shape, keys, () => true)
+  return changeRows(change, txn, shape, keys, () => true, kept)
 }
 
 const changeInPages = async (
@@ -146,13 +156,17 @@ const changeInPages = async (
   }
 }
 
-/** Writes all rows or none, and returns their number. `matches` gets the position in `keys`, and the row as it is now. */
+/**
+ * Writes all rows or none, and returns their number. `matches` gets the position in `keys`, and the row as it is now.
+ * `found` has those rows if this transaction has just read them. The write of one row changes no other living row.
+ */
 const changeRows = async (
   { call, rewrite, writer }: Change,
   txn: KvTransaction,
   shape: Shape,
   keys: ReadonlyArray<Uint8Array>,
-  matches: (at: number, row: Found) => boolean | Promise<boolean>
+  matches: (at: number, row: Found) => boolean | Promise<boolean>,
+  found?: ReadonlyArray<Found>
 ): Promise<number> => {
   const { access, definition, rows } = writer
   const { keyTypes, name: collection } = definition
@@ -163,8 +177,8 @@ const changeRows = async (
   const toCompare: Array<NewRow> | undefined = hasSeveralForms(definition, shape) ? [] : undefined
   let at = 0
   let count = 0
-  await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { packed }) => {
-    const previous = await findRow(store, collection, packed)
+  await writeMany(txn, shape.target, writes, { isOwn, readsRows: found === undefined }, async (store, { packed }) => {
+    const previous = found?.[at] ?? (await findRow(store, collection, packed))
     if (previous?.isExpired === false && (await matches(at, previous))) {
       const before = toCompare && rewrite && (await valueToStore(definition, previous, join(rows, packed)))
       const encode: RowWriter["encode"] = (value, details) => {

@@ -106,7 +106,7 @@ const inserting =
       const problem = `the schema has changed the generated ${field} from ${shown(generated)} to ${shown(fieldOf(output, field))}`
       throw new CollectionError("invalid-value", problem, { collection: definition.name, field })
     }
-    const [final] = areFinal(definition, shape) ? [] : await finalRows(writer, txn, shape, [row], "insert")
+    const final = areFinal(definition, shape) ? undefined : (await finalRows(writer, txn, shape, [row], "insert"))[0]
     await insertRow(writer, txn, shape, final ?? row, ttlMs)
     return updatedValue(definition, final?.result ?? encoded, output)
   }

@@ -49,3 +49,37 @@ test("bytes that a transaction has returned share no memory with the store or wi
   })
   await db.transaction((tx) => overwriteResults(tx.in(files)))
 })
+
+test("a table of a transaction has the methods of the database's table, except watch", async () => {
+  const names = await db.transaction((tx) => Reflect.ownKeys(tx.in(notes)))
+  expect(names).toEqual(Reflect.ownKeys(db.in(notes)).filter((name) => name !== "watch"))
+})
+
+test.each([
+  [3, 10],
+  [128, 10],
+  [129, 10],
+  [5, 100_000]
+])(
+  "a list of %d rows of %d bytes changes each once, after the earlier writes, and keeps its TTL",
+  async (count, bytes) => {
+    const rows = collection("rows", { key: [Number], value: unchecked(), index: ["n"] })
+    const ids = Array.from({ length: count }, (_, id) => id)
+    const text = "x".repeat(bytes)
+    await db.in(rows).putMany(
+      ids.map((id) => [[id], { n: id, text }]),
+      { ttl: "1h" }
+    )
+    const changed = await db.transaction(async (tx) => {
+      await tx.in(rows).patch([0], { n: -1 })
+      return tx
+        .in(rows)
+        .listBy("n", { reverse: true })
+        .update((row) => ({ ...row, n: row.n + 1_000 }))
+    })
+    expect(changed).toBe(count)
+    expect(await db.in(rows).listBy("n").toArray()).toEqual(ids.map((id) => [[id], { n: (id || -1) + 1_000, text }]))
+    expect(await db.in(rows).listBy("n").count()).toBe(count)
+    expect(await db.in(rows).expiresIn(1)).toBeGreaterThan(3_500_000)
+  }
+)

@@ -1,0 +1,46 @@
+/**
+ * Does what `withCallers` does, for the table of a transaction. Each transaction makes its own tables, and V8 builds
+ * this literal much faster than it replaces the methods one by one.
+ */
+import type { Table } from "../collections/contract/Table.ts"
+import { copySource } from "../collections/rows/ReadAccess.ts"
+import { withCaller } from "../common/callerStack.ts"
+import { withCallers } from "./ObservedCalls.ts"
+
+type Listing = "list" | "by" | "byAny" | "listBy"
+type Call = Exclude<keyof Table<never, never, never, never>, Listing | symbol> | "load"
+
+/** The compiler notices if a method of `Table` is missing below. */
+type Methods = Record<Call, (...args: Array<never>) => Promise<unknown>> &
+  Record<Listing, (...args: Array<never>) => object> & { readonly [copySource]?: unknown }
+
+export const tableWithCallers = (table: Methods): Methods => {
+  const observed: { -readonly [Name in keyof Methods]: Methods[Name] } = {
+    get: (...args) => withCaller(table.get(...args), true),
+    expiresIn: (...args) => withCaller(table.expiresIn(...args), true),
+    getMany: (...args) => withCaller(table.getMany(...args), true),
+    join: (...args) => withCaller(table.join(...args), true),
+    list: (...args) => withCallers(table.list(...args), true),
+    count: (...args) => withCaller(table.count(...args), true),
+    getBy: (...args) => withCaller(table.getBy(...args), true),
+    by: (...args) => withCallers(table.by(...args), true),
+    byAny: (...args) => withCallers(table.byAny(...args), true),
+    listBy: (...args) => withCallers(table.listBy(...args), true),
+    put: (...args) => withCaller(table.put(...args), true),
+    insert: (...args) => withCaller(table.insert(...args), true),
+    putMany: (...args) => withCaller(table.putMany(...args), true),
+    insertMany: (...args) => withCaller(table.insertMany(...args), true),
+    load: (...args) => withCaller(table.load(...args), true),
+    update: (...args) => withCaller(table.update(...args), true),
+    patch: (...args) => withCaller(table.patch(...args), true),
+    upsert: (...args) => withCaller(table.upsert(...args), true),
+    create: (...args) => withCaller(table.create(...args), true),
+    expire: (...args) => withCaller(table.expire(...args), true),
+    delete: (...args) => withCaller(table.delete(...args), true),
+    deleteMany: (...args) => withCaller(table.deleteMany(...args), true),
+    clear: (...args) => withCaller(table.clear(...args), true),
+    copyFrom: (...args) => withCaller(table.copyFrom(...args), true)
+  }
+  observed[copySource] = table[copySource]
+  return observed
+}
