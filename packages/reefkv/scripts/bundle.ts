@@ -4,6 +4,7 @@
  *
  *    sources ─▶ Bun: chunks, and what no entry needs is left out ─▶ what an embedded store does not need is split off (splitChunks.ts)
  *            ─▶ hints that tell the compiler which functions run first (runAtStart.ts)
+ *            ─▶ classes without needless field declarations (assignedFields.ts)
  *            ─▶ calls that a program's bundler does not follow (forBundlers.ts)
  *            ─▶ esbuild: short lines, without comments and indentation
  */
@@ -11,6 +12,7 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join, normalize, resolve } from "node:path"
 import type { BunPlugin } from "bun"
 import { transform } from "esbuild"
+import { withoutAssignedFields } from "./assignedFields.ts"
 import { awsSdkFile, withAwsSdkLoader, writeAwsSdk } from "./awsSdk.ts"
 import { byLines } from "./byLines.ts"
 import { withRuntime } from "./forBundlers.ts"
@@ -127,7 +129,7 @@ const lineLengthMax = 160
 const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
 
 const shorten = async (path: string): Promise<void> => {
-  const whole = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
+  const whole = withRuntime(withoutAssignedFields(readFileSync(path, "utf8")).replace(/^\/\/# \w+=.*$/gm, ""))
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
   const code = whole.replace(importOrExport, "")
   const links = (whole.match(importOrExport) ?? []).join("\n").replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
