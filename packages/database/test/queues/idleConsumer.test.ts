@@ -97,3 +97,14 @@ test("a take among recent messages does not read ahead, because the next take re
   await pause(50)
   expect([scanned.length, Number(scanned[11]) - Number(scanned[10])]).toEqual([40, 2])
 })
+
+test("a message that the consumer took last ends its wait when another process makes it due again", async () => {
+  const { jobs } = start()
+  const id = await jobs.send("x")
+  let runs = 0
+  start().jobs.consume((job) => runs++ === 0 && job.postpone("1h"), { concurrency: 8 })
+  await pause(2_000)
+  await jobs.runNow(id)
+  await pause(20)
+  expect(runs).toBe(2)
+})
