@@ -1,5 +1,5 @@
 /**
- * How range tombstones are stored: a record for each, written in the same batch as the range delete itself, and the number of range
+ * Each range tombstone is stored as one record, in the same batch as its range delete. One more record counts the range
  * deletes so far.
  *
  *    "gone", space (1 byte), start    →  number (6 bytes), end

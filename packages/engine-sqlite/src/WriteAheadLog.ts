@@ -18,9 +18,11 @@ export const isSyncFailure = (cause: unknown): boolean =>
   isSyncError(cause) || ["SQLITE_IOERR_FSYNC", "SQLITE_IOERR_DIR_FSYNC"].includes(codeOf(cause))
 
 /**
- * Commits a page that does not change. The first commit after a checkpoint starts the write-ahead log again, and SQLite syncs the new
- * header in that commit. So after this one, no commit syncs until the next checkpoint. Throws only if a sync fails: on a full disk
- * or beside another writer, the next commit restarts the log.
+ * Restarts the write-ahead log with a commit that changes no data. SQLite restarts the log and syncs its new header in
+ * the first commit after a checkpoint. So after this call, no commit syncs until the next checkpoint.
+ *
+ * Throws if a sync fails. Ignores other I/O errors, a full disk and another writer's lock: the next commit then
+ * restarts the log.
  */
 export const restartWal = (db: Database): void => {
   try {
@@ -61,10 +63,12 @@ export class WriteAheadLog {
 }
 
 /**
- * Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has kept that from finishing.
+ * Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has kept that from
+ * finishing.
  *
- * A log of one frame, which is the mark of an open store, is also emptied. Otherwise a copy of the running store would have that
- * frame, and a later copy of the closed store over it would not open (walMisfit.ts). A longer log keeps its space for the next flush.
+ * Also empties a log whose only frame marks the store as open. Otherwise a copy of the running store would contain that
+ * frame. If the closed store were later copied to the same directory, the stale log would remain and prevent the copy
+ * from opening (walMisfit.ts). A longer log keeps its space for the next flush.
  */
 export const checkpointFully = (db: Database): boolean => {
   const [{ busy, checkpointed, log }] = db.pragma("wal_checkpoint(PASSIVE)") as [

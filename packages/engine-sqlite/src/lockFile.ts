@@ -47,7 +47,8 @@ export const takeLock = (path: string): LockFile => {
       if (typeof Bun !== "undefined" && !Bun.isMainThread && existsSync(process.execPath))
         releases[0] = endingWithThread(lock)
     }
-    // A working descriptor lock makes this transaction fail. If it succeeds, the transaction must serve as the lock.
+    // A working descriptor lock makes this transaction fail. If it succeeds, that lock is unavailable or the file
+    // system has ignored it, so the transaction must serve as the lock.
     const db = beginExclusive(path)
     if (db !== undefined) {
       releases.push(() => db.close())

@@ -53,7 +53,10 @@ export const damagedGroup = (groupId: number, what: string, path?: string): Engi
     groupId,
     ...(path === undefined ? {} : { path })
   })
-/** Any data of the file may be unreadable. The store stops, unless it has the only voter of some region. */
+/**
+ * Any data of the file may be unreadable. The store stops, unless a region depends on it, for example because the store
+ * has its only voter.
+ */
 export const damagedFile = (what: string, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",

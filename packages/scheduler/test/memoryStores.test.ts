@@ -101,7 +101,7 @@ scenario("a durable predecessor is not replaced", function* () {
   expect((yield* refusalOf(restart(5))).message).toContain("ctl remove-store 5 --lost")
 })
 
-scenario("two of three stores are not replaced, although one counts as alive longer than the other", function* () {
+scenario("if two of three stores are lost, neither is replaced, even if one falls silent later", function* () {
   const { advice, beat, members, restart } = yield* cluster()
   yield* beat(2, [1, 4])
   const starts = yield* Effect.forEach([4, 5], (id) => fork(refusalOf(restart(id))))

@@ -26,7 +26,7 @@ const compareCells = (a: Cell, b: Cell): number => {
 interface Owners {
   /** The free pages, and those that an intact interior page lists. */
   readonly accounted: ReadonlySet<number>
-  /** The pages whose parent according to the pointer map also lists them as children. */
+  /** A page is in this set if the pointer map names its parent, and that parent lists the page as a child. */
   readonly agreed: ReadonlySet<number>
 }
 const knownOwners = new WeakMap<Pages, Owners>()
@@ -71,7 +71,10 @@ export function* walkTree(
   isIntact: (cell: Cell) => boolean,
   watcher?: Watcher
 ): Generator<Step> {
-  /** Yields the steps of a leaf together. A key outside `low` and `high` belongs to a page that was written to a wrong place. */
+  /**
+   * Walks the subtree at page `number`, and yields the cells and gaps of each leaf as one array. A key that is not
+   * between `low` and `high` shows that its page was written to the wrong place.
+   */
   function* walk(number: number, path: ReadonlyArray<number>, low?: Cell, high?: Cell): Generator<ReadonlyArray<Step>> {
     if (path.includes(number) || path.length > depthMax) return yield [gap]
     const page = readTreePage(pages, number)
@@ -91,7 +94,8 @@ export function* walkTree(
     if (page.isWhole && cells.some(Boolean) && (strays.length > 0 || !hasAllChildren)) watcher?.onOutdated()
     if (page.isWhole && !isEmpty && hasAllChildren) {
       if (page.children.length === 0) return yield cells.map((cell) => cell ?? gap)
-      // Row ids have no checksum. So they serve as bounds only if a watcher receives the rows that they exclude.
+      // Row ids have no checksum, so a damaged bound could exclude intact rows. Use them as bounds only if there is a
+      // watcher, which receives the excluded rows.
       const rowIds = watcher === undefined ? [] : page.lastRowIds
       const bounds = rowIds.length > 0 ? rowIds.map((id) => ({ rowId: id + 0.5, columns: [] })) : cells
       for (const [i, child] of page.children.entries()) {
@@ -100,8 +104,8 @@ export function* walkTree(
       }
       return
     }
-    // The page cannot be trusted, so its children are those of the pointer map, and their keys give the order. But SQLite follows
-    // the page's own pointers, and may return the rows behind them.
+    // The page cannot be trusted, so take its children from the pointer map and sort them by key. Also visit children
+    // that only the page lists, because SQLite follows the page's pointers and may return their rows.
     for (const child of page.children.filter((one) => !mapped.includes(one) && !ownersIn(pages).agreed.has(one))) {
       if (watcher !== undefined) {
         for (const steps of walk(child, below)) for (const step of steps) if (step !== gap) watcher.onStray(step)

@@ -82,8 +82,8 @@ export class VersionFilter {
   }
 
   /**
-   * Clears the filter if it is full and most of its keys are deleted. Call it only while the source has the rows of all
-   * added keys.
+   * Clears the filter if it is full and about half of its keys may have been deleted. Call it only while the source has
+   * the rows of all added keys.
    */
   clearIfStale(): void {
     if (this.keys < this.keysMax || !this.source.hasShrunk(this.keysMax)) return

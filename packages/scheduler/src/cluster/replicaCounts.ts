@@ -1,6 +1,6 @@
 /**
- * Number of voters among a region's replicas: the largest odd number. An even number of voters needs a larger quorum, but
- * does not tolerate more failed stores. With two voters, the failure of either store would stop the region.
+ * The number of a region's voters: `replicas`, rounded down to an odd number. An even number of voters needs a larger
+ * quorum, but does not tolerate more failed stores. With two voters, the failure of either store would stop the region.
  *
  * | replicas | voters | learners | failed stores tolerated |
  * | --- | --- | --- | --- |

@@ -20,7 +20,10 @@ export interface LocalSchedulerClient {
   bootstrap(store: metapb.Store, region: metapb.Region): Effect.Effect<void, SchedulerError>
   readonly allocId: Effect.Effect<number, SchedulerError>
   readonly timestamp: Effect.Effect<bigint, SchedulerError>
-  /** A timestamp for which the scheduler writes nothing. It is above all earlier ones, but can be behind the time. */
+  /**
+   * A timestamp that the scheduler can issue without a write. It is above all earlier timestamps, but can lag behind
+   * the clock.
+   */
   readonly savedTimestamp?: () => bigint | undefined
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
   readonly reportResolved?: (

@@ -15,7 +15,7 @@ const orders = new Map<number, Order>([
   [VALUE, (a, b) => Buffer.compare(a.value, b.value)]
 ])
 
-/** Why the revision cannot be read, if the newest one is `newest`. 0 means the newest. */
+/** Returns a refusal if `revision` is above `newest` or has been compacted. Revision 0 means the newest. */
 export const whyNotRevision = (keys: KeyVersions, revision: number, newest: number): EtcdRefusal | undefined => {
   if (revision > newest) return refuse("futureRevision")
   return revision > 0 && revision < keys.compactedRevision ? refuse("compacted") : undefined

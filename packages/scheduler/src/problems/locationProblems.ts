@@ -1,4 +1,7 @@
-/** Stores without a location, and regions that lose their majority with one zone or host. For clusters without labels see machineRisks.ts. */
+/**
+ * Finds stores without a location, and regions that would lose their majority if one zone or host failed. For clusters
+ * without labels, see machineRisks.ts.
+ */
 import type { StoreId } from "@reefkv/wire"
 import { failureDomainsOf, labelOf, type Topology } from "../cluster/locations.ts"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"

@@ -18,7 +18,7 @@ export interface SpaceNow {
   readonly reliefOf: (store: StoreInfo) => Relief | undefined
 }
 
-/** Deleting data does not help if the store's files take less than this share of the full disk. */
+/** When a disk is full, deleting data helps only if the store's files take at least this share of the disk. */
 const ownShareMin = 0.05
 
 const adviceOn = (store: StoreInfo, now: SpaceNow): string => {

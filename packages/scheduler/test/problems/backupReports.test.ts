@@ -62,7 +62,7 @@ test("a writer that stops reporting is a problem for the next leader, until the 
     expect(c.service.backups.all()).toEqual([])
   }))
 
-test("the lag keeps growing if writers restart and never reach the archive", () =>
+test("writers that restart and never reach the archive show the whole lag", () =>
   inCluster(function* (c) {
     yield* c.report({})
     for (const seconds of [20, 40, 60]) {

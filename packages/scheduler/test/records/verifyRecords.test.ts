@@ -132,7 +132,7 @@ test.each([
   )
 )
 
-test("the status shows records that stay unreadable until they can be read, and still shows a later mismatch", () =>
+test("the status shows a persistent read failure until it ends, and still shows a later mismatch", () =>
   run(
     Effect.gen(function* () {
       let outcome: EngineError | undefined

@@ -165,8 +165,8 @@ export interface RegionStatus {
   readonly lastTerm: number
   readonly truncatedIndex: number
   /**
-   * The indexes of the last entry that wrote data and of the last that deleted a range. After a restart or a snapshot
-   * they are only upper bounds.
+   * The indexes of the last entry that wrote data and of the last that deleted a range. They are only upper bounds if
+   * this peer did not apply those entries itself, for example after a restart or a snapshot.
    */
   readonly lastWriteIndex: number
   readonly lastDeleteRangeIndex: number

@@ -1,4 +1,4 @@
-/** When a store holds writes and entries. The scenarios in the simulator's `severalLeaders.ts` count what that saves. */
+/** Tests when a store holds back writes and entries. The simulator's `severalLeaders.ts` measures the savings. */
 import { expect, test } from "bun:test"
 import { eraftpb, raft_serverpb } from "@reefkv/wire"
 import {

@@ -121,9 +121,9 @@ export const onMergeAnswer = (
     else proposePrepare(store, peer, round)
     return
   }
-  // The merge has also failed if every replica of the source reports that its target is gone. Some store was the first
-  // to apply the entry that changed the target's epoch. If that entry were CommitMerge, the store would no longer have
-  // the source.
+  // The merge has also failed if every replica of the source reports that its store has lost its replica of the target.
+  // Some store was the first to apply the entry that changed the target's epoch. If that entry were CommitMerge, the
+  // store would no longer have the source.
   const hasFailed = type === Type.MsgWantRollbackMerge || areAllIn(peer, round.withoutTarget.add(from.id))
   if (hasFailed) proposeMergeStep(store, peer, { type: "rollbackMerge", freezeIndex: index })
 }
