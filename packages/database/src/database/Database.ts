@@ -349,9 +349,17 @@ export const makeDatabase = (
 
   const liveTables = new WeakMap<object, object>()
   /** Each call gets a copy, so that a program which replaces a method changes only its own table. */
-  const liveTableOf = <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F>): object => {
-    const table = liveTables.get(definition) ?? observed.table(definition.name, newLiveTable(definition))
-    liveTables.set(definition, table)
+  const liveTableOf = <K extends Key, I, O, F extends IndexFields>(
+    definition: Collection<K, I, O, F> | Queue<I, O>
+  ): object => {
+    let table = liveTables.get(definition)
+    if (table === undefined) {
+      const calls = isQueue(definition)
+        ? checkingSurplus(queues.access(definition), argumentCounts.queue)
+        : newLiveTable(definition)
+      table = observed.table(definition.name, calls)
+      liveTables.set(definition, table)
+    }
     return { ...table }
   }
   const newLiveTable = <K extends Key, I, O, F extends IndexFields>(
@@ -380,11 +388,7 @@ export const makeDatabase = (
       checkCaller()
       queries.checkOutside("db.in")
       expiry()
-      return (
-        isQueue(definition)
-          ? observed.table(definition.name, checkingSurplus(queues.access(definition), argumentCounts.queue))
-          : liveTableOf(definition)
-      ) as LiveTable<K, I, O, F> & QueueAccess<I, O>
+      return liveTableOf(definition) as LiveTable<K, I, O, F> & QueueAccess<I, O>
     },
     add: (key, amount, options) => {
       queries.checkOutside("db.add")

@@ -1,6 +1,6 @@
 /** A transaction makes each table once. A program must not notice that. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
+import { collection, type Database, queue, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const notes = collection("notes", { key: [Number], value: unchecked<string>() })
@@ -20,6 +20,12 @@ test("a replaced method changes only its own table", async () => {
     return tx.in(notes).get(1)
   })
   expect(read).toBe("stored")
+})
+
+test("a replaced method of a queue changes only its own object", async () => {
+  const mails = queue("mails", { value: unchecked<string>() })
+  Object.assign(db.in(mails), { send: async () => "replaced" })
+  expect(await db.in(mails).send("hello", { id: "first" })).toBe("first")
 })
 
 test("a copy and a proxy of a transaction have its signal, and the next transaction has another", async () => {
