@@ -20,7 +20,8 @@ export class CallOrder {
   /** The last call in the line. The time limit of the transaction bounds their number. */
   private last: { startNext: (() => void) | undefined } | undefined
   private open = 0
-  /** A call has had to wait for another one, so the function does not await each call in turn. */
+  private openReads = 0
+  /** A call has begun during another one, so the function does not await each call in turn. */
   private hasOverlapped = false
   private onSettled: (() => void) | undefined
 
@@ -46,6 +47,15 @@ export class CallOrder {
     } finally {
       this.end()
     }
+  }
+
+  /** For a read that takes several steps. No call waits for it, but it can belong to a task that writes afterwards. */
+  beginRead(): void {
+    if (this.openReads++ > 0) this.hasOverlapped = true
+  }
+
+  endRead(): void {
+    this.openReads--
   }
 
   /** Runs the part of a write that can call functions of the program. */
@@ -85,7 +95,8 @@ export class CallOrder {
    * just when the function ends. No call is open then, but the next one begins within this event-loop tick.
    */
   settledWithFollowUps(): Promise<void> | undefined {
-    return this.settled() ?? (this.hasOverlapped ? yieldToEventLoop().then(() => this.settled()) : undefined)
+    const mayHaveTask = this.hasOverlapped || this.openReads > 0
+    return this.settled() ?? (mayHaveTask ? yieldToEventLoop().then(() => this.settled()) : undefined)
   }
 
   private async inLine<A>(call: () => A | Promise<A>): Promise<A> {
@@ -93,7 +104,7 @@ export class CallOrder {
     const previous = this.last
     const own: typeof previous = { startNext: undefined }
     this.last = own
-    this.hasOverlapped ||= previous !== undefined
+    this.hasOverlapped ||= previous !== undefined || this.openReads > 0
     if (previous !== undefined) await new Promise<void>((resolve) => (previous.startNext = resolve))
     try {
       return await call()

@@ -1,7 +1,8 @@
 /** Whether a commit has all writes of a task that its function has not awaited must not depend on microtask counts. */
-import { afterEach, beforeEach, expect, test } from "bun:test"
+import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { CallOrder } from "../../src/common/CallOrder.ts"
 
 const items = collection("items", { key: [Number, Number], value: unchecked<number>() })
 const writesOfTask = 6
@@ -35,6 +36,37 @@ test.each([
   }
 })
 
+test.each([
+  ["counts", (table) => table.count({ prefix: [-1] })],
+  ["writes", (table) => table.put([-1, 0], 1)]
+])("the commit waits for a task that reads before each write, beside a function that %s", async (_, call) => {
+  for (let microtasks = 0; microtasks < 40; microtasks++) {
+    let outcome: Promise<string> | undefined
+    await db.transaction(async (tx) => {
+      const task = async () => {
+        for (let i = 0; i < 2; i++) await tx.in(items).put([microtasks, i], await tx.in(items).count({ prefix: [-1] }))
+        return "done"
+      }
+      outcome = task().catch(String)
+      await undefined
+      await call(tx.in(items))
+      for (let i = 0; i < microtasks; i++) await undefined
+    })
+    expect([microtasks, await outcome]).toEqual([microtasks, "done"])
+  }
+})
+
+test.each([
+  ["count", (table) => table.count()],
+  ["list", async (table) => (await table.list().toArray()).length]
+])("the commit waits for a task that is still in its first %s when the function ends", async (_, countIn) => {
+  await db.transaction(async (tx) => {
+    const table = tx.in(items)
+    void countIn(table).then((count) => table.put([0, 0], count))
+  })
+  expect(await db.in(items).get(0, 0)).toBe(1)
+})
+
 test("the function of an update does not run within the call", async () => {
   const orderIn = async (table) => {
     const order = []
@@ -45,4 +77,18 @@ test("the function of an update does not run within the call", async () => {
   }
   expect(await orderIn(db.in(items))).toEqual(["returned", "function"])
   expect(await db.transaction((tx) => orderIn(tx.in(items)))).toEqual(["returned", "function"])
+})
+
+test("a function that awaits each call commits without a further event-loop tick", async () => {
+  const settling = spyOn(CallOrder.prototype, "settledWithFollowUps")
+  try {
+    await db.transaction(async (tx) => {
+      await tx.in(items).list().toArray()
+      await tx.in(items).put([0, 0], await tx.in(items).count())
+      await tx.in(items).list().delete()
+    })
+    expect(settling.mock.results).toEqual([{ type: "return", value: undefined }])
+  } finally {
+    settling.mockRestore()
+  }
 })
