@@ -1,5 +1,6 @@
 /** A transaction makes each table once. A program must not notice that. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { packKey, rowKeyOf } from "@reefkv/format/internal"
 import { collection, type Database, queue, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
@@ -89,3 +90,20 @@ test.each([
     expect(await db.in(rows).expiresIn(1)).toBeGreaterThan(3_500_000)
   }
 )
+
+test("a list migrates an old row before it changes it", async () => {
+  const migrations = [{ up: (text) => text.toUpperCase(), down: (text) => text.toLowerCase() }]
+  const newer = collection("notes", { key: [Number], value: unchecked<string>(), migrations })
+  const key = rowKeyOf("notes", packKey([1]))
+  const oldRow = await world.store.snapshot().get(key)
+  await db.upgrade(newer)
+  // As if the upgrade had not reached this row yet.
+  await world.store.transaction((txn) => txn.put(key, oldRow ?? ""))
+  await db.transaction((tx) =>
+    tx
+      .in(newer)
+      .list()
+      .update((text) => `${text}!`)
+  )
+  expect(await db.in(newer).get(1)).toBe("STORED!")
+})
