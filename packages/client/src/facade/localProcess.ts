@@ -2,7 +2,7 @@
  * What all clients of one process share, because it concerns the event loop. `simulate` runs several processes in one thread, and
  * gives each of them its own.
  */
-import { realTimers } from "@reefkv/network-client/internal"
+import { realNextTick, realTimers } from "@reefkv/network-client/internal"
 import { Context, Scheduler } from "effect"
 import { makePaced, type Paced } from "./admission.ts"
 
@@ -12,6 +12,8 @@ export interface LocalProcess {
   /** Keeps the process alive until the call ends. */
   readonly hold: <A>(call: Promise<A>) => Promise<A>
   readonly paced: Paced
+  /** If a microtask calls it, `task` runs when no microtask is left, and before the event loop continues. */
+  readonly nextTick: (task: () => void) => void
   /** Only a simulated process has it. It throws if the application is the caller of a real database. */
   readonly refuseRealDatabase?: () => void
 }
@@ -51,6 +53,7 @@ const realProcess: LocalProcess = {
     })
   ),
   hold,
+  nextTick: realNextTick,
   paced: makePaced(realTimers)
 }
 

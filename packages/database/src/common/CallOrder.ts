@@ -6,7 +6,7 @@
  * and so do not wait for it.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import { contextSlowsPromises, yieldToEventLoop } from "@reefkv/client/internal"
+import { contextSlowsPromises, localProcess, yieldToEventLoop } from "@reefkv/client/internal"
 
 interface Part {
   /** Unset when the part has ended, because a timer that it has started keeps its context. */
@@ -20,9 +20,6 @@ export class CallOrder {
   /** The last call in the line. The time limit of the transaction bounds their number. */
   private last: { startNext: (() => void) | undefined } | undefined
   private open = 0
-  private openReads = 0
-  /** A call has begun during another one, so the function does not await each call in turn. */
-  private hasOverlapped = false
   private onSettled: (() => void) | undefined
 
   /** True if a call that is made now has to wait. */
@@ -47,15 +44,6 @@ export class CallOrder {
     } finally {
       this.end()
     }
-  }
-
-  /** For a read that takes several steps. No call waits for it, but it can belong to a task that writes afterwards. */
-  beginRead(): void {
-    if (this.openReads++ > 0) this.hasOverlapped = true
-  }
-
-  endRead(): void {
-    this.openReads--
   }
 
   /** Runs the part of a write that can call functions of the program. */
@@ -92,11 +80,10 @@ export class CallOrder {
 
   /**
    * Works like `settled`, for a function of the program. A task that it has not awaited can be between two of its calls
-   * just when the function ends. No call is open then, but the next one begins within this event-loop tick.
+   * just when the function ends. No call is open then, so this first lets all pending microtasks run.
    */
-  settledWithFollowUps(): Promise<void> | undefined {
-    const mayHaveTask = this.hasOverlapped || this.openReads > 0
-    return this.settled() ?? (mayHaveTask ? yieldToEventLoop().then(() => this.settled()) : undefined)
+  settledWithFollowUps(): Promise<void> {
+    return this.settled() ?? new Promise((resolve) => localProcess.nextTick(() => resolve(this.settled())))
   }
 
   private async inLine<A>(call: () => A | Promise<A>): Promise<A> {
@@ -104,7 +91,6 @@ export class CallOrder {
     const previous = this.last
     const own: typeof previous = { startNext: undefined }
     this.last = own
-    this.hasOverlapped ||= previous !== undefined || this.openReads > 0
     if (previous !== undefined) await new Promise<void>((resolve) => (previous.startNext = resolve))
     try {
       return await call()

@@ -1,8 +1,7 @@
 /** Whether a commit has all writes of a task that its function has not awaited must not depend on microtask counts. */
-import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
+import { afterEach, beforeEach, expect, test } from "bun:test"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { CallOrder } from "../../src/common/CallOrder.ts"
 
 const items = collection("items", { key: [Number, Number], value: unchecked<number>() })
 const writesOfTask = 6
@@ -17,6 +16,8 @@ beforeEach(async () => {
 afterEach(() => world.close())
 
 test.each([
+  ["makes no call", () => {}],
+  ["takes its timestamp", (tx) => tx.timestamp()],
   ["reads", (tx) => tx.in(items).get(-1, 0)],
   ["writes", (tx) => tx.in(items).put([-1, 0], 1)]
 ])("the commit waits for a task that is between two writes when a function that %s ends", async (_, call) => {
@@ -79,16 +80,16 @@ test("the function of an update does not run within the call", async () => {
   expect(await db.transaction((tx) => orderIn(tx.in(items)))).toEqual(["returned", "function"])
 })
 
-test("a function that awaits each call commits without a further event-loop tick", async () => {
-  const settling = spyOn(CallOrder.prototype, "settledWithFollowUps")
-  try {
-    await db.transaction(async (tx) => {
-      await tx.in(items).list().toArray()
-      await tx.in(items).put([0, 0], await tx.in(items).count())
-      await tx.in(items).list().delete()
-    })
-    expect(settling.mock.results).toEqual([{ type: "return", value: undefined }])
-  } finally {
-    settling.mockRestore()
-  }
+test("a transaction that only reads ends without an event-loop tick", async () => {
+  const order = []
+  setImmediate(() => order.push("tick"))
+  await db.transaction((tx) => tx.in(items).get(-1, 0))
+  expect(order).toEqual([])
+})
+
+test("a transaction ends in the nested event loop in which Bun's matchers wait", async () => {
+  const read = () => db.transaction((tx) => tx.in(items).get(-1, 0))
+  await read()
+  await expect(read()).resolves.toBe(0)
+  await expect(db.transaction((tx) => tx.in(items).update([-1, 0], () => 1))).resolves.toBe(1)
 })

@@ -37,7 +37,7 @@ export type { BatchedReply, BatchedRequest, Lane, Ticket } from "../store/BatchL
 export type { FeedListener, FeedRequests, OpenFeed, StoreCall, UnaryMethod } from "../store/StoreCall.ts"
 export type { StoreConnection, Stores } from "../store/Stores.ts"
 export { monotonicMs } from "../time/monotonicMs.ts"
-export { realTimers } from "../time/realTimers.ts"
+export { realNextTick, realTimers } from "../time/realTimers.ts"
 export { makeClearLocks } from "../txn/clearLocks.ts"
 export { scanLockCommand } from "../txn/commands.ts"
 export { smallBytesMax, smallKeysMax } from "../txn/commitAtOnce.ts"

@@ -23,3 +23,10 @@ export const realTimers: Timers & { readonly monotonicNanos: () => bigint } = {
   clearImmediate: unfaked(timers, "clearImmediate"),
   monotonicNanos: hrtime?.bigint ?? (() => BigInt(Math.round(performance.now() * 1e6)))
 }
+
+/** jest fakes the function in its own copy of `process`. */
+const realProcess = globalThis.process?.getBuiltinModule?.("node:process")
+
+export const realNextTick: (task: () => void) => void = realProcess
+  ? unfaked(realProcess, "nextTick").bind(realProcess)
+  : (task) => queueMicrotask(task)

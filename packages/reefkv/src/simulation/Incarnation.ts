@@ -142,6 +142,8 @@ export class Incarnation implements Running {
     this.local = {
       context: host.context,
       hold: (call) => call,
+      // globals.ts replaces it, so that the step of this process includes the tick.
+      nextTick: (task) => process.nextTick(task),
       refuseRealDatabase: () => {
         if (driver.current !== this) return
         const problem =

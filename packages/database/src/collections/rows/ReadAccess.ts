@@ -33,11 +33,9 @@ export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot)
   const meter = access.meter ?? startingMeter()
   const view: View = access.view === undefined ? access.reader() : await access.view()
   attachMeter(view, meter)
-  access.calls?.beginRead()
   try {
     return await read(view)
   } finally {
-    access.calls?.endRead()
     view.release?.()
   }
 }
@@ -56,7 +54,6 @@ export const pagesInView = async function* <Item>(
   const view: View = access.view === undefined ? access.reader() : await access.view()
   attachMeter(view, meter)
   let hold: { release(): void } | undefined
-  access.calls?.beginRead()
   try {
     hold = view.hold?.()
     let left = limit
@@ -67,7 +64,6 @@ export const pagesInView = async function* <Item>(
     }
     onAll()
   } finally {
-    access.calls?.endRead()
     hold?.release()
     view.release?.()
   }
