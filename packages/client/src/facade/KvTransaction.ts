@@ -124,7 +124,7 @@ class PromisedTransaction implements KvTransaction {
   get timestamp(): KvTransaction["timestamp"] {
     return () => {
       const known = knownTimestampOf(this.txn)
-      return known === undefined ? run(this.txn.timestamp) : Promise.resolve(known)
+      return known === undefined ? run(this.txn.timestamp) : hold(Promise.resolve(known))
     }
   }
   get put(): KvTransaction["put"] {

@@ -20,6 +20,8 @@ export class CallOrder {
   /** The last call in the line. The time limit of the transaction bounds their number. */
   private last: { startNext: (() => void) | undefined } | undefined
   private open = 0
+  /** A read joins the line only behind a write, so any call that ends here shows that there was one. */
+  private hasWritten = false
   private onSettled: (() => void) | undefined
 
   /** True if a call that is made now has to wait. */
@@ -80,10 +82,12 @@ export class CallOrder {
 
   /**
    * Works like `settled`, for a function of the program. A task that it has not awaited can be between two of its calls
-   * just when the function ends. No call is open then, so this first lets all pending microtasks run.
+   * just when the function ends. No call is open then, so this first lets all pending microtasks run. A transaction
+   * without a write does not wait, because it must also end beside a loop that never runs out of microtasks.
    */
-  settledWithFollowUps(): Promise<void> {
-    return this.settled() ?? new Promise((resolve) => localProcess.nextTick(() => resolve(this.settled())))
+  settledWithFollowUps(): Promise<void> | undefined {
+    if (this.open > 0 || !this.hasWritten) return this.settled()
+    return new Promise((resolve) => localProcess.nextTick(() => resolve(this.settled())))
   }
 
   private async inLine<A>(call: () => A | Promise<A>): Promise<A> {
@@ -102,6 +106,7 @@ export class CallOrder {
   }
 
   private end(): void {
+    this.hasWritten = true
     if (--this.open === 0) this.onSettled?.()
   }
 }

@@ -37,10 +37,7 @@ test.each([
   }
 })
 
-test.each([
-  ["counts", (table) => table.count({ prefix: [-1] })],
-  ["writes", (table) => table.put([-1, 0], 1)]
-])("the commit waits for a task that reads before each write, beside a function that %s", async (_, call) => {
+test("the commit waits for a task that reads before each write, beside a function that writes", async () => {
   for (let microtasks = 0; microtasks < 40; microtasks++) {
     let outcome: Promise<string> | undefined
     await db.transaction(async (tx) => {
@@ -50,7 +47,7 @@ test.each([
       }
       outcome = task().catch(String)
       await undefined
-      await call(tx.in(items))
+      await tx.in(items).put([-1, 0], 1)
       for (let i = 0; i < microtasks; i++) await undefined
     })
     expect([microtasks, await outcome]).toEqual([microtasks, "done"])
@@ -60,13 +57,17 @@ test.each([
 test.each([
   ["count", (table) => table.count()],
   ["list", async (table) => (await table.list().toArray()).length]
-])("the commit waits for a task that is still in its first %s when the function ends", async (_, countIn) => {
-  await db.transaction(async (tx) => {
-    const table = tx.in(items)
-    void countIn(table).then((count) => table.put([0, 0], count))
-  })
-  expect(await db.in(items).get(0, 0)).toBe(1)
-})
+])(
+  "after a write, the commit waits for a task that is still in its first %s when the function ends",
+  async (_, countIn) => {
+    await db.transaction(async (tx) => {
+      const table = tx.in(items)
+      await table.put([-1, 0], 1)
+      void countIn(table).then((count) => table.put([0, 0], count))
+    })
+    expect(await db.in(items).get(0, 0)).toBe(1)
+  }
+)
 
 test("the function of an update does not run within the call", async () => {
   const orderIn = async (table) => {
@@ -80,16 +81,15 @@ test("the function of an update does not run within the call", async () => {
   expect(await db.transaction((tx) => orderIn(tx.in(items)))).toEqual(["returned", "function"])
 })
 
-test("a transaction that only reads ends without an event-loop tick", async () => {
-  const order = []
-  setImmediate(() => order.push("tick"))
-  await db.transaction((tx) => tx.in(items).get(-1, 0))
-  expect(order).toEqual([])
+test("a transaction that only reads ends beside a loop of microtasks", async () => {
+  let hasEnded = false
+  void db.transaction((tx) => tx.in(items).get(-1, 0)).then(() => (hasEnded = true))
+  for (let reads = 0; reads < 1_000; reads++) await db.in(items).get(-1, 0)
+  expect(hasEnded).toBe(true)
 })
 
 test("a transaction ends in the nested event loop in which Bun's matchers wait", async () => {
-  const read = () => db.transaction((tx) => tx.in(items).get(-1, 0))
-  await read()
-  await expect(read()).resolves.toBe(0)
-  await expect(db.transaction((tx) => tx.in(items).update([-1, 0], () => 1))).resolves.toBe(1)
+  const add = () => db.transaction((tx) => tx.in(items).update([-1, 0], (n) => n + 1))
+  await add()
+  await expect(add()).resolves.toBe(2)
 })

@@ -24,9 +24,8 @@ export const realTimers: Timers & { readonly monotonicNanos: () => bigint } = {
   monotonicNanos: hrtime?.bigint ?? (() => BigInt(Math.round(performance.now() * 1e6)))
 }
 
-/** jest fakes the function in its own copy of `process`. */
-const realProcess = globalThis.process?.getBuiltinModule?.("node:process")
+const nextTick = globalThis.process && unfaked(process, "nextTick")
 
-export const realNextTick: (task: () => void) => void = realProcess
-  ? unfaked(realProcess, "nextTick").bind(realProcess)
-  : (task) => queueMicrotask(task)
+/** The legacy fake of jest hides the real function, and never calls back after a reset of mocks. */
+export const realNextTick: (task: () => void) => void =
+  nextTick === undefined || "mock" in nextTick ? (task) => realTimers.setImmediate(task) : nextTick.bind(process)

@@ -24,7 +24,7 @@ import { reportWrongType } from "../queries/reportWrongType.ts"
 import { searchOne } from "../queries/searchIndex.ts"
 import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
 import { joinRows } from "../reports/joinRows.ts"
-import { handedOut, valueIn } from "../rows/handedOut.ts"
+import { handedOut } from "../rows/handedOut.ts"
 import { type CopySource, copySource, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
 
 type Key = ReadonlyArray<KeyPart>
@@ -73,7 +73,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
   const getInView = (key: Uint8Array, checking?: Promise<void>) =>
     readInView(access, async (view) => {
       await (checking ?? shapes.check(definition))
-      return valueIn(access, definition, view, key, await view.get(key)) as O | undefined
+      const row = await rowIn(key, await view.get(key), view)
+      return row && (handedOut(access, definition, row, key) as O)
     })
   const list = (options: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>> = {}, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("list", 1, surplus)
@@ -89,11 +90,11 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       const values: Array<O | undefined> = []
       for (let at = 0; at < packed.length; at += rowsPerYield) {
         if (at > 0) await yieldToEventLoop()
-        const reading = packed
-          .slice(at, at + rowsPerYield)
-          .map((key, i) => valueIn(access, definition, snapshot, key, found[at + i]))
-        const ready = reading.some((one) => one instanceof Promise) ? await Promise.all(reading) : reading
-        values.push(...(ready as Array<O | undefined>))
+        const reading = packed.slice(at, at + rowsPerYield).map(async (key, i) => {
+          const row = await rowIn(key, found[at + i], snapshot)
+          return row && (handedOut(access, definition, row, key) as O)
+        })
+        values.push(...(await Promise.all(reading)))
       }
       return values
     })
