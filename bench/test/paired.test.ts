@@ -81,9 +81,11 @@ describe("the verdict", () => {
     expect(compare(twice(slices(110)), disturbed).verdict).toBe("slower")
   })
 
-  test("a cost that falls into one slice counts", () => {
-    const own = slices(100).with(5, 1100)
-    expect(compare(twice(own), twice(slices(100))).verdict).toBe("slower")
+  test("a cost that falls into a few slices counts, but one slice alone decides nothing", () => {
+    const [even, once] = [twice(slices(100)), twice(slices(100).with(5, 1100))]
+    expect(compare(twice(slices(100).with(5, 450).with(40, 450).with(80, 450)), even).verdict).toBe("slower")
+    expect(compare(once, even)).toMatchObject({ timesFaster: 9_600 / 10_600, verdict: "inconclusive" })
+    expect(compare(even, once).verdict).toBe("inconclusive")
   })
 
   test("the table labels each row that has no verdict", () => {

@@ -25,7 +25,7 @@ export interface Comparison {
   readonly controls: ReadonlyArray<number>
   /** With 5, a ratio between 1 / 1.05 and 1.05 is no difference. */
   readonly marginPercent: number
-  readonly verdict: "faster" | "slower" | "no difference"
+  readonly verdict: "faster" | "slower" | "no difference" | "inconclusive"
 }
 
 const sumOf = (values: Slices): number => values.reduce((sum, value) => sum + value, 0)
@@ -47,6 +47,20 @@ const marginOf = (timings: Timings): number => {
   return gapsPerMargin * median(steps.map(({ gap }) => gap)) * averaging
 }
 
+/** A flush or a full collection is one long step. The other version may reach its own only in the next row. */
+const restsOnOneStep = (own: Timings, other: Timings): boolean => {
+  const otherSteps = stepsOf(other)
+  const differences = stepsOf(own).map(({ ms }, i) => ms - (otherSteps[i]?.ms ?? 0))
+  const total = sumOf(differences)
+  return differences.some((difference) => difference / total > 0.5)
+}
+
+const verdictOf = (own: Timings, other: Timings, timesFaster: number, margin: number): Comparison["verdict"] => {
+  if (Math.max(timesFaster, 1 / timesFaster) <= 1 + margin) return "no difference"
+  if (restsOnOneStep(own, other)) return "inconclusive"
+  return timesFaster > 1 ? "faster" : "slower"
+}
+
 export const compare = (own: Timings, other: Timings): Comparison => {
   const timesFaster = totalMsOf(other) / totalMsOf(own)
   const margin = Math.max(marginMin, (marginOf(own) + marginOf(other)) / 2)
@@ -54,6 +68,6 @@ export const compare = (own: Timings, other: Timings): Comparison => {
     timesFaster,
     controls: [own, other].map(([first, control]) => sumOf(control) / sumOf(first)),
     marginPercent: 100 * margin,
-    verdict: timesFaster > 1 + margin ? "faster" : 1 / timesFaster > 1 + margin ? "slower" : "no difference"
+    verdict: verdictOf(own, other, timesFaster, margin)
   }
 }
