@@ -83,7 +83,7 @@ export class CallOrder {
   /**
    * Works like `settled`, for a function of the program. A task that it has not awaited can be between two of its calls
    * just when the function ends. No call is open then, so this first lets all pending microtasks run. A transaction
-   * without a write does not wait, because it must also end beside a loop that never runs out of microtasks.
+   * that only reads does not wait, because it must also end beside a loop that never runs out of microtasks.
    */
   settledWithFollowUps(): Promise<void> | undefined {
     if (this.open > 0 || !this.hasWritten) return this.settled()
