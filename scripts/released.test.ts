@@ -181,10 +181,14 @@ test.each([
   [{ tier: "hunt" }, "forSystem", "run"],
   [{ tier: "hunt", tierOfCopy: "system" }, "forSystem", "copyInCi"],
   [{ tier: "hunt", tierOfCopy: "hunt" }, "forSystem", "copyInHunt"],
+  [{ tier: "hunt", name: "judge/long.test.ts" }, "onlyIfNamed", "onlyIfNamed"],
+  [{ tier: "hunt", name: "judge/long.test.ts", isNamed: true }, "forSystem", "run"],
   [{ tier: "hunt", release: "0.6" }, "onlyIfNamed", "onlyIfNamed"],
   [{ tier: "hunt", release: "0.6", isNamed: true }, "forSystem", "run"]
 ])("the file %j has the outcome %s, and with --system %s", (file, ...expected) => {
-  expect([false, true].map((isSystem) => outcomeOf({ release: "0.7", ...file }, isSystem))).toEqual(expected)
+  expect([false, true].map((isSystem) => outcomeOf({ release: "0.7", name: "a.test.ts", ...file }, isSystem))).toEqual(
+    expected
+  )
 })
 
 test("the summary counts every file", () => {

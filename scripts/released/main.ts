@@ -105,6 +105,7 @@ const check = async (
     const accepted = listed.filter(({ file }) => file === shortName(test)).map(({ name }) => name)
     const file: ReleasedFile = {
       release,
+      name: shortName(test),
       tier: tree.tierOf(test.file),
       hasVariants: tree.variantsOf(test.file).length > 0,
       isListed: accepted.length > 0,

@@ -19,6 +19,8 @@ export type Outcome = keyof typeof outcomes
 
 export interface ReleasedFile {
   readonly release: string
+  /** As in differences.txt. */
+  readonly name: string
   /** The tier that its release gave it. */
   readonly tier: Tier
   /** True if its release left some of its tests to the hunt. */
@@ -33,10 +35,13 @@ export interface ReleasedFile {
 /** The hunt files of these releases are long runs, for which differences.txt has no entries. */
 const withoutHuntFiles: ReadonlyArray<string> = ["0.4", "0.5", "0.6"]
 
+/** More seeds and forms of tests that do run. Each is too long for one job, and today's hunt continues it in parts. */
+const longSearch = /\/(long|allForms)(\.hunt)?\.test\.ts$/
+
 export const outcomeOf = (file: ReleasedFile, isSystem: boolean): Outcome => {
-  const { hasVariants, isListed, isNamed, release, tier, tierOfCopy } = file
+  const { hasVariants, isListed, isNamed, name, release, tier, tierOfCopy } = file
   if (isNamed === false) return "notNamed"
-  if (tier === "hunt" && !isNamed && withoutHuntFiles.includes(release)) return "onlyIfNamed"
+  if (tier === "hunt" && !isNamed && (withoutHuntFiles.includes(release) || longSearch.test(name))) return "onlyIfNamed"
   if (!isSystem && tier !== "quick") return "forSystem"
   if (isSystem && tier === "quick" && !hasVariants) return "forQuick"
   if (isNamed || isListed || tierOfCopy === undefined) return "run"
