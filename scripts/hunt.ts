@@ -14,7 +14,7 @@ import { readResults, saveResult } from "./hunt/record.ts"
 import { runJob } from "./hunt/runJob.ts"
 import { runJobs } from "./hunt/schedule.ts"
 import { canHaveOwnNetwork } from "./runTests.ts"
-import { buildTestExecutable } from "./testExecutable.ts"
+import { inheritOrBuildTestExecutable } from "./testExecutable.ts"
 import { root } from "./tiers.ts"
 
 const print = (lines: ReadonlyArray<string>): void => console.log(lines.join("\n"))
@@ -31,7 +31,7 @@ const interruption = new AbortController()
 const hunt = async (jobs: ReadonlyArray<Job>, options: Options): Promise<number> => {
   const { limitSeconds, recordFolder } = options
   mkdirSync(recordFolder, { recursive: true })
-  const executable = process.env["TEST_EXECUTABLE"] === undefined ? await buildTestExecutable() : {}
+  const executable = await inheritOrBuildTestExecutable()
   // The jobs are in sessions of their own, which the terminal's signals do not reach.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => interruption.abort())
   const scratch = mkdtempSync(join(tmpdir(), "reefkv-hunt-"))

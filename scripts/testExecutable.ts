@@ -9,3 +9,7 @@ export const buildTestExecutable = async (): Promise<Record<string, string>> => 
   await Bun.$`${process.execPath} scripts/executable.ts linux-${process.arch} ${executable}`.cwd(root)
   return { TEST_EXECUTABLE: executable }
 }
+
+/** A job of the hunt must not replace the file while other jobs start it. */
+export const inheritOrBuildTestExecutable = async (): Promise<Record<string, string>> =>
+  process.env["TEST_EXECUTABLE"] === undefined ? buildTestExecutable() : {}

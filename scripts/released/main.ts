@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { parseCases, type TestCase } from "../report.ts"
 import { exactly, testTimeoutMs, withoutThreads } from "../runTests.ts"
-import { buildTestExecutable } from "../testExecutable.ts"
+import { inheritOrBuildTestExecutable } from "../testExecutable.ts"
 import { root } from "../tiers.ts"
 import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
 import { withCurrentOutput, withCurrentPhrases } from "./phrases.ts"
@@ -62,7 +62,7 @@ const run = async (
     cwd: folder,
     env: {
       ...process.env,
-      ...(system ? await buildTestExecutable() : withoutThreads),
+      ...(system ? await inheritOrBuildTestExecutable() : withoutThreads),
       AWS_EC2_METADATA_DISABLED: "true"
     },
     stdout: verbose ? "inherit" : "ignore",
