@@ -17,7 +17,7 @@
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
 import { homedir, tmpdir } from "node:os"
 import { join } from "node:path"
-import { buildTestExecutable } from "../scripts/testExecutable.ts"
+import { inheritOrBuildTestExecutable } from "../scripts/testExecutable.ts"
 import { startCluster } from "./cluster.ts"
 import { runContainers } from "./containers.ts"
 import { type Counts, countsOf, totalLine } from "./counts.ts"
@@ -169,7 +169,7 @@ if (installed.length === 0) process.exit(0)
 const failedBuilds = await buildAll(installed)
 if (suite === "build") process.exit(failedBuilds.size === 0 ? 0 : 1)
 // Tests that run beside the clients may be using the executable.
-if (process.env["TEST_EXECUTABLE"] === undefined) Object.assign(process.env, await buildTestExecutable())
+Object.assign(process.env, await inheritOrBuildTestExecutable())
 let checks = 0
 let passed = 0
 let failed = failedBuilds.size
