@@ -163,6 +163,11 @@ test("0.7 has its own tests in three packages, with its own tiers, beside today'
     "packages/reefkv/test/judge/short.test.ts": "system",
     "packages/reefkv/test/contention.system.test.ts": "hunt"
   })
+  // It builds the package.
+  expect(Object.keys(tiers)).not.toContain("packages/reefkv/test/guide/guides.test.ts")
+  const { scripts } = await Bun.file(join(tree.folder, "package.json")).json()
+  expect(scripts.test).toBe("bun scripts/test.ts")
+  expect(Object.values(scripts).filter((script) => script.includes("install"))).toEqual([])
   expect(tree.variantsOf(copyFrom)).toEqual(["refuses more rows than it can hold, and gets none"])
   for (const path of ["packages/database/src", "packages/ctl/src", "packages/ctl/test/support"]) {
     expect(realpathSync(join(tree.folder, path))).toBe(realpathSync(join(import.meta.dir, "..", path)))

@@ -15,4 +15,4 @@ const files = inPart(lines.filter((line) => line.endsWith(`: ${outcomes.run}`)))
   (line) => `/${line.slice(line.indexOf(" ") + 1, line.lastIndexOf(": "))}`
 )
 if (files.length === 0) console.log("skipped: this part has no file")
-else process.exitCode = await Bun.spawn([...command, ...files], { env, stdout: "inherit" }).exited
+else process.exitCode = await Bun.spawn([...command, "--verbose", ...files], { env, stdout: "inherit" }).exited

@@ -33,6 +33,8 @@ const fromRelease: ReadonlyArray<string> = [
 /** These put a database together from internal parts and have no test, so they must be of the same age as the source. */
 export const wiring: ReadonlyArray<string> = [`${testFolder}/virtualStore.ts`]
 
+const installStep = "bun scripts/install.ts && "
+
 export interface ReleaseTree extends Disposable {
   readonly folder: string
   /** The paths of the files that are the release's own. */
@@ -71,8 +73,9 @@ export const releaseTree = async (commit: string): Promise<ReleaseTree> => {
   await archive.extract(folder)
   for (const path of wiring) rmSync(join(folder, path), { force: true })
   const files = new Set(new Bun.Glob("**").scanSync(folder))
-  // A test may run `bun install` here. Through the links, `prepare` would then build in the checkout and rewrite its tracked files.
-  const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
+  // Tests run scripts here. Through the links, an install would point the checkout's dependencies at this temporary folder,
+  // and `prepare` would rewrite the checkout's tracked files.
+  const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8").replaceAll(installStep, ""))
   const scripts = { ...manifest.scripts, prepare: undefined }
   writeFileSync(join(folder, "package.json"), JSON.stringify({ ...manifest, scripts }, null, 2))
   const todays = [...new Set(paths.flatMap(parentsOf))].flatMap((parent) =>

@@ -13,7 +13,7 @@ export const publicEntry =
 const ofReleasedData = new Bun.Glob(`${testFolder}/{releases,life}/**`)
 
 /** Tests that name one of these build the package or the executable, which needs a real checkout. */
-const builder = /\/(installable\.ts|scripts\/executable\.ts|house\.sh)$/
+const builder = /(^|\/)(installable\.ts|scripts\/executable\.ts|house\.sh)$/
 
 export interface ReleasedTest {
   readonly file: string
