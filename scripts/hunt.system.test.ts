@@ -26,6 +26,7 @@ const run = async (kind: Job["kind"], code: string, { job = {}, secondsMax = 1_0
     commit: "abc",
     env: {},
     hasOwnNetworks: false,
+    hangSeconds: 3_600,
     interruption: new AbortController().signal,
     ...setting
   })
@@ -68,6 +69,44 @@ test("a script that lacks a tool is skipped", async () => {
 
 test("the time limit cuts a job off", async () => {
   expect((await run("script", "for (;;);", { secondsMax: 0.2 })).outcome).toBe("cut off")
+})
+
+test("a job that hangs has failed", async () => {
+  expect((await run("script", "for (;;);", { hangSeconds: 0.2 })).failures).toEqual(["it did not end within 0.2 s"])
+})
+
+test.each([
+  ["{}", { outcome: "cut off" }],
+  ['{ throw new Error("wrong") }', { outcome: "failed", failures: [expect.stringMatching(/^first/)] }]
+])("a job that is cut off after the test %s keeps that test's result", async (body, expected) => {
+  const note = join(mkdtempSync(join(folder, "note-")), "second")
+  const code = `
+    test("first", () => ${body})
+    test("second", () => Bun.write(${JSON.stringify(note)}, "").then(() => Bun.sleep(1e6)))`
+  const interruption = new AbortController()
+  const ended = run("test", code, { interruption: interruption.signal })
+  await awaitCondition("the second test runs", () => existsSync(note) || undefined)
+  interruption.abort()
+  expect(await ended).toMatchObject(expected)
+})
+
+test("the command exits with 1 after a failure, repeats its seed, and then draws a new one", async () => {
+  const record = join(folder, "rounds")
+  const preload = join(folder, "fail.ts")
+  // The job ends before it uses its seed, so that the result does not depend on it.
+  writeFileSync(preload, 'if (process.argv.includes("--workload")) process.exit(Number(process.env.JOB_CODE))')
+  const hunt = (code: string) =>
+    Bun.spawn([process.execPath, "scripts/hunt.ts", "--record", record, "sim/bank"], {
+      cwd: root,
+      env: { TEST_EXECUTABLE: "", ...process.env, BUN_OPTIONS: `--preload=${preload}`, JOB_CODE: code },
+      stdout: "ignore"
+    }).exited
+  const codes = [await hunt("3"), await hunt("0"), await hunt("0")]
+  const [failure, repeat, next] = readResults(record)
+  kept.push(failure.files)
+  expect(codes).toEqual([1, 0, 0])
+  expect(repeat.seed).toBe(failure.seed)
+  expect(next.seed).not.toBe(failure.seed)
 })
 
 test.skipIf(!canHaveOwnNetwork())("only a job that installs is in the machine's network", async () => {

@@ -92,6 +92,12 @@ describe("the order", () => {
     expect(await names(30)).toEqual(["b", "c"])
   })
 
+  test("a job that is cut off keeps its seed until it has ended", async () => {
+    const { names, results } = machine({ a: 25 })
+    for (const limitSeconds of [10, 20, 30, 30]) await names(limitSeconds)
+    expect(results.map(({ seed }) => seed)).toEqual([1, 1, 1, 4])
+  })
+
   test("a job that does not fit leaves the time to shorter ones, and keeps its place", async () => {
     const { names } = machine({ a: 10, b: 25, c: 5, d: 10 })
     await names()
@@ -234,6 +240,7 @@ test("every file of the hunt, every workload and every planted bug is in a job",
     Object.keys(partsOfFiles).filter((file) => !readFileSync(join(root, file), "utf8").includes("inPart("))
   ).toEqual([])
   expect(jobs.map(({ name }) => name)).toContain("released/0.4:1")
+  expect(chosenJobs(jobs, ["damage/lost-writes"]).map((job) => job.env(1).TEST_PART)).toEqual(["1/3", "2/3", "3/3"])
 
   const dependsOnSeed = (job: Job) => !Bun.deepEquals([job.args(1), job.env?.(1)], [job.args(2), job.env?.(2)])
   expect(jobs.filter((job) => job.isSeeded !== dependsOnSeed(job))).toEqual([])

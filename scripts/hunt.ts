@@ -6,6 +6,7 @@ import { randomInt } from "node:crypto"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { scaled } from "../packages/process/src/testing/deadlines.ts"
 import type { Job, Result } from "./hunt/Job.ts"
 import { allJobs } from "./hunt/jobs.ts"
 import { chosenJobs, type Options, parseOptions, usage } from "./hunt/options.ts"
@@ -25,6 +26,7 @@ const currentCommit = (): string => {
   return `${git("rev-parse", "--short", "HEAD") || "unknown"}${git("status", "--porcelain") === "" ? "" : "-dirty"}`
 }
 
+const hangSeconds = scaled(3_600)
 const interruption = new AbortController()
 
 /** Returns the exit code. */
@@ -43,7 +45,14 @@ const hunt = async (jobs: ReadonlyArray<Job>, options: Options): Promise<number>
 
   const run = async (job: Job, seed: number, secondsMax: number): Promise<Result> => {
     console.log(`running ${job.name}`)
-    const setting = { recordFolder, commit: currentCommit(), env, hasOwnNetworks, interruption: interruption.signal }
+    const setting = {
+      recordFolder,
+      commit: currentCommit(),
+      env,
+      hasOwnNetworks,
+      hangSeconds,
+      interruption: interruption.signal
+    }
     const result = await runJob(job, seed, secondsMax, setting)
     saveResult(recordFolder, result)
     print([resultLine(result), ...(result.outcome === "failed" ? failureLines(result, recordFolder) : [])])

@@ -85,7 +85,7 @@ const workloadJobs = (): ReadonlyArray<Job> =>
     .map((name) =>
       simulator(`sim/${name}`, name in fewerSeeds ? 120 : 30, (seed) => {
         const seeds = `${seed}..${seed + (fewerSeeds[name] ?? seedsPerWorkload)}`
-        return ["--workload", name, "--seeds", seeds, "--keep-going"]
+        return ["--workload", name, "--seeds", seeds]
       })
     )
 

@@ -9,7 +9,7 @@ export const usage = `usage: bun run hunt [options] [JOB...]
 Runs each job once: failed jobs first, then those that have waited longest. JOB is a name, or a part of several names.
 
   --minutes N     ends after about N minutes; the next hunt continues (default: no limit)
-  --seed N        the seed of all jobs (default: a new one, and for a failed job the seed of its failure)
+  --seed N        the seed of all jobs (default: a new one, but a failed or cut off job keeps its seed)
   --jobs N        how many jobs run at a time (default 1)
   --list          runs nothing, and prints the jobs in the order of their turns, with their last results
   --record DIR    the folder for results and logs (default ${defaultRecordFolder()})

@@ -11,8 +11,9 @@ const env = { ...process.env, TEST_PART: undefined }
 const list = Bun.spawnSync([...command, "--list"], { env, stderr: "inherit" })
 const lines = list.stdout.toString().split("\n")
 if (!list.success) throw new Error(`the files of ${release} cannot be listed:\n${list.stdout}`)
-const files = inPart(lines.filter((line) => line.endsWith(`: ${outcomes.run}`))).map(
-  (line) => `/${line.slice(line.indexOf(" ") + 1, line.lastIndexOf(": "))}`
-)
+// All files of the release are divided, so that a change of today's tests moves no file to another job.
+const files = inPart(lines)
+  .filter((line) => line.endsWith(`: ${outcomes.run}`))
+  .map((line) => `/${line.slice(line.indexOf(" ") + 1, line.lastIndexOf(": "))}`)
 if (files.length === 0) console.log("skipped: this part has no file")
 else process.exitCode = await Bun.spawn([...command, "--verbose", ...files], { env, stdout: "inherit" }).exited

@@ -18,9 +18,6 @@ import { root } from "../tiers.ts"
 import type { Job, Outcome, Result } from "./Job.ts"
 import { ProcessTree } from "./ProcessTree.ts"
 
-/** A job that takes longer hangs, and fails. A test's own timeout does not end an endless loop. */
-const hangSeconds = 3_600
-
 export interface Setting {
   /** Gets the log. */
   readonly recordFolder: string
@@ -28,6 +25,8 @@ export interface Setting {
   /** For all jobs. */
   readonly env: Readonly<Record<string, string>>
   readonly hasOwnNetworks: boolean
+  /** A job that takes longer hangs, and fails. A test's own timeout does not end an endless loop. */
+  readonly hangSeconds: number
   /** Cuts the job off. */
   readonly interruption: AbortSignal
 }
@@ -42,6 +41,12 @@ const verdictOfTests = (xml: string, code: number): Verdict => {
   const report = parseReport(xml)
   if (report.failed > 0) return failed(...report.failures)
   return code === 0 ? { outcome: "passed" } : failed(`bun test ended with exit code ${code}, outside of any test`)
+}
+
+/** Bun writes its report only at the end, so the tests that have already failed are taken from the log. */
+const verdictOfCutOff = (log: string): Verdict => {
+  const failures = Bun.stripANSI(readFileSync(log, "utf8")).match(/(?<=^(?:\(fail\)|✗) ).+/gm)
+  return failures === null ? { outcome: "cut off" } : failed(...failures)
 }
 
 const verdictOfScript = ({ skipMessage }: Job, log: string, code: number): Verdict => {
@@ -101,8 +106,9 @@ export const runJob = async (job: Job, seed: number, secondsMax: number, setting
   closeSync(output)
   const tree = new ProcessTree(child.pid)
   passOnPriority(child.pid)
+  const { hangSeconds } = setting
   const stop = Promise.withResolvers<Verdict>()
-  const cutOff = (): void => stop.resolve({ outcome: "cut off" })
+  const cutOff = (): void => stop.resolve(job.kind === "test" ? verdictOfCutOff(log) : { outcome: "cut off" })
   const hang = (): void => stop.resolve(failed(`it did not end within ${hangSeconds} s`))
   const timer = setTimeout(secondsMax < hangSeconds ? cutOff : hang, Math.min(secondsMax, hangSeconds) * 1_000)
   setting.interruption.addEventListener("abort", cutOff)

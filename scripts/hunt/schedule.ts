@@ -25,6 +25,10 @@ export const openFailure = (own: ReadonlyArray<Result>): Result | undefined =>
       !own.slice(at).some((later) => later.outcome === "passed" && (later.seed ?? seed) === (seed ?? later.seed))
   )
 
+/** A run that was cut off may have hung because of its seed, so only a whole run lets the job go on to a new one. */
+const unfinishedSeed = (own: ReadonlyArray<Result>): number | undefined =>
+  (openFailure(own) ?? own.slice(-1).find(({ outcome }) => outcome === "cut off"))?.seed
+
 /** A failure can end a job early, so only a pass tells its length. Later runs can only raise the figure. */
 const expectedSeconds = (job: Job, own: ReadonlyArray<Result>): number => {
   const at = own.findLastIndex(({ outcome }) => outcome === "passed")
@@ -55,7 +59,7 @@ export interface Hunt {
   /** `Infinity` lets every job run. */
   readonly limitSeconds: number
   readonly jobsAtOnce: number
-  /** Without it, a failed job gets the seed of its failure, and every other job `newSeed`. */
+  /** Without it, a job that has failed or was cut off gets the same seed again, and every other job `newSeed`. */
   readonly chosenSeed: number | undefined
   readonly newSeed: number
   readonly elapsedSeconds: () => number
@@ -86,7 +90,7 @@ export const runJobs = async (hunt: Hunt): Promise<ReadonlyArray<Result>> => {
     )
     if (job === undefined) return false
     waiting.delete(job)
-    const seed = hunt.chosenSeed ?? openFailure(resultsOf(job, results))?.seed ?? hunt.newSeed
+    const seed = hunt.chosenSeed ?? unfinishedSeed(resultsOf(job, results)) ?? hunt.newSeed
     const end = (result: Result): void => {
       ended.push(result)
       running.delete(job)

@@ -69,7 +69,7 @@ const run = async (play: Play): Promise<void> => {
     console.log(logsIn(folder))
     throw error
   } finally {
-    rmSync(folder, { recursive: true, maxRetries: 5 })
+    if (process.env["TEST_KEEP_FILES"] === undefined) rmSync(folder, { recursive: true, maxRetries: 5 })
   }
 }
 
