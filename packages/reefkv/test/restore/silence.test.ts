@@ -1,4 +1,4 @@
-/** An S3 server that never answers, on virtual time. outages.hunt.test.ts has the same with real programs. */
+/** An S3 server that never answers, on virtual time. outages.system.test.ts has the same with real programs. */
 import { expect, test } from "bun:test"
 import {
   backUp,

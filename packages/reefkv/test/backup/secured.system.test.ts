@@ -1,4 +1,4 @@
-/** The writers of a secured cluster. The test starts many processes, so it belongs to `hunt`. */
+/** The writers of a secured cluster. */
 import { expect, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { freeAddresses } from "@reefkv/process/testing"

@@ -1,4 +1,4 @@
-/** The story of guideStory.ts with three nodes. It starts many processes, so it belongs to `hunt`. */
+/** The story of guideStory.ts with three nodes. */
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"

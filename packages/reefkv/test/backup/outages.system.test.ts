@@ -1,4 +1,4 @@
-/** An archive that stays away until `close` or `open` gives up. These tests wait for real timeouts, so they belong to `hunt`. */
+/** An archive that stays away until `close` or `open` gives up. These tests wait for real timeouts. */
 import { expect, test } from "bun:test"
 import { renameSync, writeFileSync } from "node:fs"
 import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
@@ -43,7 +43,8 @@ test(
       backup: { to: programs.at("mount", "archive"), restoreIfEmpty: true },
       onEvent: () => {}
     }
-    await expect(open(programs.at("db"), options)).rejects.toThrow(/cannot be restored from .*mount/)
+    const { message } = await open(programs.at("db"), options).catch((error) => error)
+    expect(message).toMatch(/cannot be restored from .*mount/)
   },
   timeoutMs
 )
