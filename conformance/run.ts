@@ -3,7 +3,7 @@
  * clients; see programs.ts. Then it runs the examples of docs/guide/test.md. A language that is not installed is
  * skipped, and the run says so. The last line is `N passed, N failed`, and counts groups of checks; see counts.ts.
  *
- * `--short`, also after a suite: only the ledger and the clients of `shortBuilds`, as in CI.
+ * `--short`, also after a suite: only the ledger, those examples and the clients of `shortBuilds`, as in CI.
  * `bun run conformance build`: only builds the programs.
  * `bun run conformance failover`: only kills a node under the clients; see failover.ts.
  * `bun run conformance deaths`: only reads the commits of dead clients; see deaths.ts.
@@ -216,8 +216,6 @@ for (const { apiVersion, usesTls } of clusters) {
   await cluster.stop()
 }
 for (const language of installed) {
-  // These examples need client-go v2.0.7 and client-rust.
-  if (isShort && (language === "go" || language === "rust")) continue
   const isGood = await readGuide(language, join(directory, "guide", language), builtFolder)
   if (isGood) passed++
   else failed++
