@@ -4,8 +4,8 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { Checkout, git } from "./changed/Checkout.ts"
 import { firstProbe, instrument } from "./changed/instrument.ts"
-import { readRecord } from "./changed/record.ts"
-import { recordFailures, runChanged, select } from "./changed/runChanged.ts"
+import { readRecord, writeRecord } from "./changed/record.ts"
+import { type RunFiles, recordFailures, runChanged, select } from "./changed/runChanged.ts"
 import { parseCases, parseReport } from "./report.ts"
 
 test("probes mark the blocks that run, and change no result", () => {
@@ -28,6 +28,37 @@ function f(n, g = () => 1) {
   expect(text.split("\n").length).toBe(source.split("\n").length)
 })
 
+test.each(["n = fail()", "{ n = fail() }"])(
+  "a call that throws in the parameter %s marks the function",
+  (parameter) => {
+    const probes: Array<number> = []
+    const text = instrument(`const f = (${parameter}) => n`).text.replaceAll(firstProbe, "0")
+    const f = new Function("__probes", "fail", `${text}; return f`)(probes, () => BigInt(0.5))
+    expect(() => f(parameter.startsWith("{") ? {} : undefined)).toThrow(RangeError)
+    expect(probes).toEqual([1])
+  }
+)
+
+test("a function or class keeps its name as a default value", () => {
+  const { text } = instrument("const f = (g = () => 1, C = class {}) => g.name + C.name")
+  expect(new Function("__probes", `${text.replaceAll(firstProbe, "0")}; return f()`)([])).toBe("gC")
+})
+
+test("identical methods of one statement have different keys", () => {
+  const [a, b] = instrument("const both = { a: { run() {} }, b: { run() {} } }").blocks
+  expect(a.owner).not.toBe(b.owner)
+})
+
+test("outside of a git checkout, failures are not recorded", () => {
+  const folder = mkdtempSync(join(tmpdir(), "reefkv-changed-"))
+  try {
+    recordFailures(folder, [{ passed: 0, failed: 1, failures: ["a.test.ts: it: wrong"] }])
+    expect(readRecord(folder).size).toBe(0)
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+})
+
 describe("after a recorded run of a small repository", () => {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-changed-")))
   const testOf = (body: string, imports = "") =>
@@ -36,6 +67,9 @@ describe("after a recorded run of a small repository", () => {
   const files: Record<string, string> = {
     ".gitignore": "node_modules\n",
     "bun.lock": "",
+    "scripts/runTests.ts": 'import "./report.ts"',
+    "scripts/report.ts": "",
+    "docs/bun.md": "read",
     "docs/read.md": "read",
     "docs/unread.md": "unread",
     [math]: `const step = 1
@@ -47,7 +81,18 @@ export const up = (n: number) => n + step
 export const down = (n: number) => n - 1
 export const unused = () => 0
 `,
-    "packages/p/src/thread.ts": "postMessage(7)\n",
+    "packages/p/src/thread.ts": 'import { seven } from "./seven.ts"\npostMessage(seven())\n',
+    "packages/p/src/seven.ts": "export const seven = () => 7",
+    "packages/p/src/computed.ts": "export const one = 1",
+    "packages/p/src/index.ts": 'export * from "./listed.ts"',
+    "packages/p/src/listed.ts": "export const a = () => 1",
+    "packages/p/test/named.test.ts": testOf("expect(a).toBeFunction()", 'import { a } from "../src/index.ts"'),
+    "packages/p/test/indirect.test.ts": testOf(
+      `expect(Object.keys(all)).toEqual(["a"])
+      await import(["..", "src", "computed.ts"].join("/"))
+      await Bun.file("docs/bun.md").text()`,
+      'import * as all from "../src/index.ts"'
+    ),
     "packages/p/test/support.ts": "export const two = 2\n",
     "packages/p/test/up.test.ts": testOf("expect(up(1)).toBe(2)", 'import { up } from "../src/math.ts"'),
     "packages/p/test/down.test.ts": testOf(
@@ -77,6 +122,15 @@ export const unused = () => 0
     [...select(new Checkout(at), readRecord(at), all).keys()].map((file) => /(\w+)\.test/.exec(file)![1]).sort()
   const always = ["failing", "unloadable"]
 
+  const run: RunFiles = async (some, flags, { env, onCase }) => {
+    const report = join(root, "node_modules/report.xml")
+    const args = [...flags, "--reporter=junit", `--reporter-outfile=${report}`, ...some.map((file) => `./${file}`)]
+    Bun.spawnSync([process.execPath, "test", ...args], { cwd: root, env: { ...process.env, ...env } })
+    const xml = readFileSync(report, "utf8")
+    for (const one of parseCases(xml)) onCase?.(one)
+    return [parseReport(xml)]
+  }
+
   beforeAll(async () => {
     git(root, "init", "-q")
     for (const [file, text] of Object.entries(files)) write(file, text)
@@ -93,14 +147,9 @@ export const unused = () => 0
       "-m",
       "first"
     )
-    await runChanged(root, tests, async (some, flags, { env, onCase }) => {
+    await runChanged(root, tests, (some, ...rest) => {
       expect(some).toEqual(tests)
-      const report = join(root, "node_modules/report.xml")
-      const args = [...flags, "--reporter=junit", `--reporter-outfile=${report}`, ...some.map((file) => `./${file}`)]
-      Bun.spawnSync([process.execPath, "test", ...args], { cwd: root, env: { ...process.env, ...env } })
-      const xml = readFileSync(report, "utf8")
-      for (const one of parseCases(xml)) onCase?.(one)
-      return [parseReport(xml)]
+      return run(some, ...rest)
     })
   })
   afterAll(() => rmSync(root, { recursive: true }))
@@ -109,6 +158,7 @@ export const unused = () => 0
 
   const edit = (from: string, to: string) => files[math]!.replace(from, to)
   const importers = ["data", "down", "up"]
+  const all = [...importers, "docs", "indirect", "named", "thread"]
   test.each<[string, string, string | undefined, Array<string>]>([
     ["a changed function selects its callers", math, edit("n - 1", "n - 2"), ["down"]],
     ["a function that no test calls selects none", math, edit("() => 0", "() => 1"), []],
@@ -126,12 +176,53 @@ export const unused = () => 0
     ["a fixture selects its package", "packages/q/test/data.bin", "2", ["docs"]],
     ["an untracked fixture selects its package", "packages/q/test/new.bin", "2", ["docs"]],
     ["the code of a thread selects the test that starts it", "packages/p/src/thread.ts", "postMessage(8)", ["thread"]],
-    ["the lockfile selects all", "bun.lock", "new", [...importers, "docs", "thread"]]
+    [
+      "an import of a thread selects that test too",
+      "packages/p/src/seven.ts",
+      "export const seven = () => 8",
+      ["thread"]
+    ],
+    ["a page selects a test that reads it with Bun.file", "docs/bun.md", "new", ["indirect"]],
+    [
+      "a module selects a test that computes its path",
+      "packages/p/src/computed.ts",
+      "export const one = 2",
+      ["indirect"]
+    ],
+    [
+      "a new export selects only a test that can list it",
+      "packages/p/src/listed.ts",
+      "export const a = () => 1\nexport const b = () => 2",
+      ["indirect"]
+    ],
+    ["a script of the runner selects all", "scripts/report.ts", "// new", all],
+    ["the lockfile selects all", "bun.lock", "new", all]
   ])("%s, besides the test with a child process", (_, file, text, expected) => {
     write(file, text)
     const found = selected()
     write(file, files[file])
     expect(found).toEqual([...expected, ...always, "child"].sort())
+  })
+
+  test.each(["REEFKV_NEW", "TEST_NEW", "NEW_RUNS"])("the variable %s selects all", (name) => {
+    process.env[name] = "1"
+    try {
+      expect(selected()).toHaveLength(tests.length)
+    } finally {
+      delete process.env[name]
+    }
+  })
+
+  test("after an error outside of any test, no file of that run counts as passed", async () => {
+    const [before, some] = [readRecord(root), ["packages/p/test/up.test.ts"]]
+    writeRecord(root, new Map())
+    await runChanged(root, some, async (chosen, flags, options) => {
+      expect(options.findsStrayErrors).toBe(true)
+      return [...(await run(chosen, flags, options)), { passed: 0, failed: 1, failures: ["outside of any test"] }]
+    })
+    const found = selected(root, some)
+    writeRecord(root, before)
+    expect(found).toEqual(["up"])
   })
 
   test("a new test file runs", () => expect(selected(root, ["packages/p/test/new.test.ts"])).toEqual(["new"]))

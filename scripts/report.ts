@@ -1,4 +1,4 @@
-/** Reads the JUnit report and the timings of `bun test`. */
+/** Reads the JUnit report, the summary and the timings of `bun test`. */
 
 export interface Report {
   readonly passed: number
@@ -32,6 +32,15 @@ export const parseReport = (xml: string): Report => {
     }
   )
   return { passed, failed, failures }
+}
+
+/**
+ * Whether the output of `bun test` ends with a summary that counts no error outside of a test. The JUnit report leaves
+ * such errors out, for example that of a `describe` body.
+ */
+export const hasNoStrayError = (output: string): boolean => {
+  const summary = [...Bun.stripANSI(output).matchAll(/^ *\d+ fail\n( *\d+ error)?/gm)].at(-1)
+  return summary !== undefined && summary[1] === undefined
 }
 
 export interface TestCase {

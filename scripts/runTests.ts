@@ -3,8 +3,9 @@
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
+import { setTimeout } from "node:timers/promises"
 import { scaled } from "../packages/process/src/testing/deadlines.ts"
-import { parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
+import { hasNoStrayError, parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
 import { root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
@@ -48,11 +49,30 @@ export interface RunOptions {
   readonly isLowPriority?: boolean
   /** Receives the result of each test after the run. */
   readonly onCase?: (test: TestCase) => void
+  /** Reports an error outside of a test even if a test has failed too. The output then has no colors. */
+  readonly findsStrayErrors?: boolean
+}
+
+const outputKeptMax = 16_384
+/** A process that a test has left behind can keep the pipe open for ever. */
+const pipeEndMs = scaled(5_000)
+
+/** Prints the output as it arrives, and returns its end. */
+const forward = async (output: ReadableStream<Uint8Array>, exited: Promise<number>): Promise<string> => {
+  let end = ""
+  const copy = async (): Promise<void> => {
+    for await (const chunk of output) {
+      process.stderr.write(chunk)
+      end = (end + Buffer.from(chunk).toString()).slice(-outputKeptMax)
+    }
+  }
+  await Promise.race([copy(), exited.then(() => setTimeout(pipeEndMs, undefined, { ref: false }))])
+  return end
 }
 
 export const runTests = async (
   args: ReadonlyArray<string>,
-  { env, hasOwnNetwork, isLowPriority, onCase }: RunOptions = {}
+  { env, findsStrayErrors, hasOwnNetwork, isLowPriority, onCase }: RunOptions = {}
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
@@ -78,10 +98,11 @@ export const runTests = async (
         AWS_EC2_METADATA_DISABLED: "true"
       },
       stdout: "inherit",
-      stderr: "inherit"
+      stderr: findsStrayErrors === true ? "pipe" : "inherit"
     }
   )
   if (isLowPriority === true) lowerPriority(child.pid)
+  const output = child.stderr ? await forward(child.stderr, child.exited) : undefined
   const code = await child.exited
   const xml = (await file.exists()) ? await file.text() : ""
   const slowest = slowestFiles(await readFile(timings, "utf8"), slowestShown)
@@ -99,8 +120,9 @@ export const runTests = async (
   }
   const report = parseReport(xml)
   // A crash, or an error between tests, must not look like a success.
-  if (code === 0 || report.failed > 0) return report
-  return { ...report, failed: 1, failures: [`bun test ended with exit code ${code}, outside of any test`] }
+  if (code === 0 || (report.failed > 0 && (output === undefined || hasNoStrayError(output)))) return report
+  const failure = `bun test ended with exit code ${code}, outside of any test`
+  return { ...report, failed: report.failed + 1, failures: [...report.failures, failure] }
 }
 
 /** Prints the last lines of a command, and ends it. Logs of CI keep only their end, so the failures are named here again. */

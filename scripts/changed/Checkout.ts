@@ -24,6 +24,15 @@ export const hasProbes = (file: string): boolean =>
 
 const scanners = { ts: new Bun.Transpiler({ loader: "ts" }), tsx: new Bun.Transpiler({ loader: "tsx" }) }
 
+const orNone = <A>(find: () => ReadonlyArray<A>): ReadonlyArray<A> => {
+  try {
+    return find()
+  } catch {
+    // A test that loads a broken file or import fails, and a failed test always runs again.
+    return []
+  }
+}
+
 export class Checkout {
   readonly root: string
   private readonly contents = new Map<string, Buffer>()
@@ -89,19 +98,28 @@ export class Checkout {
     return found
   }
 
+  /** The modules whose exports the file can list, because it imports them as a whole. */
+  namespacesOf(file: string): ReadonlySet<string> {
+    const named = (from: string, pattern: RegExp): ReadonlyArray<string> =>
+      this.resolve(
+        from,
+        Array.from(this.textOf(from).matchAll(pattern), ([, path = ""]) => path)
+      )
+    const all = new Set(named(file, /(?:\* as \w+ from |import\(\s*)"([^"]+)"/g))
+    for (const one of all) for (const next of named(one, /^export \* from "([^"]+)"/gm)) all.add(next)
+    return all
+  }
+
   private scan(file: string): ReadonlyArray<string> {
-    const orNone = <A>(find: () => ReadonlyArray<A>): ReadonlyArray<A> => {
-      try {
-        return find()
-      } catch {
-        // A test that loads a broken file or import fails, and a failed test always runs again.
-        return []
-      }
-    }
     const scanner = scanners[file.endsWith("x") ? "tsx" : "ts"]
-    return orNone(() => scanner.scanImports(this.textOf(file).replace(/^#!.*/, "")))
-      .filter(({ path }) => /^(\.|@reefkv\/|reefkv)/.test(path))
-      .flatMap(({ path }) => orNone(() => [Bun.resolveSync(path, dirname(join(this.root, file)))]))
+    const paths = orNone(() => scanner.scanImports(this.textOf(file).replace(/^#!.*/, ""))).map(({ path }) => path)
+    return this.resolve(file, paths)
+  }
+
+  private resolve(file: string, paths: ReadonlyArray<string>): ReadonlyArray<string> {
+    return paths
+      .filter((path) => /^(\.|@reefkv\/|reefkv)/.test(path))
+      .flatMap((path) => orNone(() => [Bun.resolveSync(path, dirname(join(this.root, file)))]))
       .map((path) => relative(this.root, path).replaceAll("\\", "/"))
   }
 

@@ -25,9 +25,19 @@ const mayLeave = /^(If|Try|Switch|For|ForOf|ForIn|While|DoWhile|Labeled|Block)St
 
 interface Scope {
   readonly key: string
-  readonly isFunction: boolean
+  /** The number in the file of the function's block 0. Undefined at the top level. */
+  readonly entry?: number
   blocks: number
-  functions: number
+  /** Counts the functions directly inside, by their names. Only methods have one. */
+  readonly functions: Map<unknown, number>
+}
+
+const probeOf = (block: number): string => `__probes[${firstProbe}+${block}]=1`
+
+/** The default value in a pattern, unless it is a function or class, which would lose its name behind a probe. */
+const defaultOf = ({ right, type, value }: Node): Node | undefined => {
+  const found = type?.startsWith("AssignmentPattern") ? ((right ?? value) as Node | undefined) : undefined
+  return found && bodyOf(found) === undefined && found.type !== "ClassExpression" ? found : undefined
 }
 
 export const instrument = (source: string): Instrumented => {
@@ -37,7 +47,7 @@ export const instrument = (source: string): Instrumented => {
   let scope: Scope
   const probe = (start: number, end: number): string => {
     blocks.push({ start, end, owner: scope.key, number: scope.blocks++ })
-    return `__probes[${firstProbe}+${blocks.length - 1}]=1`
+    return probeOf(blocks.length - 1)
   }
   const wrap = (node: Node, open: string, separator: string, close: string): void => {
     insertions.push([startOf(node), `${open}${probe(startOf(node), endOf(node))}${separator}`])
@@ -55,9 +65,12 @@ export const instrument = (source: string): Instrumented => {
   const visitFunction = (node: Node, body: Node): void => {
     const outer = scope
     // A method is found by its name, so that a new method does not change the keys of the others.
-    const place = node.key?.value ?? outer.functions++
+    const name = node.key?.value
+    const earlier = outer.functions.get(name) ?? 0
+    outer.functions.set(name, earlier + 1)
+    const place = name === undefined ? earlier : `${name}${"'".repeat(earlier)}`
     const key = hashOf(`${outer.key} ${place} ${outlineOf(node, true).hash}`)
-    scope = { key, isFunction: true, blocks: 0, functions: 0 }
+    scope = { key, entry: blocks.length, blocks: 0, functions: new Map() }
     if (body.stmts) {
       insertions.push([startOf(body) + 1, `${probe(startOf(body), endOf(body))};`])
       visitStatements(body.stmts, true)
@@ -67,10 +80,15 @@ export const instrument = (source: string): Instrumented => {
     scope = outer
   }
   const visit = (node: Node): void => {
-    const body = bodyOf(node)
+    const [body, fallback] = [bodyOf(node), defaultOf(node)]
     if (body !== undefined) visitFunction(node, body)
-    else if (!scope.isFunction) forFields(node, visit)
-    else if (node.stmts) visitStatements(node.stmts)
+    else if (scope.entry === undefined) forFields(node, visit)
+    else if (fallback !== undefined) {
+      // The default value of a parameter can throw before the body begins.
+      insertions.push([startOf(fallback), `(${probeOf(scope.entry)},`])
+      forFields(node, visit)
+      insertions.push([endOf(fallback), ")"])
+    } else if (node.stmts) visitStatements(node.stmts)
     else if (node.type === "SwitchCase") visitStatements(node.consequent as ReadonlyArray<Node>)
     else if (node.type === "IfStatement") {
       visit(node.test as Node)
@@ -79,7 +97,7 @@ export const instrument = (source: string): Instrumented => {
     } else forFields(node, visit)
   }
   for (const [at, statement] of module.entries()) {
-    scope = { key: namesOf(statement).join() || String(at), isFunction: false, blocks: 0, functions: 0 }
+    scope = { key: namesOf(statement).join() || String(at), blocks: 0, functions: new Map() }
     visit(statement)
   }
   const bytes = Buffer.from(source)

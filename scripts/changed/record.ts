@@ -46,10 +46,18 @@ export const decode = (bytes: Uint8Array<ArrayBuffer>): TestRecord => {
   )
 }
 
+const worktreesOf = (root: string): ReadonlyArray<string> => {
+  try {
+    return git(root, "worktree", "list", "--porcelain").match(/(?<=^worktree ).*/gm) ?? []
+  } catch {
+    // The tests also run in an unpacked archive, and on a machine without git.
+    return []
+  }
+}
+
 const newestOfOtherWorktrees = (root: string): string | undefined =>
-  Array.from(git(root, "worktree", "list", "--porcelain").matchAll(/^worktree (.*)$/gm), ([, path = ""]) =>
-    pathOf(path)
-  )
+  worktreesOf(root)
+    .map(pathOf)
     .filter((path) => existsSync(path))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)[0]
 

@@ -69,6 +69,7 @@ export const runChanged = async (
     const cases: Array<TestCase> = []
     const reports = await run(files, [`--preload=${join(import.meta.dir, "tracePreload.ts")}`], {
       env: { TEST_TRACES: folder },
+      findsStrayErrors: true,
       onCase: (test) => cases.push(test)
     })
     const traces = readTraces(folder)

@@ -72,6 +72,9 @@ export const factsFrom = (
     for (const module of modules) {
       facts.add(loads(module))
       for (const next of checkout.importsOf(module)) modules.add(next)
+      // A new export changes the top-level code. The product's own namespaces would select most tests.
+      if (module.includes("/test/"))
+        for (const file of checkout.namespacesOf(module)) if (checkout.instrumented(file)) facts.add(calls(file))
       for (const trace of traces.get(module) ?? []) {
         for (const next of trace.modules) modules.add(next)
         for (const path of trace.reads) facts.add(fileFact(checkout, path))
