@@ -62,6 +62,27 @@ test("a test that fails without the bug is not counted, and the files after it s
   expect([...judge.broken]).toEqual(["broken"])
 })
 
+test("a failure after another file counts only if the file also fails alone", async () => {
+  const judge = new Judge(async (plant, tests) => {
+    const failed = tests.find(({ file }, at) => file === plant?.contents || (file === "second" && at > 0))
+    return { failure: failed && { file: failed.file, how: "" }, cpuMs: 1 }
+  })
+  const tests = ["first", "second", "third"].map((file) => candidate(file))
+  const catcherOf = async (contents: string) => (await judge.firstFailure({ path: "", contents }, tests))?.file
+  expect(await catcherOf("first")).toBe("first")
+  // One run with the bug and one without: the first file needs no confirmation.
+  expect(judge.cpuMs).toBe(2)
+  expect(await catcherOf("second")).toBe("second")
+  expect(await catcherOf("third")).toBe("third")
+  expect(await catcherOf("none")).toBeUndefined()
+})
+
+test("--help prints the usage", () => {
+  const { exitCode, stdout } = Bun.spawnSync([process.execPath, join(import.meta.dir, "mutate/main.ts"), "--help"])
+  expect(stdout.toString()).toStartWith("Usage: bun run mutate")
+  expect(exitCode).toBe(0)
+})
+
 describe("in a small repository", () => {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-mutate-")))
   afterAll(() => rmSync(root, { recursive: true }))
@@ -77,13 +98,19 @@ describe("in a small repository", () => {
   write(strong, `${head}test("at most 9", () => expect(f(20, [])).toBe(9))`)
   git(root, "init", "-q")
   git(root, "add", ".")
-  git(root, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-q", "--no-gpg-sign", "-m", "first")
+  const commit = (message: string) =>
+    git(root, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--no-gpg-sign", "-qam", message)
+  commit("first")
+  git(root, "checkout", "-qb", "ahead")
+  write(file, source.replace("push", "unshift"))
+  commit("second")
+  git(root, "checkout", "-q", "-")
   write(file, source)
   write("packages/p/src/new.ts", "1\n2")
   const mutant = mutantsOf(file, source).find(({ id }) => id.endsWith("limit"))!
 
-  test("the changed lines include uncommitted and untracked ones", () => {
-    const lines = linesSince(new Checkout(root), "HEAD")
+  test.each(["HEAD", "ahead"])("the lines since %s are our own, also uncommitted and untracked ones", (since) => {
+    const lines = linesSince(new Checkout(root), since)
     expect(Object.fromEntries(lines)).toEqual({ [file]: [6], "packages/p/src/new.ts": [1, 2] })
   })
 

@@ -1,4 +1,4 @@
-/** Decides whether the tests catch a bug. A test file counts only if it passes without the bug. */
+/** Decides whether the tests catch a bug. A file counts only if, alone, it fails with the bug and passes without. */
 import type { Candidate } from "./candidates.ts"
 import type { Plant } from "./plantPreload.ts"
 import type { Failure, Outcome } from "./runPlanted.ts"
@@ -31,16 +31,18 @@ export class Judge {
       })
       const failure = await this.failureOf(plant, batch)
       if (failure === undefined) left = left.slice(batch.length)
-      else if (await this.isHealthy(failure.file, batch)) return failure
+      else if (await this.isCausedBy(plant, failure.file, batch)) return failure
       else left = left.filter(({ file }) => file !== failure.file)
     }
     return undefined
   }
 
-  private async isHealthy(file: string, batch: ReadonlyArray<Candidate>): Promise<boolean> {
-    if (this.healthy.has(file)) return true
+  private async isCausedBy(plant: Plant, file: string, batch: ReadonlyArray<Candidate>): Promise<boolean> {
     const alone = batch.filter((test) => test.file === file)
     if (alone.length === 0) throw new Error(`${file} has failed, but was not among the tests to run`)
+    // The files of a batch share a process, so an earlier one may have caused the failure.
+    if (batch[0]?.file !== file && (await this.failureOf(plant, alone)) === undefined) return false
+    if (this.healthy.has(file)) return true
     const isHealthy = (await this.failureOf(null, alone)) === undefined
     if (isHealthy) this.healthy.add(file)
     else this.broken.add(file)

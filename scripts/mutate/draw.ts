@@ -14,11 +14,14 @@ export const isProduct = (file: string): boolean => hasProbes(file) && !/^apps\/
 export const allLines = (checkout: Checkout, files: ReadonlyArray<string>): Lines =>
   new Map(files.map((file) => [file, range(1, checkout.textOf(file).split("\n").length)]))
 
-/** The lines that were added or changed since the commit, including those that are not committed or not tracked. */
+/**
+ * The lines that were added or changed since the merge base of the commit and HEAD, including those that are not
+ * committed or not tracked.
+ */
 export const linesSince = (checkout: Checkout, commit: string): Lines => {
   const untracked = git(checkout.root, "ls-files", "-z", "--others", "--exclude-standard").split("\0")
   const lines = new Map(allLines(checkout, untracked.filter(isProduct)))
-  const flags = ["-U0", "-M", "--no-color", "--no-ext-diff", "--no-prefix", "--end-of-options"]
+  const flags = ["--merge-base", "-U0", "-M", "--no-color", "--no-ext-diff", "--no-prefix", "--end-of-options"]
   for (const part of git(checkout.root, "diff", ...flags, commit, "--", "*.ts").split(/^diff --git /m)) {
     const file = /^\+\+\+ ([^\t\n]*)/m.exec(part)?.[1] ?? ""
     const hunks = [...part.matchAll(/^@@ \S+ \+(\d+)(?:,(\d+))?/gm)]

@@ -16,7 +16,7 @@ import { runPlanted } from "./runPlanted.ts"
 const usage = `Usage: bun run mutate [--since COMMIT] [FOLDER|FILE...] [--count 20] [--seed 1]
        bun run mutate --only BUG
 
-  --since COMMIT    plants bugs in the lines that changed since this commit, within the folders if any are given
+  --since COMMIT    plants bugs in the lines changed since the merge base with this commit, within any given folders
   --only BUG        plants this bug again; FILE:LINE plants all bugs of that line. Can be repeated
   --test FILE       runs this test file instead of those that the record suggests. Can be repeated
   --budget SECONDS  the CPU time per bug for the tests of other packages (default 10)
@@ -45,10 +45,15 @@ const { positionals, values } = orRefuse(() =>
       budget: { type: "string", default: "10" },
       only: { type: "string", multiple: true },
       test: { type: "string", multiple: true },
-      list: { type: "boolean" }
+      list: { type: "boolean" },
+      help: { type: "boolean", short: "h" }
     }
   })
 )
+if (values.help === true) {
+  console.log(usage)
+  process.exit(0)
+}
 const numberOf = (flag: "count" | "seed" | "budget"): number =>
   /^\d+$/.test(values[flag]) ? Number(values[flag]) : refuse(`--${flag} needs a whole number, not "${values[flag]}".`)
 const [count, seed, budgetMs] = [numberOf("count"), numberOf("seed"), numberOf("budget") * 1_000]
