@@ -20,6 +20,18 @@ test.each([
   `${importFc}fc.assert(property, { seed: 7 })`,
   `${importFc}fc.assert(property, { numRuns: 5, seed })`,
   `${importFc.trim()}; fc.sample(any, {\n  seed: SEED,\n  numRuns: 1\n})`,
+  `${importFc}fc.configureGlobal({ numRuns: 5 })`,
+  `${importFc}fc.resetConfigureGlobal()`,
+  `${importFc}fc.assert(property, { /* why */ seed: 42 })`,
+  `${importFc.trim()}; fc.assert(property, { // why\n  seed: 42 })`,
+  "\nprogram.pipe(Random.withSeed(7))",
+  '\nRandom.withSeed(run(a, b()), "text")',
+  "\nconst make = (seed = 1) => run(seed)",
+  '\nconst make = (size, seed = "text") => run(seed)',
+  "\nconst seeds = [1, 2, 3]",
+  "\nconst RANDOM_SEED = 7",
+  "\nconst seed: number = 7",
+  "\nlet seed = -17",
   "\nlet seed = 1",
   "\nconst SEED = 20_260_807",
   "\nfor (let seed = 1; seed <= 5; seed++) run(seed)",
@@ -31,6 +43,13 @@ test.each([
   expect(found(text)).toEqual(["a.test.ts:2"])
 })
 
+test("a comment excuses only the two lines below it", () => {
+  expect(found(`let seed = 1\n// Fixed seed: a reason.\n${"seed = 2\n".repeat(3)}`)).toEqual([
+    "a.test.ts:1",
+    "a.test.ts:5"
+  ])
+})
+
 test("an exception does not cover the options of a property", () => {
   const file = "packages/sim/test/workloads/a.test.ts"
   expect(found(`${importFc}const seed = 1\nfc.assert(property, { seed })`, file)).toEqual([`${file}:3`])
@@ -39,6 +58,8 @@ test("an exception does not cover the options of a property", () => {
 test.each([
   `${importFc}fc.assert(property, { numRuns: 5 })`,
   "let seed = seedOr(1)",
+  "const seeds = 20",
+  "Random.withSeed(run(a, 7), seedOr(1))",
   "for (const seed of seedRange(5)) run(seed)",
   `${importFc}// Fixed seed: it found a lost write.\nfc.assert(property, { seed: 7 })`
 ])("no constant seed is found in %j", (text) => {
@@ -56,12 +77,24 @@ test("a test is seeded through the suites that it imports, but not through their
   expect(seededAmong(new Map(Object.entries(files)))).toEqual(["direct.test.ts", "indirect.test.ts"])
 })
 
-test("the seeded files include Raft's safety and the engines' contract, and no test of simulate", () => {
+test("a test is seeded however fast-check is imported", () => {
+  const files = {
+    "suite.ts": 'import { assert as holds } from "fast-check"\nexport const suite = () => holds(property)',
+    "named.test.ts": 'import { assert } from "fast-check"',
+    "whole.test.ts": 'import * as check from "fast-check"',
+    "indirect.test.ts": 'import { suite } from "./suite.ts"',
+    "types.test.ts": 'import type { Arbitrary } from "fast-check"'
+  }
+  expect(seededAmong(new Map(Object.entries(files)))).toEqual(["named.test.ts", "whole.test.ts", "indirect.test.ts"])
+})
+
+test("the seeded files include Raft's safety, the engines' contract and users of simulate, but not its tests", () => {
   const files = seededFiles()
   expect(files).toContain("packages/core/test/raft/safety.test.ts")
   for (const engine of ["memory", "sqlite", "rocksdb"])
     expect(files).toContain(`packages/engine-${engine}/test/conformance.test.ts`)
-  expect(files.filter((file) => /\bsimulate\(/.test(sources.get(file)))).toEqual([])
+  expect(files).toContain("examples/test/shop.simulated.system.test.ts")
+  expect(files.filter((file) => /reefkv\/test\/(mistakes|simulation)\//.test(file))).toEqual([])
 })
 
 test("REEFKV_SEED is a positive integer, or empty", () => {

@@ -19,13 +19,19 @@ export const testSources = (): Sources =>
 const isTest = (file: string): boolean => /\.test\.tsx?$/.test(file)
 
 const drawsCases =
-  /\bfc\.(assert|check|sample)\(|\b(seedOr|seedRange)\(|\bnewSeed\b|REEFKV_SEED("\]| \?\?|.*\} = process)/
+  /\bfc\.(assert|check|sample)\(|\b(seedOr|seedRange|simulate)\(|\bnewSeed\b|REEFKV_SEED("\]| \?\?|.*\} = process)/
 
-/** For `simulate` the variable means "only this seed", but its tests need the many seeds that they ask for. */
-const ofSimulate = /^packages\/reefkv\/test\/simulation\//
+/** For `simulate` the variable means "only this seed", but these tests need the many seeds that they ask for. */
+const ofSimulate = /^packages\/reefkv\/test\/(mistakes|simulation)\//
 
 const importedNames = (text: string): ReadonlyArray<string> =>
   Array.from(text.matchAll(/^import \{([^}]*)\} from/gm), ([, list]) => list!.match(/\w+/g) ?? []).flat()
+
+/** The imports that draw cases: those among `exported`, and all of fast-check but `fc`, which `drawsCases` covers. */
+const seededImports = (text: string, exported: ReadonlySet<string>): ReadonlyArray<string> => [
+  ...importedNames(text).filter((name) => exported.has(name)),
+  ...(/^import (?!type )([^"]*) from "fast-check"/m.exec(text)?.[1]?.match(/\b(?!(?:fc|as|type)\b)\w+/g) ?? [])
+]
 
 /**
  * The exports of support files that draw random cases, themselves or through other declarations. Whole modules would be
@@ -36,7 +42,7 @@ const seededExports = (supports: ReadonlyArray<string>): ReadonlySet<string> => 
   for (let known = -1; known < exported.size; ) {
     known = exported.size
     for (const text of supports) {
-      const seeded = new Set(importedNames(text).filter((name) => exported.has(name)))
+      const seeded = new Set(seededImports(text, exported))
       if (seeded.size === 0 && !drawsCases.test(text)) continue
       const declarations = `\n${text}`.split(/\n(?=(?:export )?(?:const|let|class|(?:async )?function\*?) \w)/).slice(1)
       for (let local = -1; local < seeded.size; ) {
@@ -57,7 +63,7 @@ export const seededAmong = (sources: Sources): ReadonlyArray<string> => {
   const exported = seededExports([...sources].filter(([file]) => !isTest(file)).map(([, text]) => text))
   return [...sources]
     .filter(([file]) => isTest(file) && !ofSimulate.test(file))
-    .filter(([, text]) => drawsCases.test(text) || importedNames(text).some((name) => exported.has(name)))
+    .filter(([, text]) => drawsCases.test(text) || seededImports(text, exported).length > 0)
     .map(([file]) => file)
 }
 
@@ -67,13 +73,21 @@ export const seededFiles = (): ReadonlyArray<string> => {
   return testFiles().filter((file) => seeded.has(file))
 }
 
-/** In the options of a property, a seed takes precedence over the one that seed.ts sets. */
-const seedOption = /[{,]\s*seed\s*[:,}]/g
+/**
+ * In the options of a property, a seed takes precedence over the one that seed.ts sets. A new global configuration
+ * erases that one, also for the later files of the process.
+ */
+const seedOption = /(?:[{,]|\*\/|^) *seed\s*[:,}]|\b(?:resetC|c)onfigureGlobal\(/gm
+
+/** The start of a number, or a string without a placeholder. */
+const literal = '(?:-?\\d|"|`[^`$]*`)'
 
 const literalSeed = new RegExp(
   [
-    String.raw`\b(?:const|let) (?:seed|SEED|\w+Seed) (?:=|of) \[?\d`,
-    String.raw`\b(?:makeRng|new Rng|randomOf|randomFrom|seeded\w*)\(["\d]`,
+    String.raw`(?:\bseed|Seed|SEED)(?:: [\w |]+)? (?:= |of \[\s*)${literal}`,
+    String.raw`(?:\bseeds?|Seeds?|SEEDS?)(?:: [\w <>[\]]+)? = \[\s*${literal}`,
+    String.raw`\bwithSeed\((?:(?:[^()]|\((?:[^()]|\([^()]*\))*\))*,)?\s*${literal}`,
+    String.raw`\b(?:makeRng|new Rng|randomOf|randomFrom|seeded\w*)\(${literal}`,
     String.raw`\.each\(\[\d[\d, ]*\]\)\(\s*"[^"]*",\s*(?:async )?\(seed\b`,
     String.raw`\blet state = \d[\d_]*\n(?:.*\n){0,2}.*\bstate = \((?:Math\.imul\(state|state \*)`
   ].join("|"),
@@ -93,8 +107,13 @@ export const withLiteralSeeds: ReadonlyArray<string> = [
   "packages/reefkv/test/{interrupted,judge,salvage}/*",
   // These seeds only give each store its own ids and timeouts. The test itself draws nothing.
   "packages/core/test/raftstore/{store,support}/*",
+  "packages/reefkv/test/virtualStore.ts",
+  // Fixtures of scripted tests, which only have to be the same in each run.
+  "apps/dashboard/test/fake/scenarios.ts",
+  "packages/network-client/test/tracing/callTraces.test.ts",
+  "packages/sim/test/{group/members,world}.test.ts",
   // The seed is what these test.
-  "packages/reefkv/test/simulation/*",
+  "packages/reefkv/test/{mistakes,simulation}/*",
   // Statistics, which leave their tolerance with some seeds.
   "bench/test/{workloads,zipfian}.test.ts",
   "packages/database/test/queues/taking.test.ts"

@@ -19,7 +19,8 @@ import {
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 export const none = new Uint8Array(0)
 
-/** Runs on a TestClock with a random seed, and closes the program's scope at the end. */
+// Fixed seed: it only makes the scheduler's ids and choices repeatable. The searches draw their own cases.
+/** Runs on a TestClock, and closes the program's scope at the end. */
 export const run = <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seed = "scheduler tests"): Promise<A> =>
   Effect.runPromise(
     Effect.scoped(program).pipe(Random.withSeed(seed), Effect.provide([TestClock.layer(), Logger.layer([])]))

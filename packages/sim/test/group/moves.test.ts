@@ -1,5 +1,6 @@
 /** Members that keep their directories and get new addresses, and copies of directories. */
 import { expect, test } from "bun:test"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { Group } from "./Group.ts"
 import { get, put } from "./requests.ts"
 
@@ -29,8 +30,8 @@ const awaitFollowed = (group: Group, names = abc) => {
     )
   )
 }
-const founded = (seed = 1) => {
-  const group = new Group(seed, { node: { seats: 3, replaceAfterMs: 30_000 }, replica: { logGcCountLimit: 20 } })
+const founded = () => {
+  const group = new Group(seedOr(1), { node: { seats: 3, replaceAfterMs: 30_000 }, replica: { logGcCountLimit: 20 } })
   for (const name of abc) start(group, name, name, abc)
   group.askLeader(put("key", "value"))
   awaitFollowed(group)

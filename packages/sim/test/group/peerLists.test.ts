@@ -1,10 +1,11 @@
 /** A node with a wrong list of peers ends, and those with the right one do not. */
 import { expect, test } from "bun:test"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { Group } from "./Group.ts"
 
 const abc = [..."abc"]
 const opq = [..."opq"]
-const makeGroup = (seed = 1) => new Group(seed, { node: { seats: 3, replaceAfterMs: 30_000 } })
+const makeGroup = (seed = seedOr(1)) => new Group(seed, { node: { seats: 3, replaceAfterMs: 30_000 } })
 const found = (group: Group, names: ReadonlyArray<string>) => {
   for (const name of names) group.start(name, names)
   group.until(`${names} have a leader`, () => names.every((name) => group.at(name).member?.view.leader() !== undefined))
@@ -30,8 +31,8 @@ const mistakes = {
 }
 
 test.each(Object.entries(mistakes))("only the founder with %s ends, in any order of starts", (_, list) => {
-  for (const [seed, order] of ["abc", "acb", "cab"].entries()) {
-    const group = makeGroup(seed)
+  for (const [at, order] of ["abc", "acb", "cab"].entries()) {
+    const group = makeGroup(seedOr(0) + at)
     if (list.includes("o")) found(group, opq)
     for (const name of order) {
       group.start(name, name === "c" ? [...list] : abc)
