@@ -259,6 +259,7 @@ describe("transactions", () => {
       await Promise.all([1n, 2n, 3n].map((amount) => tx.add(["visits"], amount)))
       const inserted = await Promise.allSettled([1, 2, 3].map((id) => tx.in(users).insert([id], bob)))
       expect(inserted.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "rejected"])
+      for (const { reason } of inserted.slice(1)) expect(reason).toMatchObject({ reason: "taken" })
     })
     expect(await db.total(["visits"])).toBe(6n)
     expect(await db.in(users).list().toArray()).toEqual([[[1], bob]])

@@ -68,6 +68,7 @@ notOnTikv("it opens an embedded store")(
     failures = 2
     const results = await Promise.allSettled([1n, 2n, 3n].map((amount) => db.add(["visits"], amount)))
     expect(results.map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected"])
+    for (const { reason } of results) expect(reason.message).toBe("no disk")
     expect(await db.add(["visits"], 4n)).toBe(4n)
     await db.close()
   }

@@ -311,7 +311,7 @@ test(
     const late = yield* start(archive)
     old.archive.faults.isAway = true
     late.link.isStalled = true
-    yield* Effect.flip(late.write({ b: "1" }))
+    expect(yield* Effect.flip(late.write({ b: "1" }))).toMatchObject({ reason: "deadline" })
     expect(late.archive.waiting).toHaveLength(1)
     const { number } = (yield* readTimeline(archive))!.last
     old.archive.faults.isAway = false

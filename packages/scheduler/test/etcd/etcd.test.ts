@@ -387,6 +387,7 @@ test("requests that arrive during a write are written together, each with its re
       disk.fails = true
       const failed = yield* Effect.all([putAll(2n), Effect.result(etcd.leaseRevoke(1n))], { concurrency: "unbounded" })
       expect(failed.flat().every((answer) => answer._tag === "Failure")).toBe(true)
+      for (const { failure } of failed.flat()) expect(failure.reason).toBe("unavailable")
       expect(etcd.revision()).toBe(51)
       disk.fails = false
       expect((yield* etcd.leaseTimeToLive({ id: 1n, keys: true })).keys).toHaveLength(10)

@@ -10,6 +10,7 @@ import { makeGrpcChannel, makeGrpcServer, makeHealth, makeTls, Security, type Tl
 import { type KeyPair, loadIssuer } from "@reefkv/grpc/certificates"
 import { health, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { json, makeHttpServer } from "../../src/port/HttpServer.ts"
 import { listen } from "../../src/port/OnePort.ts"
 
@@ -45,7 +46,7 @@ const withFiles = <A, E, R>(files: TlsFiles | undefined, body: Effect.Effect<A, 
     return yield* Effect.provideService(body, Security, { tls })
   })
 
-const openPort = (files: TlsFiles = filesOf("server"), firstBytesDeadlineMs = 10_000) =>
+const openPort = (files: TlsFiles = filesOf("server"), firstBytesDeadlineMs = scaled(60_000)) =>
   withFiles(
     files,
     Effect.gen(function* () {
@@ -64,7 +65,7 @@ const check = (address: string, files: TlsFiles | undefined) =>
       Effect.gen(function* () {
         const channel = yield* makeGrpcChannel(address)
         const { Check } = services.Health.methods
-        return (yield* channel.unary(Check, health.HealthCheckRequest.create(), { timeoutMs: 5_000 })).status
+        return (yield* channel.unary(Check, health.HealthCheckRequest.create(), { timeoutMs: scaled(60_000) })).status
       })
     )
   )

@@ -31,6 +31,7 @@ test("a collection that could not be checked is checked again", async () => {
   const rows = collection("rows", { key: [Number], value: unchecked<string>() })
   const first = await Promise.allSettled([1, 2].map((id) => db.in(rows).put([id], "row")))
   expect(first.map(({ status }) => status)).toEqual(["rejected", "rejected"])
+  for (const { reason } of first) expect(reason.message).toBe("no disk")
   await db.in(rows).put([3], "row")
   expect(await db.in(rows).list().toArray()).toEqual([[[3], "row"]])
   await db.close()
