@@ -44,6 +44,21 @@ test("ids, timestamps and safe points continue after a crash", () =>
     })
   ))
 
+test("lookups find nothing before the bootstrap, and only its region and its store after it", () =>
+  run(
+    Effect.gen(function* () {
+      const { client } = yield* startOn(new MemoryDisk())
+      const [store, region, key] = [makeStore(1), makeRegion(2, "", ""), Uint8Array.of(1)]
+      expect(yield* client.getRegion(key)).toBeUndefined()
+      expect(yield* client.getAllStores).toHaveLength(0)
+      yield* client.bootstrap(store, region)
+      expect(yield* client.getRegion(key)).toEqual({ region, leader: region.peers[0] })
+      expect(yield* client.getRegionById(3)).toBeUndefined()
+      expect(yield* client.getAllStores).toEqual([store])
+      expect((yield* refusalOf(client.getStore(3))).reason).toBe("notFound")
+    })
+  ))
+
 test("the schedulers of a single store and of a cluster read each other's records", () =>
   run(
     Effect.gen(function* () {

@@ -28,6 +28,20 @@ test("a single hot region is split, unless it has no split key or there is no ot
   expect(descOf(balanceHotRegion(worldOf([1], hot([1], 3_000, divisible)).view))).toBe("nothing")
 })
 
+test("a hot region is not split on a store that must give up its leaders", () => {
+  const world = worldOf(three, hot(three, 3_000, divisible), hot([2, 1, 3], 500))
+  expect(descOf(balanceHotRegion(world.view))).toBe("split-hot-region")
+  world.config = { ...world.config, evictLeaderStores: [1] }
+  expect(descOf(balanceHotRegion(world.view))).toBe("nothing")
+})
+
+test.each([
+  ["its start", Uint8Array.of()],
+  ["its end", Uint8Array.of(0, 1)]
+])("a hot region is not split at %s", (_, loadSplitKey) => {
+  expect(descOf(balanceHotRegion(worldOf(three, hot(three, 3_000, { loadSplitKey })).view))).toBe("nothing")
+})
+
 test("no region is split while the load is even", () => {
   const world = worldOf(three, hot(three, 3_300, divisible), hot([2, 1, 3], 3_000), hot([3, 1, 2], 2_700))
   expect(descOf(balanceHotRegion(world.view))).toBe("nothing")

@@ -85,6 +85,39 @@ describe("the merge checker", () => {
     expect(decide(source, target)).toContain(reason)
   })
 
+  const planned = (world, source, target) =>
+    words(
+      planMerge(world.view, world.region(source), world.region(target), {
+        desc: "merge-region",
+        kind: "merge",
+        priority: 0
+      })
+    )
+
+  test.each([
+    ["has not reported", quiet({ reported: false }), "has no leader that reported"],
+    ["has no leader", quiet({ leader: undefined }), "has no leader that reported"],
+    ["is in a joint state", quiet({}, { roles: { 3: metapb.PeerRole.IncomingVoter } }), "is changing its members"],
+    ["has a replica on a silent store", quiet({}, { stores: [1, 2, 5] }), "a merge needs all replicas"],
+    ["has a damaged replica", quiet({}, { stores: [1, 2, 6] }), "has a damaged replica"]
+  ])("a region that %s is neither the source nor the target of a merge", (_, unfit, reason) => {
+    for (const pair of [
+      [unfit, quiet()],
+      [quiet(), unfit]
+    ]) {
+      const world = worldOf()
+        .store(5, { silentMs: 60_000, stats: { run: runOf() } })
+        .store(6, { stats: { run: runOf(), damagedRegionsId: [1, 2] } })
+      for (const id of [5, 6]) world.cluster.putStore({ ...world.cluster.store(id), run: runOf() })
+      expect(planned(world, ...pair)).toContain(reason)
+    }
+  })
+
+  test("refuses a merge if the target has fewer voters than the source", () => {
+    const target = quiet({}, { stores: [1, 2], learners: [3] })
+    expect(planned(worldOf(), quiet(), target)).toBe("region 2 lacks a voter, so region 1 would lose one")
+  })
+
   test("tiny regions merge only if a split would not follow", () => {
     const tiny = () => worldOf({ regionSplitBytes: 4_000 })
     expect(decide(quiet({}, { bytes: 2_000 }), quiet({}, { bytes: 4_000 }), tiny())).toContain("too large")

@@ -143,6 +143,16 @@ test("ClusterID · CheckClusterID: chosen once, the same after a restart; data o
     })
   ))
 
+test("the highest cluster id of 64 bits is read again after a restart", () =>
+  run(
+    Effect.gen(function* () {
+      const disk = new MemoryDisk()
+      const clusterId = 2n ** 64n - 1n
+      yield* (yield* startScheduler(disk, quiet, { clusterId })).stop
+      expect((yield* startScheduler(disk, quiet)).service.clusterId).toBe(clusterId)
+    })
+  ))
+
 test("data of a version with ids below 2^53 can be opened, and keeps its ids", () =>
   run(
     Effect.gen(function* () {

@@ -1,6 +1,6 @@
 /** Watches: order, replay, filters, progress, slow clients, and the end of a watch whose events are compacted. */
 import { expect, test } from "bun:test"
-import { etcdserverpb } from "@reefkv/wire"
+import { etcdserverpb, mvccpb } from "@reefkv/wire"
 import { Clock, Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
 import { watchProgressMs, watchResponseEvents } from "../../src/etcd/WatchStream.ts"
@@ -176,5 +176,23 @@ test("a watch that asked for progress gets a response at intervals, if it had no
       expect(client.take()).toEqual([])
       yield* TestClock.adjust(2_000)
       expect(client.take()).toEqual(["0@2"])
+    })
+  ))
+
+test("a key that two inner transactions put and delete in one revision has both events, and can be compacted", () =>
+  withEtcd((etcd) =>
+    Effect.gen(function* () {
+      const txnOf = (...requests) =>
+        etcdserverpb.TxnRequest.create({ success: requests.map((request) => ({ request })) })
+      const inner = (kind, value) => ({ case: "requestTxn", value: txnOf({ case: kind, value }) })
+      const client = connect(etcd)
+      client.stream.create(watchOf("a"))
+      yield* etcd.txn(txnOf(inner("requestPut", put("a", "1")), inner("requestDeleteRange", remove("a"))))
+      const { DELETE, PUT } = mvccpb.Event_EventType
+      expect(client.responses[1]!.events.map(({ type }) => type)).toEqual([PUT, DELETE])
+      yield* etcd.put(put("b", "2"))
+      yield* etcd.compact(3)
+      const { kvs } = yield* etcd.range(etcdserverpb.RangeRequest.create({ key: bytes("a"), rangeEnd: bytes("z") }))
+      expect(kvs.map(({ key }) => key)).toEqual([bytes("b")])
     })
   ))

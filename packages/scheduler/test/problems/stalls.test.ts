@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { metapb, pdpb } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
+import { checkCatchUp } from "../../src/checkers/catchUp.ts"
 import { checkRegion } from "../../src/checkers/index.ts"
 import type { CatchUp } from "../../src/cluster/catchUps.ts"
 import type { Stall } from "../../src/cluster/wanted.ts"
@@ -9,7 +10,7 @@ import { defaultSchedulerConfig, type SchedulerConfig, type SchedulerError } fro
 import { problemRegionsMax } from "../../src/problems/regionProblems.ts"
 import { findStallProblems, stallLinesPerChangeMax } from "../../src/problems/stallProblems.ts"
 import { Stalls } from "../../src/timers/Stalls.ts"
-import { DecisionWorld } from "../decisions.ts"
+import { DecisionWorld, words } from "../decisions.ts"
 import { bootstrap, FakeCluster, MemoryDisk, makePeer, makeRegion, run, startScheduler } from "../support.ts"
 
 const { DemotingVoter, IncomingVoter, Learner, Voter } = metapb.PeerRole
@@ -267,6 +268,21 @@ describe("with the default times and a leader that reports its snapshot", () => 
   test("a link that is slower than the writes is reported although bytes arrive", () => {
     expect(minutesWith(() => ({ failures: 1, slowerThanWrites: true })).indexOf("slow-link")).toBe(1)
   })
+})
+
+test("a region does not wait for the catch-up of a replica on a silent or unknown store", () => {
+  const world = new DecisionWorld().stores(1, 2).store(3, { silentMs: 60_000 })
+  expect(checkCatchUp(world.view, world.region({ stores: [1, 2, 3, 4], pending: [3, 4] }))).toBeUndefined()
+})
+
+test.each([2, 3])("of two replicas that are behind, the one with the older progress is named: store %d", (stuck) => {
+  const world = new DecisionWorld().stores(1, 2, 3)
+  const catchUps = [2, 3].map((id) => ({
+    ...pdpb.CatchUp.create({ peerId: 100 + id }),
+    progressMs: world.nowMs - (id === stuck ? 5_000 : 0)
+  }))
+  const region = world.region({ stores: [1, 2, 3], more: { catchUps } })
+  expect(words(checkCatchUp(world.view, region)!)).toContain(`on store ${stuck} is behind`)
 })
 
 test("the lines are bounded for any number of regions and stores", () => {

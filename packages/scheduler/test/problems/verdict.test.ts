@@ -4,6 +4,7 @@ import { judge, ownFaults } from "../../src/health/judge.ts"
 import { Verdict } from "../../src/health/Verdict.ts"
 import { foldProblems, unfoldProblems } from "../../src/problems/foldProblems.ts"
 import { findStoreFaults } from "../../src/problems/storeFaults.ts"
+import { DecisionWorld } from "../decisions.ts"
 
 const floors = { slowDiskMs: 50, slowNetworkMs: 100 }
 
@@ -163,6 +164,40 @@ describe("over time", () => {
     expect(verdict.avoidedIds).toEqual(avoided)
   })
 
+  test("the last running store may lead during its probation", () => {
+    const { run, verdict } = start()
+    run(2_000, oneSlow)
+    run(4_000, well)
+    expect([verdict.faultOf(1), verdict.avoidedIds]).toEqual([undefined, [1]])
+    const alone = subjectsOf(3, { 2: { isSilent: true }, 3: { isSilent: true } }, () => unheard)
+    run(500, alone)
+    expect(verdict.avoidedIds).toEqual([])
+  })
+
+  test("leaders avoid a slow store rather than one on probation, and do not switch between two slow ones", () => {
+    const { run, verdict } = start()
+    run(2_000, oneSlow)
+    run(4_000, subjectsOf(3, { 2: slow }))
+    expect(verdict.avoidedIds).toEqual([2])
+    run(4_000, subjectsOf(3, { 1: slow, 2: slow }))
+    expect(verdict.avoidedIds).toEqual([2])
+  })
+
+  test("a fault of another kind replaces the known one only if it lasts", () => {
+    const { run } = start()
+    const lossy = subjectsOf(3, {}, linksOf([1], { lostPercent: 30 }))
+    run(5_000, oneSlow)
+    expect(run(2_500, lossy)).toEqual(["slow-disk"])
+    expect(run(500, lossy)).toEqual(["bad-network"])
+  })
+
+  test("lag ends with the first good report", () => {
+    const { run } = start()
+    const lagging = subjectsOf(3, {}, (_, to) => (to === 1 ? { laggingRegions: 1 } : undefined))
+    expect(run(2_000, lagging)).toContain("lagging-store")
+    expect(run(500, well)).toEqual([undefined])
+  })
+
   test("a store is measured once it has reported, and probes have gone both ways", () => {
     const { run, verdict } = start()
     const measured = (subjects) => {
@@ -185,6 +220,18 @@ describe("over time", () => {
     run(500, well)
     expect(verdict.isMeasured(1)).toBe(true)
   })
+})
+
+test.each([
+  ["are well", [1], {}, []],
+  ["must not lead", [], {}, [2, 3]],
+  ["are being removed", [], { state: metapb.StoreState.Offline }, []],
+  ["are silent", [], { silentMs: 60_000 }, []]
+])("if store 1 is slow and the others %s, the scheduler avoids %j", (_, avoided, others, evictLeaderStores) => {
+  const world = new DecisionWorld().stores(1).store(2, others).store(3, others)
+  world.config = { ...world.config, evictLeaderStores }
+  for (const agoMs of [2_000, 0]) world.cluster.verdict.update(subjectsOf(3, { 1: slow }), floors, world.nowMs - agoMs)
+  expect(world.view.avoidedIds).toEqual(avoided)
 })
 
 test("a process is not ready if its disk hangs or it is cut off, but stays ready with a slow disk or one dead peer", () => {

@@ -43,6 +43,11 @@ const cluster = Effect.fnUntraced(function* (disk = new MemoryDisk()) {
   return { beat, restart, service, stop }
 })
 const fork = (effect) => Effect.forkChild(effect, { startImmediately: true })
+const succeedsAtOnce = Effect.fnUntraced(function* (effect) {
+  const fiber = yield* fork(effect)
+  yield* TestClock.adjust(10)
+  return fiber.pollUnsafe()?._tag === "Success"
+})
 
 for (const [alive, kinds] of [
   [[1, 4], ["silent-store"]],
@@ -150,6 +155,25 @@ test("an older copy of the scheduler allocates no id before the stores have repo
     })
   ))
 
+test("after a restart, new ids wait neither for a tombstone nor for a store that reports no runs", () =>
+  run(
+    Effect.gen(function* () {
+      const disk = new MemoryDisk()
+      const first = yield* cluster(disk)
+      yield* first.service.putStore(makeStore(8))
+      yield* first.service.putStore(makeStore(9, { run: runOf() }))
+      yield* first.beat(4, ids)
+      yield* first.service.removeStore(9, { force: true })
+      yield* first.stop
+      const { service } = yield* startScheduler(disk)
+      for (const id of ids) {
+        expect(yield* succeedsAtOnce(service.allocId())).toBe(false)
+        yield* service.storeHeartbeat(statsOf(id, { run: runOf() }))
+      }
+      expect(yield* succeedsAtOnce(service.allocId())).toBe(true)
+    })
+  ))
+
 test("after a restart of the whole cluster, a store at a new address does not wait for its own last run", () =>
   run(
     Effect.gen(function* () {
@@ -196,7 +220,7 @@ const nodes = Effect.fnUntraced(function* () {
   const tombstones = Effect.map(service.stores, (all) =>
     all.filter(({ store }) => store.state === metapb.StoreState.Tombstone).map(({ store }) => store.id)
   )
-  return { beat, tombstones, wiped }
+  return { beat, service, tombstones, wiped }
 })
 
 test("a wiped node gives up its old store, but not one that runs or that a quorum needs", () =>
@@ -217,5 +241,35 @@ test("a wiped node gives up its old store, but not one that runs or that a quoru
       yield* beat(4, [1])
       expect((yield* refusalOf(wiped(4))).message).toContain("ctl unsafe remove-failed-stores 4")
       expect(yield* tombstones).toEqual([5])
+    })
+  ))
+
+test("a wiped node does not wait for an old store that has announced its stop", () =>
+  run(
+    Effect.gen(function* () {
+      const { service, tombstones, wiped } = yield* nodes()
+      yield* service.storeHeartbeat(statsOf(5, { run: runOf(), isStopping: true }))
+      expect(yield* succeedsAtOnce(wiped(5))).toBe(true)
+      expect(yield* tombstones).toEqual([5])
+    })
+  ))
+
+test("the probe of a wiped node does not give up its old store", () =>
+  run(
+    Effect.gen(function* () {
+      const { beat, service, tombstones } = yield* nodes()
+      yield* beat(4, [1, 4])
+      yield* service.putStore(makeStore(15, { nodeAddress: "n5", run: runOf({ starts: 0, isProbe: true }) }))
+      expect(yield* tombstones).toEqual([])
+    })
+  ))
+
+test("only the first registration of a store is an event", () =>
+  run(
+    Effect.gen(function* () {
+      const { events, service } = yield* startScheduler(new MemoryDisk())
+      yield* bootstrap(service)
+      for (const id of [1, 4, 4]) yield* service.putStore(makeStore(id))
+      expect(events.filter(({ type }) => type === "StoreJoined").map(({ storeId }) => storeId)).toEqual([1, 4])
     })
   ))
