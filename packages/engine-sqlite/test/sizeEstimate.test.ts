@@ -125,3 +125,16 @@ test("after a range delete within an unmeasured bucket the rest of the bucket st
       }
     })
   ))
+
+test("each large put and each delete changes the estimate, although small puts are only sampled", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeSqliteEngine({ directory: yield* newPath, checkpointWorker: false })
+      const puts = [1, 2, 3].map((n) => new WriteBatch().put("default", key(n), new Uint8Array(4_096)))
+      const deletes = [1, 2, 3].map((n) => new WriteBatch().delete("default", key(n)))
+      for (const batch of [...puts, ...deletes]) {
+        yield* engine.write(batch, { sync: false })
+        expect(engine.approximateSize(everything)).toEqual(exact(engine, everything))
+      }
+    })
+  ))

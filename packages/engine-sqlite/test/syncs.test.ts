@@ -10,6 +10,7 @@ import { Effect, Exit, Fiber } from "effect"
 import { connect } from "../src/connection.ts"
 import { FileWorker } from "../src/FileWorker.ts"
 import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../src/index.ts"
+import { OpenFile } from "../src/OpenFile.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
 afterEach(() => mock.restore())
@@ -121,6 +122,34 @@ test("a sync that fails within SQLite's checkpoint stops the engine, and its clo
       expect(fs.readdirSync(directory)).toContainValues(["data.db-wal", "data.journal0"])
     })
   ))
+
+test.each([
+  ["SQLITE_IOERR_FSYNC", "succeeds"],
+  ["EIO", "fails"]
+])("if closing data.db throws %s, the engine's close %s, and the journal stays", (code, outcome) =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const failure = Object.assign(new Error("disk I/O error"), { code })
+      const { close } = OpenFile.prototype
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const engine = yield* makeSqliteEngine({ directory, checkpointWorker: false })
+          yield* engine.write(put(1), { sync: true })
+          spyOn(OpenFile.prototype, "close").mockImplementationOnce(function () {
+            close.call(this, { checkpoint: false })
+            throw failure
+          })
+          const defect = yield* Effect.catchDefect(engine.close, Effect.succeed)
+          expect(defect).toBe(outcome === "fails" ? failure : undefined)
+        })
+      )
+      mock.restore()
+      expect(fs.readdirSync(directory)).toContain("data.journal0")
+      expect((yield* makeSqliteEngine({ directory })).latest.get("default", bytes(1))).toBeDefined()
+    })
+  )
+)
 
 test("the start after a failed sync writes the data again, because another sync would not", () =>
   runScoped(

@@ -1,5 +1,6 @@
 /** Clients of the raw API can write large values to the family of the locks. The rows in memory must stay small. */
 import { expect, test } from "bun:test"
+import { CachedReads } from "../../src/cache/CachedReads.ts"
 import { FewRows } from "../../src/cache/FewRows.ts"
 import { EngineError, type ReadView } from "../../src/index.ts"
 
@@ -75,4 +76,21 @@ test("a corrupt row ends the caching and fails no read of other rows, but an I/O
   expect(() => rows.in(failing("io"))).toThrow(EngineError)
   expect(rows.in(failing("corrupt"))).toBeUndefined()
   expect(rows.in(viewOf(2, 1).view)).toBeUndefined()
+})
+
+test("a scan of the cached locks obeys its limit, its range, its direction and its visitor", () => {
+  const reads = new CachedReads(viewOf(4, 1).view, () => {})
+  const scan = (options, goesOn = true) => {
+    const keys: Array<number> = []
+    reads.scan("lock", { start: keyOf(0), end: new Uint8Array(0), limit: 9, ...options }, (key) => {
+      keys.push(key[0]!)
+      return goesOn
+    })
+    return keys
+  }
+  expect(scan({ limit: 0 })).toEqual([])
+  expect(scan({ start: keyOf(1), end: keyOf(3) })).toEqual([1, 2])
+  expect(scan({ limit: 2, reverse: true })).toEqual([3, 2])
+  expect(scan({}, false)).toEqual([0])
+  for (const limit of [-1, Number.NaN]) expect(() => scan({ limit })).toThrow(`scan: limit ${limit}`)
 })

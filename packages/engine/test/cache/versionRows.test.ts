@@ -97,3 +97,46 @@ test("a key that its own growth has evicted no longer changes the count of bytes
   cache.keepDerived(known, { bytes: 100 })
   expect(cache.bytes).toBe(0)
 })
+
+const rowOf = (version: number, byte = 0) => ({
+  key: Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0, version),
+  value: Uint8Array.of(byte)
+})
+const putOf = (version: number, byte = 0) => ({ type: "put", cf: "write", ...rowOf(version, byte) }) as const
+const deleteOf = (version: number) => ({ type: "delete", cf: "write", key: rowOf(version).key }) as const
+
+test("a version that is written again replaces its row, so that a delete does not bring the old value back", () => {
+  const cache = new VersionRows(100_000)
+  const known = cache.of(rowOf(5).key, () => rowOf(5, 1))
+  cache.onWrite(putOf(5, 2))
+  expect(known.rows).toEqual([rowOf(5, 2)])
+  cache.onWrite(deleteOf(5))
+  expect(known.rows).toEqual([])
+})
+
+test("a version after the known ones is kept only if no unknown one can lie between them", () => {
+  const cache = new VersionRows(100_000)
+  const known = cache.of(rowOf(0).key, none)
+  const versions = Array.from({ length: versionsMax }, (_, at) => at)
+  for (const version of versions) cache.onWrite(putOf(version))
+  const rows = versions.map((version) => rowOf(version))
+  expect([known.rows, known.isAll]).toEqual([rows, true])
+  for (const op of [putOf(100), deleteOf(0), putOf(101)]) cache.onWrite(op)
+  expect([known.rows, known.isAll]).toEqual([rows.slice(1), false])
+})
+
+test.each([
+  ["a newer version", false, putOf(4)],
+  ["another value of the first version", false, putOf(5, 1)],
+  ["a delete of the first version", false, deleteOf(5)],
+  ["an older version", true, putOf(6)],
+  ["a delete of an absent version", true, deleteOf(4)]
+])("after %s, the value that was derived from the first version stays: %p", (_, stays, op) => {
+  const cache = new VersionRows(100_000)
+  const known = cache.of(rowOf(5).key, () => rowOf(5))
+  const derived = { bytes: 100 }
+  known.derive = none
+  cache.keepDerived(known, derived)
+  expect(cache.onWrite(op)).toBe(stays ? undefined : known)
+  expect(known.derived).toBe(stays ? derived : undefined)
+})

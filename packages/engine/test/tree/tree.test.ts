@@ -140,3 +140,15 @@ test("ascending puts leave full leaves", () => {
   tree.invariants()
   expect(entriesOf(tree).length).toBe(6_300)
 })
+
+test.each([
+  ["count 4, found 3", (root) => root.count++],
+  ["bytes 7, found 6", (root) => root.bytes++],
+  ["keys and values differ in number", (root) => root.values.pop()],
+  ["head of another key", (root) => root.keys.reverse()]
+])("the check of the invariants reports: %s", (message, damage) => {
+  const tree = new Tree()
+  for (const n of [1, 2, 3]) tree.put(Uint8Array.of(n), Uint8Array.of(n))
+  damage(tree.root)
+  expect(() => tree.invariants()).toThrow(`Tree: ${message} at depth 0`)
+})
