@@ -1,5 +1,5 @@
 /** Runs test files with a planted bug until the first failure. */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, relative } from "node:path"
 import { scaled } from "../../packages/process/src/testing/deadlines.ts"
@@ -45,6 +45,9 @@ export const runPlanted = async (
   const folder = mkdtempSync(join(tmpdir(), "reefkv-bug-"))
   const [log, running, temporary] = [join(folder, "log"), join(folder, "running"), join(folder, "tmp")]
   mkdirSync(temporary)
+  // Some tests act as another user.
+  chmodSync(folder, 0o755)
+  chmodSync(temporary, 0o1777)
   writeFileSync(join(folder, "plant.json"), JSON.stringify(plant))
   const flags = ["--bail", "--no-orphans", "--only-failures", `--timeout=${timeoutMs}`]
   const preload = `--preload=${join(import.meta.dir, "plantPreload.ts")}`
