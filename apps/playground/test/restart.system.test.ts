@@ -1,4 +1,5 @@
 /** Processes that an operator stops and starts again while a client writes. */
+
 import { describe, expect, test } from "bun:test"
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -13,6 +14,7 @@ import {
   regionsOf,
   startCluster
 } from "@reefkv/process/testing"
+import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
 import { startAckedLoad } from "./support/AckedLoad.ts"
 
 const testTimeoutMs = 120_000
@@ -89,8 +91,8 @@ describe("two of three stores down", () => {
       expect(await failureOf(kv.put("k", "after", refused))).toStartWith("KvError: ")
       expect(await failureOf(kv.get("k", refused))).toStartWith("KvError: ")
       await others[0]!.restart()
-      expect(["before", "after"]).toContain((await kv.getString("k", { timeoutMs: 20_000 })) ?? "nothing")
-      await kv.put("k", "at last", { timeoutMs: 20_000 })
+      expect(["before", "after"]).toContain((await kv.getString("k", { timeoutMs: scaled(20_000) })) ?? "nothing")
+      await kv.put("k", "at last", { timeoutMs: scaled(20_000) })
       expect(await kv.getString("k")).toBe("at last")
     },
     testTimeoutMs
@@ -226,7 +228,7 @@ describe("a full disk", () => {
       expect(await kv.getString("k")).toBe("v")
       await store!.stop()
       await store!.restart({ "raftstore.disk-reserve-size": "1MiB" })
-      await kv.put("k", "w", { timeoutMs: 20_000 })
+      await kv.put("k", "w", { timeoutMs: scaled(20_000) })
       expect(await kv.getString("k")).toBe("w")
     },
     testTimeoutMs

@@ -255,7 +255,8 @@ describe("streams", () => {
         expect(room).toBe(false)
         const resume = yield* Deferred.await(held)
         // Another call on the same connection is answered while the stream is paused.
-        yield* Effect.flip(channel.unary(Tikv.methods.KvGet, kvrpcpb.GetRequest.create()))
+        const answer = yield* Effect.flip(channel.unary(Tikv.methods.KvGet, kvrpcpb.GetRequest.create()))
+        expect(answer.code).toBe(GrpcCode.unimplemented)
         expect(taken).toBeLessThan(32)
         resume()
         stream.end()

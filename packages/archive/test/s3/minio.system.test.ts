@@ -53,7 +53,8 @@ describe.skipIf(minioPath === undefined)(withMinio("an archive on a real S3 serv
     "a failed upload removes its parts, and those of a killed process are removed when they are old",
     async () => {
       const archive = await open({}, "parts")
-      await failureOf(archive.create("a", after(pattern(partBytes + 1), Effect.fail("no source"))))
+      const source = after(pattern(partBytes + 1), Effect.fail("no source"))
+      expect(await failureOf(archive.create("a", source))).toBe("no source")
       expect(await uploadsOf("parts/a")).toBe(0)
       await minio.request("/backups/parts/a?uploads", { method: "POST" })
       await run(archive.removeUnfinished("a", 3_600_000))

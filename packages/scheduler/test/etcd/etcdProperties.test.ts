@@ -98,8 +98,10 @@ test("random commands give the answers of a naive model", async () => {
                   revision
                 })
                 const found = yield* Effect.result(etcd.range(request))
-                if (found._tag === "Failure") expect(revision).toBeLessThan(compacted)
-                else {
+                if (found._tag === "Failure") {
+                  expect(found.failure.reason).toBe("compacted")
+                  expect(revision).toBeLessThan(compacted)
+                } else {
                   expect(revision).toBeGreaterThanOrEqual(compacted)
                   expect(found.success.kvs.map(keyText)).toEqual([...model.range(command.key, command.end, revision)])
                 }

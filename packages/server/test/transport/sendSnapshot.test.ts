@@ -1,9 +1,11 @@
 /** Snapshots over real sockets: complete transfers, rejections, timeouts and backpressure. */
+
 import { describe, expect, test } from "bun:test"
 import type { TransportError } from "@reefkv/core"
 import type { Flow, Inbound, Reply } from "@reefkv/grpc"
 import type { raft_serverpb } from "@reefkv/wire"
 import { Effect, Fiber, Stream } from "effect"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { until, within } from "../pd/rawClient.ts"
 import { makeReceiver, makeSender, message, type Sender } from "./fixtures.ts"
 
@@ -21,7 +23,7 @@ interface Taken {
 const withReceiver = async (
   react: (taken: Taken, reply: Reply<raft_serverpb.Done>, flow: Flow) => Partial<Inbound<raft_serverpb.SnapshotChunk>>,
   use: (sender: Sender, taken: Taken, closeReceiver: () => Promise<void>) => Promise<void>,
-  snapshotTimeoutMs = 5_000
+  snapshotTimeoutMs = scaled(60_000)
 ): Promise<void> => {
   const taken: Taken = { head: undefined, chunks: [], over: false }
   const receiver = await makeReceiver(0, (reply, flow) => {

@@ -25,8 +25,8 @@ test("the engine snapshot is released when the region is not there, when the str
     Effect.gen(function* () {
       const engine = yield* filled
       const open = (): number => engine.stats().openSnapshots
-      const absent = yield* Effect.exit(Effect.scoped(generateSnapshot(engine, 99, limits)))
-      expect([absent._tag, open()]).toEqual(["Failure", 0])
+      const absent = yield* Effect.flip(Effect.scoped(generateSnapshot(engine, 99, limits)))
+      expect([absent._tag, open()]).toEqual(["SnapshotGenerateError", 0])
       const readBy = (read: (chunks: Stream.Stream<Uint8Array, unknown>) => Effect.Effect<unknown, unknown>) =>
         Effect.exit(
           Effect.scoped(
