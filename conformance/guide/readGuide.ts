@@ -6,10 +6,12 @@
 import { chmod, copyFile, mkdir, readFile } from "node:fs/promises"
 import { dirname, join } from "node:path"
 import { commandOf } from "@reefkv/process/testing"
+import { scaled } from "../../packages/process/src/testing/deadlines.ts"
 import type { Language } from "../programs.ts"
 
 const root = join(import.meta.dir, "../..")
-const timeoutMs = 300_000
+/** With empty caches, `go test` first analyses all dependencies. */
+const timeoutMs = scaled(900_000)
 
 interface Project {
   /** The first words of its command in the guide. */

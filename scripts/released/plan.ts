@@ -35,7 +35,7 @@ export interface ReleasedFile {
 /** The hunt files of these releases are long runs, for which differences.txt has no entries. */
 const withoutHuntFiles: ReadonlyArray<string> = ["0.4", "0.5", "0.6"]
 
-/** More seeds and forms of tests that do run. Each is too long for one job, and today's hunt continues it in parts. */
+/** More seeds and forms of short tests. Each is too long for one job, and today's hunt continues it in parts. */
 const longSearch = /\/(long|allForms)(\.hunt)?\.test\.ts$/
 
 export const outcomeOf = (file: ReleasedFile, isSystem: boolean): Outcome => {
