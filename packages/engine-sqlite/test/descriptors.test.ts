@@ -1,5 +1,6 @@
 /** A program that opens stores again and again must not run out of file descriptors. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
 import { readdirSync, readlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { EngineError, WriteBatch } from "@reefkv/engine"
@@ -7,6 +8,7 @@ import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/tes
 import { Effect } from "effect"
 import { BulkLoad } from "../src/BulkLoad.ts"
 import { makeSqliteStore } from "../src/index.ts"
+import { RecordFile } from "../src/journal/RecordFile.ts"
 import { peekSqlite } from "../src/peek.ts"
 import { sqliteRemains } from "../src/salvage/data.ts"
 import { logRemains } from "../src/salvage/log.ts"
@@ -65,6 +67,26 @@ test.skipIf(process.platform !== "linux")("no file stays open after a close, a t
         yield* Effect.scoped(step)
         expect([name, ...openFilesIn(directory)]).toEqual([name])
       }
+    })
+  )
+)
+
+test.skipIf(process.platform !== "linux")("a journal that gets no descriptor for its syncs closes its file", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const path = yield* newPath
+      writeFileSync(path, "")
+      const { openSync } = fs
+      const opened: Array<number> = []
+      const opening = spyOn(fs, "openSync").mockImplementation((file, flags) => {
+        if (flags === "r+") throw new Error("too many open files")
+        opened.push(openSync(file, flags))
+        return opened.at(-1)
+      })
+      yield* Effect.addFinalizer(() => Effect.sync(() => opening.mockRestore()))
+      expect(() => new RecordFile(path, { syncing: "syncing" })).toThrow("too many open files")
+      expect(opened).not.toEqual([])
+      expect(openFilesIn(path)).toEqual([])
     })
   )
 )

@@ -416,3 +416,13 @@ describe("the log", () => {
     return all
   }
 })
+
+test("inflights keep the size of each message when their ring grows after it has wrapped", () => {
+  const inflights = new Inflights(64, 0)
+  for (let index = 1; index <= 20; index++) {
+    inflights.add(index, index)
+    if (index === 5) inflights.freeTo(3)
+  }
+  inflights.freeTo(6)
+  expect(inflights.bytes).toBe(((7 + 20) * 14) / 2)
+})

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
-import { makeMemoryEngine } from "@reefkv/engine-memory"
+import { makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 import fc from "fast-check"
 import {
@@ -28,6 +28,7 @@ import {
   stagedManifestKey,
   stagedRange
 } from "../../src/raftstore/disk/records.ts"
+import { readStoredStore } from "../../src/raftstore/state/storedRegion.ts"
 import { runTest } from "./support/run.ts"
 import { bytes, regionOf, text } from "./support/values.ts"
 
@@ -120,4 +121,8 @@ describe("decoding is total", () => {
     const encoded = encodeApplyState({ appliedIndex: 6, appliedTerm: 6, truncatedIndex: 7, truncatedTerm: 6 })
     expect(() => decodeApplyState(1, encoded)).toThrow("truncated index 7 is past applied index 6")
   })
+})
+
+test("an engine to which no store has written holds no stored store", () => {
+  expect(readStoredStore(makeMemoryEngine(), makeMemoryRaftLog())).toBeUndefined()
 })

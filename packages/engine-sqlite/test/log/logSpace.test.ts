@@ -116,3 +116,25 @@ test("a raft.db that keeps too many entries for one VACUUM shrinks in steps", ()
       expectEntries(log, 1, 36, 60)
     })
   ))
+
+test("without blocking syncs, appends alone keep the files of the journal bounded", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const log = yield* closable(
+        makeSqliteRaftLog({
+          directory,
+          checkpointWorker: false,
+          blockingSyncs: false,
+          syncThread: true,
+          logJournalBytes: mb / 4
+        })
+      )
+      for (let i = 0; i < 40; i++) {
+        yield* append(log, 1, 1)
+        yield* compact(log, 1, 0)
+      }
+      const journals = readdirSync(directory).filter((name) => name.includes("journal"))
+      expect(Math.max(...journals.map((name) => statSync(join(directory, name)).size))).toBeWithin(1, 3 * mb)
+    })
+  ))

@@ -329,3 +329,11 @@ test("property: random clusters reach a balanced state in which no checker or sc
     expect(Math.max(...leaderCounts) - Math.min(...leaderCounts)).toBeLessThanOrEqual(1)
   }
 })
+
+test("a scatter spreads the leaders only over the stores that may lead", () => {
+  const world = new DecisionWorld().stores(1, 2, 3)
+  world.config = { ...world.config, evictLeaderStores: [2] }
+  const scatterer = new Scatterer()
+  const next = () => words(scatterer.scatter(world.view, world.region({ stores: [1, 2, 3] }), "g"))
+  expect([next(), next()]).toEqual(["already spread", ["transfer leader from store 1 to store 3"]])
+})

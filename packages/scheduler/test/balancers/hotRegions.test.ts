@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import fc from "fast-check"
 import { balanceLeader } from "../../src/balancers/balanceLeader.ts"
 import { balanceRegion } from "../../src/balancers/balanceRegion.ts"
-import { balanceHotRegion } from "../../src/balancers/hotRegion.ts"
+import { balanceHotRegion, keepsLoadEven } from "../../src/balancers/hotRegion.ts"
 import { cpuReadingsAfter } from "../../src/cluster/cpu.ts"
 import { judgeHeartbeat } from "../../src/cluster/heartbeat.ts"
 import { Regions } from "../../src/cluster/Regions.ts"
@@ -192,4 +192,10 @@ test("with hot-region-cpu-ratio 0, only the key rate decides", () => {
   const world = withCpu(worldOf(three, hot(three, 3_000, divisible)), [5, 0], [5, 0], [5, 0])
   world.config = { ...world.config, hotRegionCpuRatio: 0 }
   expect(descOf(balanceHotRegion(world.view))).toBe("split-hot-region")
+})
+
+test("other balancers may move a follower of a hot region, but not its leader's replica", () => {
+  const world = worldOf([1, 2, 3, 4])
+  const region = world.region(hot(three, 3_000))
+  expect([1, 2].map((from) => keepsLoadEven(world.view, region, "replica", from, 4))).toEqual([false, true])
 })

@@ -175,3 +175,9 @@ test("a requested label survives restarts of scheduler and store; one that the s
       expect((yield* service.getStore(storeId)).store.labels).toEqual([label("zone", "a"), label("host", "h")])
     })
   ))
+
+test("a missing learner is added before a voter moves to a better place", () => {
+  const world = worldOf("a1 a2 b1 c1 d1", { maxReplicas: 4 })
+  const region = world.region({ stores: [1, 2, 3] })
+  expect(descOf(checkRegion(world.view, region))).toBe("make-up-replica")
+})

@@ -1,6 +1,6 @@
 /** The disk of a scheduler without a group has lost a write. */
 import { expect, test } from "bun:test"
-import { Engine, EngineError, type EngineService } from "@reefkv/engine"
+import { Engine, EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { damagedRange, unreadableRange } from "@reefkv/engine/internal"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { EMPTY, pdpb } from "@reefkv/wire"
@@ -152,4 +152,14 @@ test("the status shows a persistent read failure until it ends, and still shows 
       outcome = mismatch
       expect(yield* reportsAfter(70_000)).toEqual([expect.stringContaining("expected 9 rows, found 8")])
     }).pipe(Effect.provide([layerNotices(), Logger.layer([])]))
+  ))
+
+test("a scheduler refuses an engine that holds the data of a store", () =>
+  run(
+    Effect.gen(function* () {
+      const engine = makeMemoryEngine()
+      yield* engine.write(new WriteBatch().put("raft", Uint8Array.of(1), Uint8Array.of(2)), { sync: true })
+      const error = yield* Effect.flip(Effect.provideService(makeScheduler(), Engine, engine))
+      expect(error.message).toContain("data that no scheduler wrote")
+    })
   ))

@@ -30,3 +30,14 @@ test("the events that wait for a client stay within its share of the memory for 
   expect(sent.at(-1)?.event).toMatchObject({ case: "error", value: { congested: { regionId: 1 } } })
   expect(memory.stats().usedBytes).toBe(0)
 })
+
+test("a stream with too many waiting events fails once, and drops its rows and registrations", () => {
+  const failures: Array<string> = []
+  const stream = new FeedStream({ write: () => false, fail: (why) => failures.push(why) }, () => {})
+  const registration = { stream, regionId: 1, requestId: 1, phase: "live" } as Registration
+  stream.add(registration)
+  stream.rows(registration, [cdcpb.Event_Row.create({ value: new Uint8Array(100) })])
+  for (let i = 0; i <= 65_536; i++) stream.resolved(registration, 1n)
+  expect(failures).toEqual(["65536 events wait for this client"])
+  expect([stream.bytes, registration.phase]).toEqual([0, "over"])
+})

@@ -18,6 +18,7 @@ import {
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { checkLeader, confirmLeaders } from "../../src/gc/checkLeader.ts"
+import { RecentUses } from "../../src/gc/RecentUses.ts"
 import { commandOf, defaultStorageConfig, makeStorage } from "../../src/index.ts"
 import { encodeLock } from "../../src/mvcc/LockRecord.ts"
 import { encodeWrite } from "../../src/mvcc/WriteRecord.ts"
@@ -294,3 +295,12 @@ test("a leader is confirmed only by a majority of voters that are in its term an
       id === 2 ? Effect.never : Effect.succeed(checkLeader({ region: () => leader }, request))
     expect(yield* confirmLeaders({ call: withSilentStore }, [leader], 1n)).toEqual([leader])
   }))
+
+test("the oldest timestamp of a period holds the safe point for a life time after the last use", () => {
+  const uses = new RecentUses()
+  uses.note(50n, 0, 800)
+  uses.note(30n, 10, 800)
+  uses.note(40n, 20, 800)
+  expect(uses.note(undefined, 819, 800)).toEqual([{ ts: 30n, ageMs: 799 }])
+  expect(uses.note(undefined, 820, 800)).toEqual([])
+})

@@ -150,3 +150,10 @@ describe("garbage", () => {
       expect([store.count("write"), store.count("default")]).toEqual([2, 2])
     }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))
 })
+
+test("a walk that skips newer versions of a key is due again as soon as the safe point moves", () => {
+  const { engine } = makeStore(Array.from({ length: 50 }, (_, i) => ["a", 10 + 2 * i, "put"] as const))
+  const walk = walkAt(5n)
+  while (!walk.over) walk.step(engine.latest, 1_000, 1_000)
+  expect([...walk.due.values()]).toEqual([6n])
+})

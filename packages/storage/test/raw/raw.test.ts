@@ -442,3 +442,11 @@ test("a batch get of hundreds of keys returns each key with its own value, and s
   const { pairs } = await w.call(rawBatchGet, request)
   expect(pairs.map(({ key, value }) => [text(key), text(value)])).toEqual(stored)
 })
+
+test("deleteRange refuses an unknown column family, and deletes nothing", async () => {
+  const w = await world()
+  await put(w, "k", "v")
+  const request = kvrpcpb.RawDeleteRangeRequest.create({ context: w.context(), startKey: bytes("a"), cf: "nonsense" })
+  expect((await w.call(rawDeleteRange, request)).error).toContain("nonsense")
+  expect(await get(w, "k")).toBe("v")
+})

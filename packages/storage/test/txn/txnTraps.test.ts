@@ -149,3 +149,12 @@ test("the lock of an insert is refused only if the key has a value", async () =>
   expect(await errorsOf("present")).toMatchObject([{ alreadyExist: { key: bytes("present") } }])
   await w.close()
 })
+
+test("a repeated lock request in mode ForceLock reports no conflict with its own lock", async () => {
+  const w = await makeTxnWorld()
+  for (let i = 0; i < 2; i++) {
+    const { results } = await w.lock(10, "a", { wakeUpMode: PessimisticLockWakeUpMode.WakeUpModeForceLock })
+    expect(results).toMatchObject([{ lockedWithConflictTs: 0n }])
+  }
+  await w.close()
+})

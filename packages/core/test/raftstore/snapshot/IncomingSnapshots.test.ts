@@ -146,3 +146,10 @@ describe("a snapshot overlaps", () => {
     expect(refuseOverlap(child, [], [{ regionId: 7, range: range("s", "") }])).toContain("under way for region 7")
   })
 })
+
+test("an outgoing snapshot counts as cleared only if rows of its range are deleted while it is sent", () => {
+  const sends = new OutgoingSnapshots({ snapshotSendsMax: 2 })
+  for (const region of [first, second]) sends.begin(region.id, 11, region)
+  sends.onClearing(first)
+  expect([sends.wasCleared(first, 11), sends.wasCleared(second, 11)]).toEqual([true, false])
+})

@@ -117,3 +117,7 @@ describe("manifest", () => {
     expect(() => decodeManifest(Uint8Array.of(255, 1))).toThrow(SnapshotFormatError)
   })
 })
+
+test("bytes of another format are not taken for a chunk of another version", () => {
+  expect(() => decodeChunk(new Uint8Array(64).fill(7))).toThrow("not a snapshot chunk")
+})

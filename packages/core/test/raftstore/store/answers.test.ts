@@ -6,6 +6,7 @@ import type { StoreConfig } from "../../../src/raftstore/contract/StoreConfig.ts
 import { asker } from "../support/messages.ts"
 import { put, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
+import { inLoop, peerOn, startThreeStores } from "../support/threeStores.ts"
 import { bytes } from "../support/values.ts"
 
 /** The leader of two voters, of which the other one never answers. */
@@ -88,5 +89,42 @@ test("over the mailbox's bound, and over a region's bound of proposals: ServerIs
       expect(answers).toEqual(Array.from({ length: 14 }, () => "ServerIsBusy"))
       yield* store.until("all are answered", () => answers.length === 20)
       expect(answers.filter((tag) => tag === "ServerIsBusy")).toHaveLength(16)
+    })
+  ))
+
+test("a write is undetermined soon after its leader has stepped down, long before its deadline", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { store, answers, write } = yield* withoutQuorum()
+      write(60_000)
+      yield* store.until("the leader steps down", () => !peerOn(store).isLeader)
+      expect(answers).toEqual([])
+      yield* store.until("the write is answered", () => answers.length > 0, 300)
+      expect(answers).toEqual(["UndeterminedResult"])
+    })
+  ))
+
+test("a stop answers a write that waits for the end of a leader transfer", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { store, answers, write } = yield* withoutQuorum()
+      const peer = peerOn(store)
+      yield* inLoop(store, () => peer.raft.transferLeader(asker.id))
+      write()
+      yield* store.until("the write is held", () => peer.held?.length === 1)
+      yield* store.stop
+      expect(answers).toEqual(["ServerIsBusy"])
+    })
+  ))
+
+test("a follower sends no client to a leader whose connections have closed", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, b, hold } = yield* startThreeStores()
+      const ask = () => b.admin("k", { type: "compactLog", index: 6 })
+      hold(() => true)
+      expect(yield* ask()).toMatchObject({ _tag: "NotLeader", leader: { storeId: a.storeId } })
+      b.router.onUnreachable(a.storeId, true)
+      expect(yield* ask()).toEqual({ _tag: "NotLeader", regionId: b.region("k").id, leader: undefined })
     })
   ))

@@ -2,7 +2,7 @@
  * A large peer is destroyed in steps, each of which survives a crash: the tombstone first, then the data, then the log.
  */
 
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import type { EngineService } from "@reefkv/engine"
 import { MemoryDisk } from "@reefkv/engine-memory"
 import { Effect } from "effect"
@@ -12,6 +12,7 @@ import { inlineDeleteBytesMax } from "../../../src/raftstore/peer/destroy.ts"
 import { tombstoneFor } from "../support/messages.ts"
 import { localScheduler, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
+import { inLoop, peerOn, startThreeStores } from "../support/threeStores.ts"
 
 /** Twelve such values are too large to be deleted in the batch that writes the tombstone. */
 const value = "x".repeat(Math.ceil(inlineDeleteBytesMax / 8))
@@ -58,3 +59,21 @@ for (const crashes of [false, true]) {
       })
     ))
 }
+
+test("a frozen peer without a leader asks sooner than others whether it was removed", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { b, c, hold } = yield* startThreeStores()
+      hold(() => true)
+      const asks = [b, c].map((store) => spyOn(store.state, "offLoop"))
+      const hasAsked = () =>
+        [b, c].map(({ state }, i) =>
+          asks[i].mock.calls.some(([worker]) => worker === state.services.workers.lookUpRegion)
+        )
+      yield* inLoop(b, () => {
+        peerOn(b).freeze = { target: { ...b.region("k"), id: 900 }, index: peerOn(b).appliedIndex }
+      })
+      yield* b.until("a peer asks", () => hasAsked().includes(true), 1_000)
+      expect(hasAsked()).toEqual([true, false])
+    })
+  ))

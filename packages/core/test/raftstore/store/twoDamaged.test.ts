@@ -1,11 +1,12 @@
 /** Replicas that vote in spite of damaged rows. The scenarios `two-damaged` cover their replacement. */
 import { expect, test } from "bun:test"
 import { damagedRow, WriteBatch } from "@reefkv/engine"
+import { damagedRange } from "@reefkv/engine/internal"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { eraftpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { putDamage, putRegionState, readDamage } from "../../../src/raftstore/disk/records.ts"
-import { markDamaged } from "../../../src/raftstore/peer/damage.ts"
+import { execute, markDamaged } from "../../../src/raftstore/peer/damage.ts"
 import { localScheduler, type OneStore, put, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 import { inLoop, peerOn, startThreeStores } from "../support/threeStores.ts"
@@ -116,3 +117,40 @@ test.each([
     })
   )
 )
+
+test("the child of a damaged replica counts as damaged without a restart", () =>
+  runTest(
+    Effect.gen(function* () {
+      const scheduler = (real) => ({
+        ...real,
+        storeHeartbeat: (stats) => real.storeHeartbeat({ ...stats, damagedRegionsId: [] })
+      })
+      const { a, b, c } = yield* startThreeStores({ scheduler })
+      for (const store of [b, c]) damage(store)
+      yield* a.until("both replicas vote", () => peerOn(a).isLeader && [b, c].every((one) => peerOn(one).voting))
+      yield* a.admin("k", { type: "split", splitKeys: [bytes("m")] })
+      yield* a.until("each store has a child", () => [a, b, c].every(({ router }) => router.regions().length === 2))
+      expect([a, b, c].map(({ state }) => state.damagedRegionIds.size)).toEqual([0, 2, 2])
+    })
+  ))
+
+test("a replica that kept running with a mismatch that its engine does not list halts once it is spare", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { b } = yield* startThreeStores()
+      const peer = peerOn(b)
+      yield* inLoop(b, () => execute(b.state, peer, "keep running", damagedRow("default", bytes("k"))))
+      yield* b.until("the replica halts", () => peer.isHalted, 300)
+      expect(peer.haltKind).toBe("halt")
+    })
+  ))
+
+test("an only copy reports a lost write at once, because the program may exit before the next pass", () =>
+  runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore()
+      const error = damagedRange("default", { start: bytes("a"), end: bytes("z") }, "expected 9 rows, found 8")
+      store.router.onDamage(error, store.region("k").id)
+      expect(store.events.filter(({ type }) => type === "PeerDamaged")).toMatchObject([{ isServing: true }])
+    })
+  ))

@@ -149,3 +149,11 @@ describe("what a follower tells its leader about its reads", () => {
     expect([decodeReadContext(context, 42, 1), readTsOf(context), isGivenIn(context)]).toEqual([3, 7n, isGiven])
   })
 })
+
+test("a read that was refused when its peer halted is not served after the peer resumes", () => {
+  const { queue, answers, add } = fixture()
+  add("indexed")
+  queue.onLeaseIndex(50)
+  queue.clear({ _tag: "RegionNotFound", regionId: 1 }, answers)
+  expect([queue.takeReadable(50).length, queue.size]).toEqual([0, 0])
+})
