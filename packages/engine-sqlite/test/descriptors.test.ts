@@ -13,6 +13,7 @@ import { peekSqlite } from "../src/peek.ts"
 import { sqliteRemains } from "../src/salvage/data.ts"
 import { logRemains } from "../src/salvage/log.ts"
 import { createFile, dataRole } from "../src/storeFile.ts"
+import { Journal } from "../src/table/Journal.ts"
 import { newPath } from "./temporary.ts"
 
 const pathOf = (fd: string): string => {
@@ -87,6 +88,17 @@ test.skipIf(process.platform !== "linux")("a journal that gets no descriptor for
       expect(() => new RecordFile(path, { syncing: "syncing" })).toThrow("too many open files")
       expect(opened).not.toEqual([])
       expect(openFilesIn(path)).toEqual([])
+    })
+  )
+)
+
+test.skipIf(process.platform !== "linux")("a journal that cannot open its second file closes the first", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      fs.mkdirSync(join(directory, "data.journal1"), { recursive: true })
+      expect(() => new Journal(join(directory, "data.db"), "0".repeat(32))).toThrow("EISDIR")
+      expect(openFilesIn(directory)).toEqual([])
     })
   )
 )

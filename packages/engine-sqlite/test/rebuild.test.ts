@@ -215,3 +215,16 @@ test(
     })
   })
 )
+
+test(
+  "a flush gives up a rebuild that waits for a snapshot, and the engine still accepts writes",
+  run(function* (directory) {
+    const snapshots = yield* brokenTree(directory)
+    yield* withRegions(directory, function* (engine) {
+      yield* replaceDamaged(engine, snapshots)
+      yield* Effect.scoped(Effect.andThen(engine.snapshot, engine.flush))
+      yield* putRows(engine, "raw", 0, 1, "accepted")
+      expect(engine.latest.get("raw", keyOf(0))).toBeDefined()
+    })
+  })
+)

@@ -158,3 +158,12 @@ test("a repeated lock request in mode ForceLock reports no conflict with its own
   }
   await w.close()
 })
+
+test("a prewrite that finds another transaction's lock in place of its own fails, and does not offer that lock for resolving", async () => {
+  const w = await makeTxnWorld()
+  await w.lock(20, "a")
+  const pessimisticActions = [kvrpcpb.PrewriteRequest_PessimisticAction.DO_PESSIMISTIC_CHECK]
+  const { errors } = await w.prewrite(10, { a: "v" }, { forUpdateTs: 10n, pessimisticActions })
+  expect(errors).toMatchObject([{ locked: undefined, abort: expect.stringMatching(/pessimistic/i) }])
+  await w.close()
+})
