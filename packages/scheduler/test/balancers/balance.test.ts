@@ -337,3 +337,7 @@ test("a scatter spreads the leaders only over the stores that may lead", () => {
   const next = () => words(scatterer.scatter(world.view, world.region({ stores: [1, 2, 3] }), "g"))
   expect([next(), next()]).toEqual(["already spread", ["transfer leader from store 1 to store 3"]])
 })
+
+test("the balancer of regions says why it does nothing for a single store", () => {
+  expect(words(balanceRegion(new DecisionWorld().stores(1).view))).toBe("fewer than two stores")
+})

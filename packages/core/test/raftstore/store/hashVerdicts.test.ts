@@ -14,9 +14,11 @@ import { commonFamilies } from "../../../src/raftstore/contract/DataFamily.ts"
 import { putDamage, readDamage } from "../../../src/raftstore/disk/records.ts"
 import { resumeHalted } from "../../../src/raftstore/disk/resumeHalted.ts"
 import { ConsistencyChecks } from "../../../src/raftstore/state/ConsistencyChecks.ts"
+import { HashRound } from "../../../src/raftstore/state/HashRound.ts"
 import { hashMethod, hashRegion, runHashTask } from "../../../src/raftstore/workers/hashRegion.ts"
 import { localScheduler, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
+import { startThreeStores } from "../support/threeStores.ts"
 import { bytes, regionOf } from "../support/values.ts"
 
 const peerOf = (store: OneStore) => store.state.peers.get(store.region("a").id)!
@@ -179,5 +181,21 @@ test("a hash of large values is cut into slices by size, and is abandoned at its
       expect(yield* hashOf(() => true, deadlineMs)).toBeDefined()
       yield* TestClock.adjust(10)
       expect(yield* hashOf(() => true, deadlineMs)).toBeUndefined()
+    })
+  ))
+
+test("a verdict that waits for its commit is not proposed again at each tick", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, b, c, hold } = yield* startThreeStores()
+      const { raft, region } = peerOf(a)
+      const lastIndex = () => a.raftLog.group(region.id)!.lastIndex
+      const before = lastIndex()
+      const round = new HashRound(region, raft.commit, false, a.state.tick)
+      for (const store of [a, b, c]) round.add(peerOf(store).id, bytes(store === c ? "other" : "hash"))
+      hold(({ message }) => (message?.entries.length ?? 0) > 0)
+      yield* inLoop(a, () => a.state.checks.rounds.set(region.id, round))
+      for (let i = 0; i < 5; i++) yield* a.forMs(10)
+      expect(lastIndex()).toBe(before + 1)
     })
   ))

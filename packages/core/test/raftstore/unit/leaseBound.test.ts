@@ -22,3 +22,10 @@ describe("the lease ends before the vote promise of the followers", () => {
     expect(problemsWith({ raftTickMs: 1_000, heartbeatTicks: 2, electionTicks: 10, leaseMs: 9_000 })).toEqual([])
   })
 })
+
+test("a configuration may not split at more keys than a region may have", () => {
+  expect(problemsWith({ regionSplitKeys: 10, regionMaxKeys: 10 })).toEqual([])
+  expect(problemsWith({ regionSplitKeys: 11, regionMaxKeys: 10 })).toEqual([
+    "regionSplitKeys (11) must not exceed regionMaxKeys (10)"
+  ])
+})
