@@ -15,6 +15,7 @@
  * the reader, which is replaced after each commit. A reused iterator also keeps the block that it has read last from each file.
  */
 import { RowCursor } from "@reefkv/engine/internal"
+import { abortTransaction, resumeWrites } from "./afterFailure.ts"
 import type { Binding } from "./binding.ts"
 import { checkManifest } from "./checkManifest.ts"
 import { closeDatabase } from "./closeDatabase.ts"
@@ -306,7 +307,7 @@ export class Rows {
         native.commitSync()
       },
       commitLater: (done) => native.commit(...this.afterChange(done)),
-      abort: () => transaction.abort()
+      abort: () => abortTransaction(transaction)
     }
   }
 
@@ -345,8 +346,7 @@ export class Rows {
 
   /** Tries to enable writes again after a failure. Throws if its cause remains. */
   resume(): void {
-    this.db.resume()
-    this.db.setLastError(null)
+    resumeWrites(this.db)
   }
 
   /** Writes the memtables to files, and syncs these. */

@@ -9,6 +9,7 @@ import { seedOr } from "../../../scripts/testSeed.ts"
 import { scaled } from "../../process/src/testing/deadlines.ts"
 
 const rounds = 8
+const timeoutMs = scaled(60_000)
 const hasStrace = spawnSync("strace", ["-o", "/dev/null", "true"]).status === 0
 
 const filesOf = (name: string) => ["db", "db-wal", "journal0", "journal1"].map((suffix) => `${name}.${suffix}`)
@@ -36,16 +37,17 @@ test.skipIf(!hasStrace).each([
     const { stderr, stdout } = spawnSync(
       "strace",
       [
-        ...["-f", "--seccomp-bpf", "-qq", "-o", trace],
+        ...["-f", "--seccomp-bpf", "-qq", "--interruptible=waiting", "-o", trace],
         ...files[kind].flatMap((name) => ["-P", join(root, "failing", name)]),
         ...["-e", `trace=${calls}`, "-e", `inject=${calls}:error=EIO:when=${1 + (seedOr(6) % period)}+${period}`],
         ...[process.execPath, join(import.meta.dir, "failedReads.ts"), kind, root, String(rounds)]
       ],
-      { encoding: "utf8" }
+      // The test's own timeout cannot end a synchronous call.
+      { encoding: "utf8", timeout: timeoutMs }
     )
     // Not the exit code: RocksDB's binding sets it if a failed read has kept it from closing.
     expect(Number(stdout), stderr).toBeGreaterThan(0)
     expect(readFileSync(trace, "utf8")).toContain("INJECTED")
   },
-  scaled(60_000)
+  timeoutMs
 )
