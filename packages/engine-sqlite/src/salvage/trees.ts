@@ -111,7 +111,7 @@ export function* walkTree(
         for (const steps of walk(child, below)) for (const step of steps) if (step !== gap) watcher.onStray(step)
       } else if (page.isWhole) mapped.push(child)
     }
-    const parts: Array<{ first: Cell; child?: number }> = cells.flatMap((first) => (first ? { first } : []))
+    const parts: Array<{ first: Cell; child?: number }> = []
     for (const child of mapped) {
       for (const steps of walk(child, below, low, high)) {
         const first = steps.find((step) => step !== gap)
@@ -120,9 +120,19 @@ export function* walkTree(
         break
       }
     }
+    parts.push(...cells.flatMap((first) => (first ? { first } : [])))
     yield [gap]
+    let lastOfChild: Cell | undefined
     for (const { child, first } of parts.sort((a, b) => compareCells(a.first, b.first))) {
-      yield* child === undefined ? [[first]] : walk(child, below, low, high)
+      if (child !== undefined) {
+        for (const steps of walk(child, below, low, high)) {
+          lastOfChild = steps.findLast((step) => step !== gap) ?? lastOfChild
+          yield steps
+        }
+      } else if (watcher !== undefined && lastOfChild !== undefined && compareCells(first, lastOfChild) <= 0) {
+        // The key is within a child's range, so the child may have a newer row for it.
+        watcher.onStray(first)
+      } else yield [first]
       yield [gap]
     }
   }

@@ -207,3 +207,22 @@ test("an outdated row on a misplaced page does not replace the row in its right 
   fs.writeFileSync(path, file)
   expect(salvaged("write").rows.get(String(key))).toBe("newer")
 })
+
+test("the rows of an outdated interior page do not replace newer rows in its children", () => {
+  const rewrite = (ids: ReadonlyArray<string>, text: string) => {
+    const db = new Database(path).exec("DELETE FROM cf_write; DELETE FROM row_digest")
+    const insert = db.prepare("INSERT INTO cf_write (key, sum, value) VALUES (?, ?, ?)")
+    const value = Buffer.from(text)
+    for (const key of ids.map((id) => Buffer.from(id))) insert.run(key, rowSum(key, value), value)
+    const rootIndex = db.prepare("SELECT rootpage - 1 FROM sqlite_schema WHERE name = 'cf_write'").pluck().get()
+    db.close()
+    const file = fs.readFileSync(path)
+    return { file, rootPage: pageOf(file, rootIndex) }
+  }
+  fs.writeFileSync(path, files.at(-1))
+  const old = rewrite(keys.slice(5, 35), "old")
+  const { file, rootPage } = rewrite(keys.slice(0, 80), "new")
+  old.rootPage.copy(rootPage)
+  fs.writeFileSync(path, file)
+  expect(new Set(salvaged("write").rows.values())).toEqual(new Set(["new"]))
+})
