@@ -173,10 +173,7 @@ const partsOfRelease = 10
 const releaseJobs = (): ReadonlyArray<Job> =>
   Array.from(readFileSync(join(root, "CHANGELOG.md"), "utf8").matchAll(/^## (\d+\.\d+)\.0\b/gm), ([, name]) => name!)
     .filter((name) => Bun.semver.order(`${name}.0`, firstTestedRelease) >= 0)
-    .flatMap((name) => {
-      const job = online(`released/${name}`, "scripts/hunt/releasedPart.ts", name)
-      return inParts({ ...job, skipMessage: /^skipped: this part/m }, partsOfRelease)
-    })
+    .flatMap((name) => inParts(online(`released/${name}`, "scripts/hunt/releasedPart.ts", name), partsOfRelease))
 
 export const allJobs = (): ReadonlyArray<Job> =>
   [testJobs, workloadJobs, plantedBugJobs, damageJobs, lifeJobs, chaosJobs, clientJobs, releaseJobs].flatMap((jobs) =>

@@ -15,5 +15,5 @@ if (!list.success) throw new Error(`the files of ${release} cannot be listed:\n$
 const files = inPart(lines)
   .filter((line) => line.endsWith(`: ${outcomes.run}`))
   .map((line) => `/${line.slice(line.indexOf(" ") + 1, line.lastIndexOf(": "))}`)
-if (files.length === 0) console.log("skipped: this part has no file")
+if (files.length === 0) console.log("this part has no file")
 else process.exitCode = await Bun.spawn([...command, "--verbose", ...files], { env, stdout: "inherit" }).exited
