@@ -24,6 +24,16 @@ export const advancing = <A, E, R>(call: Effect.Effect<A, E, R>): Effect.Effect<
   })
 
 /**
+ * Runs `body` on a test clock that a real timer advances in fixed steps. A stall of the process then counts as one step. On
+ * the real clock, the client would take it for a silent store and send further requests.
+ */
+export const withoutStalls = <A, E, R>(body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.gen(function* () {
+    const step = Effect.andThen(TestClock.withLive(Effect.sleep(STEP_MS)), TestClock.adjust(STEP_MS))
+    return yield* Effect.raceFirst(body, Effect.forever(step))
+  }).pipe(Effect.provide(TestClock.layer()))
+
+/**
  * A clock that only a sleep advances, which then ends at once. The time that real sockets take does not count, so a test can
  * measure the pauses of one fiber.
  */

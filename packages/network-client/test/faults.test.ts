@@ -8,10 +8,10 @@ import { makeNetworkClient, type NetworkClientOptions } from "../src/clients/net
 import { toText } from "../src/contract/Bytes.ts"
 import { KvError } from "../src/contract/KvError.ts"
 import type { RawClientService } from "../src/raw/RawClient.ts"
-import { advancing, clockOfSleeps } from "./clock.ts"
+import { advancing, clockOfSleeps, withoutStalls } from "./clock.ts"
 import { bytes, type FakeCluster, makeFakeCluster, startPd, startStore } from "./FakeCluster.ts"
 
-const run = <A, E>(body: Effect.Effect<A, E, Scope.Scope>) => Effect.runPromise(Effect.scoped(body))
+const run = <A, E>(body: Effect.Effect<A, E, Scope.Scope>) => Effect.runPromise(withoutStalls(Effect.scoped(body)))
 
 const withClient = <A, E>(
   body: (client: RawClientService, cluster: FakeCluster) => Effect.Effect<A, E, Scope.Scope>,
@@ -26,7 +26,7 @@ const withClient = <A, E>(
       return yield* body(client, cluster)
     })
   )
-/** The same with a test clock. */
+/** The same with a clock that only the test advances. */
 const onTestClock = <A, E>(
   body: (client: RawClientService, cluster: FakeCluster) => Effect.Effect<A, E, Scope.Scope>,
   options: Partial<NetworkClientOptions> = {}

@@ -5,9 +5,10 @@ import { makeNetworkClient, type NetworkClientOptions } from "../../src/clients/
 import { toText } from "../../src/contract/Bytes.ts"
 import { KvError } from "../../src/contract/KvError.ts"
 import type { RawClientService } from "../../src/raw/RawClient.ts"
+import { withoutStalls } from "../clock.ts"
 import { bytes, type FakeCluster, makeFakeCluster } from "../FakeCluster.ts"
 
-const run = <A, E>(body: Effect.Effect<A, E, Scope.Scope>) => Effect.runPromise(Effect.scoped(body))
+const run = <A, E>(body: Effect.Effect<A, E, Scope.Scope>) => Effect.runPromise(withoutStalls(Effect.scoped(body)))
 
 const withClient = <A, E>(
   body: (client: RawClientService, cluster: FakeCluster) => Effect.Effect<A, E, Scope.Scope>,
