@@ -2,8 +2,8 @@
  * Makes RocksDB write its memtables to files. One flush runs at a time. Requests that arrive during a flush wait, and
  * the next flush covers them all.
  *
- * After a failed flush RocksDB still has the data in memory and writes all of it to new files later, so a later flush can
- * succeed.
+ * After a flush to a full disk RocksDB still has the data in memory and writes all of it to new files later, so a later
+ * flush can succeed.
  */
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"

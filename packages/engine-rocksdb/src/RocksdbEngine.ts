@@ -13,7 +13,7 @@
  * - Scans remember where they have passed many deleted rows (Gaps.ts).
  * - A snapshot is taken by the next commit (Snapshots.ts).
  * - After a failure of a background thread RocksDB refuses writes. Each write then tries once to continue, and fails with the
- *   cause if that remains.
+ *   cause if that remains. RocksDB continues after a full disk; other I/O errors need a restart.
  */
 
 import { mkdirSync, statfsSync } from "node:fs"

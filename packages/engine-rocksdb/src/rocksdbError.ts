@@ -25,8 +25,15 @@ const advice: Partial<Record<EngineErrorReason, string>> = {
 /** A lost file of RocksDB or an unreadable OPTIONS file. Neither is reported as corruption. */
 const mayBeDamage = /\.(sst|blob): No such file|Failed to load persisted column family options/
 
-/** After a failed read of a merge, RocksDB cannot resume its writes, and the binding cannot close it. */
-const failedReadHint = "check the disk, and restart the process if writes keep failing"
+/**
+ * After an I/O error of a flush or a merge, other than a full disk, RocksDB cannot resume its writes, and the binding cannot
+ * close it.
+ */
+const mayNeedRestart = /While pread|Resume failed/
+const restartHint = "check the disk, and restart the process if writes keep failing"
+
+/** The binding's advice after a failed close. Users cannot call these functions, and the data is intact. */
+const closeAdvice = ". Call shutdown() to retry close, or destroy() to delete the database"
 
 /** True for programming errors, such as a TypeError. RocksDB, its binding and the file system do not throw those. */
 export const isDefect = (cause: unknown): boolean =>
@@ -51,11 +58,11 @@ export const missingFile = (directory: string, name: string): EngineError =>
 export const toEngineError = (cause: unknown, what: string, path: string): EngineError => {
   if (cause instanceof EngineError) return cause
   if (isDefect(cause)) throw cause
-  const detail = (cause as Error).message
+  const detail = (cause as Error).message.replace(closeAdvice, "; restart the process before you open the store again")
   const reason = reasons.find(([words]) => words.test(detail))?.[1] ?? "io"
   const hint =
-    reason === "io" && detail.includes("While pread")
-      ? failedReadHint
+    reason === "io" && mayNeedRestart.test(detail) && !mayBeDamage.test(detail)
+      ? restartHint
       : (advice[reason] ?? (mayBeDamage.test(detail) ? `if a restart does not help, ${rejoinAdvice}` : undefined))
   return new EngineError({
     reason,

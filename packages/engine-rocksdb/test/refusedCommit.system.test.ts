@@ -54,6 +54,7 @@ test.skipIf(!existsSync("/dev/full")).each([
           schedule: Schedule.spaced(50)
         }
       )
+      expect(db.getLastError()).toBeNull()
       yield* engine.close
       const again = openRocksdbEngine(binding, { directory })
       expect(dumpView(again.latest)).toEqual(["default 01 01", "default 02 02", "raft 01 02"])
