@@ -120,6 +120,7 @@ export function* walkTree(
         break
       }
     }
+    // The sort is stable, so a child comes before a cell that has its first key.
     parts.push(...cells.flatMap((first) => (first ? { first } : [])))
     yield [gap]
     let lastOfChild: Cell | undefined

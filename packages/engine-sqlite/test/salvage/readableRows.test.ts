@@ -13,7 +13,9 @@ import { Effect } from "effect"
 import { newSeed, seedOr } from "../../../../scripts/testSeed.ts"
 import { makeSqliteStore } from "../../src/index.ts"
 import { pageBytes } from "../../src/options.ts"
+import { readTreePage } from "../../src/salvage/cells.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
+import { Pages } from "../../src/salvage/Pages.ts"
 
 const root = fs.mkdtempSync(join(tmpdir(), "reefkv-readable-"))
 afterAll(() => fs.rmSync(root, { recursive: true }))
@@ -210,19 +212,28 @@ test("an outdated row on a misplaced page does not replace the row in its right 
 
 test("the rows of an outdated interior page do not replace newer rows in its children", () => {
   const rewrite = (ids: ReadonlyArray<string>, text: string) => {
-    const db = new Database(path).exec("DELETE FROM cf_write; DELETE FROM row_digest")
+    const db = new Database(path).exec("BEGIN; DELETE FROM cf_write; DELETE FROM row_digest")
     const insert = db.prepare("INSERT INTO cf_write (key, sum, value) VALUES (?, ?, ?)")
     const value = Buffer.from(text)
     for (const key of ids.map((id) => Buffer.from(id))) insert.run(key, rowSum(key, value), value)
     const rootIndex = db.prepare("SELECT rootpage - 1 FROM sqlite_schema WHERE name = 'cf_write'").pluck().get()
-    db.close()
+    db.exec("COMMIT").close()
     const file = fs.readFileSync(path)
-    return { file, rootPage: pageOf(file, rootIndex) }
+    const pages = new Pages(path)
+    const rootKeys = readTreePage(pages, rootIndex + 1).cells.map(({ columns }) => String(columns[0]))
+    pages.close()
+    return { file, rootKeys, rootPage: pageOf(file, rootIndex) }
   }
-  fs.writeFileSync(path, files.at(-1))
-  const old = rewrite(keys.slice(5, 35), "old")
-  const { file, rootPage } = rewrite(keys.slice(0, 80), "new")
-  old.rootPage.copy(rootPage)
-  fs.writeFileSync(path, file)
-  expect(new Set(salvaged("write").rows.values())).toEqual(new Set(["new"]))
+  // Over all shifts, an old key meets each position in a child, and a key that only the old page has.
+  for (let shift = 0; shift < 14; shift++) {
+    fs.writeFileSync(path, files.at(-1))
+    const old = rewrite(keys.slice(shift, shift + 30), "old")
+    const newKeys = keys.slice(0, 80).filter((_, id) => id !== 18)
+    const { file, rootPage, rootKeys } = rewrite(newKeys, "new")
+    old.rootPage.copy(rootPage)
+    fs.writeFileSync(path, file)
+    const inChildren = newKeys.filter((key) => !rootKeys.includes(key))
+    const expected = new Map([...old.rootKeys.map((key) => [key, "old"]), ...inChildren.map((key) => [key, "new"])])
+    expect(salvaged("write").rows).toEqual(expected)
+  }
 })
