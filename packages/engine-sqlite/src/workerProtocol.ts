@@ -86,6 +86,8 @@ export class FileServant {
   private readonly statements: () => WriterStatements
   private readonly path: string
   private draft: Draft | undefined
+  /** A dropped draft could not be deleted. It may be damaged, so it must not be continued. */
+  private hasDroppedDraft = false
   private memtables: MemTableWriter | undefined
   private checking: { readonly db: Database; readonly checker: RangeChecker } | undefined
   private sourceChecker: RangeChecker | undefined
@@ -122,15 +124,17 @@ export class FileServant {
       return { type: "done" }
     } catch (cause) {
       if (isSyncFailure(cause)) this.syncFailure = cause
+      let message = cause instanceof Error ? cause.message : String(cause)
       if (request.type === "write" || request.type === "commit" || request.type === "clear") {
         this.memtables?.rollback()
-        this.dropDraft()
+        try {
+          this.dropDraft()
+        } catch (error) {
+          // Without an answer the flush would never end.
+          message += `; the cleanup has failed too (${codeOf(error)})`
+        }
       }
-      return {
-        type: "failed",
-        code: codeOf(cause) || "SQLITE_ERROR",
-        message: cause instanceof Error ? cause.message : String(cause)
-      }
+      return { type: "failed", code: codeOf(cause) || "SQLITE_ERROR", message }
     }
   }
 
@@ -195,13 +199,13 @@ export class FileServant {
   private clearSome(bytes: Uint8Array, lastBatch: number): boolean {
     const ops = readOps(bytes)
     const hasMore = this.writer().clearSome(ops, lastBatch)
-    this.draft ??= Draft.open(this.db, this.path, this.statements(), false)
+    this.openDraft(false)
     this.inDraft((writer) => writer.clearSome(ops, lastBatch))
     return hasMore
   }
 
   private write(bytes: Uint8Array, isFirst: boolean, partOf: number | undefined): void {
-    if (isFirst) this.draft ??= Draft.open(this.db, this.path, this.statements(), false)
+    if (isFirst) this.openDraft(false)
     const write = (writer: MemTableWriter): void => {
       let begins = isFirst
       for (const ops of opsInGroups(bytes, decodedOpsMax)) {
@@ -228,7 +232,7 @@ export class FileServant {
 
   private copyNext(deleted: ReadonlyArray<FamilyRange>): boolean {
     try {
-      this.draft ??= Draft.open(this.db, this.path, this.statements(), true)
+      this.openDraft(true)
       if (this.draft === undefined) return false
       return this.withDraft(this.draft, (draft) => draft.copyNext(deleted, (copied) => this.vouchFor(copied)))
     } catch (cause) {
@@ -247,10 +251,18 @@ export class FileServant {
     return result
   }
 
+  private openDraft(mayBeNew: boolean): void {
+    if (this.hasDroppedDraft) this.dropDraft()
+    this.draft ??= Draft.open(this.db, this.path, this.statements(), mayBeNew)
+  }
+
   private dropDraft(): void {
-    this.draft?.close()
+    const { draft } = this
     this.draft = undefined
+    this.hasDroppedDraft = true
+    draft?.close()
     removeDraft(this.path)
+    this.hasDroppedDraft = false
   }
 
   private writer(): MemTableWriter {
