@@ -30,10 +30,17 @@ const mayBeDamage = /\.(sst|blob): No such file|Failed to load persisted column 
  * close it.
  */
 const mayNeedRestart = /While pread|Resume failed/
-const restartHint = "check the disk, and restart the process if writes keep failing"
+const restartHint = "and restart the process if writes keep failing"
 
 /** The binding's advice after a failed close. Users cannot call these functions, and the data is intact. */
 const closeAdvice = ". Call shutdown() to retry close, or destroy() to delete the database"
+
+const hintOf = (reason: EngineErrorReason, detail: string): string | undefined => {
+  if (reason === "read-only" && mayNeedRestart.test(detail)) return `${advice[reason]}, ${restartHint}`
+  if (reason !== "io") return advice[reason]
+  if (mayBeDamage.test(detail)) return `if a restart does not help, ${rejoinAdvice}`
+  return mayNeedRestart.test(detail) ? `check the disk, ${restartHint}` : undefined
+}
 
 /** True for programming errors, such as a TypeError. RocksDB, its binding and the file system do not throw those. */
 export const isDefect = (cause: unknown): boolean =>
@@ -60,10 +67,7 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   if (isDefect(cause)) throw cause
   const detail = (cause as Error).message.replace(closeAdvice, "; restart the process before you open the store again")
   const reason = reasons.find(([words]) => words.test(detail))?.[1] ?? "io"
-  const hint =
-    reason === "io" && mayNeedRestart.test(detail) && !mayBeDamage.test(detail)
-      ? restartHint
-      : (advice[reason] ?? (mayBeDamage.test(detail) ? `if a restart does not help, ${rejoinAdvice}` : undefined))
+  const hint = hintOf(reason, detail)
   return new EngineError({
     reason,
     message: `${what}: ${detail}${hint === undefined ? "" : `; ${hint}`}`,

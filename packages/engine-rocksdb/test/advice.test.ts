@@ -2,6 +2,8 @@ import { expect, test } from "bun:test"
 import { toEngineError } from "../src/rocksdbError.ts"
 
 test.each([
+  ["Get failed: IO error: While pread offset 0 len 9: 000009.sst: Input/output error", "restart the process"],
+  ["Resume failed: IO error: 000009.sst: Permission denied", "writable for this user, and restart the process"],
   ["Resume failed: IO error: While open a file for appending: 000009.sst: Too many open files", "restart the process"],
   ["Resume failed: IO error: No space left on device", "free space"],
   ["Resume failed: IO error: 000009.sst: No such file or directory", "if a restart does not help"],

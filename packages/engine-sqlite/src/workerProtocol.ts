@@ -86,7 +86,7 @@ export class FileServant {
   private readonly statements: () => WriterStatements
   private readonly path: string
   private draft: Draft | undefined
-  /** A dropped draft could not be deleted. It may be damaged, so it must not be continued. */
+  /** A dropped draft could not be deleted. It may be damaged, so flushes skip it until a copy deletes it. */
   private hasDroppedDraft = false
   private memtables: MemTableWriter | undefined
   private checking: { readonly db: Database; readonly checker: RangeChecker } | undefined
@@ -232,6 +232,7 @@ export class FileServant {
 
   private copyNext(deleted: ReadonlyArray<FamilyRange>): boolean {
     try {
+      if (this.hasDroppedDraft) this.dropDraft()
       this.openDraft(true)
       if (this.draft === undefined) return false
       return this.withDraft(this.draft, (draft) => draft.copyNext(deleted, (copied) => this.vouchFor(copied)))
@@ -252,8 +253,7 @@ export class FileServant {
   }
 
   private openDraft(mayBeNew: boolean): void {
-    if (this.hasDroppedDraft) this.dropDraft()
-    this.draft ??= Draft.open(this.db, this.path, this.statements(), mayBeNew)
+    if (!this.hasDroppedDraft) this.draft ??= Draft.open(this.db, this.path, this.statements(), mayBeNew)
   }
 
   private dropDraft(): void {

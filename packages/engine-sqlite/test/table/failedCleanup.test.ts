@@ -11,7 +11,7 @@ import { FileServant } from "../../src/workerProtocol.ts"
 import { writerStatements } from "../../src/writerStatements.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
-test("a failed flush is answered although its draft cannot be deleted, and the next flush deletes that draft", () =>
+test("a failed flush is answered although its draft cannot be deleted, and that draft is never continued", () =>
   runScoped(
     Effect.gen(function* () {
       const path = join(yield* temporaryDirectory, "data.db")
@@ -26,10 +26,17 @@ test("a failed flush is answered although its draft cannot be deleted, and the n
         using _ = spyOn(fs, "rmSync").mockImplementation(() => {
           throw Object.assign(new Error("read-only file system"), { code: "EROFS" })
         })
-        expect(write(bytes(255))).toMatchObject({ type: "failed", message: expect.stringContaining("EROFS") })
+        expect(write(bytes(255))).toMatchObject({ type: "failed", message: expect.stringMatching(/.; .*EROFS/) })
+        expect(servant.answer({ id: 2, type: "copyNext" }).type).toBe("failed")
+        for (const lastBatch of [1, 2]) {
+          expect(write(piece.written()).type).toBe("done")
+          expect(servant.answer({ id: 2, type: "commit", lastBatch }).type).toBe("done")
+        }
       }
-      expect(write(piece.written()).type).toBe("done")
-      expect(servant.answer({ id: 2, type: "commit", lastBatch: 1 }).type).toBe("done")
+      const draft = new Database(draftPath(path))
+      expect(draft.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBe(0)
+      draft.close()
+      expect(servant.answer({ id: 3, type: "copyNext" })).toMatchObject({ type: "done", hasMore: true })
       expect(fs.existsSync(draftPath(path))).toBe(false)
 
       create(draftPath(path))
