@@ -7,6 +7,12 @@ export const journalOf = (directory: string): string => join(directory, "data.jo
 export const logJournalOf = (directory: string): string => join(directory, "raft.journal0")
 export const lengthOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)
 
+/** A commit to `raft.db` changes these bytes, whether or not a checkpoint has emptied its write-ahead log since. */
+export const logDatabaseBytes = (directory: string): Buffer => {
+  const paths = ["raft.db", "raft.db-wal"].map((name) => join(directory, name))
+  return Buffer.concat(paths.flatMap((path) => (existsSync(path) ? [readFileSync(path)] : [])))
+}
+
 /** Damages the end of a file as a power loss can: it is missing, or contains zeros or random bytes. */
 export const loseTail = (path: string, at: number, rng: Rng): void => {
   const length = lengthOf(path)

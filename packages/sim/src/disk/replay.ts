@@ -39,7 +39,7 @@ import {
   Rng
 } from "@reefkv/sim-world/internal"
 import { Effect, Exit, Scope } from "effect"
-import { journalOf, lengthOf, logJournalOf, loseTail } from "./journalFiles.ts"
+import { journalOf, lengthOf, logDatabaseBytes, logJournalOf, loseTail } from "./journalFiles.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
 import { replayRocksdb } from "./replayRocksdb.ts"
 import { flipBoth, verdicts } from "./rotFiles.ts"
@@ -283,8 +283,7 @@ class Replay {
   private tearLog(call: Exclude<DiskCall, { readonly type: "rot" }>): void {
     const before = this.disk.fork()
     const start = lengthOf(logJournalOf(this.directory))
-    const walBytes = () => lengthOf(join(this.directory, "raft.db-wal"))
-    const walBefore = walBytes()
+    const databaseBefore = logDatabaseBytes(this.directory)
     this.do(call)
     const end = lengthOf(logJournalOf(this.directory))
     if (end <= start) return
@@ -293,7 +292,7 @@ class Replay {
     const lose = (copy: string): void => {
       loseTail(logJournalOf(copy), at, this.rng)
       // The call has written the mark after its sync, which this power loss precedes.
-      if (walBytes() !== walBefore) removeJournalMark(join(copy, "raft.db"))
+      if (!logDatabaseBytes(copy).equals(databaseBefore)) removeJournalMark(join(copy, "raft.db"))
     }
     this.tryCopy(
       `without power inside a log write at byte ${at} of ${start} to ${end}`,
