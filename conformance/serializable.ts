@@ -81,14 +81,15 @@ const appendTogether = async (isolation: Isolation): Promise<ReadonlyArray<Trans
     const outcome = await run(steps)
     history.push({ name: `${who} #${called}`, called, returned: clock++, outcome, steps })
   }
-  const ours = (readKeys: ReadonlyArray<string>, key?: string) =>
-    record("ours", (steps) => {
+  const ours = (readKeys: ReadonlyArray<string>, key?: string, afterReads?: () => Promise<void>) =>
+    record(afterReads === undefined ? "ours" : "pair", (steps) => {
       const body = async (tx: KvTransaction) => {
         const found = await rng.pick(Object.values(reads))(tx, readKeys)
         for (const [i, one] of readKeys.entries()) steps.push({ type: "read", key: one, values: listOf(found[i]) })
         if (key === undefined) return
         const [list, value] = [listOf(await tx.get(key)), String(++values)]
         steps.push({ type: "read", key, values: list }, { type: "append", key, value })
+        await afterReads?.()
         tx.put(key, [...list, value].join(" "))
       }
       return kv.transaction(body, { isolation, attempts: 1 }).then(() => "committed", outcomeOf)
@@ -103,6 +104,16 @@ const appendTogether = async (isolation: Isolation): Promise<ReadonlyArray<Trans
       }
       return outcome
     })
+  /** Both read before either commits. Whether the random transactions overlap like this depends on the machine's load. */
+  const overlappingPair = (keys: ReadonlyArray<string>) => {
+    const haveRead = Promise.withResolvers<void>()
+    let waiting = 0
+    const afterReads = (): Promise<void> => {
+      if (++waiting === 2) haveRead.resolve()
+      return haveRead.promise
+    }
+    return Promise.all([keys[0], keys.at(-1)].map((key) => ours(keys, key, afterReads)))
+  }
   const work = (workers: number, transact: () => Promise<void>) =>
     Array.from({ length: workers }, async () => {
       for (let i = 0; i < transactionsPerWorker; i++) await transact()
@@ -115,6 +126,7 @@ const appendTogether = async (isolation: Isolation): Promise<ReadonlyArray<Trans
       ...work(goWorkers, () => theirs(someKeys())),
       go.order("split", [rng.pick(keys)])
     ])
+    await overlappingPair(keys)
     await ours(keys)
   }
   return history
