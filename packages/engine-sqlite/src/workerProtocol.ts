@@ -199,13 +199,13 @@ export class FileServant {
   private clearSome(bytes: Uint8Array, lastBatch: number): boolean {
     const ops = readOps(bytes)
     const hasMore = this.writer().clearSome(ops, lastBatch)
-    this.openDraft(false)
+    this.dropDraftOnFailure(() => this.openDraft(false))
     this.inDraft((writer) => writer.clearSome(ops, lastBatch))
     return hasMore
   }
 
   private write(bytes: Uint8Array, isFirst: boolean, partOf: number | undefined): void {
-    if (isFirst) this.openDraft(false)
+    if (isFirst) this.dropDraftOnFailure(() => this.openDraft(false))
     const write = (writer: MemTableWriter): void => {
       let begins = isFirst
       for (const ops of opsInGroups(bytes, decodedOpsMax)) {
@@ -218,15 +218,24 @@ export class FileServant {
     this.inDraft(write)
   }
 
+  private inDraft(write: (writer: MemTableWriter) => void): void {
+    const { draft } = this
+    if (draft !== undefined) this.dropDraftOnFailure(() => this.withDraft(draft, ({ writer }) => write(writer)))
+  }
+
   /**
    * A failure of the draft must not fail the memtable's flush. The copy restarts instead, and reports the error if it
    * persists.
    */
-  private inDraft(write: (writer: MemTableWriter) => void): void {
+  private dropDraftOnFailure(work: () => void): void {
     try {
-      if (this.draft !== undefined) this.withDraft(this.draft, ({ writer }) => write(writer))
+      work()
     } catch {
-      this.dropDraft()
+      try {
+        this.dropDraft()
+      } catch {
+        // `hasDroppedDraft` stays set, so `copyNext` repeats the deletion and reports its error.
+      }
     }
   }
 

@@ -11,11 +11,16 @@ import { FileServant } from "../../src/workerProtocol.ts"
 import { writerStatements } from "../../src/writerStatements.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
+const create = (file: string) => createFile(file, dataRole, "a".repeat(32))
+const refuseDeletions = () =>
+  spyOn(fs, "rmSync").mockImplementation(() => {
+    throw Object.assign(new Error("read-only file system"), { code: "EROFS" })
+  })
+
 test("a failed flush is answered although its draft cannot be deleted, and that draft is never continued", () =>
   runScoped(
     Effect.gen(function* () {
       const path = join(yield* temporaryDirectory, "data.db")
-      const create = (file: string) => createFile(file, dataRole, "a".repeat(32))
       for (const file of [path, draftPath(path)]) create(file)
       const db = new Database(path)
       const servant = new FileServant(db, path, writerStatements)
@@ -23,9 +28,7 @@ test("a failed flush is answered although its draft cannot be deleted, and that 
       piece.put("default", bytes(1), bytes(1))
       const write = (ops: Uint8Array) => servant.answer({ id: 1, type: "write", ops, isFirst: true })
       {
-        using _ = spyOn(fs, "rmSync").mockImplementation(() => {
-          throw Object.assign(new Error("read-only file system"), { code: "EROFS" })
-        })
+        using _ = refuseDeletions()
         expect(write(bytes(255))).toMatchObject({ type: "failed", message: expect.stringMatching(/.; .*EROFS/) })
         expect(servant.answer({ id: 2, type: "copyNext" }).type).toBe("failed")
         for (const lastBatch of [1, 2]) {
@@ -45,3 +48,39 @@ test("a failed flush is answered although its draft cannot be deleted, and that 
       db.close()
     })
   ))
+
+const outdate = "INSERT OR REPLACE INTO store_info VALUES ('last_batch', '7')"
+const refuseRows = "CREATE TRIGGER refuse BEFORE INSERT ON cf_default BEGIN SELECT RAISE(ABORT, 'refused'); END"
+
+test.each([
+  { problem: "is outdated", sql: outdate, first: "write" },
+  { problem: "is outdated", sql: outdate, first: "clear" },
+  { problem: "refuses rows", sql: refuseRows, first: "write" }
+])("a flush that begins with a $first succeeds beside a draft that $problem and cannot be deleted", ({ first, sql }) =>
+  runScoped(
+    Effect.gen(function* () {
+      const path = join(yield* temporaryDirectory, "data.db")
+      for (const file of [path, draftPath(path)]) create(file)
+      new Database(draftPath(path)).exec(sql).close()
+      const db = new Database(path)
+      const servant = new FileServant(db, path, writerStatements)
+      const [deletion, piece] = [new OpsWriter(), new OpsWriter()]
+      deletion.deleteRange("default", bytes(2), bytes(3))
+      piece.put("default", bytes(1), bytes(1))
+      {
+        using deletions = refuseDeletions()
+        if (first === "clear")
+          expect(servant.answer({ id: 1, type: "clear", ops: deletion.written(), partOf: 1 }).type).toBe("done")
+        expect(servant.answer({ id: 2, type: "write", ops: piece.written(), isFirst: true }).type).toBe("done")
+        expect(servant.answer({ id: 3, type: "commit", lastBatch: 1 }).type).toBe("done")
+        expect(deletions).toHaveBeenCalled()
+        expect(servant.answer({ id: 4, type: "copyNext" })).toMatchObject({ type: "failed", code: "EROFS" })
+      }
+      expect(db.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBe(1)
+      expect(servant.answer({ id: 5, type: "copyNext" })).toMatchObject({ type: "done", hasMore: true })
+      expect(fs.existsSync(draftPath(path))).toBe(false)
+      servant.close()
+      db.close()
+    })
+  )
+)
