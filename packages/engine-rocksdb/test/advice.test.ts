@@ -13,3 +13,10 @@ test.each([
   expect(message).toContain(advice)
   expect(message).not.toContain("destroy")
 })
+
+test.each(["IO error: Permission denied", "IO error: Input/output error"])(
+  "the error %p advises no restart",
+  (text) => {
+    expect(toEngineError(new Error(text), "writing", "data").message).not.toContain("restart")
+  }
+)
