@@ -155,7 +155,7 @@ await group("serializable: the history has no circle", async () => {
 })
 await group("snapshot: the same work has write skew, and nothing else", async () => {
   const history = await appendTogether("snapshot")
-  check(findAnomaly(history, "serializable") !== undefined, "no write skew occurred, so the work is too tame")
+  check(findAnomaly(history, "serializable") !== undefined, "even the overlapping pairs showed no write skew")
   const anomaly = findAnomaly(history, "snapshot")
   check(anomaly === undefined, `${anomaly?.name}: ${anomaly?.story}`)
 })
