@@ -26,7 +26,7 @@ import { createFile, createFileLater, dataRole } from "../storeFile.ts"
 import type { Journal } from "../table/Journal.ts"
 import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
 import { failureOf, type Work } from "../workerProtocol.ts"
-import { draftPath, removeDraft } from "./Draft.ts"
+import { draftPath } from "./Draft.ts"
 import { type FileSpace, isLogOversized, isWorthShrinking, sizeOf, spaceOf, worthBytes } from "./fileSpace.ts"
 import { syncBeforeReplacing } from "./replaceByDraft.ts"
 
@@ -203,7 +203,8 @@ export class DataReclaimer {
     const isInUse = () => file().readers.openSnapshots > 0 || isCopied()
     return Effect.gen({ self: this }, function* () {
       if (!isPresent(draftPath(path))) {
-        removeDraft(path)
+        // The worker may still have a deleted draft open. It would complete that one, and the new file would stay empty.
+        yield* this.dropDraft
         if (mayBlock) createFile(draftPath(path), dataRole, pairId)
         else yield* Effect.promise(() => createFileLater(draftPath(path), dataRole, pairId))
       }

@@ -12,7 +12,9 @@ import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
 import { connect } from "../connection.ts"
 import { wrongContent } from "../corruption.ts"
-import type { FamilyRange } from "../digest/RangeDigest.ts"
+import { DigestTable } from "../digest/DigestTable.ts"
+import { wholeFamily } from "../digest/RangeChecker.ts"
+import { type FamilyRange, mismatched, taggedFamilies } from "../digest/RangeDigest.ts"
 import { defaults } from "../options.ts"
 import { MemTableWriter, type WriterStatements } from "../table/MemTableWriter.ts"
 import { WriteAheadLog } from "../WriteAheadLog.ts"
@@ -140,6 +142,15 @@ export class Draft {
   }
 }
 
+/** A commit can record a lost write, and the draft's deletion can then fail or be cut off by a crash. */
+const hasMismatch = (draft: Database, statements: WriterStatements): boolean => {
+  const table = new DigestTable(draft, statements)
+  if (!table.exists()) return false
+  for (const cf of taggedFamilies)
+    for (const { rows } of table.overlapping(wholeFamily(cf))) if (rows === mismatched) return true
+  return false
+}
+
 const fits = (draft: Database, source: Database, statements: WriterStatements, mayBeNew: boolean): boolean => {
   const [own, other] = [infoOf(draft, statements), infoOf(source, statements)]
   const version = (db: Database) => db.pragma("user_version", { simple: true })
@@ -147,6 +158,7 @@ const fits = (draft: Database, source: Database, statements: WriterStatements, m
   return (
     version(draft) === version(source) &&
     own.get("pair_id") === other.get("pair_id") &&
-    (isNew || own.get("last_batch") === other.get("last_batch"))
+    (isNew || own.get("last_batch") === other.get("last_batch")) &&
+    !hasMismatch(draft, statements)
   )
 }

@@ -1,5 +1,6 @@
 /** The engine reclaims disk space in steps. It serves requests between them, and survives a crash after any step. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
 import { copyFileSync, existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { type ReadView, WriteBatch } from "@reefkv/engine"
@@ -149,6 +150,62 @@ test("the copy of a file continues in the next process, and waits for snapshots 
       expect(contentOf(yield* engine.snapshot).size).toBe(100)
     })
   ))
+
+/** A store with 100 rows, of which a fifth is copied. */
+const beginCopy = (options?: Partial<SqliteOptions>) =>
+  Effect.gen(function* () {
+    const directory = yield* filled(150, { isReleased: true })
+    const engine = yield* open(directory, options)
+    yield* deleteFrom(engine, 100)
+    yield* engine.flush
+    yield* engine.reclaim
+    return { directory, engine }
+  })
+
+test.each([false, true])(
+  "a copy starts again if its file is deleted while the store runs (worker: %p)",
+  (checkpointWorker) =>
+    runScoped(
+      Effect.gen(function* () {
+        const { directory, engine } = yield* beginCopy({ checkpointWorker })
+        fs.rmSync(draftOf(directory))
+        yield* settle(engine)
+        expect(contentOf(engine.latest).size).toBe(100)
+        expect(diskOf(directory)).toBeLessThan(11 * mb)
+      })
+    )
+)
+
+test.each([false, true])(
+  "a copy that has lost a row is not continued after a failed deletion (restart: %p)",
+  (restarts) =>
+    runScoped(
+      Effect.gen(function* () {
+        const { directory, engine: first } = yield* beginCopy()
+        yield* first.close
+        new Database(draftOf(directory)).exec("DELETE FROM cf_default WHERE key = x'0003'").close()
+        let engine = yield* open(directory)
+        // Enough rows to split the digest of the lost one, which compares it with the file.
+        const batch = new WriteBatch()
+        for (let i = 0; i < 10_000; i++) batch.put("default", bytes(0, 2, ...keyOf(i)), bytes(1))
+        yield* engine.write(batch, { sync: false })
+        {
+          using deletions = spyOn(fs, "rmSync").mockImplementation((path) => {
+            if (path === draftOf(directory)) throw new Error("permission denied")
+          })
+          yield* engine.flush
+          expect(deletions).toHaveBeenCalledWith(draftOf(directory), expect.anything())
+        }
+        if (restarts) {
+          yield* engine.close
+          engine = yield* open(directory)
+        }
+        yield* settle(engine)
+        expect(contentOf(engine.latest).size).toBe(100)
+        expect(diskOf(directory)).toBeLessThan(12 * mb)
+      })
+    )
+)
 
 test("a copy that has missed a memtable is restarted, and no copy is made without room for it", () =>
   runScoped(

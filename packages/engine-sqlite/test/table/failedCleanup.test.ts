@@ -74,6 +74,10 @@ test.each([
         expect(servant.answer({ id: 2, type: "write", ops: piece.written(), isFirst: true }).type).toBe("done")
         expect(servant.answer({ id: 3, type: "commit", lastBatch: 1 }).type).toBe("done")
         expect(deletions).toHaveBeenCalled()
+        deletions.mockClear()
+        expect(servant.answer({ id: 2, type: "write", ops: piece.written(), isFirst: true }).type).toBe("done")
+        expect(servant.answer({ id: 3, type: "commit", lastBatch: 2 }).type).toBe("done")
+        expect(deletions).not.toHaveBeenCalled()
         expect(servant.answer({ id: 4, type: "copyNext" })).toMatchObject({ type: "failed", code: "EROFS" })
       }
       expect(db.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBe(1)
