@@ -7,6 +7,7 @@
  * `data.db`, a memtable is missing, and the draft is deleted. Nothing depends on a draft, so any failure of it deletes it too.
  */
 import { existsSync, rmSync } from "node:fs"
+import { fileIdentity } from "@reefkv/disk/internal"
 import type { ColumnFamily } from "@reefkv/engine"
 import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
@@ -58,6 +59,7 @@ export class Draft {
   private readonly wal: WriteAheadLog
   private readonly source: Database
   private readonly statements: WriterStatements
+  private readonly identity: ReturnType<typeof fileIdentity>
 
   /**
    * Undefined if there is no draft, or it did not fit `source`, the connection to `path`. A new draft has no rows and
@@ -81,6 +83,7 @@ export class Draft {
     this.db = db
     this.source = source
     this.statements = statements
+    this.identity = fileIdentity(db.name)
     this.wal = new WriteAheadLog(draftPath(path))
     this.writer = new MemTableWriter(db, this.wal, statements)
   }
@@ -116,6 +119,8 @@ export class Draft {
     digest.commit()
     this.wal.sync()
     db.pragma("wal_checkpoint(PASSIVE)")
+    // The file at this path replaces `data.db`, so it must be the one that has got the rows.
+    if (isWhole && fileIdentity(db.name) !== this.identity) throw new Error(`${db.name} was deleted or replaced`)
     return isWhole
   }
 

@@ -207,6 +207,21 @@ test.each([false, true])(
     )
 )
 
+test("a copy fails and starts again if an older version of its file is put back while the store runs", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { directory, engine } = yield* beginCopy()
+      const older = fs.readFileSync(draftOf(directory))
+      yield* engine.reclaim
+      for (const suffix of ["", "-wal", "-shm"]) fs.rmSync(draftOf(directory) + suffix)
+      fs.writeFileSync(draftOf(directory), older)
+      expect(`${yield* Effect.flip(settle(engine))}`).toContain("data.db.next was deleted or replaced")
+      yield* settle(engine)
+      expect(contentOf(engine.latest).size).toBe(100)
+      expect(diskOf(directory)).toBeLessThan(11 * mb)
+    })
+  ))
+
 test("a copy that has missed a memtable is restarted, and no copy is made without room for it", () =>
   runScoped(
     Effect.gen(function* () {

@@ -4,7 +4,10 @@ import { join } from "node:path"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { draftPath } from "../../src/space/Draft.ts"
+import { DigestTable } from "../../src/digest/DigestTable.ts"
+import { wholeFamily } from "../../src/digest/RangeChecker.ts"
+import { mismatched, noRows, taggedFamilies } from "../../src/digest/RangeDigest.ts"
+import { Draft, draftPath } from "../../src/space/Draft.ts"
 import { createFile, dataRole } from "../../src/storeFile.ts"
 import { OpsWriter } from "../../src/table/opsCodec.ts"
 import { FileServant } from "../../src/workerProtocol.ts"
@@ -88,3 +91,24 @@ test.each([
     })
   )
 )
+
+test("a draft that was left behind opens without digests, but not with a mismatch in any family", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const path = join(yield* temporaryDirectory, "data.db")
+      create(path)
+      const source = new Database(path)
+      for (const cf of [...taggedFamilies, undefined]) {
+        create(draftPath(path))
+        const db = new Database(draftPath(path))
+        const table = new DigestTable(db, writerStatements())
+        if (cf === undefined) db.exec("DROP TRIGGER row_digest_outdated; DROP TABLE row_digest")
+        else table.put({ ...wholeFamily(cf), start: bytes(5), ...noRows, rows: mismatched })
+        db.close()
+        const draft = Draft.open(source, path, writerStatements(), true)
+        expect(draft !== undefined, `${cf}`).toBe(cf === undefined)
+        draft?.close()
+      }
+      source.close()
+    })
+  ))
