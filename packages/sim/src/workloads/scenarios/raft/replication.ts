@@ -27,8 +27,9 @@ export const replication: Scenarios = {
       s.heal()
       for (let i = 0; i < 30; i++) s.put(keyOf(i), "back")
       s.holds(slow, keyOf(29), "back")
+      // The engine has a snapshot's rows before the event, which waits for the sync.
+      s.until("a snapshot is applied", () => s.countOf("SnapshotApplied", (_event, store) => store === slow) > 0)
       const applied = s.countOf("SnapshotApplied", (_event, store) => store === slow)
-      s.assert(applied > 0, "no snapshot was applied")
       // Afterwards it needs no other snapshot.
       for (let i = 0; i < 10; i++) {
         s.put(keyOf(i), "on")

@@ -131,9 +131,10 @@ export const slowLinks: Scenarios = {
       narrow(s, leader, spare)
       s.addPeer("w00", spare, Learner)
       s.forMs(500)
-      // Above the limit, and below twice the limit.
-      for (let i = 0; i < 7; i++) s.put(`y0${i}`, value)
-      s.holds(spare, "y06", value, 15_000)
+      // Above the limit, and below twice the limit. The last compaction has left about one more value in the log.
+      for (let i = 0; i < 6; i++) s.put(`y0${i}`, value)
+      s.holds(spare, "y05", value, 15_000)
+      s.assert(failures(s).length === 0, `a snapshot was abandoned: ${failures(s)}`)
       const applied = s.countOf("SnapshotApplied", (_, at) => at === spare)
       s.assert(applied === 1, `${applied} snapshots were needed`)
     }
