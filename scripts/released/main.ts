@@ -14,15 +14,9 @@ import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
 import { withCurrentOutput, withCurrentPhrases } from "./phrases.ts"
 import { outcomeOf, outcomes, type ReleasedFile, summaryOf } from "./plan.ts"
 import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
+import { commits } from "./releases.ts"
 import { relinked } from "./relink.ts"
 import { fingerprint, publicTests, type ReleasedTest, tierOfCopy } from "./select.ts"
-
-const commits: ReadonlyMap<string, string> = new Map([
-  ["0.4", "8d504068"],
-  ["0.5", "8e2259ae"],
-  ["0.6", "384ad4f6"],
-  ["0.7", "ba76eb20"]
-])
 
 interface Options {
   readonly filters: ReadonlyArray<string>
