@@ -25,11 +25,11 @@ import { CachedReads } from "@reefkv/engine/cache"
 import { closedError, fittingVolume, LayeredView, type Syncing, type VerifiedStep } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
-import { checkPages } from "./checkPages.ts"
 import { copyDataFile } from "./copyDataFile.ts"
 import { DataFile } from "./DataFile.ts"
 import { DataDigests } from "./digest/DataDigests.ts"
 import { readDigestHeader } from "./digest/digestHeader.ts"
+import { FileHealth } from "./FileHealth.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
 import { kind } from "./kind.ts"
 import { defaults, mayBlock, type SqliteOptions } from "./options.ts"
@@ -45,7 +45,6 @@ import { DataMark } from "./table/DataMark.ts"
 import { Journal, type JournalMemTable } from "./table/Journal.ts"
 import { SqliteMemTables } from "./table/SqliteMemTables.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
-import { failureOf } from "./workerProtocol.ts"
 
 export interface SqliteEngineHandle extends EngineService, Syncing {
   /** Writes everything that was written until now to the file, where other programs can read it. */
@@ -75,12 +74,6 @@ const recover = (db: Database, path: string, memtables: ReadonlyArray<JournalMem
   return { lastBatch: progress.lastBatch, pairId, journal: new Journal(path, pairId, memtables) }
 }
 
-/** Checking a smaller file takes less of this thread's time than starting another thread. */
-const checkedHereBytesMax = 2 * 1024 * 1024
-
-/** After this many failures on an unreadable page without a success between them, background work reports damage. */
-const unreadableStepsMax = 3
-
 /** The share of the version cache's memory for the filter of absent keys. The default serves three million keys. */
 const filterShare = 1 / 12
 
@@ -98,23 +91,15 @@ class SqliteEngineState {
   private readonly syncHere: boolean
   private readonly mayBlock: boolean
   private readonly digests: DataDigests
+  private readonly health: FileHealth
   private readonly reclaimer: DataReclaimer
   private readonly rebuild: Rebuild
   /** Held by a step of the reclaimer or of a check, and by the close. */
   private readonly mutex = Semaphore.makeUnsafe(1)
-  /** Why the file cannot be written any more. */
-  private fileFailure: EngineError | undefined
   /**
    * The number of requested copies. A copy gets no journal, so the file must contain only whole memtables meanwhile.
    */
   private copies = 0
-  private pageChecks = 0
-  private survivesDamage: Parameters<NonNullable<EngineService["onDamage"]>>[0] = () => false
-  /** No space is reclaimed in a damaged file: that would overwrite rows which a salvage can save. */
-  private isDamaged = false
-  private unreadableSteps = 0
-  /** What a completed check of pages has found. It stays until the file is rebuilt, because later writes can make a page look intact. */
-  private pageDamage: EngineError | undefined
   private closed = false
 
   constructor(path: string, options: SqliteOptions, recovered: ReadonlyArray<JournalMemTable>) {
@@ -133,6 +118,7 @@ class SqliteEngineState {
     this.journal = found.journal
     this.syncHere = !(options.syncThread ?? defaults.syncThread)
     this.mayBlock = mayBlock(options)
+    this.health = new FileHealth({ path, file: () => this.file, onUnflushable: () => this.memtables.liftLimit() })
     this.digests = new DataDigests({
       mayBlock: this.mayBlock,
       path,
@@ -150,7 +136,7 @@ class SqliteEngineState {
         tableBytes: fittingVolume(capacityBytes, options.tableBytes ?? defaults.tableBytes, defaults.tableBytes),
         firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
         lastBatch: found.lastBatch,
-        toError: (cause) => this.onWorkFailed(cause, { canFlush: false }),
+        toError: (cause) => this.health.onWorkFailed(cause, { canFlush: false }),
         latest: () => this.view,
         onWritten: (ops) => {
           this.cached.onWrite(ops)
@@ -175,7 +161,7 @@ class SqliteEngineState {
       mayWrite: () => this.writeRefusal() === undefined && !this.reclaimer.isReplacing,
       journal: this.journal,
       memtables: this.memtables,
-      toError: (cause) => this.onWorkFailed(cause, { canFlush: true })
+      toError: (cause) => this.health.onWorkFailed(cause, { canFlush: true })
     })
     this.view = new LayeredView(() => {
       this.assertOpen()
@@ -201,11 +187,11 @@ class SqliteEngineState {
       memtables: this.memtables,
       journal: this.journal,
       deletedBytes: () => this.sizes.deletedBytes,
-      isCopied: () => this.copies + this.pageChecks > 0,
+      isCopied: () => this.copies + this.health.pageChecks > 0,
       checkPages: Effect.mapError(
-        Effect.suspend(() => this.checkPages()),
+        Effect.suspend(() => this.health.checkPages()),
         (error) => {
-          this.isDamaged ||= error.reason === "corrupt" && this.isLasting(error)
+          this.health.isDamaged ||= error.reason === "corrupt" && this.health.isLasting(error)
           return error
         }
       ),
@@ -219,21 +205,18 @@ class SqliteEngineState {
           throw this.onReplaceFailed(cause)
         }
       },
-      toError: (cause) => this.onWorkFailed(cause, { canFlush: true })
+      toError: (cause) => this.health.onWorkFailed(cause, { canFlush: true })
     })
     this.rebuild = new Rebuild({
       memtables: this.memtables,
       reclaimer: this.reclaimer,
       syncJournal: Effect.suspend(() => this.sync()),
-      checkPages: Effect.suspend(() => this.checkPages()),
+      checkPages: Effect.suspend(() => this.health.checkPages()),
       emptied: () => this.digests.emptied,
-      onRebuilt: () => {
-        this.isDamaged = false
-        this.pageDamage = undefined
-      },
+      onRebuilt: () => this.health.onRebuilt(),
       onFailed: (damage) => {
         // Mismatches that the copy has found lead to further deletions, and then to another attempt.
-        if (this.digests.mismatches.length === 0) this.onDamage(damage, { canFlush: true })
+        if (this.digests.mismatches.length === 0) this.health.onDamage(damage, { canFlush: true })
       }
     })
   }
@@ -263,14 +246,14 @@ class SqliteEngineState {
   private onReplaceFailed(cause: unknown): EngineError {
     const error = toEngineError(cause, "replacing data.db by a smaller copy", this.path)
     // After a failed sync it is not known which of the two files a power loss would leave.
-    if (isSyncFailure(cause) || !this.file.opened.db.open) this.fileFailure ??= error
+    if (isSyncFailure(cause) || !this.file.opened.db.open) this.health.failure ??= error
     return error
   }
 
   /** One step, if the engine can write. */
   private reclaim(): Reclaim {
     if (this.rebuild.isDue) return this.rebuild.step
-    const canWrite = !this.isDamaged && (this.journal.failed ?? this.fileFailure) === undefined
+    const canWrite = !this.health.isDamaged && (this.journal.failed ?? this.health.failure) === undefined
     if (!canWrite) return Effect.succeed("idle")
     const step = this.digests.mismatches.length === 0 ? this.reclaimer.step : Effect.succeed("idle" as const)
     return Effect.flatMap(step, (result) => (result === "worked" ? Effect.succeed(result) : this.buildDigests()))
@@ -289,7 +272,7 @@ class SqliteEngineState {
         this.path
       ),
       (cause) => {
-        const error = this.onWorkFailed(cause, { canFlush: true })
+        const error = this.health.onWorkFailed(cause, { canFlush: true })
         return error.reason === "disk-full" ? Effect.succeed("idle" as const) : Effect.fail(error)
       }
     )
@@ -303,10 +286,6 @@ class SqliteEngineState {
       return this.digests.verify(cf, range)
     })
     return withFileErrors(step, "checking data.db", this.path)
-  }
-
-  private isSmall(): boolean {
-    return sizeOf(this.path) + sizeOf(`${this.path}-wal`) <= checkedHereBytesMax
   }
 
   service(): SqliteEngineHandle {
@@ -327,7 +306,7 @@ class SqliteEngineState {
         this.reclaimer.reserveBytes = bytes
       },
       checkPages: withFileErrors(
-        Effect.suspend(() => this.checkPages()),
+        Effect.suspend(() => this.health.checkPages()),
         "checking data.db",
         this.path
       ),
@@ -339,7 +318,7 @@ class SqliteEngineState {
         }
       },
       onDamage: (survives) => {
-        this.survivesDamage = survives
+        this.health.survivesDamage = survives
       },
       lostFile: () => (this.file.isLost() ? this.path : undefined),
       reclaim: this.exclusively(() =>
@@ -349,12 +328,13 @@ class SqliteEngineState {
               Effect.andThen(() => this.reclaim()),
               Effect.tap(this.mark.repeatCheckpoint),
               Effect.tap((result) => {
-                if (result === "worked") this.unreadableSteps = 0
+                if (result === "worked") this.health.onWorked()
                 return Effect.void
               })
             )
       ),
-      syncFailure: () => this.journal.failed ?? (isSyncFailure(this.fileFailure?.cause) ? this.fileFailure : undefined),
+      syncFailure: () =>
+        this.journal.failed ?? (isSyncFailure(this.health.failure?.cause) ? this.health.failure : undefined),
       close: Effect.suspend(() => this.close())
     }
   }
@@ -363,7 +343,7 @@ class SqliteEngineState {
     return this.closed ? closedError("engine", this.path) : undefined
   }
   private writeRefusal(): EngineError | undefined {
-    return this.closedRefusal() ?? this.journal.failed ?? this.fileFailure
+    return this.closedRefusal() ?? this.journal.failed ?? this.health.failure
   }
   private assertOpen(): void {
     if (this.closed) throw closedError("engine", this.path)
@@ -404,46 +384,6 @@ class SqliteEngineState {
   private onFlushed(): void {
     this.file.endRead()
     this.file.readers.onNewState()
-  }
-
-  private onWorkFailed(cause: unknown, state: { readonly canFlush: boolean }): EngineError {
-    const error = toEngineError(cause, "writing to data.db", this.path)
-    if (isSyncFailure(cause)) this.fileFailure ??= error
-    else if (error.reason === "corrupt" && (!state.canFlush || this.isLasting(error))) this.onDamage(error, state)
-    return error
-  }
-
-  /** Counts the failure. A failed step of background work has changed nothing, and is repeated later. */
-  private isLasting({ isUnreadable }: EngineError): boolean {
-    return isUnreadable !== true || ++this.unreadableSteps >= unreadableStepsMax
-  }
-
-  private onDamage(error: EngineError, state: { readonly canFlush: boolean }): void {
-    this.isDamaged = true
-    if (!this.survivesDamage(error, state)) this.fileFailure ??= error
-    else if (!state.canFlush) this.memtables.liftLimit()
-  }
-
-  private checkPages(): Effect.Effect<void, EngineError> {
-    const { path } = this
-    const toError = (cause: unknown): EngineError => {
-      const error = toEngineError(cause, "checking data.db", path)
-      if (error.reason === "corrupt" && error.isUnreadable !== true) {
-        this.isDamaged = true
-        this.pageDamage = error
-      }
-      return error
-    }
-    if (!this.file.opened.db.open) return Effect.fail(closedError("engine", path))
-    if (this.pageDamage !== undefined) return Effect.fail(this.pageDamage)
-    if (this.isSmall()) return Effect.try({ try: () => checkPages(path), catch: toError })
-    return Effect.callback((resume) => {
-      this.pageChecks++
-      this.file.copier.request({ type: "checkPages" }, (answer) => {
-        this.pageChecks--
-        resume(answer.type === "done" ? Effect.void : Effect.fail(toError(failureOf(answer))))
-      })
-    })
   }
 
   private flush(): Effect.Effect<void, EngineError> {
@@ -521,13 +461,13 @@ class SqliteEngineState {
           this.file.endThreads(() => this.journal.close(() => resume(Effect.void)))
         )
         try {
-          this.file.close({ checkpoint: this.fileFailure === undefined })
+          this.file.close({ checkpoint: this.health.failure === undefined })
         } catch (cause) {
           if (!isSyncFailure(cause)) throw cause
-          this.fileFailure = toEngineError(cause, "closing data.db", this.path)
+          this.health.failure = toEngineError(cause, "closing data.db", this.path)
         }
         // If the memtables could not be written, the journal has them.
-        if (isWritten && this.fileFailure === undefined) removeJournal(this.path)
+        if (isWritten && this.health.failure === undefined) removeJournal(this.path)
       })
     )
   }

@@ -1,0 +1,93 @@
+/** What is known to be wrong with `data.db`: its damage, the failures of work on it, and the check of its pages. */
+import type { EngineError, EngineService } from "@reefkv/engine"
+import { closedError } from "@reefkv/engine/internal"
+import { Effect } from "effect"
+import { checkPages } from "./checkPages.ts"
+import type { DataFile } from "./DataFile.ts"
+import { sizeOf } from "./space/fileSpace.ts"
+import { toEngineError } from "./sqliteError.ts"
+import { isSyncFailure } from "./WriteAheadLog.ts"
+import { failureOf } from "./workerProtocol.ts"
+
+/** Checking a smaller file takes less of this thread's time than starting another thread. */
+const checkedHereBytesMax = 2 * 1024 * 1024
+
+/** After this many failures on an unreadable page without a success between them, background work reports damage. */
+const unreadableStepsMax = 3
+
+export interface FileHealthParts {
+  readonly path: string
+  readonly file: () => DataFile
+  /** Called if the store keeps running although its memtables cannot be flushed. */
+  readonly onUnflushable: () => void
+}
+
+export class FileHealth {
+  /** Why the file cannot be written any more. */
+  failure: EngineError | undefined
+  /** No space is reclaimed in a damaged file: that would overwrite rows which a salvage can save. */
+  isDamaged = false
+  /** The number of running checks of pages. */
+  pageChecks = 0
+  survivesDamage: Parameters<NonNullable<EngineService["onDamage"]>>[0] = () => false
+  private readonly parts: FileHealthParts
+  private unreadableSteps = 0
+  /** What a completed check of pages has found. It stays until the file is rebuilt, because later writes can make a page look intact. */
+  private pageDamage: EngineError | undefined
+
+  constructor(parts: FileHealthParts) {
+    this.parts = parts
+  }
+
+  /** A step of background work has succeeded. */
+  onWorked(): void {
+    this.unreadableSteps = 0
+  }
+
+  onRebuilt(): void {
+    this.isDamaged = false
+    this.pageDamage = undefined
+  }
+
+  onWorkFailed(cause: unknown, state: { readonly canFlush: boolean }): EngineError {
+    const error = toEngineError(cause, "writing to data.db", this.parts.path)
+    if (isSyncFailure(cause)) this.failure ??= error
+    else if (error.reason === "corrupt" && (!state.canFlush || this.isLasting(error))) this.onDamage(error, state)
+    return error
+  }
+
+  /** Counts the failure. A failed step of background work has changed nothing, and is repeated later. */
+  isLasting({ isUnreadable }: EngineError): boolean {
+    return isUnreadable !== true || ++this.unreadableSteps >= unreadableStepsMax
+  }
+
+  onDamage(error: EngineError, state: { readonly canFlush: boolean }): void {
+    this.isDamaged = true
+    if (!this.survivesDamage(error, state)) this.failure ??= error
+    else if (!state.canFlush) this.parts.onUnflushable()
+  }
+
+  checkPages(): Effect.Effect<void, EngineError> {
+    const { path } = this.parts
+    const file = this.parts.file()
+    const toError = (cause: unknown): EngineError => {
+      const error = toEngineError(cause, "checking data.db", path)
+      if (error.reason === "corrupt" && error.isUnreadable !== true) {
+        this.isDamaged = true
+        this.pageDamage = error
+      }
+      return error
+    }
+    if (!file.opened.db.open) return Effect.fail(closedError("engine", path))
+    if (this.pageDamage !== undefined) return Effect.fail(this.pageDamage)
+    if (sizeOf(path) + sizeOf(`${path}-wal`) <= checkedHereBytesMax)
+      return Effect.try({ try: () => checkPages(path), catch: toError })
+    return Effect.callback((resume) => {
+      this.pageChecks++
+      file.copier.request({ type: "checkPages" }, (answer) => {
+        this.pageChecks--
+        resume(answer.type === "done" ? Effect.void : Effect.fail(toError(failureOf(answer))))
+      })
+    })
+  }
+}
