@@ -7,6 +7,7 @@
  * Stores write this form too, so that a backup does not have to touch each key.
  */
 import { WireError } from "./codec/WireError.ts"
+import { ownedBuffer, shortenOwned } from "./ownedBytes.ts"
 
 const headBytes = 9
 const expiryBytes = 8
@@ -31,7 +32,7 @@ export class ItemsWriter {
 
   /** `bytes`: the expected size. */
   constructor(bytes: number) {
-    this.buffer = Buffer.allocUnsafe(bytes + slackBytes)
+    this.buffer = ownedBuffer(bytes + slackBytes)
   }
 
   get bytes(): number {
@@ -59,13 +60,13 @@ export class ItemsWriter {
     this.count++
   }
 
-  /** The written bytes, a view. */
+  /** The written bytes, a view. The first result owns the buffer (`releaseOwned`). */
   finish(): Uint8Array {
-    return this.buffer.subarray(0, this.at)
+    return shortenOwned(this.buffer, this.at)
   }
 
   private grow(needed: number): void {
-    const larger = Buffer.allocUnsafe(Math.max(needed, this.buffer.length * 2))
+    const larger = ownedBuffer(Math.max(needed, this.buffer.length * 2))
     larger.set(this.buffer.subarray(0, this.at))
     this.buffer = larger
   }
@@ -104,8 +105,9 @@ export const decodeItems = (data: Uint8Array): readonly [Array<Item>, number] =>
 const releasedBytesMin = 256 * 1024
 
 /**
- * Frees the buffer of a block of items at once. No view of it may be used afterwards. The next block then gets the same memory. Left to
- * the garbage collector, each block gets new pages from the system, which takes longer than to fill them.
+ * Detaches the whole buffer of a large block. The caller must be its sole owner, which is not so for a received block.
+ *
+ * @deprecated It cannot check that. ReefKV's own packages use `releaseOwned`.
  */
 export const releaseItems = ({ buffer, length }: Uint8Array): void => {
   if (length >= releasedBytesMin && buffer instanceof ArrayBuffer) buffer.transfer(0)

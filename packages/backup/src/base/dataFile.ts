@@ -5,7 +5,8 @@
  */
 import { type Archive, ArchiveError } from "@reefkv/archive/internal"
 import { crc32 } from "@reefkv/checksum"
-import { decodeItems, type Item, ItemsWriter, releaseItems } from "@reefkv/wire"
+import { decodeItems, type Item, ItemsWriter } from "@reefkv/wire"
+import { releaseOwned } from "@reefkv/wire/internal"
 import { Effect, Fiber } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import type { Pages } from "../common/pages.ts"
@@ -63,7 +64,10 @@ export const pathOf = (archive: Archive, name: string): string => `${archive.nam
 
 export const missingText = (archive: Archive, name: string): string => `${pathOf(archive, name)}: ENOENT (no such file)`
 
-/** Undefined if the file exists already. The next chunk is read while one is written, and a written one is freed. */
+/**
+ * Undefined if the file exists already. The next chunk is read while one is written. A written one is freed if it owns its buffer,
+ * which a block from another process does not.
+ */
 export const writeDataFile = <E>(
   archive: Archive,
   name: string,
@@ -77,7 +81,7 @@ export const writeDataFile = <E>(
       let next: Chunks<E> = Effect.succeed({ bytes: magic, count: 0 })
       let chunk: Chunk | undefined
       const content = Effect.gen(function* () {
-        if (chunk !== undefined) releaseItems(chunk.bytes)
+        if (chunk !== undefined) releaseOwned(chunk.bytes)
         chunk = yield* next
         if (chunk === undefined) return undefined
         next = Fiber.join(yield* Effect.forkIn(chunks, scope, { startImmediately: true }))

@@ -13,11 +13,11 @@ import {
   epochOf,
   kvrpcpb,
   nextKey,
-  releaseItems,
   sameEpoch,
   services,
   toRegionBound
 } from "@reefkv/wire"
+import { releaseOwned } from "@reefkv/wire/internal"
 import type { Command, Environment, Plan, WalkPlan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
@@ -44,7 +44,7 @@ export const readBlock: Command<Request, Response> = {
   regionError: (regionError) => ReadBlockResponse.create({ regionError }),
   refused: (abort) => refused(kvrpcpb.KeyError.create({ abort })),
   isEndedByStop: true,
-  onSent: ({ items }) => releaseItems(items),
+  onSent: ({ items }) => releaseOwned(items),
   plan: (request, env, reservation) => {
     // This reply is discarded: the request runs again when there is memory.
     if (reservation?.take(blockBytes) === false) return { type: "answer", reply: ReadBlockResponse.create() }

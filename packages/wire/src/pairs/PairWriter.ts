@@ -9,6 +9,7 @@ import { KvPair, readKvPair } from "../generated/kvrpcpb.ts"
 import { copyBytes } from "../keys/copyBytes.ts"
 import { copyDecoded } from "../keys/memcomparable.ts"
 import { newBytes } from "../keys/slab.ts"
+import { ownedBytes, ownedBytesMin, releaseOwned } from "../ownedBytes.ts"
 
 const DELIMITED = 2
 const keyTag = (2 << 3) | DELIMITED
@@ -45,37 +46,25 @@ const putHead = (out: Uint8Array, start: number, tag: number, length: number): n
   return at
 }
 
-/** Unlike a received list, it has a buffer of its own unless it is small. */
-class WrittenPairs extends EncodedList<KvPair> {}
-
-const releasedBytesMin = 64 * 1024
 /** Pending values keep the engine's buffers alive. The pages of ReefKV's client are smaller, and need only one copy. */
 const pendingBytesMax = 16 * 1024 * 1024
 
-/** A large array has a buffer of its own. */
-const release = ({ buffer, length }: Uint8Array): void => {
-  if (length >= releasedBytesMin && buffer instanceof ArrayBuffer) buffer.transfer(0)
-}
-
 /** Releases each chunk once it is copied, so that a large reply is not in memory twice. An earlier list may be the first one. */
 const joined = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => {
-  const all = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0))
+  const all = ownedBytes(chunks.reduce((sum, { length }) => sum + length, 0))
   let at = 0
   for (const chunk of chunks) {
     all.set(chunk, at)
     at += chunk.length
-    if (chunk !== chunks[0]) release(chunk)
+    if (chunk !== chunks[0]) releaseOwned(chunk)
   }
   return all
 }
 
-/**
- * Frees the page of a reply that has been encoded for a socket, and that nothing reads afterwards. The next page then gets the same
- * memory. Left to the garbage collector, each page would need new memory from the system.
- */
+/** Frees the page of a reply that has been encoded for a socket, and that nothing reads afterwards. A received page stays. */
 export const releasePairs = (reply: object): void => {
   const list = encodedListOf(reply)
-  if (list instanceof WrittenPairs) release(list.bytes)
+  if (list !== undefined) releaseOwned(list.bytes)
 }
 
 export class PairWriter {
@@ -144,7 +133,7 @@ export class PairWriter {
       const bytes = this.pairBytes(i)
       length += 1 + varintBytes(bytes) + bytes
     }
-    const out = newBytes(length)
+    const out = length < ownedBytesMin ? newBytes(length) : ownedBytes(length)
     const pairTag = (this.fieldNumber << 3) | DELIMITED
     for (let i = 0, source = 0, at = 0; i < numbers.length; i += numbersPerPair, source += 2) {
       const form = numbers[i + formAt]!
@@ -173,7 +162,7 @@ export class PairWriter {
   list(): EncodedList<KvPair> {
     this.copyPending()
     if (this.chunks.length > 1) this.chunks = [joined(this.chunks)]
-    return new WrittenPairs(this.chunks[0] ?? EMPTY, this.count, this.fieldNumber, readKvPair)
+    return new EncodedList(this.chunks[0] ?? EMPTY, this.count, this.fieldNumber, readKvPair)
   }
 
   /** The length of the pair whose numbers begin at `i`. */
