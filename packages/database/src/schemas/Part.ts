@@ -48,6 +48,8 @@ export interface Part {
   readonly isTidied?: boolean
   /** This very part can add fields, by a transform or a fallback. Stored shapes count such parts; see indexDefaults.ts. */
   readonly mayAdd?: boolean
+  /** A function of the program can read this part's whole input, also the fields that the part strips. */
+  readonly readsInput?: boolean
   /** Only zod 4 tells this. */
   readonly isDefault?: boolean
   /** Only running it shows its defaults. */

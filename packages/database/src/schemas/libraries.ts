@@ -192,6 +192,9 @@ const valibot: Reader = readerWith((node) => {
   }
 })
 
+/** A predicate or a morph at any depth gets the whole input as `ctx.root`, and an alias can hide either. */
+const arktypeKindsWithRoot = new Set<unknown>(["predicate", "morph", "alias"])
+
 /** Source: `@ark/schema`, the `kind` and `inner` of its nodes. */
 const arktype: Reader = readerWith((node) => {
   const inner = nodeAt(node, "inner")
@@ -222,7 +225,8 @@ const arktype: Reader = readerWith((node) => {
     return { name: String(key), part: arktype.of(value), isOptional: field["kind"] === "optional", make }
   })
   const others = undeclared === undefined ? "passed" : undefined
-  return { kind: "object", fields, rest: arktype.maybe(listOf(index)[0]?.["value"]), others }
+  const readsInput = listOf(node["references"]).some(({ kind }) => arktypeKindsWithRoot.has(kind))
+  return { kind: "object", fields, rest: arktype.maybe(listOf(index)[0]?.["value"]), others, readsInput }
 })
 
 /** Runs the getters of a field on an absent key. Source: `run` in Effect's `SchemaGetter`, which `open` must not load. */
@@ -297,6 +301,7 @@ const effect: Reader = readerWith((node) => {
     ...(input && { input: [input], literals: [], inner: [...encodings, ...(structure.inner ?? [])] }),
     isMade: (node["encoding"] ?? node["transformation"]) !== undefined,
     mayAdd: encodings.length > 0 || isOpaque || hasMiddleware,
+    readsInput: node["encodingChecks"] !== undefined,
     isOpaque,
     isIndivisible: true
   }

@@ -1,6 +1,6 @@
 /** Questions about all parts of a schema. */
 import { partOf } from "./libraries.ts"
-import { memoized, type Part, type Schema } from "./Part.ts"
+import { type LazyPart, memoized, type Part, type Schema } from "./Part.ts"
 
 export type { Schema }
 
@@ -9,12 +9,23 @@ export const isUnchecked = (schema: Schema): boolean => schema["~standard"].vend
 /** A lazy schema that makes a new one at each level has no end. Above this number of parts, each kind is assumed. */
 const partsMax = 2_000
 
-const mayHave = (root: Part, isWanted: (part: Part) => boolean): boolean => {
+type PartsBelow = (part: Part) => ReadonlyArray<LazyPart | undefined>
+
+const allBelow: PartsBelow = ({ element, fields = [], inner = [], items = [], keys, members = [], rest }) => [
+  ...fields.map(({ part }) => part),
+  ...inner,
+  ...items,
+  ...members,
+  element,
+  keys,
+  rest
+]
+
+const mayHave = (root: Part, isWanted: (part: Part) => boolean, below: PartsBelow = allBelow): boolean => {
   const all = new Set([root])
   for (const one of all) {
     if (isWanted(one) || all.size > partsMax) return true
-    const { element, fields = [], inner = [], items = [], keys, members = [], rest } = one
-    for (const next of [...fields.map(({ part }) => part), ...inner, ...items, ...members, element, keys, rest]) {
+    for (const next of below(one)) {
       if (next !== undefined) all.add(next())
     }
   }
@@ -31,6 +42,14 @@ export const mayTransform: (schema: Schema) => boolean = memoized(
     !isUnchecked(schema) &&
     mayHave(partOf(schema), ({ isDefault, isMade }) => isDefault === undefined || isMade === true)
 )
+
+/** Whether a function of the program may get the whole input, in the schema itself or in a part that it wraps or has as a member. */
+export const mayReadWholeInput = (schema: Schema): boolean =>
+  mayHave(
+    partOf(schema),
+    ({ mayAdd, readsInput }) => mayAdd === true || readsInput === true,
+    ({ input, members }) => input ?? members ?? []
+  )
 
 /** The part whose `output` describes that of the given one. */
 export const outputPartOf = (part: Part | undefined): Part =>

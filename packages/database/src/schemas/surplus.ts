@@ -7,16 +7,21 @@ import { baseOf } from "./bases.ts"
 import { orElse } from "./compare.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { memoized, type Schema } from "./Part.ts"
+import { mayReadWholeInput } from "./parts.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
 /** Replaces the value of a surplus field. A symbol cannot be encoded, so it can never be stored by mistake. */
 const placeholder: unique symbol = Symbol("surplus field")
 
-/** The top-level fields that a schema declares. Null if it may use others too, as a record or a `preprocess` does. */
+/**
+ * The top-level fields that a schema declares. Null if it may read others too, as a record or a `preprocess` does. Such a
+ * schema must never get a placeholder.
+ */
 export const declaredNamesOf: (schema: Schema) => ReadonlySet<string> | null = memoized((schema) => {
+  if (mayReadWholeInput(schema)) return null
   const names = new Set<string>()
   for (const option of inputOutlineOf(schema)?.() ?? []) {
-    if (option.isMade === true || option.part?.mayAdd === true || option.type === "any") return null
+    if (option.isMade === true || option.type === "any") return null
     if (option.type !== "object") continue
     if (option.rest !== undefined || option.isLoose === true) return null
     for (const name of option.fields.keys()) names.add(name)

@@ -19,8 +19,8 @@ const batchRowsMax = rowsPerYield
 /** A batch ends with the row that reaches this size. */
 const batchBytesMax = onePhaseBytesMax / 2
 /**
- * A row that may replace a stored one retains its input until the commit, with the nested fields that the schema strips. A
- * batch also ends when those inputs reach this size.
+ * A row that may replace a stored one retains its input until the commit, with some of the fields that the schema strips.
+ * A batch also ends when those inputs reach this size.
  */
 export const batchInputBytesMax = 4 * 2 ** 20
 /** The share of the limits that a transaction aims at, so that slightly larger rows fit too. */
@@ -101,10 +101,11 @@ export class LoadBatch {
     return this.rows.length >= this.fittingRows || share >= this.batchShare
   }
 
-  add({ encoded, origin, packed, withBase }: PackedRow, mode: Mode): void {
+  add({ encoded, origin, packed, wholeInput, withBase }: PackedRow, mode: Mode): void {
     this.rows.push({ encoded, packed, mode, origin, withBase })
     this.bytes += packed.length + encoded.length
-    if (origin?.given !== undefined) this.inputBytes += approximateBytesOf(origin.given)
+    const input = origin?.given ?? wholeInput
+    if (input !== undefined) this.inputBytes += approximateBytesOf(input)
   }
 
   /** Writes all rows in their order, or throws BadRow. */

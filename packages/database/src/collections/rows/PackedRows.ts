@@ -24,6 +24,8 @@ export interface PackedRow {
   readonly encoded: Uint8Array
   /** Makes the new value from the stored one, if it depends on that. `finalRows` calls it. */
   readonly withBase?: ((stored: unknown) => Promise<Uint8Array>) | undefined
+  /** The input that `withBase` retains, if the schema can read undeclared fields. It may be far larger than the row. */
+  readonly wholeInput?: unknown
   readonly origin?: Origin | undefined
 }
 

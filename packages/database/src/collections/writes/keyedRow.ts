@@ -26,11 +26,12 @@ export const keyedRow = (writer: RowWriter, putting: Putting, value: unknown): K
     given === undefined ? { collection } : { collection, key: given },
     encode
   )
-  return andThen(checking, ({ encoded, origin, output, withBase }) => ({
+  return andThen(checking, ({ encoded, origin, output, wholeInput, withBase }) => ({
     packed: packedKey(rows, definition, keyOf(output)),
     encoded,
     origin,
     withBase,
+    wholeInput,
     output
   }))
 }

@@ -10,6 +10,7 @@ import { inputFor, rewritten } from "../../schemas/rewritten.ts"
 import { changesNothing, type Run, runOf } from "../../schemas/runs.ts"
 import { run, type Steps } from "../../schemas/steps.ts"
 import {
+  declaredNamesOf,
   isStrippedFrom,
   type Separated,
   separateSurplus,
@@ -102,5 +103,7 @@ function* afterFirstRun(
   }
   if (mode === "insert" || baseOf(given)?.source.schema === schema) return yield* over(undefined)
   const withBase = async (stored: unknown) => (await run(over(stored))).encoded
-  return { output: output ?? given, encoded: orElse(() => encode(output ?? given), noBytes), origin, withBase }
+  const wholeInput = declaredNamesOf(schema) === null ? given : undefined
+  const encoded = orElse(() => encode(output ?? given), noBytes)
+  return { output: output ?? given, encoded, origin, withBase, wholeInput }
 }
