@@ -1,7 +1,8 @@
 /** The basic types that a field can have in the output of a schema. */
 import { eachElement } from "@reefkv/format/internal"
+import { type BasicType, basicTypesOf, type Output } from "./Output.ts"
 import type { Schema } from "./Part.ts"
-import { type BasicType, basicTypesOf, type Output, statedOutputsOf } from "./statedOutputs.ts"
+import { statedOutputsOf } from "./statedOutputs.ts"
 
 const outputsBelow = (output: Output, step: string): ReadonlyArray<Output> => {
   if (output.type === "object") return (output.fields.get(step) ?? output.rest)()

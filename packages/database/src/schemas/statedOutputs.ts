@@ -2,7 +2,7 @@
  * Reads the output type that a schema states, without running a refinement or a transform. The result may allow more
  * than the schema does, but never less: whatever is not understood here is "unknown".
  */
-import { kindOf } from "@reefkv/format/internal"
+import { asLaterStep } from "./laterStep.ts"
 import {
   called,
   hasCustomOverwrite,
@@ -13,124 +13,22 @@ import {
   settledActions,
   zodKindOf
 } from "./libraries.ts"
+import {
+  anything,
+  intersectionOf,
+  literals,
+  named,
+  type ObjectOutput,
+  type Output,
+  type Outputs,
+  objectOf,
+  optional,
+  type ScalarType,
+  scalars,
+  unknown,
+  without
+} from "./Output.ts"
 import { memoized, type Schema } from "./Part.ts"
-
-type ScalarType = "string" | "number" | "NaN" | "bigint" | "boolean" | "date" | "invalid date" | "null" | "undefined"
-
-/** Most schemas of numbers and dates refuse NaN and an invalid Date, so these are types of their own. */
-export type BasicType = ScalarType | "object" | "array" | "map" | "set"
-
-/** The alternatives for one value. They are read when they are needed, because a recursive schema has no end. */
-export type Outputs = () => ReadonlyArray<Output>
-
-export type Output =
-  | { readonly type: "unknown" }
-  | { readonly type: ScalarType; readonly literal?: unknown }
-  /** An absent value gets a default. `make` is set if the library does not check that default. */
-  | { readonly type: "default"; readonly make?: () => unknown }
-  /** Zod's `overwrite` should keep the type of the other outputs, but neither zod nor TypeScript enforces that. */
-  | { readonly type: "overwritten" }
-  | ObjectOutput
-  /** `items` are the first elements of a tuple, and `rest` describes all other elements. */
-  | { readonly type: "array" | "map" | "set"; readonly items?: ReadonlyArray<Outputs>; readonly rest: Outputs }
-
-export interface ObjectOutput {
-  readonly type: "object"
-  /** The outputs of an optional field include "undefined". */
-  readonly fields: ReadonlyMap<string, Outputs>
-  /** The values of all other fields. */
-  readonly rest: Outputs
-  /** Arrays, dates and all other objects count too. */
-  readonly isAnyObject?: boolean
-}
-
-/** Undefined for a function or a symbol. */
-export const basicTypeOf = (value: unknown): BasicType | undefined => {
-  const type = typeof value
-  if (type === "function" || type === "symbol") return undefined
-  if (type !== "object") return Number.isNaN(value) ? "NaN" : type
-  if (value === null) return "null"
-  const kind = kindOf(value as object)
-  if (kind === "Date") return Number.isNaN(Number(value)) ? "invalid date" : "date"
-  return kind === "Array" ? "array" : kind === "Map" ? "map" : kind === "Set" ? "set" : "object"
-}
-
-export const basicTypesOf = (outputs: ReadonlyArray<Output>): ReadonlyArray<BasicType> =>
-  outputs.flatMap(({ type }) => (type === "default" || type === "overwritten" || type === "unknown" ? [] : [type]))
-
-const unknown: ReadonlyArray<Output> = [{ type: "unknown" }]
-const anything: Outputs = () => unknown
-const scalars = (...types: ReadonlyArray<ScalarType>): ReadonlyArray<Output> => types.map((type) => ({ type }))
-
-const scalarsByName = new Map<unknown, ReadonlyArray<Output>>([
-  ...(["string", "number", "bigint", "boolean", "date", "null", "undefined"] as const).map(
-    (type) => [type, scalars(type)] as const
-  ),
-  ["nan", scalars("NaN")],
-  ["template_literal", scalars("string")],
-  ["templateliteral", scalars("string")]
-])
-const named = (name: unknown): ReadonlyArray<Output> => scalarsByName.get(name) ?? unknown
-
-const literals = (values: Iterable<unknown>): ReadonlyArray<Output> =>
-  Array.from(values, (literal): Output => {
-    const type = basicTypeOf(literal)
-    const isScalar = type !== undefined && (literal === null || typeof literal !== "object")
-    return isScalar ? { type: type as ScalarType, literal } : { type: "unknown" }
-  })
-
-const without = (outputs: Outputs, ...types: ReadonlyArray<string | undefined>): ReadonlyArray<Output> =>
-  outputs().filter(({ type }) => !types.includes(type))
-
-const optional =
-  (outputs: Outputs): Outputs =>
-  () => [...outputs(), { type: "undefined" }]
-
-/** The defaults of an input, at any depth, count for the output of a later step too. */
-const withDefaultOf = (input: Outputs, outputs: ReadonlyArray<Output>): ReadonlyArray<Output> => {
-  const inputs = input()
-  const own = outputs.map((output) => ("rest" in output ? withInnerDefaultsOf(inputs, output) : output))
-  return inputs.some(({ type }) => type === "default") ? [...own, { type: "default" }] : own
-}
-
-type Parent = Extract<Output, { readonly rest: Outputs }>
-
-const withInnerDefaultsOf = (inputs: ReadonlyArray<Output>, output: Parent): Output => {
-  const parents = inputs.filter((one): one is Parent => one.type === output.type)
-  if (parents.length === 0) return output
-  const merged = (part: Outputs, partOf: (parent: Parent) => Outputs | undefined): Outputs => {
-    const input: Outputs = () => parents.flatMap((parent) => (partOf(parent) ?? parent.rest)())
-    let outputs: ReadonlyArray<Output> | undefined
-    return () => (outputs ??= withDefaultOf(input, part()))
-  }
-  const rest = merged(output.rest, (parent) => parent.rest)
-  if (output.type !== "object") {
-    const items = (output.items ?? []).map((item, i) =>
-      merged(item, (parent) => (parent.type === "object" ? undefined : parent.items?.[i]))
-    )
-    return { ...output, items, rest }
-  }
-  const fields = Array.from(output.fields, ([name, field]): [string, Outputs] => [
-    name,
-    merged(field, (parent) => (parent.type === "object" ? parent.fields.get(name) : undefined))
-  ])
-  return { ...output, fields: new Map(fields), rest }
-}
-
-const objectOf = (fields: Iterable<readonly [unknown, Outputs]>, rest: Outputs = anything): ObjectOutput => ({
-  type: "object",
-  fields: new Map([...fields].filter((field): field is [string, Outputs] => typeof field[0] === "string")),
-  rest
-})
-
-/** Only an intersection of objects is understood. */
-const intersectionOf = (sides: ReadonlyArray<Outputs>): ReadonlyArray<Output> => {
-  const all = sides.flatMap((side) => side())
-  const objects = all.filter((one) => one.type === "object")
-  const overwrites = all.filter(({ type }) => type === "overwritten")
-  if (all.length - overwrites.length !== sides.length || objects.length !== sides.length) return unknown
-  return [objectOf(objects.flatMap(({ fields }) => [...fields])), ...overwrites]
-}
 
 /** The most wrappers, unions and lazy schemas around one value. A union that contains itself would have no end. */
 const nestingMax = 64
@@ -208,13 +106,22 @@ const zodOutputs = (kind: string, def: Node): ReadonlyArray<Output> => {
       return zod(called(def["getter"]))()
     case "pipe":
     case "pipeline":
-      return withDefaultOf(zod(def["in"]), zod(def["out"])())
+      return asLaterStep(zod(def["in"]), zod(def["out"])())
     case "effects":
-      if (nodeAt(def, "effect")["type"] !== "transform") return zod(def["schema"])()
-      return withDefaultOf(zod(def["schema"]), unknown)
+      return zodEffectOutputs(nodeAt(def, "effect")["type"], zod(def["schema"]))
+    case "string":
+    case "boolean":
+      // Other coercions make no valid value of an absent one.
+      return def["coerce"] === true ? asLaterStep(anything, named(kind)) : named(kind)
     default:
       return named(kind)
   }
+}
+
+/** Zod 3 has one kind for a transform, a `preprocess` and a refinement. */
+const zodEffectOutputs = (type: unknown, inner: Outputs): ReadonlyArray<Output> => {
+  if (type === "transform") return asLaterStep(inner, unknown)
+  return type === "preprocess" ? asLaterStep(anything, inner()) : inner()
 }
 
 /** Source: valibot.dev/api, the properties of each schema. */
@@ -226,7 +133,7 @@ const valibot: (node: unknown) => Outputs = readerWith((node) => {
   // `to_number`, `to_date` and the like state their type. Other transformations do not.
   if (last !== undefined) {
     const outputs = last["kind"] === "schema" ? valibot(last)() : named(/^to_(\w+)$/.exec(String(last["type"]))?.[1])
-    return withDefaultOf(valibot(listOf(node["pipe"])[0]), outputs)
+    return asLaterStep(valibot(listOf(node["pipe"])[0]), outputs)
   }
   if (node["entries"] !== undefined) {
     const fields = Object.entries(nodeAt(node, "entries")).map(([name, field]) => {
@@ -313,9 +220,11 @@ const arktype: (node: unknown) => Outputs = readerWith((node) => {
       return inner["dateAllowsInvalid"] ? scalars("date", "invalid date") : scalars("date")
     case "alias":
       return arktype(node["resolution"])()
-    case "morph":
-      // The last step is a node, or else a function of the program, which has no `kind`.
-      return arktype(inner["declaredOut"] ?? listOf(inner["morphs"]).at(-1))()
+    case "morph": {
+      // A step is a node, or else a function of the program, which has no `kind`.
+      const steps = listOf(inner["morphs"])
+      return asLaterStep(arktype(inner["in"] ?? steps[0]), arktype(inner["declaredOut"] ?? steps.at(-1))())
+    }
     case "intersection":
       if (inner["structure"] === undefined) return arktype(inner["domain"] ?? inner["proto"])()
       return [arktypeStructure(nodeAt(inner, "structure", "inner"))]
@@ -374,6 +283,11 @@ const effectDeclaration = (node: Node): ReadonlyArray<Output> => {
 const effect: (node: unknown) => Outputs = readerWith((node) => {
   // Middleware can replace an error by a fallback.
   if (linksOf(node).some((link) => nodeAt(link, "transformation")["_tag"] === "Middleware")) return unknown
+  const encoded = linksOf(node).at(-1)?.["to"]
+  return encoded === undefined ? effectOutputs(node) : asLaterStep(effect(encoded), effectOutputs(node))
+})
+
+const effectOutputs = (node: Node): ReadonlyArray<Output> => {
   const memberOf = (member: Node): Outputs => {
     const type = "_tag" in member ? member : member["type"]
     if (member["isOptional"] || nodeAt(type, "context")["isOptional"]) return optional(effect(type))
@@ -411,7 +325,7 @@ const effect: (node: unknown) => Outputs = readerWith((node) => {
     case "Refinement":
       return without(effect(node["from"]), typesRuledOut.get(annotationOf(node, "SchemaId")))
     case "Transformation":
-      return withDefaultOf(inputOfTransformation(node), effect(node["to"])())
+      return asLaterStep(inputOfTransformation(node), effect(node["to"])())
     case "Number":
     case "NumberKeyword":
       return refusesNaN(node["checks"]) ? scalars("number") : scalars("number", "NaN")
@@ -420,7 +334,7 @@ const effect: (node: unknown) => Outputs = readerWith((node) => {
     default:
       return named(String(node["_tag"]).replace("Keyword", "").toLowerCase())
   }
-})
+}
 
 /** The output of `unchecked` and of other libraries is unknown. */
 export const statedOutputsOf = (schema: Schema): Outputs => {

@@ -5,15 +5,9 @@
  */
 import { expandsBeyond } from "@reefkv/format/internal"
 import { isEqual } from "./compare.ts"
+import { type BasicType, basicTypeOf, basicTypesOf, type Output, type Outputs } from "./Output.ts"
 import type { Schema } from "./Part.ts"
-import {
-  type BasicType,
-  basicTypeOf,
-  basicTypesOf,
-  type Output,
-  type Outputs,
-  statedOutputsOf
-} from "./statedOutputs.ts"
+import { statedOutputsOf } from "./statedOutputs.ts"
 import type { Path } from "./validated.ts"
 
 export interface TypeMismatch {
@@ -46,7 +40,7 @@ const mismatchesAt = (
   if (candidates.length === 0) {
     const expected = new Set(basicTypesOf(outputs))
     const isOptional = expected.has("undefined")
-    if (isOptional || expected.size === 0 || outputs.some((one) => isDefaultOf(one, found))) return []
+    if (isOptional || expected.size === 0 || outputs.some((one) => excuses(one, found))) return []
     return [{ path, expected: [...expected], found }]
   }
   if (!isObject) return []
@@ -67,6 +61,9 @@ const mismatchesAt = (
 }
 
 const isOverwritten = ({ type }: Output): boolean => type === "overwritten"
+
+const excuses = (output: Output, found: BasicType | undefined): boolean =>
+  output.type === "not required" ? output.absent === found : isDefaultOf(output, found)
 
 /** Zod does not check a default, so `z.number().default(NaN)` has NaN as an output. */
 const isDefaultOf = (output: Output, found: BasicType | undefined): boolean =>

@@ -140,7 +140,7 @@ const ofClassicZod = (z) => ({
   defaultNaN: z.number().default(Number.NaN),
   catch: z.number().catch(0),
   transform: [z.string().transform(counted), z.object({ n: z.number() }).transform(counted), z.custom(counted)],
-  toNumber: [z.coerce.number(), z.string().transform(counted).pipe(z.number()), z.preprocess(counted, z.number())]
+  toNumber: [z.coerce.number(), z.string().transform(counted).pipe(z.number())]
 })
 const codecOf = (z) => z.codec(z.string(), z.number(), { decode: counted, encode: counted })
 

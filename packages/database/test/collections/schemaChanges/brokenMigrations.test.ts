@@ -131,16 +131,12 @@ describe("a repair", () => {
     expect((await world.db.checkIndexes(products({ value, migrations: [corrected] }), { repair: true })).faults).toBe(0)
   })
 
-  test("reports a field of a transform that reads skip, because the stored row would lack it for good", async () => {
+  test("does not require a field that only the output of a transform has", async () => {
     await using world = await shop()
     const value = product.transform((row) => ({ ...row, stock: 0 })).pipe(product.extend({ stock: z.int() }))
     const lacking = products({ value, migrations: [corrected] })
     expect(await world.db.in(lacking).get("cup")).toEqual({ name: "cup", cents: 900 })
-    expect((await world.db.checkIndexes(lacking)).examples.map(({ field }) => field)).toEqual([
-      "stock",
-      "stock",
-      "stock"
-    ])
+    expect((await world.db.checkIndexes(lacking)).examples).toEqual([])
   })
 
   test("counts all broken rows, and lists 100 of them", async () => {
