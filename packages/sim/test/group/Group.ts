@@ -12,7 +12,7 @@ import {
   type Seat
 } from "@reefkv/scheduler-group"
 import { Host, type LostWrites, type ReadErrors, Trace, World } from "@reefkv/sim-world/internal"
-import { decode, encode, raft_serverpb } from "@reefkv/wire"
+import { decode, encode, eraftpb, raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, Logger, Stream } from "effect"
 
 export type Member = GroupMember<SchedulerServiceShape>
@@ -33,6 +33,8 @@ export interface Machine {
   error: string | undefined
   /** From the other members. Clients still reach it. */
   isCut: boolean
+  /** Its requests for votes are lost, so it can vote but cannot be elected. */
+  cannotCampaign?: boolean
   /** Of its next start, on top of the group's. */
   node?: Tuning["node"]
 }
@@ -40,6 +42,8 @@ export interface Machine {
 const firstAddressOf = (name: string): string => `${name}:2379`
 const copy = (message: raft_serverpb.RaftMessage) =>
   decode(raft_serverpb.RaftMessage, encode(raft_serverpb.RaftMessage, message))
+const asksForVote = ({ message }: raft_serverpb.RaftMessage) =>
+  message?.msgType === eraftpb.MessageType.MsgRequestPreVote || message?.msgType === eraftpb.MessageType.MsgRequestVote
 const quiet = Logger.layer([])
 
 export class Group {
@@ -233,7 +237,7 @@ export class Group {
     const addressOf = (id: number) => from.member?.view.member(id)?.address ?? ""
     return Effect.as(Effect.all([Router, SchedulerClient]), {
       send: (id, messages) => {
-        const copies = messages.map(copy)
+        const copies = messages.filter((one) => !(from.cannotCampaign && asksForVote(one))).map(copy)
         this.deliver(from, this.byAddress(addressOf(id)), (to) => {
           if (to.view.self.id === id) to.router()?.onRaftMessages(copies)
         })

@@ -111,12 +111,15 @@ test.each([[three], [["a", "b"]]])(
 )
 
 test("a member that is elected before its greetings are answered asks for the time first", () => {
-  let ledFirst = 0
   for (const [at, seed] of seedRange(8).entries()) {
     const group = started(seed)
     lead(group, "c")
     expectRightTime(group)
-    for (const name of three) group.kill(name)
+    // The leader is killed last, after its sync, so no other log is longer.
+    for (const name of ["a", "b"]) group.kill(name)
+    group.wait(100)
+    group.kill("c")
+    group.at("a").cannotCampaign = true
     group.at("c").host.wallSkewMs = 2 * hour
     group.start("c", three)
     group.wait(5_000 + 70 * (at + 1))
@@ -127,10 +130,9 @@ test("a member that is elected before its greetings are answered asks for the ti
     const { hello } = member
     const isElected = () => group.at("c").member.router().regions()[0].role === "leader"
     member.hello = (request) => (isElected() ? hello(request) : { ...hello(request), receiver: undefined })
-    if (group.awaitLeader().name === "c") ledFirst++
+    expect(group.awaitLeader().name).toBe("c")
     expectRightTime(group)
   }
-  expect(ledFirst).toBeGreaterThan(0)
 })
 
 test("two wrong clocks of five do not count", () => {
