@@ -5,6 +5,7 @@
 import { statSync } from "node:fs"
 import { type ByteRange, lockDescriptor } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
+import { countCommit } from "./commitCounter.ts"
 import { connect } from "./connection.ts"
 import { type FileSchema, migrate } from "./migrate.ts"
 import { isSyncFailure, WriteAheadLog } from "./WriteAheadLog.ts"
@@ -31,7 +32,7 @@ export class OpenFile {
     try {
       this.db.pragma("journal_mode = WAL")
       if (hasOldLog) this.rewriteOldLog()
-      migrate(this.db, schema)
+      migrate(this.db, schema, countCommit)
       this.keepLock(path, sharedBytes)
       // On macOS the lock would cover the whole file, in which SQLite needs exclusive ones.
       if (process.platform === "linux") this.keepLock(`${path}-shm`, inUseByte)

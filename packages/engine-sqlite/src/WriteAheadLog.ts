@@ -2,10 +2,12 @@
  * Syncs the write-ahead log of a SQLite file. With `synchronous = NORMAL` SQLite does not sync a commit, so that the store can
  * choose the time and the thread. Runs on the worker thread too, so it must not import Effect.
  */
+
 import { closeSync } from "node:fs"
 import { dirname } from "node:path"
 import { codeOf, isSyncError, openForSync, syncData, syncDirectory } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
+import { countCommit } from "./commitCounter.ts"
 import { pageBytes } from "./options.ts"
 import { sizeOf, truncateLog } from "./space/fileSpace.ts"
 
@@ -26,7 +28,7 @@ export const isSyncFailure = (cause: unknown): boolean =>
  */
 export const restartWal = (db: Database): void => {
   try {
-    db.pragma(`user_version = ${Number(db.pragma("user_version", { simple: true }))}`)
+    countCommit(db)
   } catch (cause) {
     if (isSyncFailure(cause) || !/^SQLITE_(FULL|BUSY|IOERR)/.test(codeOf(cause))) throw cause
   }

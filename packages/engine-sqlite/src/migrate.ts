@@ -2,6 +2,7 @@
  * Brings a file to the newest version in one transaction, with SQL that drizzle has generated. A new file is created at
  * that version directly.
  */
+
 import type { Database } from "better-sqlite3"
 import { fillFunctions } from "./schema/fillFunctions.ts"
 
@@ -22,7 +23,7 @@ export interface FileSchema {
   readonly migrations: Migrations
 }
 
-export const migrate = (db: Database, { migrations }: FileSchema): void => {
+export const migrate = (db: Database, { migrations }: FileSchema, beforeCommit?: (db: Database) => void): void => {
   const { create, createRecords, lastRecord, versions } = migrations
   const found = Number(db.pragma("user_version", { simple: true }))
   if (found === versions.length) return
@@ -36,6 +37,7 @@ export const migrate = (db: Database, { migrations }: FileSchema): void => {
     const recorded = Number(db.prepare<[], ReadonlyArray<unknown>>(lastRecord).raw().get()?.[2] ?? 0)
     for (const script of found === 0 ? [create] : versions.slice(found).map(({ script }) => script)) db.exec(script)
     for (const { record } of versions.slice(recorded)) db.exec(record)
+    beforeCommit?.(db)
     // Older programs check this number, and refuse the file.
     db.exec(`PRAGMA user_version = ${versions.length}; COMMIT`)
   } finally {

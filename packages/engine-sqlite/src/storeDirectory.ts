@@ -9,9 +9,12 @@ import { kind } from "./kind.ts"
 import { type LockFile, takeLock } from "./lockFile.ts"
 import type { JournalRecord } from "./log/journalRecords.ts"
 import { hasLogJournal, readLogJournal } from "./log/LogJournal.ts"
+import { draftPath, removeDraft } from "./space/Draft.ts"
+import { sizeOf } from "./space/fileSpace.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { createFiles, dataRole, type FileInfo, type FileRole, filePath, inspectFile, raftRole } from "./storeFile.ts"
 import { hasJournal, type JournalMemTable, readJournal } from "./table/Journal.ts"
+import { walMisfit } from "./walMisfit.ts"
 
 export interface OpenedDirectory {
   /**
@@ -42,6 +45,7 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
     const records = raft && roles.includes(raftRole) ? journalRecords(filePath(directory, raftRole), raft) : []
     createFiles(directory, missing, data?.pairId ?? raft?.pairId)
     writeDirectoryMarker(directory, kind)
+    if (roles.includes(dataRole)) dropMisfitDraft(filePath(directory, dataRole))
     const release = () => {
       for (const lock of locks) lock.release()
     }
@@ -50,6 +54,17 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
     for (const lock of locks) lock.abandon()
     throw toEngineError(cause, "opening the directory", directory)
   }
+}
+
+/** A leftover log would damage the draft, and later `data.db`. Nothing depends on a draft, so this is no reason for a refusal. */
+const dropMisfitDraft = (path: string): void => {
+  const draft = draftPath(path)
+  try {
+    if (sizeOf(`${draft}-wal`) === 0 || walMisfit(draft) === undefined) return
+  } catch {
+    // The draft is missing or unreadable.
+  }
+  removeDraft(path)
 }
 
 /** `path` is that of a SQLite file. */

@@ -5,8 +5,13 @@
  * A checkpoint syncs the log before it writes to the file. So after any crash, a page of the file is never newer than the log's
  * last version of it. If it is, the log is left from an earlier copy of the directory, or the disk has lost the end of the log.
  * The files do not show which, and only in the first case is the file complete without its log.
+ *
+ * The commit counter (commitCounter.ts) says which of the two is newer. Releases up to 0.8 do not raise it, so the progress of the
+ * journal and the file's header are compared too. Those notice most older logs, but not all.
  */
+
 import { closeSync, openSync, readSync } from "node:fs"
+import { type CommitCounter, counterName, parseCounter } from "./commitCounter.ts"
 import { pageBytes } from "./options.ts"
 import { frameBytes, frameHeadBytes, walHeadBytes } from "./WriteAheadLog.ts"
 
@@ -83,9 +88,33 @@ const progressIn = (page: Buffer | undefined): number | undefined => {
   return rows.has("pair_id") ? Math.max(...progressNames.map((name) => Number(rows.get(name) ?? 0))) : undefined
 }
 
+/** Unlike `progressIn` it skips long rows. Undefined for any other page than that of `store_info`. */
+const counterIn = (page: Buffer | undefined): CommitCounter | undefined => {
+  if (page?.[0] !== indexLeaf) return undefined
+  for (let i = 0; i < page.readUInt16BE(3) && 10 + 2 * i <= pageBytes; i++) {
+    const cell = page.subarray(page.readUInt16BE(8 + 2 * i))
+    const valueAt = 4 + counterName.length
+    // The keys in other tables are blobs, which have even types.
+    const isCounter = cell[1] === 3 && cell[2] === 13 + 2 * counterName.length
+    if (isCounter && cell.toString("latin1", 4, valueAt) === counterName)
+      return parseCounter(cell.toString("latin1", valueAt, 1 + cell[0]!))
+  }
+  return undefined
+}
+
+/** A `VACUUM` can move `store_info` to another page, so an interrupted checkpoint can leave two versions. */
+const newestCounter = (pageAt: (page: number) => Buffer | undefined): CommitCounter | undefined =>
+  firstPages.flatMap((page) => counterIn(pageAt(page)) ?? []).sort((a, b) => b.commits - a.commits)[0]
+
+const counterMisfit = (ofLog: CommitCounter, ofFile: CommitCounter): string | undefined => {
+  if (ofLog.fileId !== ofFile.fileId) return "the log is that of another file"
+  if (ofLog.commits >= ofFile.commits) return undefined
+  return `the log ends at commit ${ofLog.commits}, the file at commit ${ofFile.commits}`
+}
+
 /**
  * The change counter does not grow with each commit. But a commit that leaves the schema alone and writes only the first page either
- * changes nothing (`restartWal`), or drops free pages from the end of the file, with the pointer maps among them.
+ * changes nothing (`restartWal` of 0.8), or drops free pages from the end of the file, with the pointer maps among them.
  */
 const followsAlone = (inLog: Buffer, inFile: Buffer): boolean => {
   const decrease = (at: number): number => inFile.readUInt32BE(at) - inLog.readUInt32BE(at)
@@ -104,12 +133,15 @@ export const walMisfit = (path: string): string | undefined => {
   if (log === undefined) return undefined
   const head = Buffer.alloc(firstPages.length * pageBytes)
   withFile(path, (fd) => readSync(fd, head, 0, head.length, 0))
+  const inFile = (page: number): Buffer => head.subarray((page - 1) * pageBytes, page * pageBytes)
   for (const page of firstPages) {
-    const ofLog = progressIn(log.pages.get(page))
-    const ofFile = progressIn(head.subarray((page - 1) * pageBytes, page * pageBytes))
+    const [ofLog, ofFile] = [progressIn(log.pages.get(page)), progressIn(inFile(page))]
     if (ofLog !== undefined && ofFile !== undefined && ofLog < ofFile)
       return `the log ends at record ${ofLog}, the file at record ${ofFile}`
   }
+  const [logCounter, fileCounter] = [newestCounter((page) => log.pages.get(page)), newestCounter(inFile)]
+  const misfit = logCounter && fileCounter && counterMisfit(logCounter, fileCounter)
+  if (misfit !== undefined) return misfit
   // A garbled header proves nothing. SQLite restores it from the log, or refuses the file.
   if (head.toString("latin1", 0, signature.length) !== signature) return undefined
   const first = log.pages.get(1)
@@ -120,6 +152,8 @@ export const walMisfit = (path: string): string | undefined => {
   }
   const isOlder =
     first.readUInt32BE(changeCounterAt) < head.readUInt32BE(changeCounterAt) ||
+    // The log ends just before a `VACUUM` (space/fileSpace.ts).
+    (logCounter !== undefined && first.readUInt32BE(schemaCookieAt) < head.readUInt32BE(schemaCookieAt)) ||
     (log.hasOnlyFirstPage && !followsAlone(first, head))
   return isOlder ? "the file has a newer header than the log" : undefined
 }

@@ -1,7 +1,9 @@
 /** The messages between a store and its worker thread, and the `FileServant`, which does the work on either thread. */
+
 import { codeOf } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
 import { checkPages } from "./checkPages.ts"
+import { countedTransaction } from "./commitCounter.ts"
 import { connect } from "./connection.ts"
 import { putsAtOnce } from "./digest/DigestedRows.ts"
 import { RangeChecker, wholeFamily } from "./digest/RangeChecker.ts"
@@ -182,7 +184,9 @@ export class FileServant {
   }
 
   private mark(record: number): boolean {
-    this.db.prepare(this.statements().setInfo).run(markName, String(record))
+    const write = () => this.db.prepare(this.statements().setInfo).run(markName, String(record))
+    if (this.db.inTransaction) write()
+    else countedTransaction(this.db, write)
     return !this.db.inTransaction && !checkpointFully(this.db)
   }
 

@@ -5,9 +5,11 @@
  * Ranges are split and merged in a transaction of their own, after the commit. A split reads rows that the write has
  * not touched. If one of their pages is unreadable, SQLite refuses to commit, and that must not fail the write.
  */
+
 import type { ColumnFamily } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
+import { countCommit, countedTransaction } from "../commitCounter.ts"
 import type { Boundaries } from "./Boundaries.ts"
 import { type DigestStatements, DigestTable } from "./DigestTable.ts"
 import {
@@ -168,6 +170,7 @@ export class RunningDigest {
   commit(): void {
     this.writeCurrent()
     this.table.putHeader(this.isComplete)
+    countCommit(this.db)
     this.db.exec("COMMIT")
     this.resize()
   }
@@ -186,6 +189,7 @@ export class RunningDigest {
   commitLoaded(): void {
     this.writeCurrent()
     this.table.deleteHeader()
+    countCommit(this.db)
     this.db.exec("COMMIT")
     this.isLoading = true
     this.resize()
@@ -193,7 +197,7 @@ export class RunningDigest {
 
   /** Writes the header after `commitLoaded`. */
   endLoad(): void {
-    if (this.isLoading) this.table.putHeader(this.isComplete)
+    if (this.isLoading) countedTransaction(this.db, () => this.table.putHeader(this.isComplete))
     this.isLoading = false
   }
 
@@ -247,7 +251,11 @@ export class RunningDigest {
    */
   private reading(work: (read: (digest: RangeDigest) => RangeDigest) => void): FamilyRange | undefined {
     let last: RangeDigest | undefined
-    const transaction = this.db.transaction((run: () => void) => run()).immediate
+    // The counter comes first, so that a failure of its page is not blamed on a range.
+    const transaction = this.db.transaction((run: () => void) => {
+      countCommit(this.db)
+      run()
+    }).immediate
     try {
       transaction(() =>
         work((digest) => {

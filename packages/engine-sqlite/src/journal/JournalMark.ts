@@ -9,8 +9,10 @@
  * count any more, a checkpoint follows, because people also copy a database without its write-ahead log. After a start that takes three syncs,
  * and leaves the write-ahead log empty.
  */
+
 import { syncFile } from "@reefkv/disk/internal"
 import Database from "better-sqlite3"
+import { countedTransaction, counterName } from "../commitCounter.ts"
 import { deleteInfo, setInfo } from "../generated/statements.ts"
 import { busyTimeoutMs } from "../options.ts"
 import { readInfo } from "../readInfo.ts"
@@ -98,7 +100,7 @@ export class JournalMark {
         isUnsynced = isFirst && sizeOf(wal) === 0
         if (isUnsynced) db.pragma("synchronous = OFF")
         try {
-          db.prepare(setInfo()).run(markName, String(durable.last))
+          countedTransaction(db, () => db.prepare(setInfo()).run(markName, String(durable.last)))
         } finally {
           if (isUnsynced) db.pragma("synchronous = NORMAL")
         }
@@ -124,12 +126,14 @@ export class JournalMark {
   }
 }
 
-/** For a copy of a SQLite file that is complete without a journal. The caller syncs the copy. */
+/** For a copy of a SQLite file that is complete without a journal. It also gets its own commit counter. The caller syncs the copy. */
 export const removeJournalMark = (path: string): void => {
   const db = new Database(path, { fileMustExist: true })
   try {
     db.pragma("synchronous = OFF")
-    db.prepare(deleteInfo()).run(markName)
+    countedTransaction(db, () => {
+      for (const name of [markName, counterName]) db.prepare(deleteInfo()).run(name)
+    })
   } finally {
     db.close()
   }

@@ -22,6 +22,7 @@ import {
   type LogEntry
 } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
+import { countedTransaction } from "../commitCounter.ts"
 import { deleteEntries, deleteGroup, insertEntry, readEntries, replaceGroup, setInfo } from "../generated/statements.ts"
 import { OpenFile } from "../OpenFile.ts"
 import { defaults, type SqliteOptions } from "../options.ts"
@@ -67,6 +68,8 @@ export class RaftFile {
   lastMoved: number
   /** Rows from this one on are not in the file. */
   nextSeq = 1
+  /** Counts the inserted rows. Most steps of a move insert none, and must then write no page. */
+  private inserted = 0
   private replaced: Array<DeadRun> = []
   /** Can be deleted once the marks of their groups are in the file. */
   private compacted: Array<DeadRun> = []
@@ -99,7 +102,10 @@ export class RaftFile {
   load(unmoved: ReadonlyArray<JournalRecord>): Map<number, GroupIndex> {
     const groups = loadGroups(this.db, this.path)
     const { nextSeq } = readInfo(this.db).progress
-    if (nextSeq !== undefined) this.db.prepare(deleteEntries()).run(nextSeq, Number.MAX_SAFE_INTEGER)
+    if (nextSeq !== undefined) {
+      const deleteRows = this.db.prepare(deleteEntries())
+      countedTransaction(this.db, () => deleteRows.run(nextSeq, Number.MAX_SAFE_INTEGER).changes > 0)
+    }
     // `next_seq` stays, so after another crash these rows are deleted and added again.
     if (unmoved.length > 0) {
       this.transaction(() => {
@@ -120,14 +126,16 @@ export class RaftFile {
   write(records: ReadonlyArray<JournalRecord>, groups: ReadonlyMap<number, GroupIndex>, end?: MoveEnd): void {
     let { nextSeq } = this
     this.transaction(() => {
+      const { inserted } = this
       for (const { change, seq } of records) nextSeq = this.insertNeeded(change.appends, seq, groups)
-      if (end === undefined) return
+      if (end === undefined) return this.inserted > inserted
       for (const groupId of end.changed) this.writeGroup(groupId, groups.get(groupId))
       for (const [from, to] of this.replaced) this.statements.deleteRows.run(from, to)
       this.statements.setInfo.run("last_record", String(end.last))
       this.statements.setInfo.run("unmoved_records", String(end.last - end.lastMoved))
       this.statements.setInfo.run("next_seq", String(end.nextSeq))
       this.digests.write(groups, end.changed, [end.last, end.lastMoved, end.nextSeq])
+      return true
     })
     this.nextSeq = end?.nextSeq ?? nextSeq
     if (end === undefined) return
@@ -139,16 +147,10 @@ export class RaftFile {
     this.compacted = []
   }
 
-  private transaction(write: () => void): void {
+  /** See `countedTransaction`. */
+  private transaction(write: () => unknown): void {
     this.opened.wal.open()
-    this.db.exec("BEGIN IMMEDIATE")
-    try {
-      write()
-      this.db.exec("COMMIT")
-    } catch (cause) {
-      if (this.db.inTransaction) this.db.exec("ROLLBACK")
-      throw cause
-    }
+    countedTransaction(this.db, write)
   }
 
   /** Numbers the entries from row `seq` on, inserts those that are still needed, and returns the next row number. */
@@ -170,6 +172,7 @@ export class RaftFile {
   private insert(seq: number, groupId: number, entry: LogEntry): void {
     const { data, index, kind, term } = entry
     this.statements.insertEntry.run(seq, groupId, index, term, kind, entrySum(seq, groupId, entry), data)
+    this.inserted++
   }
 
   /** Writes a group without its entries, or deletes it. */

@@ -6,11 +6,13 @@
  * the position of the copy and the number of its last batch, so a later process continues it. If that number is not the one of
  * `data.db`, a memtable is missing, and the draft is deleted. Nothing depends on a draft, so any failure of it deletes it too.
  */
+
 import { existsSync, rmSync } from "node:fs"
 import { fileIdentity } from "@reefkv/disk/internal"
 import type { ColumnFamily } from "@reefkv/engine"
 import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
+import { counterName, parseCounter } from "../commitCounter.ts"
 import { connect } from "../connection.ts"
 import { wrongContent } from "../corruption.ts"
 import { DigestTable } from "../digest/DigestTable.ts"
@@ -99,7 +101,9 @@ export class Draft {
     const [first = families[0], hex = ""] = infoOf(db, statements).get(positionName)?.split(":") ?? []
     const setInfo = db.prepare(statements.setInfo)
     const copy = (): boolean => {
-      for (const row of infoOf(source, statements)) if (row[0] !== positionName) setInfo.run(...row)
+      // The draft keeps its own commit counter, so that no log of `data.db` fits it.
+      for (const row of infoOf(source, statements))
+        if (row[0] !== positionName && row[0] !== counterName) setInfo.run(...row)
       const left = { bytes: stepBytes }
       for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
         for (const part of partsWithout(cf, Buffer.from(cf === first ? hex : "", "hex"), deleted)) {
@@ -160,7 +164,10 @@ const fits = (draft: Database, source: Database, statements: WriterStatements, m
   const [own, other] = [infoOf(draft, statements), infoOf(source, statements)]
   const version = (db: Database) => db.pragma("user_version", { simple: true })
   const isNew = mayBeNew && !own.has(positionName) && !own.has("last_batch")
+  const [ownId, otherId] = [own, other].map((info) => parseCounter(info.get(counterName))?.fileId)
   return (
+    // Older releases copy the counter too. A leftover log of `data.db` could then seem to fit the draft.
+    (ownId === undefined || ownId !== otherId) &&
     version(draft) === version(source) &&
     own.get("pair_id") === other.get("pair_id") &&
     (isNew || own.get("last_batch") === other.get("last_batch")) &&

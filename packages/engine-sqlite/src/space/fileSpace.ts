@@ -2,8 +2,10 @@
  * The free pages of a SQLite file, and the ways to reclaim them. Runs on the worker thread too, so it must not import
  * Effect.
  */
+
 import { statfsSync, statSync } from "node:fs"
 import type { Database } from "better-sqlite3"
+import { countedTransaction } from "../commitCounter.ts"
 import { busyTimeoutMs, pageBytes } from "../options.ts"
 
 const mib = 1024 * 1024
@@ -55,12 +57,20 @@ const stepPagesMin = 16
 /** Moves up to `bytes` from the end of the file into free pages. The file shrinks at the next checkpoint. */
 export const shrink = (db: Database, bytes: number): void => {
   const affordable = searchedPagesMax / Math.max(1, spaceOf(db).freeBytes / pageBytes)
-  db.exec(`PRAGMA incremental_vacuum(${Math.floor(Math.max(stepPagesMin, Math.min(bytes / pageBytes, affordable)))})`)
+  const pages = Math.floor(Math.max(stepPagesMin, Math.min(bytes / pageBytes, affordable)))
+  countedTransaction(db, () => db.exec(`PRAGMA incremental_vacuum(${pages})`))
 }
 
-/** Rewrites a file with little data, in one transaction, and makes it incremental. */
+/**
+ * Rewrites a file with little data, in one transaction, and makes it incremental. That transaction cannot raise the commit
+ * counter, but it raises the schema cookie in the first page. So the commit before it writes that page, and a log that ends
+ * between the two has an older cookie than the rewritten file.
+ */
 export const vacuum = (db: Database): void => {
-  db.exec("PRAGMA auto_vacuum = INCREMENTAL; VACUUM")
+  countedTransaction(db, () => db.pragma(`user_version = ${Number(db.pragma("user_version", { simple: true }))}`))
+  // In a file that is incremental already, this setting would be a commit of its own.
+  if (!spaceOf(db).isIncremental) db.pragma("auto_vacuum = INCREMENTAL")
+  db.exec("VACUUM")
 }
 
 /** Empties the write-ahead log, unless a reader needs it. */
