@@ -12,7 +12,10 @@ export const checkPages = (path: string): void => {
   const db = connect(path, { cacheBytes, readonly: true })
   try {
     // `quick_check` passes a page that was written to a wrong place, and a damaged key in an index.
-    const found = String(db.pragma("integrity_check(1)", { simple: true }))
+    let found = String(db.pragma("integrity_check(1)", { simple: true }))
+    // SQLite skips the free list if its list of tables begins with a view, whose root page 0 means "a partial check".
+    // That is so in `raft.db`, and in `data.db` after a VACUUM. The check of `sqlite_schema` includes the free list.
+    if (found === "ok") found = String(db.pragma("integrity_check(sqlite_schema)", { simple: true }))
     if (found === "ok") return
     // A first line names the database.
     const detail = found.split("\n").at(-1)
