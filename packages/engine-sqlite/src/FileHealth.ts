@@ -4,13 +4,10 @@ import { closedError } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { checkPages } from "./checkPages.ts"
 import type { DataFile } from "./DataFile.ts"
-import { sizeOf } from "./space/fileSpace.ts"
+import { checkedHereBytesMax, sizeWithLog } from "./space/fileSpace.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
 import { failureOf } from "./workerProtocol.ts"
-
-/** Checking a smaller file takes less of this thread's time than starting another thread. */
-const checkedHereBytesMax = 2 * 1024 * 1024
 
 /** After this many failures on an unreadable page without a success between them, background work reports damage. */
 const unreadableStepsMax = 3
@@ -80,8 +77,7 @@ export class FileHealth {
     }
     if (!file.opened.db.open) return Effect.fail(closedError("engine", path))
     if (this.pageDamage !== undefined) return Effect.fail(this.pageDamage)
-    if (sizeOf(path) + sizeOf(`${path}-wal`) <= checkedHereBytesMax)
-      return Effect.try({ try: () => checkPages(path), catch: toError })
+    if (sizeWithLog(path) <= checkedHereBytesMax) return Effect.try({ try: () => checkPages(path), catch: toError })
     return Effect.callback((resume) => {
       this.pageChecks++
       file.copier.request({ type: "checkPages" }, (answer) => {

@@ -94,7 +94,9 @@ class SqliteEngineState {
   private readonly health: FileHealth
   private readonly reclaimer: DataReclaimer
   private readonly rebuild: Rebuild
-  /** Held by a step of the reclaimer or of a check, and by the close. */
+  /** Held by a step of the reclaimer, and by the close. */
+  private readonly stepMutex = Semaphore.makeUnsafe(1)
+  /** Held with `stepMutex` except while a draft is read back, and by a step of a check of digests. */
   private readonly mutex = Semaphore.makeUnsafe(1)
   /**
    * The number of requested copies. A copy gets no journal, so the file must contain only whole memtables meanwhile.
@@ -158,7 +160,7 @@ class SqliteEngineState {
       file: () => this.file,
       isDeferred: this.mayBlock && (options.defersMark ?? false),
       mayBlock: this.mayBlock,
-      mayWrite: () => this.writeRefusal() === undefined && !this.reclaimer.isReplacing,
+      mayWrite: () => this.writeRefusal() === undefined && !this.reclaimer.draft.isReplacing,
       journal: this.journal,
       memtables: this.memtables,
       toError: (cause) => this.health.onWorkFailed(cause, { canFlush: true })
@@ -196,6 +198,8 @@ class SqliteEngineState {
         }
       ),
       mayBlock: this.mayBlock,
+      mayContinue: () => this.mayReclaim() && this.digests.mismatches.length === 0 && !this.rebuild.isDue,
+      besideChecks: (wait) => Effect.andThen(this.mutex.release(1), Effect.ensuring(wait, this.mutex.take(1))),
       replaceFile: (syncs) => this.replaceFile(syncs),
       onReplaceFailed: (cause) => this.onReplaceFailed(cause),
       afterReplacing: () => {
@@ -213,6 +217,7 @@ class SqliteEngineState {
       syncJournal: Effect.suspend(() => this.sync()),
       checkPages: Effect.suspend(() => this.health.checkPages()),
       emptied: () => this.digests.emptied,
+      mayRetry: () => this.digests.mismatches.length === 0 && this.writeRefusal() === undefined,
       onRebuilt: () => this.health.onRebuilt(),
       onFailed: (damage) => {
         // Mismatches that the copy has found lead to further deletions, and then to another attempt.
@@ -250,11 +255,14 @@ class SqliteEngineState {
     return error
   }
 
+  private mayReclaim(): boolean {
+    return !this.health.isDamaged && (this.journal.failed ?? this.health.failure) === undefined
+  }
+
   /** One step, if the engine can write. */
   private reclaim(): Reclaim {
     if (this.rebuild.isDue) return this.rebuild.step
-    const canWrite = !this.health.isDamaged && (this.journal.failed ?? this.health.failure) === undefined
-    if (!canWrite) return Effect.succeed("idle")
+    if (!this.mayReclaim()) return Effect.succeed("idle")
     const step = this.digests.mismatches.length === 0 ? this.reclaimer.step : Effect.succeed("idle" as const)
     return Effect.flatMap(step, (result) => (result === "worked" ? Effect.succeed(result) : this.buildDigests()))
   }
@@ -279,7 +287,7 @@ class SqliteEngineState {
   }
 
   private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
-    const step = this.exclusively(() => {
+    const step = this.withFile(() => {
       if (this.closed || !this.file.opened.db.open) return Effect.fail(closedError("engine", this.path))
       // The data file was deleted, moved or replaced. The store reports that through `lostFile`.
       if (this.file.isLost()) return Effect.succeed({ next: undefined, found: [] })
@@ -350,6 +358,10 @@ class SqliteEngineState {
   }
 
   private exclusively<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.uninterruptible(this.stepMutex.withPermits(1)(this.withFile(work)))
+  }
+  /** The file is neither replaced nor closed during `work`. */
+  private withFile<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.uninterruptible(this.mutex.withPermits(1)(Effect.suspend(work)))
   }
 
@@ -391,18 +403,10 @@ class SqliteEngineState {
     if (refusal !== undefined) return Effect.fail(refusal)
     return this.rebuild.isDue
       ? Effect.andThen(
-          this.exclusively(() => this.finishRebuild()),
+          this.exclusively(() => this.rebuild.finish),
           () => this.flush()
         )
       : this.memtables.flush()
-  }
-
-  /** For a caller that waits for a flush. A rebuild that would have to wait is given up. */
-  private finishRebuild(): Effect.Effect<void, EngineError> {
-    return Effect.gen({ self: this }, function* () {
-      while ((yield* this.rebuild.step) === "worked");
-      this.rebuild.stop()
-    })
   }
 
   private estimate<A>(call: () => A): A {

@@ -17,3 +17,19 @@ export const isUnreadablePage = (cause: unknown): boolean => codeOf(cause) === "
 
 export const isCorruptPage = (cause: unknown): cause is Error =>
   codeOf(cause).startsWith("SQLITE_CORRUPT") || codeOf(cause) === wrongContentCode
+
+/** A read that fails this many times in a row is given up. */
+export const readAttemptsMax = 3
+
+/** Runs `work` again if a read has failed, which may be a passing fault. `work` must leave nothing half done. */
+export const repeatingFailedReads = <A>(work: () => A): A => {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return work()
+    } catch (cause) {
+      const isFailedRead =
+        isUnreadablePage(cause) || /^(EIO|SQLITE_IOERR_(READ|SHORT_READ|CORRUPTFS|FSTAT))$/.test(codeOf(cause))
+      if (!isFailedRead || attempt === readAttemptsMax) throw cause
+    }
+  }
+}

@@ -5,12 +5,14 @@ import type { Database } from "better-sqlite3"
 import { checkPages } from "./checkPages.ts"
 import { countedTransaction } from "./commitCounter.ts"
 import { connect } from "./connection.ts"
+import { readAttemptsMax } from "./corruption.ts"
 import { putsAtOnce } from "./digest/DigestedRows.ts"
 import { RangeChecker, wholeFamily } from "./digest/RangeChecker.ts"
 import { type FamilyRange, type Finding, taggedFamilies } from "./digest/RangeDigest.ts"
 import type { DigestContext } from "./digest/RunningDigest.ts"
 import { markName } from "./journal/neededRecord.ts"
-import { Draft, removeDraft } from "./space/Draft.ts"
+import { checkDraft } from "./space/checkDraft.ts"
+import { type CopyStep, Draft, removeDraft } from "./space/Draft.ts"
 import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts"
 import { opsInGroups, readOps } from "./table/opsCodec.ts"
@@ -43,6 +45,8 @@ export type Work =
    */
   | { readonly type: "mark"; readonly record: number }
   | { readonly type: "checkPages" }
+  /** See space/checkDraft.ts. Only reads, so any thread can do it. */
+  | { readonly type: "checkDraft" }
   /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
   | { readonly type: "verify"; readonly range: FamilyRange; readonly stepRanges: number }
   /** `RunningDigest.buildNext`. Not between the first `write` of a memtable and its `commit`. Repeated while the answer `hasMore`. */
@@ -68,8 +72,15 @@ export type WorkerRequest = { readonly id: number; readonly digests?: DigestCont
   | { readonly type: "close" }
 )
 
+export interface Done extends Partial<CopyStep> {
+  readonly type: "done"
+  readonly next?: Uint8Array | undefined
+  /** For `dropDraft`: why a flush has deleted the draft already. */
+  readonly draftFailure?: string | undefined
+}
+
 type Outcome =
-  | { readonly type: "done"; readonly hasMore?: boolean; readonly next?: Uint8Array | undefined }
+  | Done
   /** An error, sent between threads as code and message. */
   | { readonly type: "failed"; readonly code: string; readonly message: string }
 
@@ -79,6 +90,8 @@ export type WorkerAnswer = { readonly id: number; readonly found?: ReadonlyArray
 /** The error of a failed request, as it was thrown. */
 export const failureOf = (answer: WorkerAnswer): Error | undefined =>
   answer.type === "failed" ? Object.assign(new Error(answer.message), { code: answer.code }) : undefined
+
+const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause))
 
 const checkCacheBytes = 1024 * 1024
 
@@ -90,6 +103,7 @@ export class FileServant {
   private draft: Draft | undefined
   /** A dropped draft could not be deleted. It may be damaged, so flushes skip it until a copy deletes it. */
   private hasDroppedDraft = false
+  private draftFailure: string | undefined
   private memtables: MemTableWriter | undefined
   private checking: { readonly db: Database; readonly checker: RangeChecker } | undefined
   private sourceChecker: RangeChecker | undefined
@@ -118,7 +132,8 @@ export class FileServant {
       if (request.type === "verify") return { type: "done", next: this.verify(request.range, request.stepRanges) }
       if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
       if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
-      if (request.type === "copyNext") return { type: "done", hasMore: !this.copyNext(request.deleted ?? []) }
+      if (request.type === "copyNext") return { type: "done", ...this.copyNext(request.deleted ?? []) }
+      if (request.type === "dropDraft") return { type: "done", draftFailure: this.dropDraft() }
       if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests(request.stepRanges) }
       if (request.type === "checkpoint") return { type: "done", hasMore: this.checkpoint(request) }
       if (request.type === "mark") return { type: "done", hasMore: this.mark(request.record) }
@@ -126,7 +141,7 @@ export class FileServant {
       return { type: "done" }
     } catch (cause) {
       if (isSyncFailure(cause)) this.syncFailure = cause
-      let message = cause instanceof Error ? cause.message : String(cause)
+      let message = messageOf(cause)
       if (request.type === "write" || request.type === "commit" || request.type === "clear") {
         this.memtables?.rollback()
         try {
@@ -168,7 +183,9 @@ export class FileServant {
   /** Throws unless the rows match their digests. It uses the connection that copies them, so it sees the same pages. */
   private vouchFor(range: FamilyRange): void {
     this.sourceChecker ??= new RangeChecker(this.db, this.statements())
-    const mismatches = this.sourceChecker.mismatchesIn(range)
+    let mismatches = this.sourceChecker.mismatchesIn(range)
+    for (let attempt = 1; attempt < readAttemptsMax && mismatches.some((one) => one.isUnreadable); attempt++)
+      mismatches = this.sourceChecker.mismatchesIn(range)
     if (mismatches.length === 0) return
     this.found.push(...mismatches)
     const problem = mismatches.every((one) => one.isUnreadable) ? "cannot be read" : "do not match their digest"
@@ -228,32 +245,38 @@ export class FileServant {
   }
 
   /**
-   * A failure of the draft must not fail the memtable's flush. The copy restarts instead, and reports the error if it
-   * persists.
+   * A failure of the draft must not fail the memtable's flush. The next step of the copy reports it.
    */
   private dropDraftOnFailure(work: () => void): void {
     try {
       work()
-    } catch {
+    } catch (cause) {
       try {
         this.dropDraft()
       } catch {
         // `hasDroppedDraft` stays set, so `copyNext` repeats the deletion and reports its error.
       }
+      this.draftFailure = messageOf(cause)
     }
   }
 
-  private copyNext(deleted: ReadonlyArray<FamilyRange>): boolean {
+  private copyNext(deleted: ReadonlyArray<FamilyRange>): CopyStep {
     try {
       if (this.hasDroppedDraft) this.dropDraft()
       this.openDraft(true)
-      if (this.draft === undefined) return false
-      return this.withDraft(this.draft, (draft) => draft.copyNext(deleted, (copied) => this.vouchFor(copied)))
+      const { draft } = this
+      if (draft === undefined) return { hasMore: true, hasCopied: true }
+      const step = this.withDraft(draft, () => draft.copyNext(deleted, (copied) => this.vouchFor(copied)))
+      if (step.hasMore || draft.isAtItsPath()) return step
+      // The next step opens the file that is at the path, if that fits.
+      this.draft = undefined
+      draft.close()
+      return { ...step, hasMore: true }
     } catch (cause) {
       this.dropDraft()
       // Rethrow without the error code: a failed sync of the draft, or a corrupt key that it has found, must not stop
       // the engine.
-      throw new Error(`copying the data to a smaller file: ${cause instanceof Error ? cause.message : String(cause)}`)
+      throw new Error(`copying the data to a smaller file: ${messageOf(cause)}`)
     }
   }
 
@@ -269,13 +292,16 @@ export class FileServant {
     if (!this.hasDroppedDraft) this.draft ??= Draft.open(this.db, this.path, this.statements(), mayBeNew)
   }
 
-  private dropDraft(): void {
-    const { draft } = this
+  /** Returns the last failure of a draft in a flush, once. */
+  private dropDraft(): string | undefined {
+    const { draft, draftFailure } = this
+    this.draftFailure = undefined
     this.draft = undefined
     this.hasDroppedDraft = true
     draft?.close()
     removeDraft(this.path)
     this.hasDroppedDraft = false
+    return draftFailure
   }
 
   private writer(): MemTableWriter {
@@ -311,8 +337,8 @@ export class FileServant {
       case "truncateLog":
         truncateLog(this.db)
         return
-      case "dropDraft":
-        this.dropDraft()
+      case "checkDraft":
+        checkDraft(this.path, this.statements())
         return
       case "close":
         this.close()

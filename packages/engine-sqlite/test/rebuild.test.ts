@@ -1,11 +1,12 @@
 /** A lost write to a page that was split breaks the B-tree. Replacing the damaged regions must still leave a healthy file. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import { cpSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { verifyRows } from "@reefkv/engine/internal"
 import { copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
-import { Effect } from "effect"
+import { Effect, Logger } from "effect"
+import { FileWorker } from "../src/FileWorker.ts"
 import {
   allKeys,
   check,
@@ -227,4 +228,29 @@ test(
       expect(engine.latest.get("raw", keyOf(0))).toBeDefined()
     })
   })
+)
+
+test.each([
+  [3, "rebuilt"],
+  [4, "corrupt"]
+])("after %d bad copies the file is %s", (badCopies, outcome) =>
+  run(function* (directory) {
+    const snapshots = yield* brokenTree(directory)
+    const { ino } = statSync(dataPath(directory))
+    const { requestWithoutStart } = FileWorker.prototype
+    let checks = 0
+    using _ = spyOn(FileWorker.prototype, "requestWithoutStart").mockImplementation(function (work, done) {
+      const draft = `${dataPath(directory)}.next`
+      if (work.type === "checkDraft" && checks++ < badCopies)
+        writeFileSync(draft, readFileSync(draft).fill(0, pageBytes, 2 * pageBytes))
+      requestWithoutStart.call(this, work, done)
+    })
+    yield* withRegions(directory, function* (engine) {
+      yield* replaceDamaged(engine, snapshots)
+      for (let step = 0; step < 30; step++) yield* Effect.provide(engine.reclaim, Logger.layer([]))
+      expect([checks, statSync(dataPath(directory)).ino !== ino]).toEqual([4, outcome === "rebuilt"])
+      if (outcome === "rebuilt") yield* expectHealthy(engine, snapshots)
+      else expect(yield* failureReason(putRows(engine, "write", 0, 1, "refused"))).toBe(outcome)
+    })
+  })()
 )

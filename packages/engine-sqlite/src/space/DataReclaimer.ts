@@ -2,7 +2,7 @@
  * Decides the steps by which the engine reclaims disk space:
  *
  * 1. A memtable is written before it is full, if that frees pages of the file or much of the journal.
- * 2. The file shrinks: at once if it has little data, otherwise by moving pages from its end, or by a copy (Draft.ts).
+ * 2. The file shrinks: at once if it has little data, otherwise by moving pages from its end, or by a copy (DraftSteps.ts).
  * 3. The write-ahead log and the journal are truncated.
  *
  * The engine and the log free space in small steps, with pauses seven times as long.
@@ -15,20 +15,26 @@
  */
 import { statfsSync } from "node:fs"
 import { dirname } from "node:path"
-import { isPresent, syncDirectoryLater } from "@reefkv/disk/internal"
+import { isPresent } from "@reefkv/disk/internal"
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
-import type { DataFile } from "../DataFile.ts"
-import type { FamilyRange } from "../digest/RangeDigest.ts"
 import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
-import { createFile, createFileLater, dataRole } from "../storeFile.ts"
 import type { Journal } from "../table/Journal.ts"
 import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
-import { failureOf, type Work } from "../workerProtocol.ts"
+import { type Done, failureOf, type Work } from "../workerProtocol.ts"
+import { Backoff } from "./Backoff.ts"
 import { draftPath } from "./Draft.ts"
-import { type FileSpace, isLogOversized, isWorthShrinking, sizeOf, spaceOf, worthBytes } from "./fileSpace.ts"
-import { syncBeforeReplacing } from "./replaceByDraft.ts"
+import { type CopyResult, DraftSteps, type DraftStepsParts } from "./DraftSteps.ts"
+import {
+  type FileSpace,
+  isLogOversized,
+  isWorthShrinking,
+  sizeOf,
+  sizeWithLog,
+  spaceOf,
+  worthBytes
+} from "./fileSpace.ts"
 
 const mib = 1024 * 1024
 /** These limits select how a file shrinks. Tests lower them, to exercise each method with little data. */
@@ -49,36 +55,25 @@ const memtableStepsMax = 60
 /** A memtable with this many writes per key is cheap to write. */
 const writesPerKeyMax = 4
 
-export interface DataReclaimerParts {
-  readonly path: string
-  readonly pairId: string
-  readonly file: () => DataFile
+export interface DataReclaimerParts extends DraftStepsParts {
   readonly worker: Pick<FileWorker, "request">
   readonly memtables: SqliteMemTables
   readonly journal: Journal
   /** Estimated bytes that all writes since the start have deleted. */
   readonly deletedBytes: () => number
-  /** True while a checkpoint of the engine, or a check of pages, reads the file. */
-  readonly isCopied: () => boolean
   readonly checkPages: Effect.Effect<void, EngineError>
-  /** If false, the syncs that the replacement of the file needs run on other threads. */
-  readonly mayBlock: boolean
-  /** Closes the file, puts the draft in its place, and opens it again. See `replaceByDraft`. Throws. */
-  readonly replaceFile: (syncs: boolean) => void
-  /** Gets a failed sync of the replacement. */
-  readonly onReplaceFailed: (cause: unknown) => EngineError
-  /** Called when `isReplacing` has become false. Throws if a sync fails. */
-  readonly afterReplacing: () => void
+  /** False once damage or a failure forbids reclaiming space. */
+  readonly mayContinue: () => boolean
   readonly toError: (cause: Error) => EngineError
 }
 
 export class DataReclaimer {
   private readonly parts: DataReclaimerParts
   reserveBytes = 0
-  reclaimedBytes = 0
   awaitsFlush = false
-  /** While this is true, nothing may be committed to the file. */
-  isReplacing = false
+  readonly draft: DraftSteps
+  private readonly backoff = new Backoff()
+  private freedBytes = 0
   /**
    * The active memtable at the last step: its first batch, the number of steps since its first write, and
    * `deletedBytes` before that write.
@@ -89,9 +84,14 @@ export class DataReclaimer {
 
   constructor(parts: DataReclaimerParts) {
     this.parts = parts
+    this.draft = new DraftSteps(parts, (work) => this.request(work))
     const { firstBatch, isEmpty } = parts.memtables.active
     // It is not known what a memtable from the journal has deleted.
     this.memtable = { firstBatch, steps: isEmpty ? 0 : memtableStepsMax, deletedBefore: 0 }
+  }
+
+  get reclaimedBytes(): number {
+    return this.freedBytes + this.draft.reclaimedBytes
   }
 
   /** The used and free space of the file, as the worker has left it. */
@@ -106,7 +106,7 @@ export class DataReclaimer {
     const { file, isCopied, journal, path, memtables } = this.parts
     // Programs delete the directory of a store that is still open.
     if (memtables.isFlushing || isCopied() || file().isLost()) return Effect.succeed("idle" as const)
-    this.reclaimedBytes += journal.keepOnly(memtables.all)
+    this.freedBytes += journal.keepOnly(memtables.all)
     const space = this.space()
     const { bavail, bsize } = statfsSync(dirname(path))
     const roomBytes = bavail * bsize - this.reserveBytes
@@ -148,7 +148,8 @@ export class DataReclaimer {
     // The worker has a transaction open.
     if (memtables.isFlushing) return Effect.succeed("idle")
     const space = this.space()
-    const work = this.workFor(space, roomBytes, isShort)
+    const due = this.workFor(space, roomBytes, isShort)
+    const work = due?.type === "copyNext" && this.backoff.skipsStep() ? undefined : due
     this.isShrinking = work?.type === "shrink"
     if (work?.type === "copyNext") {
       if (isPresent(draftPath(path))) return this.copyNext()
@@ -159,11 +160,11 @@ export class DataReclaimer {
     }
     if (work === undefined && !isLogOversized(path, space)) return Effect.succeed("idle")
     return Effect.gen({ self: this }, function* () {
-      const before = this.bytesOfFile()
-      if (work !== undefined) yield* this.request(work)
+      const before = sizeWithLog(path)
+      if (work !== undefined) yield* work.type === "dropDraft" ? this.draft.drop : this.request(work)
       yield* this.request({ type: "checkpoint" })
       if (!memtables.isFlushing && (work?.type !== "shrink" || isShort)) yield* this.request({ type: "truncateLog" })
-      this.reclaimedBytes += Math.max(0, before - this.bytesOfFile())
+      this.freedBytes += Math.max(0, before - sizeWithLog(path))
       return work === undefined ? ("idle" as const) : ("worked" as const)
     })
   }
@@ -186,74 +187,40 @@ export class DataReclaimer {
   }
 
   private copyNext(): Reclaim {
-    const { memtables } = this.parts
-    memtables.pause()
-    return this.copyStep([]).pipe(
-      Effect.map((result) => (result === "in-use" ? "idle" : "worked")),
-      Effect.ensuring(Effect.sync(() => memtables.resume()))
+    const { mayContinue, memtables } = this.parts
+    const copy: Effect.Effect<CopyResult, EngineError> = Effect.suspend(() => {
+      memtables.pause()
+      return Effect.ensuring(
+        this.draft.copy([]),
+        Effect.sync(() => memtables.resume())
+      )
+    })
+    return Effect.gen({ self: this }, function* () {
+      let result: CopyResult | "checked" = yield* copy
+      if (result === "unchecked") result = yield* this.draft.check()
+      // The result of the check ends with the process, so a short program must use it in the same step.
+      if (result === "checked" && !memtables.isFlushing && mayContinue()) result = yield* copy
+      if (result === "discarded") this.backoff.onFailure()
+      if (result === "replaced") this.backoff.reset()
+      return result === "in-use" ? ("idle" as const) : ("worked" as const)
+    }).pipe(
+      Effect.tapError(({ reason }) =>
+        Effect.sync(() => {
+          // Neither another program nor damage of `data.db` is a failure of the copy.
+          if (reason !== "locked" && mayContinue()) this.backoff.onFailure()
+        })
+      )
     )
   }
 
-  /**
-   * Copies the next rows that are not in `deleted`, and replaces the file once the copy is whole. Flushes must be paused, so that a
-   * draft that is whole at the start is whole at the end.
-   */
-  copyStep(deleted: ReadonlyArray<FamilyRange>): Effect.Effect<"copied" | "in-use" | "replaced", EngineError> {
-    const { file, isCopied, mayBlock, pairId, path } = this.parts
-    const isInUse = () => file().readers.openSnapshots > 0 || isCopied()
-    return Effect.gen({ self: this }, function* () {
-      if (!isPresent(draftPath(path))) {
-        // The worker may still have a deleted draft open. It would complete that one, and the new file would stay empty.
-        yield* this.dropDraft
-        if (mayBlock) createFile(draftPath(path), dataRole, pairId)
-        else yield* Effect.promise(() => createFileLater(draftPath(path), dataRole, pairId))
-      }
-      if (!(yield* this.request({ type: "copyNext", deleted }))) return "copied" as const
-      if (isInUse()) return "in-use" as const
-      this.isReplacing = true
-      const result = yield* Effect.exit(this.replace(isInUse))
-      this.isReplacing = false
-      this.parts.afterReplacing()
-      return yield* result
-    }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "copying data.db", path))))
-  }
-
-  private replace(isInUse: () => boolean): Effect.Effect<"in-use" | "replaced", EngineError> {
-    const { file, mayBlock, onReplaceFailed, path, replaceFile } = this.parts
-    const synced = <A>(sync: () => Promise<A>) => Effect.tryPromise({ try: sync, catch: onReplaceFailed })
-    return Effect.gen({ self: this }, function* () {
-      const before = this.bytesOfFile()
-      if (!mayBlock) {
-        yield* this.request({ type: "checkpoint" })
-        yield* this.request({ type: "truncateLog" })
-      }
-      yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
-      if (!mayBlock && !(yield* synced(() => syncBeforeReplacing(path)))) return "in-use" as const
-      // The draft must not overwrite a file that a user has put there meanwhile.
-      if (isInUse() || file().isLost()) return "in-use" as const
-      replaceFile(mayBlock)
-      if (!mayBlock) yield* synced(() => syncDirectoryLater(dirname(path)))
-      this.reclaimedBytes += Math.max(0, before - this.bytesOfFile())
-      return "replaced" as const
-    })
-  }
-
-  readonly dropDraft: Effect.Effect<void, EngineError> = Effect.suspend(() =>
-    Effect.asVoid(this.request({ type: "dropDraft" }))
-  )
-
-  private bytesOfFile(): number {
-    return sizeOf(this.parts.path) + sizeOf(`${this.parts.path}-wal`)
-  }
-
-  /** True if the work is complete. An older read transaction would block the work's checkpoint. */
-  private request(work: Work): Effect.Effect<boolean, EngineError> {
-    return Effect.callback<boolean, EngineError>((resume) => {
+  /** An older read transaction would block the work's checkpoint. */
+  private request(work: Work): Effect.Effect<Done, EngineError> {
+    return Effect.callback<Done, EngineError>((resume) => {
       const file = this.parts.file()
       file.endRead()
       this.parts.worker.request(work, (answer) => {
         file.endRead()
-        if (answer.type === "done") resume(Effect.succeed(answer.hasMore !== true))
+        if (answer.type === "done") resume(Effect.succeed(answer))
         else resume(Effect.fail(this.parts.toError(failureOf(answer)!)))
       })
     })

@@ -1,20 +1,19 @@
 /**
  * `data.db.next`: a copy of the data without its free pages, which is made in steps while the store serves, and then takes the place
- * of `data.db`. Runs on the worker thread, so it must not import Effect.
+ * of `data.db` (DraftSteps.ts). Runs on the worker thread, so it must not import Effect.
  *
  * Each step copies the next rows in key order. Each memtable is written to both files, so the copied rows stay current. The draft has
  * the position of the copy and the number of its last batch, so a later process continues it. If that number is not the one of
  * `data.db`, a memtable is missing, and the draft is deleted. Nothing depends on a draft, so any failure of it deletes it too.
  */
-
-import { existsSync, rmSync } from "node:fs"
+import { rmSync } from "node:fs"
 import { fileIdentity } from "@reefkv/disk/internal"
 import type { ColumnFamily } from "@reefkv/engine"
 import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
 import { counterName, parseCounter } from "../commitCounter.ts"
 import { connect } from "../connection.ts"
-import { wrongContent } from "../corruption.ts"
+import { repeatingFailedReads, wrongContent } from "../corruption.ts"
 import { DigestTable } from "../digest/DigestTable.ts"
 import { wholeFamily } from "../digest/RangeChecker.ts"
 import { type FamilyRange, mismatched, taggedFamilies } from "../digest/RangeDigest.ts"
@@ -34,11 +33,31 @@ const stepBytes = 2 * 1024 * 1024
 const rowBytes = 256
 /** In `store_info` of the draft: the family and the key, in hex, at which the copy continues. */
 const positionName = "copy_from"
+/** The position of a complete draft. Older releases take it for the start of the last family, and copy that again. */
+const endPosition = "end"
 
-type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array]
+export type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array]
+type Info = ReadonlyMap<string, string>
 
-const infoOf = (db: Database, { allInfo }: WriterStatements) =>
+export const infoOf = (db: Database, { allInfo }: WriterStatements): Info =>
   new Map(db.prepare<[], [string, string]>(allInfo).raw().all())
+
+export const isComplete = (info: Info): boolean => info.get(positionName) === endPosition
+
+export const rowsIn = (
+  db: Database,
+  { families }: WriterStatements,
+  { cf, end, start }: FamilyRange
+): Iterable<Row> => {
+  const rows = db.prepare<Array<Uint8Array>, Row>(families[cf][end === undefined ? "rowsFrom" : "rowsOfRange"]).raw()
+  return end === undefined ? rows.iterate(start) : rows.iterate(start, end)
+}
+
+export interface CopyStep {
+  readonly hasMore: boolean
+  /** False if the draft was complete before the step. */
+  readonly hasCopied: boolean
+}
 
 /** The keys of a family from `from` on, without the `deleted` ranges, which may overlap. */
 function* partsWithout(
@@ -68,15 +87,23 @@ export class Draft {
    * no batch.
    */
   static open(source: Database, path: string, statements: WriterStatements, mayBeNew: boolean): Draft | undefined {
-    if (!existsSync(draftPath(path))) return undefined
-    let db: Database | undefined
+    if (fileIdentity(draftPath(path)) === "absent") return undefined
+    const attempt = (): Draft | undefined => {
+      const db = connect(draftPath(path), { cacheBytes: defaults.workerCacheBytes, readonly: false })
+      let opened: Draft | undefined
+      try {
+        if (fits(db, source, statements, mayBeNew)) opened = new Draft(db, source, path, statements)
+        return opened
+      } finally {
+        if (opened === undefined) db.close()
+      }
+    }
     try {
-      db = connect(draftPath(path), { cacheBytes: defaults.workerCacheBytes, readonly: false })
-      if (fits(db, source, statements, mayBeNew)) return new Draft(db, source, path, statements)
+      const draft = repeatingFailedReads(attempt)
+      if (draft !== undefined) return draft
     } catch {
       // Treat it like a draft that does not fit.
     }
-    db?.close()
     removeDraft(path)
     return undefined
   }
@@ -91,55 +118,82 @@ export class Draft {
   }
 
   /**
-   * Copies the next rows durably, except those in `deleted`. True if the draft is complete. `vouchFor` must throw if
-   * the source's rows in a range differ from their digests, because the draft computes its own digests from the rows
-   * that it gets. If this throws, the draft must be dropped.
+   * Copies the next rows durably, except those in `deleted`. `vouchFor` must throw if the source's rows in a range differ
+   * from their digests, because the draft computes its own digests from the rows that it gets. If this throws, the draft
+   * must be dropped.
    */
-  copyNext(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void): boolean {
-    const { db, source, statements } = this
-    const families = Object.keys(statements.families) as Array<ColumnFamily>
-    const [first = families[0], hex = ""] = infoOf(db, statements).get(positionName)?.split(":") ?? []
-    const setInfo = db.prepare(statements.setInfo)
-    const copy = (): boolean => {
-      // The draft keeps its own commit counter, so that no log of `data.db` fits it.
-      for (const row of infoOf(source, statements))
-        if (row[0] !== positionName && row[0] !== counterName) setInfo.run(...row)
-      const left = { bytes: stepBytes }
-      for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
-        for (const part of partsWithout(cf, Buffer.from(cf === first ? hex : "", "hex"), deleted)) {
-          const next = this.copyRows(part, left)
-          vouchFor({ ...part, end: next ?? part.end })
-          if (next === undefined) continue
-          setInfo.run(positionName, `${cf}:${Buffer.from(next).toString("hex")}`)
-          return false
-        }
-      }
-      return true
-    }
-    const { digest } = this.writer.rows
+  copyNext(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void): CopyStep {
+    const { db, statements, writer } = this
+    const hasCopied = !isComplete(repeatingFailedReads(() => infoOf(db, statements)))
     this.wal.open()
-    digest.begin()
-    const isWhole = copy()
-    digest.commit()
+    const hasMore = repeatingFailedReads(() => {
+      try {
+        return this.commitStep(deleted, vouchFor)
+      } finally {
+        writer.rollback()
+      }
+    })
     this.wal.sync()
-    db.pragma("wal_checkpoint(PASSIVE)")
-    // The file at this path replaces `data.db`, so it must be the one that has got the rows.
-    if (isWhole && fileIdentity(db.name) !== this.identity) throw new Error(`${db.name} was deleted or replaced`)
-    return isWhole
+    // The check must read the pages from their final place, not from the write-ahead log.
+    if (!repeatingFailedReads(() => checkpoint(db)) && !hasMore) throw new Error(`another program has ${db.name} open`)
+    return { hasCopied, hasMore }
+  }
+
+  /**
+   * The file at the draft's path replaces `data.db`, so it must be the one that has got the rows. Throws if it is another
+   * one, and returns false if the system cannot tell.
+   */
+  isAtItsPath(): boolean {
+    const found = fileIdentity(this.db.name)
+    if (found === "unknown" || this.identity === "unknown") return false
+    if (found !== this.identity) throw new Error(`${this.db.name} was deleted or replaced`)
+    return true
+  }
+
+  /** True if rows are left. A complete draft gets only what has changed in the source's `store_info`. */
+  private commitStep(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void): boolean {
+    const { db, source, statements } = this
+    const own = infoOf(db, statements)
+    const changes = new Map([...infoOf(source, statements)].filter(([name, value]) => own.get(name) !== value))
+    changes.delete(positionName)
+    // The draft keeps its own commit counter, so that no log of `data.db` fits it.
+    changes.delete(counterName)
+    if (isComplete(own) && changes.size === 0) return false
+    const { digest } = this.writer.rows
+    digest.begin()
+    if (!isComplete(own)) changes.set(positionName, this.copyFrom(own.get(positionName), deleted, vouchFor))
+    for (const row of changes) db.prepare(statements.setInfo).run(...row)
+    digest.commit()
+    return !isComplete(own) && !isComplete(changes)
+  }
+
+  /** Returns the next position. */
+  private copyFrom(
+    position: string | undefined,
+    deleted: ReadonlyArray<FamilyRange>,
+    vouchFor: (copied: FamilyRange) => void
+  ): string {
+    const families = Object.keys(this.statements.families) as Array<ColumnFamily>
+    const [first = families[0], hex = ""] = position?.split(":") ?? []
+    const left = { bytes: stepBytes }
+    for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
+      for (const part of partsWithout(cf, Buffer.from(cf === first ? hex : "", "hex"), deleted)) {
+        const next = this.copyRows(part, left)
+        vouchFor({ ...part, end: next ?? part.end })
+        if (next !== undefined) return `${cf}:${Buffer.from(next).toString("hex")}`
+      }
+    }
+    return endPosition
   }
 
   /** Returns the first key that was not copied. A corrupt value keeps its wrong sum. */
-  private copyRows({ cf, end, start }: FamilyRange, left: { bytes: number }): Uint8Array | undefined {
-    const texts = this.statements.families[cf]
-    const rows = this.source
-      .prepare<Array<Uint8Array>, Row>(end === undefined ? texts.rowsFrom : texts.rowsOfRange)
-      .raw()
-    for (const [key, sum, value] of end === undefined ? rows.iterate(start) : rows.iterate(start, end)) {
+  private copyRows(range: FamilyRange, left: { bytes: number }): Uint8Array | undefined {
+    for (const [key, sum, value] of rowsIn(this.source, this.statements, range)) {
       // In the copy a corrupt key would be at another position, where reads of the true key do not notice it.
       if (!(key instanceof Uint8Array && isSumOfKey(sum, key)))
         throw wrongContent("a key is corrupt: its checksum does not match")
       if (left.bytes <= 0) return key
-      this.writer.rows.put(cf, [key, sum, value])
+      this.writer.rows.put(range.cf, [key, sum, value])
       left.bytes -= rowBytes + key.length + value.length
     }
     return undefined
@@ -149,6 +203,12 @@ export class Draft {
     this.wal.close()
     this.db.close()
   }
+}
+
+/** False if a reader has kept pages in the write-ahead log. */
+const checkpoint = (db: Database): boolean => {
+  const [result] = db.pragma("wal_checkpoint(PASSIVE)") as [Record<"busy" | "checkpointed" | "log", number>]
+  return result.busy === 0 && result.checkpointed === result.log
 }
 
 /** A commit can record a lost write, and the draft's deletion can then fail or be cut off by a crash. */

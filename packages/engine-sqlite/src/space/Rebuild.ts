@@ -3,34 +3,37 @@
  *
  * An outdated page often breaks its B-tree too. Deleting a range from such a tree can fail, or leave rows behind, so that the new
  * replica would be damaged again. So the deletion first stays in its memtable. If SQLite's own check then fails, all other rows are
- * verified and copied to a new file (Draft.ts). No memtable is flushed meanwhile, so writes wait once the active one is full.
+ * verified and copied to a new file (DraftSteps.ts). No memtable is flushed meanwhile, so writes wait once the active one is full.
  */
 import { allFamilies, type EngineError, type Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { FamilyRange } from "../digest/RangeDigest.ts"
 import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
+import { Backoff } from "./Backoff.ts"
 import type { DataReclaimer } from "./DataReclaimer.ts"
 
 /** Steps of the copy that follow each other without a pause, about 128 MiB. */
 const copiesPerStep = 64
 /** The finished copy waits for open snapshots for this many steps, about a minute. */
 const waitStepsMax = 60
+/** Writes wait during all attempts, and the pauses between them add up to about 20 seconds. */
+const attemptsMax = 4
 
 export interface RebuildParts {
   readonly memtables: SqliteMemTables
-  readonly reclaimer: Pick<DataReclaimer, "awaitsFlush" | "copyStep" | "dropDraft">
+  readonly reclaimer: Pick<DataReclaimer, "awaitsFlush" | "draft">
   readonly syncJournal: Effect.Effect<void, EngineError>
   readonly checkPages: Effect.Effect<void, EngineError>
   /** Ranges without rows that the copy must leave out too, because their digest cannot be checked. */
   readonly emptied: () => ReadonlyArray<FamilyRange>
+  /** False if another attempt cannot succeed: rows of the file are damaged, or it cannot be written. */
+  readonly mayRetry: () => boolean
   readonly onRebuilt: () => void
   /** The file's structure is corrupt, and stays so. */
   readonly onFailed: (damage: EngineError) => void
 }
 
 interface Copy {
-  /** The error of SQLite's check. */
-  readonly damage: EngineError
   readonly deleted: ReadonlyArray<FamilyRange>
   waitSteps: number
 }
@@ -39,6 +42,9 @@ export class Rebuild {
   /** While this is true, the owner must call `step`, because flushes are paused. */
   isDue = false
   private readonly parts: RebuildParts
+  private readonly backoff = new Backoff()
+  /** The error of SQLite's check. */
+  private damage: EngineError | undefined
   private copy: Copy | undefined
 
   constructor(parts: RebuildParts) {
@@ -57,21 +63,45 @@ export class Rebuild {
   stop(): void {
     if (!this.isDue) return
     this.isDue = false
+    this.damage = undefined
     this.copy = undefined
+    this.backoff.reset()
     this.parts.memtables.resume()
   }
 
   /** Must not be interrupted, nor run twice at a time. */
-  readonly step: Reclaim = Effect.suspend(() => {
-    const { copy, parts } = this
-    if (!this.isDue || parts.memtables.isFlushing) return Effect.succeed("idle" as const)
-    return Effect.onError(copy === undefined ? this.begin() : this.copySome(copy), () =>
-      Effect.sync(() => this.giveUp())
-    )
+  readonly step: Reclaim = Effect.suspend(() => (this.backoff.skipsStep() ? Effect.succeed("idle") : this.attempt()))
+
+  /** For a caller that waits for a flush. It makes no pauses, and gives up a rebuild that would have to wait. */
+  readonly finish: Effect.Effect<void, EngineError> = Effect.gen({ self: this }, function* () {
+    while ((yield* this.attempt()) === "worked");
+    this.stop()
   })
 
+  private attempt(): Reclaim {
+    const { copy, parts } = this
+    if (!this.isDue || parts.memtables.isFlushing) return Effect.succeed("idle")
+    return (copy === undefined ? this.begin() : this.copySome(copy)).pipe(
+      Effect.catch((error) =>
+        this.retries()
+          ? Effect.as(
+              Effect.logWarning(`rebuilding data.db has failed, and is tried again: ${error.message}`),
+              "worked" as const
+            )
+          : Effect.fail(error)
+      ),
+      Effect.onError(() => Effect.sync(() => this.giveUp()))
+    )
+  }
+
+  /** Counts a failed attempt. True if another one follows. */
+  private retries(): boolean {
+    this.backoff.onFailure()
+    return this.backoff.failures < attemptsMax && this.parts.mayRetry()
+  }
+
   private giveUp(): void {
-    if (this.copy !== undefined) this.parts.onFailed(this.copy.damage)
+    if (this.damage !== undefined) this.parts.onFailed(this.damage)
     this.stop()
   }
 
@@ -92,10 +122,12 @@ export class Rebuild {
             }))
           )
         )
-        this.copy = { damage: checked.failure, deleted: [...deleted, ...this.parts.emptied()], waitSteps: 0 }
+        const copy = { deleted: [...deleted, ...this.parts.emptied()], waitSteps: 0 }
+        this.damage = checked.failure
         // The new file lacks the deleted rows, so their deletion must survive a crash.
         yield* syncJournal
-        yield* reclaimer.dropDraft
+        yield* reclaimer.draft.drop
+        this.copy = copy
       }
       return "worked" as const
     })
@@ -104,8 +136,14 @@ export class Rebuild {
   private copySome(copy: Copy): Reclaim {
     return Effect.gen({ self: this }, function* () {
       for (let i = 0; i < copiesPerStep; i++) {
-        const result = yield* this.parts.reclaimer.copyStep(copy.deleted)
-        if (result === "copied") continue
+        const { draft } = this.parts.reclaimer
+        const copied = yield* draft.copy(copy.deleted)
+        const result = copied === "unchecked" ? yield* draft.check() : copied
+        if (result === "copied" || result === "checked") continue
+        if (result === "discarded") {
+          if (!this.retries()) this.giveUp()
+          break
+        }
         if (result === "replaced") {
           this.parts.onRebuilt()
           this.stop()

@@ -31,6 +31,11 @@ export const spaceOf = (db: Database): FileSpace => {
 
 export const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
 
+export const sizeWithLog = (path: string): number => sizeOf(path) + sizeOf(`${path}-wal`)
+
+/** Checking a smaller file takes less of the calling thread's time than starting another thread. */
+export const checkedHereBytesMax = 2 * mib
+
 /** The size of the volume that has this file. */
 export const capacityOf = (path: string): number => {
   const { blocks, bsize } = statfsSync(path)
