@@ -17,6 +17,7 @@ import { basename, join } from "node:path"
 import { refuseForeignLinks } from "@reefkv/disk/internal"
 import type { EngineFactory } from "@reefkv/engine"
 import { type ConversionMark, explainMark, replaceMarkerFile } from "@reefkv/engine/internal"
+import { checkLogPages } from "@reefkv/engine-sqlite/internal/embedded"
 import { Effect } from "effect"
 import { nodeMark } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
@@ -153,6 +154,7 @@ const verifyCopy = Effect.fnUntraced(function* (options: ConvertOptions, part: S
     return yield* refusal(`the copy in ${folder} differs from the source in ${difference}, so it is not used`)
   }
   yield* verifyContents(copy)
+  yield* Effect.mapError(checkLogPages(folder), copy.explain)
 }, Effect.scoped)
 
 const copyPart = Effect.fnUntraced(function* (options: ConvertOptions, part: SourcePart, factory: EngineFactory) {

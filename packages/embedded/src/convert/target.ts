@@ -25,6 +25,7 @@ import {
 } from "@reefkv/disk/internal"
 import { type ConversionMark, readMarkerFile, replaceMarkerFile } from "@reefkv/engine/internal"
 import { namesInPart } from "../directory/engines.ts"
+import { verifyFileCopy } from "../directory/verifyFileCopy.ts"
 
 const markerName = "engine"
 const idName = ".conversion"
@@ -86,7 +87,7 @@ export const clearTarget = (target: string, parts: ReadonlyArray<string>, folder
   syncDirectory(join(target, folder))
 }
 
-/** Copies files, folders and symbolic links with their modes, and syncs them. */
+/** Copies files, folders and symbolic links with their modes, syncs them, and reads the files back. */
 export const copyFiles = (source: string, target: string, paths: ReadonlyArray<string>): void => {
   const copies = paths.map((path) => {
     const [from, to] = [join(source, path), join(target, path)]
@@ -98,6 +99,7 @@ export const copyFiles = (source: string, target: string, paths: ReadonlyArray<s
       // A sync needs write access.
       chmodSync(to, 0o600)
       syncFile(to)
+      verifyFileCopy(from, to)
     }
     return { stats, to }
   })

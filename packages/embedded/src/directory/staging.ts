@@ -24,6 +24,7 @@ import { Effect, type Scope } from "effect"
 import { load } from "../engines/builtIn.ts"
 import { checkDirectory, namesInPart, PARTS, restoredFolder, restoringFolder } from "./engines.ts"
 import { changeFiles } from "./fileErrors.ts"
+import { verifyFileCopy } from "./verifyFileCopy.ts"
 
 const lockName = ".restore.lock"
 const databaseName = "database"
@@ -67,6 +68,7 @@ const movePart = (from: string, to: string): void => {
       if (codeOf(cause) !== "EXDEV") throw cause
       copyFileSync(join(from, name), join(to, name))
       syncFile(join(to, name))
+      verifyFileCopy(join(from, name), join(to, name))
     }
   }
   syncDirectory(to)

@@ -1,7 +1,8 @@
 /**
  * Makes one store of the two that a directory of the first release has (see Host.ts), because a node has only one.
  *
- *   1. the raw keys are copied into `transactions`, with their TTLs. Until the next step the directory opens as before.
+ *   1. the raw keys are copied into `transactions`, with their TTLs, and read back. Until the next step the directory
+ *      opens as before.
  *   2. `scheduler` moves into `.first-release`. From here on every release refuses the directory, and `finishJoining` goes on.
  *   3. `transactions/scheduler` takes its place; then the same for `store`. So the two never both are absent, as in a new directory.
  */
@@ -11,8 +12,12 @@ import { ensureFolder, makeDirectory, syncDirectory } from "@reefkv/disk/interna
 import { KvError, type RawClientService } from "@reefkv/network-client/internal"
 import { EMPTY, type KeyRange } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
+import { verifyContents } from "../convert/contents.ts"
+import { openContents, refusal } from "../convert/openParts.ts"
 import { replacedFolder } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
+import { messageOf } from "../engines/customLayer.ts"
+import { loadEngine } from "../engines/loadEngine.ts"
 import { openHost } from "../host/Host.ts"
 import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOfPart } from "../inProcess/StorePart.ts"
@@ -47,6 +52,17 @@ const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
     rest = (yield* from.readBlock(rest, undefined, copyTs)).rest
   }
   return true
+}, Effect.scoped)
+
+/** The store was closed, so its rows are in its file, and no cache of the copy's writer answers. */
+const verifyCopy = Effect.fnUntraced(function* (directory: string) {
+  const folder = join(directory, "transactions", "store")
+  const explain = (cause: unknown): KvError =>
+    refusal(
+      `${folder} has failed its check, so the raw keys stay in ${join(directory, "store")}: ${messageOf(cause)}`,
+      cause
+    )
+  yield* verifyContents(yield* openContents(folder, yield* loadEngine("sqlite"), { hasLog: true, explain }))
 }, Effect.scoped)
 
 const refuseOtherFamilies = Effect.fnUntraced(function* (raw: RawClientService, directory: string) {
@@ -86,6 +102,7 @@ export const finishJoining = (directory: string): Effect.Effect<void, KvError> =
 
 export const joinParts = Effect.fnUntraced(function* (directory: string) {
   if (!(yield* copyRawKeys(directory))) return
+  yield* verifyCopy(directory)
   const commit = () => move(join(directory, "scheduler"), join(directory, replacedFolder, "scheduler"))
   yield* changeFolders(directory, commit)
   yield* finishJoining(directory)

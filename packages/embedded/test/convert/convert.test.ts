@@ -1,6 +1,7 @@
 /** The promises of "Convert to another engine" in docs/engines.md, on small directories. */
 import { Database } from "bun:sqlite"
-import { afterAll, beforeAll, expect, test } from "bun:test"
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { allFamilies, Engine, RaftLog } from "@reefkv/engine"
@@ -193,4 +194,23 @@ test("an undo is refused for a backup of the source, and for a target that has v
   await vote(files.target)
   await expectRefusal(undo(files), "has been started")
   expect([files.source, files.target, backup].map(opens)).toEqual([false, true, true])
+})
+
+test("a copy whose raft.db has a wrong free list is not used", async () => {
+  using files = withSource()
+  const log = join(files.target, "raft.db")
+  const onStep = ({ action }: Step) => {
+    // The last byte of the number of free pages, in the header of the file.
+    if (action === "compare") writeFileSync(log, readFileSync(log).fill(9, 39, 40))
+  }
+  await expectRefusal(convert(files, "sqlite", onStep), "checking raft.db")
+  expect([opens(files.source), opens(files.target)]).toEqual([true, false])
+})
+
+test("a conversion stops if the copy of another file differs", async () => {
+  using files = withSource(nodeParts)
+  writeFileSync(join(files.source, "notes"), "of the operator")
+  using _ = spyOn(fs, "copyFileSync").mockImplementation((from, to) => writeFileSync(to, readFileSync(from).fill(0)))
+  await expectRefusal(convert(files), `differs from ${join(files.source, "notes")}`)
+  expect([openParts(files.source), openParts(files.target)]).toEqual([nodeParts, []])
 })

@@ -75,3 +75,20 @@ test.each([0, 1, 2, 3])("the two stores of the first release become one after a 
   expect(await pairsIn(kv)).toEqual(rawPairs)
   expect(await kv.snapshot().getString("txn")).toBe("stays")
 })
+
+test("the raw keys of the first release stay if the store that has got their copy fails its check", async () => {
+  using files = await unpack("306224a8/embedded-closed")
+  const directory = join(files.directory, "store")
+  {
+    await using kv = await open(directory)
+    await kv.transaction((txn) => txn.put("txn", "stays"))
+  }
+  const file = join(directory, "transactions/store/data.db")
+  // A page that belongs to no table and is not free, which no read or write notices.
+  const content = Buffer.concat([fs.readFileSync(file), Buffer.alloc(4096)])
+  content.writeUInt32BE(content.length / 4096, 28)
+  fs.writeFileSync(file, content)
+  await expect(Effect.runPromise(joinParts(directory))).rejects.toThrow("has failed its check")
+  await using kv = await open(directory)
+  expect(await pairsIn(kv)).toEqual(rawPairs)
+})
