@@ -9,11 +9,11 @@
 import { existsSync, renameSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { ensureFolder, makeDirectory, syncDirectory } from "@reefkv/disk/internal"
+import { Engine } from "@reefkv/engine"
+import { verifyRows } from "@reefkv/engine/internal"
 import { KvError, type RawClientService } from "@reefkv/network-client/internal"
 import { EMPTY, type KeyRange } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { verifyContents } from "../convert/contents.ts"
-import { openContents, refusal } from "../convert/openParts.ts"
 import { replacedFolder } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { messageOf } from "../engines/customLayer.ts"
@@ -57,13 +57,19 @@ const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
 /** The store was closed, so its rows are in its file, and no cache of the copy's writer answers. */
 const verifyCopy = Effect.fnUntraced(function* (directory: string) {
   const folder = join(directory, "transactions", "store")
-  const explain = (cause: unknown): KvError =>
-    refusal(
-      `${folder} has failed its check, so the raw keys stay in ${join(directory, "store")}: ${messageOf(cause)}`,
-      cause
-    )
-  yield* verifyContents(yield* openContents(folder, yield* loadEngine("sqlite"), { hasLog: true, explain }))
-}, Effect.scoped)
+  const { layer } = yield* loadEngine("sqlite")
+  const verify = Effect.gen(function* () {
+    const engine = yield* Engine
+    yield* engine.checkPages ?? Effect.void
+    const [damage] = yield* verifyRows(engine)
+    if (damage !== undefined) return yield* damage
+  })
+  const problem = `${folder} has failed its check, so the raw keys stay in ${join(directory, "store")}`
+  yield* Effect.mapError(
+    Effect.provide(verify, layer({ directory: folder })),
+    (cause) => new KvError({ reason: "refused", message: `${problem}: ${messageOf(cause)}`, cause })
+  )
+})
 
 const refuseOtherFamilies = Effect.fnUntraced(function* (raw: RawClientService, directory: string) {
   for (const columnFamily of ["lock", "write"]) {
