@@ -14,7 +14,7 @@ const sweepsMax = BATCH_CONCURRENCY
 
 export class RegionSweeps {
   private readonly parts: TxnParts
-  /** Each ends with true if the region has no such locks any more. */
+  /** Each ends with true if the region has no such locks any more on the keys that this client may write. */
   private readonly running = new Map<string, Deferred.Deferred<boolean>>()
 
   constructor(parts: TxnParts) {
@@ -23,7 +23,7 @@ export class RegionSweeps {
 
   /**
    * Starts to sweep the regions of these locks, which are of one transaction and either all pessimistic or all prewritten. The result
-   * waits for the sweeps. It is false if one has failed, for example because this client may write only a part of the region.
+   * waits for the sweeps. It is false if one has failed, for example because this client may write no key of the region.
    */
   start(locks: ReadonlyArray<kvrpcpb.LockInfo>, commitTs: bigint): Effect.Effect<boolean> {
     const { cache, codec } = this.parts.routing

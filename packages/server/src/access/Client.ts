@@ -54,6 +54,11 @@ export class Client {
     return this.level === "any" ? this.keys.refusal(this.who, api, right, keys, ranges) : undefined
   }
 
+  /** As `KeyRights.writableIn`. */
+  writableIn(api: ApiVersion, range: KeyRange): ((key: Uint8Array) => boolean) | undefined {
+    return this.keys.writableIn(api, range)
+  }
+
   /** As `KeyRights.ownExpiries`. */
   ownExpiries(
     api: ApiVersion,

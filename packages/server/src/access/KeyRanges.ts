@@ -24,6 +24,11 @@ export class KeyRanges {
     return this.hasKey(start) && compareEnds(end, this.startingBefore(start)?.end ?? EMPTY) <= 0
   }
 
+  hasPartOf({ end, start }: KeyRange): boolean {
+    const isBefore = (key: Uint8Array, bound: Uint8Array): boolean => bound.length === 0 || compareBytes(key, bound) < 0
+    return this.ranges.some((own) => isBefore(own.start, end) && isBefore(start, own.end))
+  }
+
   /** The last range that starts at `key` or before it. */
   private startingBefore(key: Uint8Array): KeyRange | undefined {
     let from = 0

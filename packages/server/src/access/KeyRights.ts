@@ -15,7 +15,7 @@ import {
 } from "@reefkv/wire"
 import type { Grant } from "./Grant.ts"
 import { KeyRanges } from "./KeyRanges.ts"
-import { collectionKeys, counterKeys, expiryLists, lockKeys, ownerOf } from "./namedKeys.ts"
+import { collectionKeys, counterKeys, expiryLists, lockKeys, ownedKeys, ownerKeys, ownerOf } from "./namedKeys.ts"
 
 export type KeyRight = "read" | "write"
 
@@ -51,7 +51,9 @@ const covers = (known: KeyRanges, api: ApiVersion, key: Uint8Array): boolean => 
 }
 
 export class KeyRights {
-  private readonly forms: Readonly<Record<"V1" | "V2", Readonly<Record<KeyRight | "expiryLists", KeyRanges>>>>
+  private readonly forms: Readonly<
+    Record<"V1" | "V2", Readonly<Record<KeyRight | "expiryLists" | "maybeWritable", KeyRanges>>>
+  >
   private readonly description: string
 
   /** Throws an Error that names a range or a name which cannot be read. */
@@ -63,10 +65,12 @@ export class KeyRights {
     const withRight = (right: KeyRight) => all.filter((one) => one.right === right)
     const readable = all.map(({ range }) => range)
     const writable = withRight("write").map(({ range }) => range)
+    const owned = new KeyRanges(writable).hasPartOf(ownerKeys) ? ownedKeys : []
     const formsOf = (api: "V1" | "V2") => ({
       read: inForm(api, keyspace, readable),
       write: inForm(api, keyspace, writable),
-      expiryLists: inForm(api, keyspace, expiryLists)
+      expiryLists: inForm(api, keyspace, expiryLists),
+      maybeWritable: inForm(api, keyspace, [...writable, ...owned])
     })
     this.forms = { V1: formsOf("V1"), V2: formsOf("V2") }
     const shownOf = (right: KeyRight) => withRight(right).map(({ shown }) => shown)
@@ -85,6 +89,12 @@ export class KeyRights {
     return ranges.every((range) => form.expiryLists.hasRange(range))
       ? (key) => covers(form[right], api, key)
       : undefined
+  }
+
+  /** Which keys the client may write; undefined if the range cannot have any of them. */
+  writableIn(api: ApiVersion, range: KeyRange): ((key: Uint8Array) => boolean) | undefined {
+    const form = this.forms[api === "V2" ? "V2" : "V1"]
+    return form.maybeWritable.hasPartOf(range) ? (key) => covers(form.write, api, key) : undefined
   }
 
   /** Why the client may not read or write all of these keys, in the form of requests; undefined: it may. */

@@ -46,6 +46,13 @@ export const lockKeys = (name: string): KeyRange => tuplesWith(joined(headOf(kin
 /** The expiries of all rows and counters by time. Each client scans them to delete what has expired, and sees only its own. */
 export const expiryLists: ReadonlyArray<KeyRange> = [kinds.rowExpiry, kinds.counterDue].map(headOf).map(tuplesWith)
 
+/** All keys that can be an owner: each begins with a packed string. */
+export const ownerKeys: KeyRange = { start: Uint8Array.of(stringCode), end: Uint8Array.of(stringCode + 1) }
+/** All keys that can have an owner. */
+export const ownedKeys: ReadonlyArray<KeyRange> = [kinds.rowExpiry, kinds.filler, kinds.counterExpiry, kinds.counterDue]
+  .map(headOf)
+  .map(tuplesWith)
+
 /** The length of the packed string with which `bytes` begin; undefined if they begin with none, or with the empty one. */
 const nameLengthIn = (bytes: Uint8Array): number | undefined => {
   if (bytes[0] !== stringCode) return undefined

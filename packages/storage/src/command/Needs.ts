@@ -22,7 +22,10 @@ export interface Needs {
    * cannot write the key, so a timestamp in the future needs the right to write.
    */
   readonly rollbackTs?: bigint
-  /** For a scan that can leave out keys: after this call the request passes over all others, and over their locks. */
+  /**
+   * For a scan, or a request for a whole region, that can leave out keys: after this call the request passes over all
+   * others, and over their locks.
+   */
   readonly showOnly?: (isShown: (key: Uint8Array) => boolean) => void
   /** With `showOnly`: the right that the client needs for a key to see it. Default: `write`. */
   readonly shownRight?: "read" | "write"

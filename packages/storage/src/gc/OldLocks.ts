@@ -19,6 +19,7 @@ import {
 import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { Command, CommandRequest } from "../command/Command.ts"
+import { type KeyFilter, setKeyFilter } from "../command/keyFilter.ts"
 import type { Runner } from "../command/Runner.ts"
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
@@ -78,34 +79,46 @@ export class OldLocks {
     }
   )
 
-  /** Ends the transaction at its primary key, even if it is running. */
-  private end(lock: LockSample, ifLocked: IfLocked, searchMsMax: number): Effect.Effect<End> {
-    const search = this.endOf(lock, TIMESTAMP_MAX, false, ifLocked)
+  /** Ends the transaction at its primary key, even if it is running. If `filter` excludes that key, it only looks. */
+  private end(lock: LockSample, ifLocked: IfLocked, searchMsMax: number, filter?: KeyFilter): Effect.Effect<End> {
+    // At timestamp 0 no lock has expired.
+    const search = this.endOf(lock, filter?.(lock.primary) === false ? 0n : TIMESTAMP_MAX, false, ifLocked)
     return Effect.timeoutOrElse(search, { duration: searchMsMax, orElse: () => Effect.undefined })
   }
 
   /**
    * As `end`, and resolves the transaction's locks in the region of `key`. The rollback of a commit in two phases is left to the
-   * caller's request, because such a transaction can have very many locks.
+   * caller's request, because such a transaction can have very many locks. `filter` is that of the caller's request.
    */
   readonly decide = Effect.fnUntraced(
     { self: this },
-    function* (key: Uint8Array, lock: LockRecord, ifLocked: IfLocked, searchMsMax: number): Effect.fn.Return<End> {
-      const end = yield* this.end(lock, ifLocked, searchMsMax)
+    function* (
+      key: Uint8Array,
+      lock: LockRecord,
+      ifLocked: IfLocked,
+      searchMsMax: number,
+      filter?: KeyFilter
+    ): Effect.fn.Return<End> {
+      const end = yield* this.end(lock, ifLocked, searchMsMax, filter)
       if (end === undefined || (end === 0n && lock.secondaries === undefined)) return end
-      yield* this.remove(yield* this.locate(key), lock, end)
+      yield* this.remove(yield* this.locate(key), lock, end, filter)
       return end
     }
   )
 
   private readonly remove = Effect.fnUntraced(
     { self: this },
-    function* (here: RegionWithLeader | undefined, lock: LockSample, commitVersion: bigint): Effect.fn.Return<void> {
+    function* (
+      here: RegionWithLeader | undefined,
+      lock: LockSample,
+      commitVersion: bigint,
+      filter?: KeyFilter
+    ): Effect.fn.Return<void> {
       const startVersion = lock.startTs
       const reply =
         lock.type === "pessimistic"
-          ? yield* this.send(here, kvPessimisticRollback, { startVersion, forUpdateTs: TIMESTAMP_MAX })
-          : yield* this.send(here, kvResolveLock, { startVersion, commitVersion })
+          ? yield* this.send(here, kvPessimisticRollback, { startVersion, forUpdateTs: TIMESTAMP_MAX }, filter)
+          : yield* this.send(here, kvResolveLock, { startVersion, commitVersion }, filter)
       if (reply !== undefined) this.resolved++
     }
   )
@@ -197,7 +210,8 @@ export class OldLocks {
   private send<Request extends CommandRequest, Response extends Reply>(
     place: RegionWithLeader | undefined,
     command: Command<Request, Response>,
-    fields: Partial<Request>
+    fields: Partial<Request>,
+    filter?: KeyFilter
   ): Effect.Effect<Response | undefined> {
     if (place?.leader === undefined) return Effect.succeed(undefined)
     const { leader: peer, region } = place
@@ -210,6 +224,11 @@ export class OldLocks {
       clusterId: this.router.clusterId?.() ?? 0n
     })
     const request = command.method.request.create({ ...fields, context })
+    if (filter !== undefined) {
+      // Another store would not get the filter.
+      if (peer.storeId !== this.router.storeId()) return Effect.succeed(undefined)
+      setKeyFilter(request, filter)
+    }
     const reply =
       peer.storeId === this.router.storeId()
         ? Effect.callback<Response>((resume) => this.runner.run(command, request, 0, (r) => resume(Effect.succeed(r))))

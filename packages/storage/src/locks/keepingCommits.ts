@@ -17,6 +17,7 @@ import { regionError } from "@reefkv/wire"
 import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { Effect, Exit } from "effect"
 import type { Command, CommandRequest, Outcome, Plan } from "../command/Command.ts"
+import { keyFilterOf } from "../command/keyFilter.ts"
 import type { Runner } from "../command/Runner.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
 import type { RegionBounds } from "../mvcc/VersionBounds.ts"
@@ -63,7 +64,10 @@ export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Run
         : plan
     }
     const decide = ({ ifLocked, key, lock }: Doubt): Effect.Effect<void> =>
-      Effect.map(locks.decide(key, lock, ifLocked, decideMsMax), (commitTs) => void ends.set(lock.startTs, commitTs))
+      Effect.map(
+        locks.decide(key, lock, ifLocked, decideMsMax, keyFilterOf(request)),
+        (commitTs) => void ends.set(lock.startTs, commitTs)
+      )
     const afterDecisions = (exit: Exit.Exit<void>) =>
       Effect.sync(() => {
         waiting--

@@ -1,7 +1,9 @@
 /** The locks in a range of a region, for commands that find their keys by the transaction. */
 import type { ReadView } from "@reefkv/engine"
-import { type KeyRange, nextKey } from "@reefkv/wire"
-import type { FoundKeys } from "../command/Command.ts"
+import { decodeMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
+import type { CommandRequest, FoundKeys } from "../command/Command.ts"
+import { type KeyFilter, setKeyFilter } from "../command/keyFilter.ts"
+import type { Needs } from "../command/Needs.ts"
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
 import { sweepBytesMax } from "../region/sizeLimits.ts"
@@ -12,8 +14,14 @@ const locksAtOnce = 256
 /** Locks that are looked at in one event-loop tick. */
 const searchedAtOnce = 4_096
 
+/** For a request that ends locks on its `keys`, or without keys on all of the region that its client may write. */
+export const needsOfUnlock = (request: CommandRequest & { readonly keys: ReadonlyArray<Uint8Array> }): Needs =>
+  request.keys.length > 0
+    ? { right: "write", keys: request.keys }
+    : { right: "write", isWholeRegion: true, showOnly: (filter) => setKeyFilter(request, filter) }
+
 export const keysLockedBy =
-  (config: StorageConfig, isMeant: (lock: LockRecord) => boolean) =>
+  (config: StorageConfig, isMeant: (lock: LockRecord) => boolean, filter: KeyFilter | undefined) =>
   (view: ReadView, range: KeyRange): FoundKeys => {
     const keys: Array<Uint8Array> = []
     let seen = 0
@@ -22,7 +30,10 @@ export const keysLockedBy =
     view.scan("lock", { ...range, limit: searchedAtOnce }, (key, bytes) => {
       seen++
       last = key
-      if (locksIn(decodeStoredLock(bytes)).some(isMeant)) {
+      if (
+        locksIn(decodeStoredLock(bytes)).some(isMeant) &&
+        (filter === undefined || filter(decodeMemcomparable(key)))
+      ) {
         keys.push(key)
         // Its end writes the key to each of the three families at most, and the value that is in the lock.
         bytesLeft -= 3 * key.length + bytes.length

@@ -1,22 +1,23 @@
 /**
  * KVPessimisticRollback: removes pessimistic locks of a transaction and leaves no record. Without keys, all of them in the
- * region.
+ * region, on the keys that the client may write.
  */
 import { decodeMemcomparable, kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
+import { keyFilterOf } from "../command/keyFilter.ts"
 import { errorText } from "../command/TransactionSteps.ts"
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { MvccTxn } from "../mvcc/MvccTxn.ts"
 import { refusalOf } from "./checks.ts"
-import { keysLockedBy } from "./locksInRegion.ts"
+import { keysLockedBy, needsOfUnlock } from "./locksInRegion.ts"
 
 const { PessimisticRollbackResponse } = kvrpcpb
 
 export const kvPessimisticRollback: Command<kvrpcpb.PessimisticRollbackRequest, kvrpcpb.PessimisticRollbackResponse> = {
   method: services.Tikv.methods.KVPessimisticRollback,
-  needs: ({ keys }) => ({ right: "write", keys, isWholeRegion: keys.length === 0 }),
+  needs: needsOfUnlock,
   regionError: (regionError) => PessimisticRollbackResponse.create({ regionError }),
   refused: (abort) => PessimisticRollbackResponse.create({ errors: [kvrpcpb.KeyError.create({ abort })] }),
   shape: {
@@ -25,7 +26,8 @@ export const kvPessimisticRollback: Command<kvrpcpb.PessimisticRollbackRequest, 
     keysOf: ({ keys }) => keys,
     errorOf: errorText
   },
-  plan: ({ context, forUpdateTs, keys, startVersion }, { config }) => {
+  plan: (request, { config }) => {
+    const { context, forUpdateTs, keys, startVersion } = request
     const refusal = refusalOf(config, context, keys)
     if (refusal !== undefined) {
       return { type: "answer", reply: PessimisticRollbackResponse.create({ errors: [refusal] }) }
@@ -51,7 +53,7 @@ export const kvPessimisticRollback: Command<kvrpcpb.PessimisticRollbackRequest, 
     }
     return {
       type: "sweep",
-      find: keysLockedBy(config, isMeant),
+      find: keysLockedBy(config, isMeant, keyFilterOf(request)),
       run: (view, found) => ({
         reply: undefined,
         writes: unlock(new MvccTxn(new MvccReader(view), startVersion), found.map(decodeMemcomparable))

@@ -1,10 +1,11 @@
 /**
  * KvResolveLock: commits or rolls back the locks of transactions whose end is known. With `keys` only there; otherwise all of
- * their locks in the region.
+ * their locks in the region, on the keys that the client may write.
  */
 import type { ReadView } from "@reefkv/engine"
 import { decodeMemcomparable, kvrpcpb, services } from "@reefkv/wire"
 import type { Command, Environment, Outcome } from "../command/Command.ts"
+import { keyFilterOf } from "../command/keyFilter.ts"
 import { errorText } from "../command/TransactionSteps.ts"
 import { commitKey } from "../mvcc/commit.ts"
 import { aborted, orKeyError } from "../mvcc/KeyFailure.ts"
@@ -14,7 +15,7 @@ import { MvccTxn } from "../mvcc/MvccTxn.ts"
 import { rollbackKey } from "../mvcc/rollback.ts"
 import { locksIn } from "../mvcc/SharedLocks.ts"
 import { refusalOf } from "./checks.ts"
-import { keysLockedBy } from "./locksInRegion.ts"
+import { keysLockedBy, needsOfUnlock } from "./locksInRegion.ts"
 
 const { ResolveLockResponse } = kvrpcpb
 
@@ -33,7 +34,7 @@ const resolveKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint, { txnMemory }:
 
 export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveLockResponse> = {
   method: services.Tikv.methods.KvResolveLock,
-  needs: ({ keys }) => ({ right: "write", keys, isWholeRegion: keys.length === 0 }),
+  needs: needsOfUnlock,
   regionError: (regionError) => ResolveLockResponse.create({ regionError }),
   refused: (abort) => ResolveLockResponse.create({ error: kvrpcpb.KeyError.create({ abort }) }),
   shape: {
@@ -42,7 +43,8 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
     keysOf: ({ keys }) => keys,
     errorOf: errorText
   },
-  plan: ({ commitVersion, context, keys, startVersion, txnInfos }, env) => {
+  plan: (request, env) => {
+    const { commitVersion, context, keys, startVersion, txnInfos } = request
     const refusal = refusalOf(env.config, context, keys)
     if (refusal !== undefined) return { type: "answer", reply: ResolveLockResponse.create({ error: refusal }) }
     const resolved = ResolveLockResponse.create()
@@ -72,7 +74,7 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
     )
     return {
       type: "sweep",
-      find: keysLockedBy(env.config, ({ startTs }) => ends.has(startTs)),
+      find: keysLockedBy(env.config, ({ startTs }) => ends.has(startTs), keyFilterOf(request)),
       run: (view: ReadView, found) =>
         atomically(undefined, (writes) => {
           const reader = new MvccReader(view)

@@ -9,26 +9,25 @@
 import { kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import { PairsField, releasePairs, withEncodedList } from "@reefkv/wire/internal"
 import type { Command, Environment, Plan } from "../command/Command.ts"
+import { keyFilterOf, setKeyFilter } from "../command/keyFilter.ts"
 import { askedRange } from "../command/Needs.ts"
 import { KeyCount } from "../mvcc/KeyCount.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { readOf } from "../mvcc/read.ts"
-import { type ScanOptions, ScanWalk } from "../mvcc/ScanWalk.ts"
+import { ScanWalk } from "../mvcc/ScanWalk.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { storedEnd } from "../region/roundedBounds.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
 
 const { ScanResponse } = kvrpcpb
 
-const filters = new WeakMap<kvrpcpb.ScanRequest, ScanOptions["isShown"]>()
-
 export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
   method: services.Tikv.methods.KvScan,
   needs: (request) => ({
     right: "read",
     ranges: [askedRange(request, request.reverse)],
-    showOnly: (isShown) => filters.set(request, isShown),
+    showOnly: (isShown) => setKeyFilter(request, isShown),
     shownRight: request.showsReadable ? "read" : "write"
   }),
   regionError: (regionError) => ScanResponse.create({ regionError }),
@@ -74,7 +73,7 @@ export const planScan = (
       reverse,
       walk: (range, { id }) => {
         const { onSummarized } = config
-        const options = { keyOnly, limit, reverse, sampleStep, isShown: filters.get(request), count, onSummarized }
+        const options = { keyOnly, limit, reverse, sampleStep, isShown: keyFilterOf(request), count, onSummarized }
         return new ScanWalk(read, range, options, reply, env.summary.forScan(id))
       },
       reply: () =>

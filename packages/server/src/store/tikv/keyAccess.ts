@@ -59,7 +59,13 @@ export const denialOf = <Request extends CommandRequest, Response>(
   if (where === "forwarded" && region.regionEpoch?.version !== request.context?.regionEpoch?.version) {
     return { reply: withRegionError(regionError.epochNotMatch([])) }
   }
-  return denied(client.refusalOfKeys(apiVersion, right, [], [rangeOf(apiVersion, region)]))
+  const range = rangeOf(apiVersion, region)
+  const why = client.refusalOfKeys(apiVersion, right, [], [range])
+  if (why === undefined || showOnly === undefined || where === "forwarded") return denied(why)
+  const isWritable = client.writableIn(apiVersion, range)
+  if (isWritable === undefined) return { why }
+  showOnly(isWritable)
+  return undefined
 }
 
 /** For BatchCommands, where each request has a reply of its own. */
