@@ -101,7 +101,7 @@ export const inTransactions: MutantsByName = {
     what: "a calculated commit timestamp can be below that of a read that was served",
     workload: "bank",
     in: "prewrite",
-    from: "max(memory.maxTs, max(txn.startTs, request.forUpdateTs))",
+    from: "max(readTs, max(txn.startTs, request.forUpdateTs))",
     to: "max(txn.startTs, request.forUpdateTs)"
   },
   "replica-hides-given-timestamp": {

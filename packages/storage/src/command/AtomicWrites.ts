@@ -11,6 +11,10 @@
  * holds up no other request. Then it runs again, and a newer read may have raised its timestamp. With steady reads that
  * would never end, so the second run keeps its latches and its timestamp for one more answer.
  *
+ * Steady far reads would starve it in the same way, because one of them is always pending. So if the second run meets a
+ * pending timestamp, it keeps its latches and makes reads of its keys wait. The scheduler's next answer decides all reads
+ * that were served before. Those that are pending then have not seen the keys, so a third run ignores them.
+ *
  * Writes without latches can still come between the read and the write of an atomic command. An exclusive sweep must not lose
  * them: it reads after those that this store has received, and later ones wait for its latches.
  */
@@ -32,7 +36,7 @@ import type { CommitTimestamps } from "./CommitTimestamps.ts"
 import { KeyLatches } from "./KeyLatches.ts"
 import { type LockWaits, lockWaitMsMax } from "./LockWaits.ts"
 import type { Reads, Refuse } from "./Reads.ts"
-import { latchedWaitMsMax, type SchedulerWaits, schedulerWaitMsMax } from "./SchedulerWaits.ts"
+import { latchedWaitMsMax, type SchedulerWaits, schedulerWaitMsMax, type WaitResult } from "./SchedulerWaits.ts"
 
 const NO_DEADLINE_MS = Number.MAX_SAFE_INTEGER
 
@@ -92,8 +96,7 @@ export class AtomicWrites {
     const { isAllowedOnFullDisk, isExclusive, keys, run } = plan
     let named: ReadonlyArray<string> | undefined
     const names = (): ReadonlyArray<string> => (named ??= keys.map(mapKey))
-    const latched = (unlatch: () => void): void => {
-      const release = isExclusive ? this.close(names(), unlatch) : unlatch
+    const latched = (release: () => void, ignoresPending = false): void => {
       const releaseAndRefuse = (error: errorpb.Error): void => {
         release()
         refuse(error)
@@ -101,7 +104,7 @@ export class AtomicWrites {
       const latest: ReadRequest = { header, keys, replicaRead: false, isAfterWrites: isExclusive }
       this.parts.reads.read(latest, releaseAndRefuse, ({ term, view }) => {
         const bounds = this.versionBounds.above(this.parts.commits.floorOf(header.regionId))
-        const { commitsAfterTs, reply, unconfirmed, wait, writes } = run(view, bounds)
+        const { commitsAfterTs, reply, unconfirmed, wait, writes } = run(view, bounds, ignoresPending)
         if (writes.length === 0) {
           release()
           if (wait === undefined) done(reply)
@@ -150,39 +153,46 @@ export class AtomicWrites {
           return
         }
         const endsMs = Math.min(waitEndsMs, this.parts.monotonicMs() + latchedWaitMsMax)
-        this.parts.schedulerWaits.add(header.regionId, unconfirmed.ts, endsMs, ({ type }) => {
-          if (type === "reached") {
-            propose()
-            return
-          }
+        const endAndRelease = (): void => {
           if (commit !== undefined) this.parts.commits.end(commit)
           release()
-          this.awaitScheduler(header, plan, unconfirmed, refuse, done, waitEndsMs)
-        })
+        }
+        const waited = ({ type }: WaitResult): void => {
+          if (type !== "reached") {
+            endAndRelease()
+            this.awaitScheduler(header, plan, unconfirmed, refuse, done, waitEndsMs)
+          } else if (unconfirmed.isPending) latched(endAndRelease, true)
+          else propose()
+        }
+        if (unconfirmed.isPending) this.parts.schedulerWaits.addForPending(endsMs, waited)
+        else this.parts.schedulerWaits.add(header.regionId, unconfirmed.ts, endsMs, waited)
       })
     }
-    const isAccepted = this.latches.acquire(names, latched, { hasWaited: waitEndsMs !== undefined })
+    const acquired = (unlatch: () => void): void => latched(isExclusive ? this.close(names(), unlatch) : unlatch)
+    const isAccepted = this.latches.acquire(names, acquired, { hasWaited: waitEndsMs !== undefined })
     if (!isAccepted) {
       refuse(regionError.serverIsBusy(`${this.parts.latchWaitersMax} atomic commands wait for one key`))
     }
   }
 
-  /** Waits without latches until the scheduler has reached the timestamp, and then runs the plan again. */
+  /** Waits without latches until the scheduler has reached or decided the timestamp, and then runs the plan again. */
   private awaitScheduler<Response>(
     header: RequestHeader,
     plan: LatchedPlan<Response>,
-    { onFuture, ts }: UnconfirmedCommit<Response>,
+    { isPending, onFuture, ts }: UnconfirmedCommit<Response>,
     refuse: Refuse,
     done: (response: Response) => void,
     waitEndsMs: number | undefined
   ): void {
     const { monotonicMs, schedulerWaits } = this.parts
     const endsMs = waitEndsMs ?? Math.min(header.deadlineMs || NO_DEADLINE_MS, monotonicMs() + schedulerWaitMsMax)
-    schedulerWaits.add(header.regionId, ts, endsMs, (result) => {
+    const waited = (result: WaitResult): void => {
       if (result.type === "reached") this.run(header, plan, refuse, done, endsMs)
       else if (result.type === "future") done(onFuture(result.aheadMs))
       else refuse(result.error)
-    })
+    }
+    if (isPending) schedulerWaits.addForPending(endsMs, waited)
+    else schedulerWaits.add(header.regionId, ts, endsMs, waited)
   }
 
   /** Plain writes of these keys wait until the returned function is called. */

@@ -69,6 +69,8 @@ export interface Environment {
   readonly expiries: KnownExpiries
   /** The highest commit timestamp that can be calculated in a region now; 0n if none can. See CommitTimestamps.ts. */
   readonly commitTsMax: (regionId: RegionId) => bigint
+  /** See `CommitTimestamps.mayBeFar`. */
+  readonly mayBeFar: (ts: bigint) => boolean
   /** True if the read would have to wait for a commit that the view does not have yet. */
   readonly isCommitting: (regionId: RegionId, read: ReadAt) => boolean
   /** Undefined if this store has no replica of the region any more. */
@@ -148,7 +150,8 @@ export interface AtomicPlan<Response> {
   readonly type: "atomic"
   /** In stored form: latched, and then read. Duplicates do no harm. */
   readonly keys: ReadonlyArray<Uint8Array>
-  readonly run: (view: ReadView, bounds: RegionBounds) => Outcome<Response>
+  /** `ignoresPending`: no read of `keys` that was served has a pending timestamp. See AtomicWrites.ts. */
+  readonly run: (view: ReadView, bounds: RegionBounds, ignoresPending?: boolean) => Outcome<Response>
   /** Its puts add no data: they delete, or end or prolong a transaction. So it is with every sweep. */
   readonly isAllowedOnFullDisk?: boolean | undefined
 }
@@ -167,6 +170,8 @@ export interface Outcome<Response> {
 /** The writes must not be proposed before the scheduler has reached `ts`: rule 5 in CommitTimestamps.ts. */
 export interface UnconfirmedCommit<Response> {
   readonly ts: bigint
+  /** `ts` is that of a read which may be far. The plan must run again after the scheduler's next answer. */
+  readonly isPending?: boolean
   /** The reply if `ts` is too far in the future to wait for it. */
   readonly onFuture: (aheadMs: number) => Response
 }

@@ -2,7 +2,7 @@
  * Commit timestamps that this store calculates, for async commit and commits in one phase. Other commits get theirs from the
  * scheduler, after every read that is under way. A calculated one needs these rules to be as good:
  *
- * 1. It is above the timestamp of every read that was served: `TxnMemory.maxTs`.
+ * 1. It is above the timestamp of every read that was served, except far ones (rule 6): `TxnMemory.maxTs`.
  * 2. From its calculation until its write is applied, reads of the same keys wait, because the view does not have it yet.
  *    Reads by other replicas wait too: they ask this leader for a read index, with their timestamp.
  * 3. A new leader does not know which reads the leader before it has served. It asks the scheduler for a timestamp: theirs were
@@ -14,6 +14,9 @@
  * 5. A client that cannot fall back to two phases (`hasNoFallback` in txn/prewrite.ts) always gets a calculated timestamp or
  *    an error. Where rule 3 or 4 demands the fallback, its writes are held back until the scheduler has reached that
  *    timestamp: `AtomicWrites.run` and SchedulerWaits.ts.
+ * 6. A timestamp that is over a minute beyond the scheduler's last one is pending, and this store asks for a new one. If it
+ *    is over a minute beyond that too, it is far, and is forgotten: HighestTimestamp.ts. No clock of this store can
+ *    make it forget a timestamp, because a slow clock would then break rule 1.
  *
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
@@ -21,6 +24,7 @@ import type { RegionChange, RegionObserver } from "@reefkv/core"
 import { composeTimestamp, EMPTY, type KeyRange, mapKey, type RegionId } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
 import { Effect, Exit, Schedule } from "effect"
+import { farDistance } from "../mvcc/HighestTimestamp.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { Fork } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
@@ -66,6 +70,9 @@ export class CommitTimestamps implements RegionObserver {
   private readonly takeTimestamp: TakeTimestamp
   private readonly fork: Fork
   private readonly nowSeconds: () => number
+  private readonly monotonicMs: () => number
+  /** The scheduler's last answer, and when it arrived. */
+  private answer: { readonly ts: bigint; readonly atMs: number } | undefined
   /** What separates the timestamp of rule 3 from the floor. */
   private readonly floorMargin: bigint
   /** Led regions for which rule 3 is fulfilled, with their floors. */
@@ -85,13 +92,18 @@ export class CommitTimestamps implements RegionObserver {
     takeTimestamp: TakeTimestamp,
     nowSeconds: () => number,
     fork: Fork,
-    { trustsTimestamps }: Pick<StorageConfig, "trustsTimestamps"> = {}
+    { trustsTimestamps }: Pick<StorageConfig, "trustsTimestamps"> = {},
+    monotonicMs: () => number = () => 0
   ) {
     this.floorMargin = trustsTimestamps ? 0n : composeTimestamp(aheadMsMax + clockSkewMsMax, 0)
     this.memory = memory
     this.takeTimestamp = takeTimestamp
     this.fork = fork
     this.nowSeconds = nowSeconds
+    this.monotonicMs = monotonicMs
+    memory.onPending = () => {
+      if (this.asked === undefined) this.ask()
+    }
   }
 
   /** Led regions in which transactions cannot use calculated timestamps yet. */
@@ -113,9 +125,20 @@ export class CommitTimestamps implements RegionObserver {
     return Effect.sync(() => void callers.delete(caller))
   })
 
+  /**
+   * True if nothing may be written that depends on `ts` before the scheduler has answered. The time since its last answer
+   * is allowed for, so that a store which was idle, or cannot reach the scheduler, treats ordinary timestamps as usual.
+   */
+  mayBeFar(ts: bigint): boolean {
+    if (ts <= this.memory.nearMax) return false
+    if (this.answer === undefined) return true
+    const elapsedMs = Math.max(0, Math.floor(this.monotonicMs() - this.answer.atMs))
+    return ts > this.answer.ts + composeTimestamp(elapsedMs, 0) + farDistance
+  }
+
   /** The highest commit timestamp that can be calculated now; 0n if none can. */
   max(regionId: RegionId): bigint {
-    if (!this.ready.has(regionId)) return 0n
+    if (!this.ready.has(regionId) || this.mayBeFar(this.memory.pendingTs)) return 0n
     const nowSeconds = this.nowSeconds()
     if (nowSeconds !== this.limit.nowSeconds)
       this.limit = { nowSeconds, ts: composeTimestamp(nowSeconds * 1_000 + aheadMsMax, 0) }
@@ -225,13 +248,15 @@ export class CommitTimestamps implements RegionObserver {
     this.asked = regions
     const callers = this.unaskedCallers
     this.unaskedCallers = new Set()
+    this.memory.onSchedulerAsked()
     const answered = (exit: Exit.Exit<bigint, unknown>) =>
       Effect.sync(() => {
         this.asked = undefined
         if (!Exit.isSuccess(exit)) return
-        this.memory.onSchedulerTs(exit.value)
+        this.answer = { ts: exit.value, atMs: this.monotonicMs() }
+        this.memory.onSchedulerAnswer(exit.value)
         for (const regionId of regions) this.ready.set(regionId, exit.value + this.floorMargin)
-        if (this.unasked.size > 0 || this.unaskedCallers.size > 0) this.ask()
+        if (this.unasked.size > 0 || this.unaskedCallers.size > 0 || this.memory.hasPending) this.ask()
         for (const caller of callers) caller(exit.value)
       })
     const request = Effect.andThen(Effect.yieldNow, Effect.retry(this.takeTimestamp, retries))

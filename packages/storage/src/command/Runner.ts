@@ -155,7 +155,7 @@ export class Runner {
     const { monotonicMs } = clocks
     const txnMemory = new TxnMemory(config.apiVersion === "V2")
     this.txnMemory = txnMemory
-    this.commits = new CommitTimestamps(txnMemory, scheduler.timestamp, clocks.nowSeconds, fork, config)
+    this.commits = new CommitTimestamps(txnMemory, scheduler.timestamp, clocks.nowSeconds, fork, config, monotonicMs)
     const commitTsMax: Environment["commitTsMax"] = (regionId) => this.commits.max(regionId)
     const region: Environment["region"] = (regionId) => router.region(regionId)
     const summary = new BlockSummary(config.blockLimits)
@@ -166,6 +166,7 @@ export class Runner {
       txnMemory,
       expiries: this.expiries,
       commitTsMax,
+      mayBeFar: (ts) => this.commits.mayBeFar(ts),
       isCommitting: (regionId, read) => this.commits.blocking(regionId, read) !== undefined,
       region
     }

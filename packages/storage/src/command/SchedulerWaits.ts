@@ -1,6 +1,7 @@
 /**
- * Waits until the scheduler's timestamps have reached a given one, which proves that it is not in the future. Only a
- * prewrite whose client cannot fall back to two phases waits here: rule 5 in CommitTimestamps.ts.
+ * Waits until the scheduler's timestamps have reached a given one, which proves that it is not in the future. A
+ * prewrite whose client cannot fall back to two phases waits here (rule 5 in CommitTimestamps.ts), and so does a rollback
+ * whose start timestamp may be far.
  */
 import { type errorpb, physicalMsOf, type RegionId, regionError } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
@@ -10,7 +11,7 @@ import type { CommitTimestamps } from "./CommitTimestamps.ts"
 
 /** The longest wait of one request, if its deadline is not earlier. */
 export const schedulerWaitMsMax = 5_000
-/** The longest part of that wait during which the request holds its latches. */
+/** The longest wait for an answer during which the request holds its latches. */
 export const latchedWaitMsMax = 500
 /** The maximum number of waiting requests. Further ones get a region error. */
 export const schedulerWaitersMax = 4_096
@@ -51,11 +52,18 @@ export class SchedulerWaits {
    * once, now or later.
    */
   add(regionId: RegionId, ts: bigint, endsMs: number, done: (result: WaitResult) => void): void {
-    const { commits, fork, monotonicMs, txnMemory } = this.parts
-    if (commits.isReady(regionId) && ts <= txnMemory.schedulerTs) {
-      done(reached)
-      return
-    }
+    const { commits, txnMemory } = this.parts
+    if (commits.isReady(regionId) && ts <= txnMemory.schedulerTs) done(reached)
+    else this.wait(ts, endsMs, done)
+  }
+
+  /** Waits for an answer that is requested after this call, and so decides all timestamps that are pending now. */
+  addForPending(endsMs: number, done: (result: WaitResult) => void): void {
+    this.wait(0n, endsMs, done)
+  }
+
+  private wait(ts: bigint, endsMs: number, done: (result: WaitResult) => void): void {
+    const { fork, monotonicMs } = this.parts
     if (this.waiting >= schedulerWaitersMax) {
       done(retryable(`${schedulerWaitersMax} commits wait for a timestamp from the scheduler`))
       return

@@ -142,7 +142,7 @@ export class GarbageCollector {
     function* (status: RegionStatus, start: Uint8Array, lane: Lane, endMs: number | undefined) {
       const { points, router, runner } = this
       const { appliedIndex, peerId, region } = status
-      const ts = runner.txnMemory.maxTs
+      const ts = runner.txnMemory.nearTs
       const walk = new GarbageWalk({ start, end: region.endKey }, points)
       const onDamage = router.isOnlyCopy?.(region.id)
         ? (error: EngineError) => router.onDamage(error, region.id)

@@ -115,7 +115,7 @@ export class ResolvedRanges {
   /** `ts` must be a timestamp of the scheduler. */
   readonly resolve = Effect.fnUntraced({ self: this }, function* (ts: bigint): Effect.fn.Return<Resolved> {
     // Commit timestamps that this store calculates from now on are above it.
-    this.runner.txnMemory.onRead(ts)
+    this.runner.txnMemory.onSchedulerTs(ts)
     const all = this.router.regions()
     const led = all.filter(({ role }) => role === "leader")
     const known = new Map<RegionId, Known>()

@@ -1,20 +1,20 @@
 /** What a store remembers from transactional requests until it stops. */
 import type { SafePoint } from "@reefkv/core"
 import { KEYSPACE_ID_NONE, TIMESTAMP_MAX } from "@reefkv/wire"
+import { farDistance, HighestTimestamp } from "./HighestTimestamp.ts"
 import { SafePoints } from "./SafePoints.ts"
 
 /** Committed transactions that a store remembers; the oldest are forgotten first. */
 const committedMax = 16_384
 
 export class TxnMemory {
-  /**
-   * The highest timestamp of a read. A transaction that commits with a calculated timestamp takes a higher one: otherwise it
-   * would change what the read has already returned.
-   */
-  maxTs = 0n
-  /** The highest timestamp of a read that may be in the future. A commit timestamp must not be calculated from it. */
-  givenTs = 0n
-  /** The highest timestamp that CommitTimestamps has got from the scheduler. No read up to it is in the future. */
+  private readonly reads = new HighestTimestamp()
+  private readonly givenReads = new HighestTimestamp()
+  /** No timestamp up to this one is far, because the scheduler's later timestamps are above `schedulerTs`. */
+  nearMax: bigint = farDistance
+  /** Called for each pending timestamp. CommitTimestamps then asks the scheduler. */
+  onPending: (() => void) | undefined
+  /** The highest timestamp that this store has got from the scheduler. No read up to it is in the future. */
   schedulerTs = 0n
   /** Reads below them are refused: versions that only they can see may be deleted already. */
   safePoints: SafePoints
@@ -40,19 +40,63 @@ export class TxnMemory {
     if (ts < this.oldestUse && this.safePoints.scopeOf(key) === KEYSPACE_ID_NONE) this.oldestUse = ts
   }
 
-  /** Call it before `onRead`, if the timestamp may not be from the scheduler. */
-  onGivenRead(ts: bigint): void {
-    if (ts > this.maxTs && ts > this.givenTs && ts !== TIMESTAMP_MAX) this.givenTs = ts
+  /**
+   * The highest timestamp of a read, unless it has proved to be far. A transaction that commits with a calculated
+   * timestamp takes a higher one: otherwise it would change what the read has already returned.
+   */
+  get maxTs(): bigint {
+    return this.reads.value
   }
 
-  onSchedulerTs(ts: bigint): void {
-    if (ts > this.schedulerTs) this.schedulerTs = ts
-    this.onRead(ts)
+  /** As `maxTs`, without the pending timestamps. */
+  get nearTs(): bigint {
+    return this.reads.near
+  }
+
+  /** The highest timestamp of a read that may still prove to be far; 0n if there is none. */
+  get pendingTs(): bigint {
+    return this.reads.pending
+  }
+
+  /** The highest timestamp of a read that may be in the future. A commit timestamp must not be calculated from it. */
+  get givenTs(): bigint {
+    return this.givenReads.value
+  }
+
+  /** True if only a further answer of the scheduler can show which timestamps are far. */
+  get hasPending(): boolean {
+    return this.reads.spans + this.givenReads.spans > 0
+  }
+
+  /** Call it before `onRead`, if the timestamp may not be from the scheduler. */
+  onGivenRead(ts: bigint): void {
+    if (ts > this.nearTs && ts !== TIMESTAMP_MAX && this.givenReads.add(ts, this.nearMax)) this.onPending?.()
   }
 
   onRead(ts: bigint): void {
     // The highest timestamp is not a moment. It stands for "the newest version".
-    if (ts > this.maxTs && ts !== TIMESTAMP_MAX) this.maxTs = ts
+    if (ts !== TIMESTAMP_MAX && this.reads.add(ts, this.nearMax)) this.onPending?.()
+  }
+
+  /** The scheduler has issued `ts` at some time in the past. */
+  onSchedulerTs(ts: bigint): void {
+    if (ts > this.schedulerTs) {
+      this.schedulerTs = ts
+      this.nearMax = ts + farDistance
+    }
+    this.onRead(ts)
+  }
+
+  /** The answer to the request that follows decides which of the timestamps that are pending now are far. */
+  onSchedulerAsked(): void {
+    this.reads.onAsked()
+    this.givenReads.onAsked()
+  }
+
+  onSchedulerAnswer(ts: bigint): void {
+    this.onSchedulerTs(ts)
+    this.reads.onAnswered(this.nearMax)
+    this.givenReads.onAnswered(this.nearMax)
   }
 
   /**

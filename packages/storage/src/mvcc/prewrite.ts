@@ -43,6 +43,8 @@ export interface PrewriteOptions {
   readonly commitTsMax: bigint
   /** The client cannot fall back. A timestamp above `commitTsMax` is calculated too, and sets `MvccTxn.unconfirmedTs`. */
   readonly hasNoFallback?: boolean
+  /** No read of these keys has a pending timestamp. See AtomicWrites.ts. */
+  readonly ignoresPending?: boolean
   /** The key of each mutation, if the caller has converted them already. */
   readonly keys?: ReadonlyArray<MvccKey>
 }
@@ -133,6 +135,7 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   }
 
   const { mutations } = request
+  const readTs = options.ignoresPending ? memory.nearTs : memory.maxTs
   const keys = options.keys ?? mutations.map(({ key }) => mvccKey(key))
   const r: Request = {
     memory,
@@ -143,7 +146,7 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
     isRetry,
     isPessimistic,
     calculatesCommitTs: calculates,
-    calculatedTs: max(request.minCommitTs, max(memory.maxTs, max(txn.startTs, request.forUpdateTs)) + 1n),
+    calculatedTs: max(request.minCommitTs, max(readTs, max(txn.startTs, request.forUpdateTs)) + 1n),
     free: isPessimistic || request.skipConstraintCheck ? undefined : freeKeys(txn, mutations, keys),
     expectedForUpdateTs: isPessimistic
       ? new Map(request.forUpdateTsConstraints.map((one) => [one.index, one.expectedForUpdateTs]))

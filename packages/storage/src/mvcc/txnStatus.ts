@@ -33,8 +33,15 @@ export type TxnStatus =
   /** Decided by this request. */
   | { readonly type: "expired" | "pessimisticLockExpired" | "rolledBackNow" | "ignored" }
 
-/** Throws KeyFailure. */
-export const checkTxnStatus = (txn: MvccTxn, request: kvrpcpb.CheckTxnStatusRequest): TxnStatus => {
+/**
+ * Throws KeyFailure. A timestamp that `mayBeFar` does not raise `minCommitTs`, because the transaction could not commit
+ * before that time. Such a reader waits for the lock, or asks again.
+ */
+export const checkTxnStatus = (
+  txn: MvccTxn,
+  request: kvrpcpb.CheckTxnStatusRequest,
+  mayBeFar: (ts: bigint) => boolean = () => false
+): TxnStatus => {
   const { callerStartTs, currentTs, resolvingPessimisticLock } = request
   const key = mvccKey(request.primaryKey)
   const lock = txn.lock(key)
@@ -70,7 +77,10 @@ export const checkTxnStatus = (txn: MvccTxn, request: kvrpcpb.CheckTxnStatusRequ
     return { type: "expired" }
   }
   const isNewestRead = callerStartTs === TIMESTAMP_MAX
-  const pushed = isNewestRead ? lock : pushMinCommitTs(txn, key, lock, callerStartTs, currentTs)
+  const pushed =
+    isNewestRead || mayBeFar(callerStartTs)
+      ? lock
+      : pushMinCommitTs(txn, key, lock, callerStartTs, mayBeFar(currentTs) ? 0n : currentTs)
   const isPushed = isNewestRead || (callerStartTs !== 0n && pushed.minCommitTs > callerStartTs)
   return { type: "locked", lock: pushed, isPushed }
 }

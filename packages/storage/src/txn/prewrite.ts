@@ -62,7 +62,7 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => PrewriteResponse.create({ regionError }),
   failed: (error) => PrewriteResponse.create({ errors: [error] }),
-  run: (txn, request, env, keys) => {
+  run: (txn, request, env, keys, ignoresPending) => {
     const { context, reads } = request
     const memory = env.txnMemory
     const mayCommit = reads === undefined || areReadsUnchanged(env, txn, context, reads)
@@ -71,6 +71,7 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
     const result = prewrite(txn, asked, {
       keys,
       memory,
+      ignoresPending,
       hasNoFallback: hasNoFallback(request),
       commitTsMax: mayCommit ? commitTsMaxOf(request, env) : 0n
     })

@@ -10,6 +10,7 @@ const { BatchRollbackResponse, CleanupResponse } = kvrpcpb
 export const kvBatchRollback = txnCommand<kvrpcpb.BatchRollbackRequest, kvrpcpb.BatchRollbackResponse>({
   method: services.Tikv.methods.KvBatchRollback,
   step: "rollback",
+  canRollBack: true,
   keysOf: ({ keys }) => keys,
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => BatchRollbackResponse.create({ regionError }),
@@ -24,6 +25,7 @@ export const kvBatchRollback = txnCommand<kvrpcpb.BatchRollbackRequest, kvrpcpb.
 export const kvCleanup = txnCommand<kvrpcpb.CleanupRequest, kvrpcpb.CleanupResponse>({
   method: services.Tikv.methods.KvCleanup,
   step: "rollback",
+  canRollBack: true,
   keysOf: ({ key }) => [key],
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => CleanupResponse.create({ regionError }),

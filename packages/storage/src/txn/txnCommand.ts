@@ -9,6 +9,7 @@ import { MvccReader } from "../mvcc/MvccReader.ts"
 import { MvccTxn } from "../mvcc/MvccTxn.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { refusalOf } from "./checks.ts"
+import { farRollback } from "./farRollback.ts"
 
 export interface TxnCommand<Request extends CommandRequest, Response extends TxnResponse> {
   readonly method: Command<Request, Response>["method"]
@@ -24,10 +25,18 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
   readonly step?: TransactionStepName
   readonly primaryOf?: (request: Request) => Uint8Array
   readonly isOnePhase?: (response: Response) => boolean
+  /** The command can leave a rollback record on a key that the transaction has not locked. */
+  readonly canRollBack?: true
   /** For a command that can write values, which a full disk refuses. */
   readonly mutationsOf?: (request: Request) => ReadonlyArray<kvrpcpb.Mutation>
   /** Adds writes to `txn` and returns the reply. If it throws KeyFailure, nothing is written. `keys` are those of `keysOf`. */
-  readonly run: (txn: MvccTxn, request: Request, env: Environment, keys: ReadonlyArray<MvccKey>) => Response
+  readonly run: (
+    txn: MvccTxn,
+    request: Request,
+    env: Environment,
+    keys: ReadonlyArray<MvccKey>,
+    ignoresPending: boolean
+  ) => Response
 }
 
 const hasValue = ({ op }: kvrpcpb.Mutation): boolean => op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Insert
@@ -67,18 +76,25 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
       type: "atomic",
       keys: mvccKeys.map((key) => key.stored),
       isAllowedOnFullDisk: command.mutationsOf?.(request).some(hasValue) !== true,
-      run: (view, bounds) => {
+      run: (view, bounds, ignoresPending = false) => {
         const txn = new MvccTxn(new MvccReader(view), command.startTsOf(request), [], bounds)
         return orKeyError<Outcome<Response>>(
           () => {
-            const reply = command.run(txn, request, env, mvccKeys)
+            const reply = command.run(txn, request, env, mvccKeys, ignoresPending)
             const { isCommitTsCalculated, startTs, unconfirmedTs: ts, writes } = txn
+            if (command.canRollBack) return { reply, writes, unconfirmed: farRollback(txn, env, command.failed) }
             return {
               reply,
               writes,
               commitsAfterTs: isCommitTsCalculated ? startTs : undefined,
               unconfirmed:
-                ts === undefined ? undefined : { ts, onFuture: (aheadMs) => command.failed(readInFuture(aheadMs)) }
+                ts === undefined
+                  ? undefined
+                  : {
+                      ts,
+                      isPending: !ignoresPending && ts === env.txnMemory.pendingTs,
+                      onFuture: (aheadMs) => command.failed(readInFuture(aheadMs))
+                    }
             }
           },
           (error) => ({ reply: command.failed(error), writes: [] })

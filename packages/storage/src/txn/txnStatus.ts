@@ -8,8 +8,8 @@ import { txnCommand } from "./txnCommand.ts"
 const { Action, CheckSecondaryLocksResponse, CheckTxnStatusResponse } = kvrpcpb
 
 /**
- * client-java sends Long.MAX_VALUE as the current time to expire a lock whose TTL is 0. Taken for a read, it would keep
- * the store from calculating commit timestamps until its restart.
+ * client-java sends Long.MAX_VALUE as the current time to expire a lock whose TTL is 0. Taken for a read, it would make
+ * commits wait for the scheduler each time.
  */
 const javaMaxTs = 2n ** 63n - 1n
 
@@ -40,15 +40,16 @@ export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcp
       ? { right: "any", keys: [primaryKey], rollbackTs: lockTs }
       : { right: "write", keys: [primaryKey] },
   step: "check",
+  canRollBack: true,
   keysOf: ({ primaryKey }) => [primaryKey],
   primaryOf: ({ primaryKey }) => primaryKey,
   startTsOf: ({ lockTs }) => lockTs,
   regionError: (regionError) => CheckTxnStatusResponse.create({ regionError }),
   failed: (error) => CheckTxnStatusResponse.create({ error }),
-  run: (txn, request, { txnMemory }) => {
+  run: (txn, request, { mayBeFar, txnMemory }) => {
     for (const ts of [request.lockTs, request.callerStartTs]) txnMemory.onRead(ts)
     if (request.currentTs !== javaMaxTs) txnMemory.onRead(request.currentTs)
-    const status = checkTxnStatus(txn, request)
+    const status = checkTxnStatus(txn, request, mayBeFar)
     if (status.type === "committed") txnMemory.onCommitted(txn.startTs)
     return replyOf(status)
   }
@@ -61,6 +62,7 @@ export const kvCheckSecondaryLocks = txnCommand<
   method: services.Tikv.methods.KvCheckSecondaryLocks,
   needs: ({ keys, startVersion }) => ({ right: "any", keys, rollbackTs: startVersion }),
   step: "check",
+  canRollBack: true,
   keysOf: ({ keys }) => keys,
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => CheckSecondaryLocksResponse.create({ regionError }),
