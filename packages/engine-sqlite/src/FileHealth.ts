@@ -1,5 +1,5 @@
 /** What is known to be wrong with `data.db`: its damage, the failures of work on it, and the check of its pages. */
-import type { EngineError, EngineService } from "@reefkv/engine"
+import { EngineError, type EngineService, type WriteOp } from "@reefkv/engine"
 import { closedError } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { checkPages } from "./checkPages.ts"
@@ -31,6 +31,9 @@ export class FileHealth {
   private unreadableSteps = 0
   /** What a completed check of pages has found. It stays until the file is rebuilt, because later writes can make a page look intact. */
   private pageDamage: EngineError | undefined
+  /** True from a check of pages that could not read or parse a page, until a check passes or the file is rebuilt. */
+  private hasUnreadablePage = false
+  private hasFailedRebuild = false
 
   constructor(parts: FileHealthParts) {
     this.parts = parts
@@ -44,6 +47,18 @@ export class FileHealth {
   onRebuilt(): void {
     this.isDamaged = false
     this.pageDamage = undefined
+    this.hasUnreadablePage = this.hasFailedRebuild = false
+  }
+
+  onRebuildFailed(damage: EngineError): void {
+    this.hasFailedRebuild = true
+    this.onDamage(damage, { canFlush: true })
+  }
+
+  /** True if these operations may remove a replica because of an unreadable page. Only a new file repairs that page. */
+  needsRebuild(ops: ReadonlyArray<WriteOp>): boolean {
+    if (!this.hasUnreadablePage || this.hasFailedRebuild) return false
+    return ops.some(({ cf, type }) => cf !== "raft" && (type === "deleteRange" || type === "deleteFrom"))
   }
 
   onWorkFailed(cause: unknown, state: { readonly canFlush: boolean }): EngineError {
@@ -65,11 +80,19 @@ export class FileHealth {
   }
 
   checkPages(): Effect.Effect<void, EngineError> {
+    return Effect.map(this.runPageCheck(), () => {
+      this.hasUnreadablePage = false
+    })
+  }
+
+  private runPageCheck(): Effect.Effect<void, EngineError> {
     const { path } = this.parts
     const file = this.parts.file()
     const toError = (cause: unknown): EngineError => {
-      const error = toEngineError(cause, "checking data.db", path)
-      if (error.reason === "corrupt" && error.isUnreadable !== true) {
+      const { isUnreadable, message, reason } = toEngineError(cause, "checking data.db", path)
+      const error = new EngineError({ reason, message, path, isUnreadable, isOfPageCheck: true, cause })
+      if (isUnreadable === true) this.hasUnreadablePage = true
+      else if (reason === "corrupt") {
         this.isDamaged = true
         this.pageDamage = error
       }

@@ -143,7 +143,8 @@ class SqliteEngineState {
         onWritten: (ops) => {
           this.cached.onWrite(ops)
           this.sizes.note(ops)
-          if (this.digests.onWrite(ops)) this.rebuild.start()
+          if (this.digests.onWrite(ops) || (this.health.needsRebuild(ops) && this.digests.coversAllRows))
+            this.rebuild.start()
         },
         onFlushed: () => this.onFlushed(),
         beforeFlush: (memtable, start) => (this.mayBlock ? start() : this.journal.syncMemTableLater(memtable, start)),
@@ -221,7 +222,7 @@ class SqliteEngineState {
       onRebuilt: () => this.health.onRebuilt(),
       onFailed: (damage) => {
         // Mismatches that the copy has found lead to further deletions, and then to another attempt.
-        if (this.digests.mismatches.length === 0) this.health.onDamage(damage, { canFlush: true })
+        if (this.digests.mismatches.length === 0) this.health.onRebuildFailed(damage)
       }
     })
   }

@@ -4,7 +4,11 @@ import { wrongContent } from "./corruption.ts"
 
 const cacheBytes = 1024 * 1024
 
-/** The check does not throw for a page that it cannot read. It returns one of these texts of btree.c. */
+/**
+ * The check does not throw for a page that it cannot read. It returns one of these texts of btree.c. They do not prove
+ * a failed read: `ptrmapGet` also fails for an invalid entry, and `getPageNormal` for an invalid page number. Only a
+ * repeated check tells the two apart.
+ */
 const failedRead = /unable to get the page|failed to get page|Failed to read ptrmap/
 
 /** Throws the binding's errors. Opens its own connection, because the cache of another one could hide the damage. */

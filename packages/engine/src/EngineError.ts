@@ -94,6 +94,8 @@ export class EngineError extends Data.TaggedError("EngineError")<{
    * disk looks the same, so this alone proves no damage, and a later check that passes disproves it.
    */
   readonly isUnreadable?: boolean | undefined
+  /** `checkPages` has found this. It also reads pages without rows, so only that check can disprove the error. */
+  readonly isOfPageCheck?: boolean | undefined
   readonly cause?: unknown
 }> {}
 

@@ -5,7 +5,9 @@
  *     ─▶ while it leads, a scheduler runs on the replicated records (Leadership.ts, termScheduler.ts)
  *   the scope of `start` closes ─▶ it hands the leadership over; its links must be open until then
  */
+
 import type { RouterService, StoreStartError } from "@reefkv/core"
+import { isFailedRead, readEngine } from "@reefkv/core/internal"
 import { Engine, RaftLog } from "@reefkv/engine"
 import { mayBeFailedRead } from "@reefkv/engine/internal"
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
@@ -80,9 +82,15 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
       const message = `the scheduler's replica is damaged: ${damage}. ${mayBeFailedRead(damage) ? "If it stops again, the" : "The"} other members rebuild it if you start it with an empty data directory`
       return Effect.fail(new GroupError({ message, needsEmptyDirectory: true }))
     }
-    const roster = readRoster(engine)
-    if (roster !== undefined) view.onRoster(roster)
-    return Effect.andThen(health.update, Effect.sleep(helloIntervalMs))
+    return readEngine(() => readRoster(engine)).pipe(
+      Effect.map((roster) => roster && view.onRoster(roster)),
+      // The replica checks its records again after a failed read, and the next round reads the roster.
+      Effect.catch((error) =>
+        isFailedRead(error) ? Effect.sync(() => router.onDamage(error, regionId)) : Effect.die(error)
+      ),
+      Effect.andThen(health.update),
+      Effect.andThen(Effect.sleep(helloIntervalMs))
+    )
   })
 
 /** The replica checks unreadable records again by itself. They are reported once they have been unreadable for this long. */

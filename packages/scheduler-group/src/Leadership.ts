@@ -8,10 +8,13 @@
  * 2. B is elected, and gives a client a timestamp above that window.
  * 3. A resumes, and has received no message from B yet. The client's next request gets a lower timestamp from A.
  */
+
 import type { RouterService, WriteCommand } from "@reefkv/core"
+import { isFailedRead } from "@reefkv/core/internal"
+import type { EngineError } from "@reefkv/engine"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { EMPTY, isVoter } from "@reefkv/wire"
-import { Deferred, Effect, Exit, Latch, Scope, Semaphore } from "effect"
+import { Cause, Deferred, Effect, Exit, Latch, Scope, Semaphore } from "effect"
 import { LeaderState, Tenure } from "./LeaderState.ts"
 import { regionId } from "./records.ts"
 import { errorText, headerIn } from "./replica.ts"
@@ -68,6 +71,15 @@ const nextVoter = (router: RouterService): number | undefined => {
     .map(({ peerId }) => peerId)
     .sort((a, b) => a - b)
   return ids.find((id) => id > status.peerId) ?? ids[0]
+}
+
+const reloadPauseMs = 1_000
+
+/** The failed read that `error` is, or that it wraps. */
+const failedReadIn = (error: unknown): EngineError | undefined => {
+  if (!(error instanceof Error)) return undefined
+  const { cause } = error
+  return isFailedRead(error) ? error : failedReadIn(cause)
 }
 
 export const makeLeadership = Effect.fnUntraced(function* <A>(
@@ -154,7 +166,14 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     yield* Effect.uninterruptible(Scope.close(scope, Exit.void))
     state.becomeLost(own)
     state.becomeIdle()
-    if (Exit.isFailure(exit) && !wasLost) return yield* exit
+    if (Exit.isFailure(exit) && !wasLost) {
+      const failedRead = failedReadIn(Cause.squash(exit.cause))
+      if (failedRead === undefined) return yield* exit
+      // The term has served nothing yet. The replica checks its records, and hands the leadership over if that fails too.
+      router.onDamage(failedRead, regionId)
+      yield* Effect.logWarning(`the scheduler's records were not loaded, and are read again: ${failedRead.message}`)
+      yield* Effect.sleep(reloadPauseMs)
+    }
     if (wasLost && state.ledTerm === raftTerm) yield* Effect.sleep(reopenPauseMs)
     if (own.isDiskFull && state.ledTerm === raftTerm) yield* resign(() => nextVoter(router))
   })

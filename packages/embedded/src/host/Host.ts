@@ -8,8 +8,9 @@
 
 import { join } from "node:path"
 import { SchedulerClient, StoreEvents, type StoreStartError, TransportError, type TransportService } from "@reefkv/core"
+import { isWhollyReadable } from "@reefkv/core/internal"
 import { vanishedAdvice } from "@reefkv/disk/internal"
-import { Engine, EngineError, type EngineFactory } from "@reefkv/engine"
+import { Engine, EngineError, type EngineFactory, RaftLog } from "@reefkv/engine"
 import { type EngineKind, Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
@@ -192,7 +193,9 @@ const start = Effect.fnUntraced(function* (
   if (records.digests !== undefined) {
     yield* Effect.forkScoped(watchRecords(records, (error) => Effect.sync(() => damage.onSchedulerRecords(error))))
   }
-  yield* damage.checkOldNote([records, engine])
+  const files = { engine, raftLog: Context.get(storeEngines, RaftLog) }
+  const regions = router.regions().map(({ region }) => region)
+  yield* damage.checkOldNote([records], isWhollyReadable(files, regions, config.scanSliceEntries))
   // Otherwise the first calls after a crash would wait, against their timeouts.
   yield* scheduler.time.ready
   // A failure is repeated at the next interval, and fails the calls that need a timestamp.

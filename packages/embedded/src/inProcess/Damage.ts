@@ -49,13 +49,21 @@ export class Damage {
     })
   }
 
-  /** Deletes an earlier run's note of a failed read, once all rows have passed a check. A corrupt page keeps its note. */
-  checkOldNote(engines: ReadonlyArray<Pick<EngineService, "digests">>): Effect.Effect<void, never, Scope.Scope> {
+  /**
+   * Deletes an earlier run's note of a failed read. The note does not say which check has failed, so all must pass: the
+   * digests of `engines`, and `isStoreReadable`. A corrupt page keeps its note.
+   */
+  checkOldNote(
+    engines: ReadonlyArray<Pick<EngineService, "digests">>,
+    isStoreReadable: Effect.Effect<boolean, EngineError> = Effect.succeed(true)
+  ): Effect.Effect<void, never, Scope.Scope> {
     const { directory } = this
     if (directory === undefined) return Effect.void
     const check = Effect.gen({ self: this }, function* () {
       if (!(yield* Effect.try(() => hasNoteOfFailedRead(directory)))) return
       for (const engine of engines) if ((yield* verifyRows(engine)).length > 0) return
+      // A failure keeps the note, and the store reports it by itself.
+      if (!(yield* Effect.orElseSucceed(isStoreReadable, () => false))) return
       if (!this.hasReported) yield* Effect.try(() => deleteDamageNote(directory))
     })
     const logged = Effect.catch(check, (error) => Effect.logWarning("an old report of damage may remain", error))

@@ -172,7 +172,12 @@ export class DataDigests {
       }
       this.forget({ ...deleted, cf: op.cf }, () => true)
     }
-    return wasDamaged && this.known.length === 0 && this.isComplete
+    return wasDamaged && this.coversAllRows
+  }
+
+  /** True if every row has a digest, and none is known to fail it. */
+  get coversAllRows(): boolean {
+    return this.known.length === 0 && this.isComplete
   }
 
   private forget(range: FamilyRange, matches: (finding: Finding) => boolean): void {

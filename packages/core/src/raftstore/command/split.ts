@@ -379,7 +379,7 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
     const error = new EngineError({ reason: "corrupt", message: parent.damaged })
     for (const child of children) execute(store, child, parent.haltKind, error)
   }
-  parent.size = store.sizeOf(outcome.parent)
+  parent.size = store.initialSize(outcome.parent)
   const leads = parent.isLeader
   for (const child of children) {
     store.counters.peersCreated++

@@ -11,6 +11,7 @@
  * | `store/safe-points/…`                | see AppliedSafePoints.ts                                       |
  * | `store/deleted-ranges`               | JSON: see DeletedRanges.ts of the storage package              |
  * | `store/newest-commit`                | a timestamp: see RecentCommits.ts of the storage package       |
+ * | `store/failed-page-check`            | empty: see workers/pageCheck.ts                                |
  * | `store/check-position`               | JSON: see resumedCheck.ts of the engine package                |
  * | `store/bootstrap`                    | metapb.Region: the first region, during its bootstrap          |
  * | `region/0000000000000042/apply`      | raft_serverpb.RaftApplyState                                   |

@@ -6,22 +6,38 @@ import { isCorruption, mayBeFailedRead, restartAdvice } from "@reefkv/engine/int
 export const isUnreadable = (error: unknown): error is EngineError & { readonly isUnreadable: true } =>
   isCorruption(error) && error.isUnreadable === true
 
-/** For the error of a read. SQLite reports most I/O errors as unreadable pages, but other engines do not. */
+const failedReadReasons: ReadonlyArray<EngineError["reason"]> = ["io", "locked", "read-only"]
+
+/**
+ * For the error of a read. SQLite reports most I/O errors as unreadable pages, but other engines do not. A read that
+ * opens a file or a connection can also be refused.
+ */
 export const isFailedRead = (error: unknown): error is EngineError =>
-  isUnreadable(error) || (error instanceof EngineError && error.reason === "io")
+  isUnreadable(error) || (error instanceof EngineError && failedReadReasons.includes(error.reason))
+
+/** For work that has changed nothing yet, and is repeated. Returns the error of a failed read, and throws any other. */
+export const orFailedRead = <A>(read: () => A): A | EngineError => {
+  try {
+    return read()
+  } catch (error) {
+    if (isFailedRead(error)) return error
+    throw error
+  }
+}
 
 /** Data was read, and is wrong. */
 export const isProvenDamage = (error: unknown): error is EngineError & { readonly reason: "corrupt" } =>
   isCorruption(error) && error.isUnreadable !== true
 
 /** A failed read, with the advice to restart before anything is replaced. */
-export const asUnreadable = (error: EngineError, cf = error.cf): EngineError => {
+export const asUnreadable = (error: EngineError, cf = error.cf, isOfPageCheck = false): EngineError => {
   const { groupId, key, path, range } = error
   const advice = mayBeFailedRead(error.message) ? "" : `; ${restartAdvice}${rejoinAdvice}`
   const message = error.message + advice
   return new EngineError({
     reason: "corrupt",
     isUnreadable: true,
+    ...(isOfPageCheck && { isOfPageCheck }),
     message,
     path,
     cf,

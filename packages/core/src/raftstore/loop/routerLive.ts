@@ -27,11 +27,12 @@ import {
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
-import { isProvenDamage } from "../disk/unreadable.ts"
+import { isFailedRead, isProvenDamage } from "../disk/unreadable.ts"
 import { contain, containReadDamage, isOnlyCopy } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
 import { containMismatches, onMismatchFound, ownersOf } from "../peer/mismatch.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
+import { schedulePageRecheck } from "../peer/recheckPages.ts"
 import { checkRead } from "../peer/requestChecks.ts"
 import { receive } from "../peer/snapshotFlow.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -149,15 +150,15 @@ export const makeRouter = (store: StoreState): RouterService => {
     },
     onDamage: (error, regionId) => {
       if (error.range !== undefined) return onMismatch(store, error)
+      if (error.isOfPageCheck === true) schedulePageRecheck(store)
       const peer = store.peers.get(regionId ?? 0)
       const run = () => {
         if (!containReadDamage(store, error, regionId)) throw error
       }
       // Bypass the mailbox, because a program may exit as soon as its read has failed.
       if (isOnlyCopy(store, peer))
-        return void contain(store, peer, error.isUnreadable === true ? "failed read" : "corrupt value", error)
-      if (error.isUnreadable === true)
-        return void store.mailbox.putOnce(`unreadable ${peer?.id}`, { type: "result", run })
+        return void contain(store, peer, isFailedRead(error) ? "failed read" : "corrupt value", error)
+      if (isFailedRead(error)) return void store.mailbox.putOnce(`unreadable ${peer?.id}`, { type: "result", run })
       // If the mailbox is full, the report is dropped: the next read of the corrupt key reports it again.
       store.mailbox.offer({ type: "result", run }, 1)
     },

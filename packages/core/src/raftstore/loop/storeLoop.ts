@@ -29,11 +29,11 @@
 
 import type { EngineError, GroupAppend } from "@reefkv/engine"
 import { Idleness } from "@reefkv/engine/internal"
-import { Effect, Exit, Scope } from "effect"
+import { Effect, Exit, Result, Scope } from "effect"
 import type { Ready } from "../../raft/index.ts"
 import { applyPeer, failPass, publish } from "../command/apply.ts"
 import { isHashMessage } from "../command/consistency/protocol.ts"
-import { onHashMessage, startHash } from "../command/consistency/replica.ts"
+import { onHashMessage, skipHash, startHash } from "../command/consistency/replica.ts"
 import { continueStop, startStop } from "../command/gracefulStop.ts"
 import { releaseHeld } from "../command/heldRequests.ts"
 import { isMergeMessage, onMergeMessage } from "../command/merge/messages.ts"
@@ -406,9 +406,11 @@ const cleanUp = Effect.fnUntraced(function* (store: StoreState) {
   for (const due of store.hashesDue.splice(0)) {
     const scope = yield* Scope.make()
     const view = yield* Scope.provide(store.engine.snapshot, scope).pipe(
-      Effect.onError(() => Scope.close(scope, Exit.void))
+      Effect.onError(() => Scope.close(scope, Exit.void)),
+      Effect.result
     )
-    startHash(store, due, { view, scope })
+    if (Result.isSuccess(view)) startHash(store, due, { view: view.success, scope })
+    else skipHash(store, due, view.failure)
   }
   // A recovery that fails stays in the list, and `rejectOpenRequests` answers it.
   for (; store.recoveriesDue.length > 0; store.recoveriesDue.shift()) yield* recover(store, store.recoveriesDue[0]!)

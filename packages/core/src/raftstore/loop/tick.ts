@@ -18,6 +18,7 @@ import { exchangeKeepAlives, hibernateIfIdle, runSlowCheck, wakeOthers } from ".
 import { pollMismatches } from "../peer/mismatch.ts"
 import { measureHealth } from "../peer/probes.ts"
 import { startRecheck } from "../peer/recheck.ts"
+import { startPageRecheck } from "../peer/recheckPages.ts"
 import { scrubNext } from "../peer/scrubNext.ts"
 import { askSchedulerIfStale } from "../peer/stalePeer.ts"
 import { heartbeatWhileStuck, onStoreHeartbeatDue } from "../peer/storeHeartbeats.ts"
@@ -107,6 +108,7 @@ export const onTick = (store: StoreState): void => {
   handOverIfSlow(store)
   pollMismatches(store)
   startRecheck(store)
+  startPageRecheck(store)
   handOverIfDamaged(store)
   exchangeKeepAlives(store)
   measureHealth(store)

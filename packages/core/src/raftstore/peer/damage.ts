@@ -95,6 +95,8 @@ export const containMessageFailure = (store: StoreState, error: unknown): boolea
 
 /** For a read by a client or a worker, which leaves no work half done. False if the store must stop. */
 export const containReadDamage = (store: StoreState, error: unknown, regionId: RegionId | undefined): boolean => {
+  // SQLite needs space to open a connection. The store reports a full disk by itself.
+  if (error instanceof EngineError && error.reason === "disk-full") return true
   if (isFailedRead(error)) {
     const peer = store.peers.get(regionId ?? 0)
     // If the peer was destroyed since the read, its rows need no check.
@@ -148,9 +150,9 @@ export const contain = (store: StoreState, peer: Peer | undefined, fault: Fault,
   return action !== "stop the store"
 }
 
-const scheduleRecheck = ({ nowMs, rechecks }: StoreState, peer: Peer | undefined): void => {
+export const scheduleRecheck = ({ nowMs, rechecks }: StoreState, peer: Peer | undefined): void => {
   if (rechecks.has(peer) || peer?.damaged !== undefined || peer?.isInitialized === false) return
-  rechecks.set(peer, { failures: 0, dueMs: nowMs, handOvers: 0, nextHandOverTick: 0 })
+  rechecks.set(peer, { failures: 0, dueMs: nowMs, region: peer?.region, handOvers: 0, nextHandOverTick: 0 })
 }
 
 /** Stopping the store is left to the caller. */
@@ -193,12 +195,22 @@ export const haltDamaged = (store: StoreState, peer: Peer, cause: string, kind: 
   if (peer.seen.ledTerm !== 0) store.regions.onRole(peer.regionId, false, peer.seen.ledTerm)
 }
 
+/**
+ * True for a corrupt value or entry, which may be overwritten or truncated. False for a corrupt page, because a scan
+ * does not notice the rows that the page has lost.
+ */
+export const isClearedByScrub = ({ groupId, key }: EngineError): boolean => (key ?? groupId) !== undefined
+
 /** Serving is safe because the engine verifies every read, and because applying a write reads no data. */
 const noteDamage = (store: StoreState, peer: Peer, error: EngineError): void => {
-  if (store.servedDamage.has(peer.regionId)) return
+  const known = store.servedDamage.get(peer.regionId)
+  // Damage that no scrub can clear takes the place of damage that one can. Otherwise both would be cleared together.
+  if (known !== undefined && (!isClearedByScrub(known) || isClearedByScrub(error))) return
   store.servedDamage.set(peer.regionId, error)
   reportServing(store, peer, error, withOnlyCopyAdvice(error.message, store.services.engineKind))
 }
+
+const replacedAdvice = ". The replicas of this store keep running until they are replaced, or the check passes"
 
 const reportMismatch = (store: StoreState, peer: Peer, error: EngineError): void => {
   if (hasProvenMismatch(peer) || (peer.mismatch !== undefined && isUnreadable(error))) return
@@ -206,7 +218,14 @@ const reportMismatch = (store: StoreState, peer: Peer, error: EngineError): void
   const isReported = error.cf === "raft" && hasReportedRecords(store, error)
   peer.mismatch = { error, handOvers: 0, nextHandOverTick: 0 }
   store.mismatchedPeers.add(peer)
-  if (!isReported) reportServing(store, peer, error, withAdvice(store, peer, error.message))
+  if (isReported) return
+  const isReplaced = error.isOfPageCheck === true && !isOnlyCopy(store, peer)
+  reportServing(
+    store,
+    peer,
+    error,
+    isReplaced ? error.message + replacedAdvice : withAdvice(store, peer, error.message)
+  )
 }
 
 const hasReportedRecords = (store: StoreState, error: EngineError): boolean => {

@@ -21,6 +21,7 @@ const table = {
   "unreadable page": ["keep running", "keep running", "halt until readable"],
   "unreadable page blocks Raft": ["halt until readable", "halt until readable", "halt until readable"],
   "unreadable records": ["keep running", "stop the store", "stop the store", "halt until readable"],
+  "unreadable structure": ["keep running", "keep running", "keep running"],
   "corrupt value": ["serve", "halt unless needed", "halt unless needed"],
   "lost write in rows": ["keep running", "keep running", "halt unless needed"],
   "minority hash": ["keep running", "keep running", "halt"],

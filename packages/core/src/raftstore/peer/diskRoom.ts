@@ -2,8 +2,9 @@
  * Decides whether the disk is full. The store checks at startup, with each store heartbeat, and after many writes: on a
  * small volume, the writes between two heartbeats can be more than the reserve.
  */
-import { type EngineStats, roomOnDisk } from "@reefkv/engine"
+import { EngineError, type EngineStats, roomOnDisk } from "@reefkv/engine"
 import { reserveOf, usualReserveBytes } from "@reefkv/engine/internal"
+import { orFailedRead } from "../disk/unreadable.ts"
 import type { StoreState } from "../state/StoreState.ts"
 
 /**
@@ -19,8 +20,16 @@ const copiesMax = 8
 /** While space is short, a region's log may have this share of the volume. A slow follower then gets a snapshot. */
 const logShareMax = 1 / 16
 
+/** After a failed read, the previous statistics serve until the next call. Throws EngineError if there are none. */
+export const readStats = (store: StoreState): EngineStats => {
+  const stats = orFailedRead(() => store.engine.stats())
+  if (!(stats instanceof EngineError)) store.engineStats = stats
+  if (store.engineStats === undefined) throw stats
+  return store.engineStats
+}
+
 /** Returns the space for new data, including the reserve; undefined without a disk. Throws EngineError. */
-export const checkDiskRoom = (store: StoreState, stats: EngineStats = store.engine.stats()): number | undefined => {
+export const checkDiskRoom = (store: StoreState, stats: EngineStats = readStats(store)): number | undefined => {
   const reserveBytes = reserveOf(stats, store.config.diskReserveBytes)
   if (reserveBytes !== store.disk.reserveBytes) store.engine.setReserve?.(reserveBytes)
   const availableBytes = roomOnDisk(stats, reserveBytes)

@@ -7,9 +7,11 @@
  *
  * In the first two the source's tombstone and the target's new state are one engine batch. `mergeOutcome` relies on that.
  */
+import { EngineError } from "@reefkv/engine"
 import { epochOf, findPeerById, isEpochStale, type metapb, type RegionId, raft_serverpb, sameEpoch } from "@reefkv/wire"
 import { type RegionState, readRegionState } from "../disk/records.ts"
 import type { Tombstone } from "../disk/tombstone.ts"
+import { orFailedRead } from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { destroyLater, publishDestroyed } from "./destroy.ts"
@@ -20,7 +22,7 @@ import { destroyLater, publishDestroyed } from "./destroy.ts"
  *   CommitMerge, and no later one can be.
  * - `targetGone`: it was destroyed without having left that epoch. A newer peer of the target proves nothing: its snapshot may be
  *   several merges ahead.
- * - `unknown`: it is behind, damaged, or being destroyed.
+ * - `unknown`: it is behind, damaged, or being destroyed, or its record cannot be read.
  */
 export type MergeOutcome = "open" | "failed" | "targetGone" | "unknown"
 
@@ -30,7 +32,8 @@ export const mergeOutcome = (store: StoreState, target: metapb.Region): MergeOut
     region.peers.length > 0 && isEpochStale(epochOf(target), epochOf(region))
   const local = recordedPeer(store, target)
   if (local === undefined) {
-    const state = readRegionState(store.engine.latest, target.id)
+    const state = orFailedRead(() => readRegionState(store.engine.latest, target.id))
+    if (state instanceof EngineError) return "unknown"
     const isRecorded = state?.kind === "Tombstone" && findPeerById(target, state.removedPeerId) !== undefined
     return isRecorded && hasLeft(state.region) ? "failed" : "targetGone"
   }

@@ -51,7 +51,10 @@ export const containMismatches = (store: StoreState, mismatches = mismatchesOf(s
     const { error } = peer.mismatch!
     if (peer.destroyed) endReport(store, peer)
     else if (error.isUnreadable === true) {
-      if (!store.rechecks.has(error.cf === "raft" ? undefined : peer)) endReport(store, peer)
+      const recheck = error.isOfPageCheck
+        ? store.pageRecheck
+        : store.rechecks.get(error.cf === "raft" ? undefined : peer)
+      if (recheck === undefined) endReport(store, peer)
     } else if (error.range === undefined || store.engine.digests === undefined) {
       // The engine does not list this mismatch, so the store cannot tell when it ends. As with a minority hash, the
       // peer halts permanently once its region no longer needs it.

@@ -10,7 +10,7 @@ import { asUnreadable, failedChecksMax, isFailedRead, retryDelayMs, retryMsMax }
 import type { Peer } from "../state/Peer.ts"
 import type { Recheck, StoreState } from "../state/StoreState.ts"
 import { type ScrubTask, scrub } from "../workers/scrub.ts"
-import { contain, containReadDamage, execute, isOnlyCopy } from "./damage.ts"
+import { contain, containReadDamage, execute, isOnlyCopy, scheduleRecheck } from "./damage.ts"
 import { containMismatches, containRecords } from "./mismatch.ts"
 
 /** The pause after a check, as a multiple of its duration. Reads that keep failing must not occupy the store. */
@@ -34,7 +34,7 @@ export const startRecheck = (store: StoreState): void => {
   let next: readonly [Peer | undefined, Recheck] | undefined
   const [oldest] = rechecks.values()
   for (const [peer, recheck] of rechecks) {
-    if (peer?.destroyed || peer?.damaged !== undefined) rechecks.delete(peer)
+    if (peer?.destroyed || peer?.damaged !== undefined) endRecheck(store, peer, recheck)
     else if (peer !== undefined && store.incoming.replacesData(peer.regionId)) continue
     else if (recheck.dueMs <= (next?.[1].dueMs ?? nowMs)) next = [peer, recheck]
     if (next?.[1] === recheck && recheck === oldest && recheck.failures < failedChecksMax) break
@@ -54,11 +54,20 @@ export const startRecheck = (store: StoreState): void => {
       if (!isFailedRead(error) && !containReadDamage(store, error, peer?.regionId)) throw error
     }
     const failure = found.find(isFailedRead)
-    if (failure === undefined) rechecks.delete(peer)
+    if (failure === undefined) endRecheck(store, peer, recheck)
     else onFailed(store, peer, recheck, failure)
     // Acts on the mismatches that the check has found, and ends the report of a replica that is readable again.
     containMismatches(store)
   })
+}
+
+/** The replicas that have received keys of this one since the failed read need a check of their own. */
+const endRecheck = (store: StoreState, peer: Peer | undefined, { region }: Recheck): void => {
+  store.rechecks.delete(peer)
+  if (region === undefined) return
+  for (const { id } of store.regions.overlapping(region.startKey, region.endKey)) {
+    if (id !== region.id) scheduleRecheck(store, store.peers.get(id))
+  }
 }
 
 /** True for an error, such as a full disk, that prevents the check but says nothing about the rows. */

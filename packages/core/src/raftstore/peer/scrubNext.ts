@@ -1,9 +1,11 @@
 /** Submits one replica after the other to the scrub worker, in the order of their region ids. */
+import { EngineError } from "@reefkv/engine"
+import { nextKey } from "@reefkv/wire"
 import { Cause } from "effect"
 import { isFailedRead } from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { containReadDamage } from "./damage.ts"
+import { containReadDamage, isClearedByScrub } from "./damage.ts"
 
 /** Called in each `scrubIntervalMs`. Skips damaged and empty peers, and those whose data is being replaced by a snapshot. */
 export const scrubNext = (store: StoreState): void => {
@@ -32,9 +34,20 @@ export const scrubNext = (store: StoreState): void => {
     const failed = found.find(isFailedRead)
     if (task.allRecords && failed !== undefined) containReadDamage(store, failed, undefined)
     if (peer === undefined || found.length > 0) return
-    // After a clean scrub, clear the report of a corrupt value or entry, which may have been overwritten or truncated.
-    // Keep the report of a corrupt page, because a scan does not notice the rows that the page has lost.
     const known = store.servedDamage.get(peer.regionId)
-    if ((known?.key ?? known?.groupId) !== undefined) store.servedDamage.delete(peer.regionId)
+    if (known !== undefined && isClearedByScrub(known) && !failsAgain(store, known))
+      store.servedDamage.delete(peer.regionId)
   })
+}
+
+/** The scrub may not have read the corrupt value: it can be a record of the store, or in a region that was split off. */
+const failsAgain = ({ engine }: StoreState, { cf, key }: EngineError): boolean => {
+  if (cf === undefined || key === undefined) return false
+  try {
+    engine.latest.scan(cf, { start: key, end: nextKey(key), limit: 1 }, () => {})
+    return false
+  } catch (error) {
+    if (error instanceof EngineError) return true
+    throw error
+  }
 }

@@ -384,7 +384,7 @@ export const finishSnapshot = (store: StoreState, peer: Peer, { applyState, byte
   peer.logBytes = 0
   peer.lastWriteIndex = applyState.appliedIndex
   peer.lastDeleteRangeIndex = applyState.appliedIndex
-  peer.size = store.sizeOf(region)
+  peer.size = store.initialSize(region)
   peer.proposals.onSnapshot(applyState.appliedIndex, store.answers)
   store.counters.snapshotsApplied++
   store.emit({ type: "SnapshotApplied", storeId: store.storeId, regionId, index: applyState.appliedIndex, bytes })

@@ -3,9 +3,10 @@
  * in snapshots, and reach the disk no later than the deletes. So a store knows them even if it cannot reach the
  * scheduler.
  */
-import { EngineError, type ReadView, type WriteBatch } from "@reefkv/engine"
+import type { ReadView, WriteBatch } from "@reefkv/engine"
 import { decodeSafePoints, encodeSafePoints } from "../codec/safePointCodec.ts"
 import type { SafePoint } from "../contract/RegionObserver.ts"
+import { isFailedRead, isProvenDamage } from "../disk/unreadable.ts"
 
 const ascii = new TextEncoder()
 /** The loop and the snapshot streams write their batches in any order, so each has its own record. */
@@ -42,9 +43,9 @@ export class AppliedSafePoints {
         raiseIn(loaded, decodeSafePoints(this.view().get("raft", key) ?? new Uint8Array()))
       } catch (error) {
         // A damaged record must not stop the store: the scheduler has the same safe points, and the next deletes write it again.
-        if (!(error instanceof EngineError && error.reason === "corrupt")) throw error
+        if (!isProvenDamage(error) && !isFailedRead(error)) throw error
         // The next call reads again.
-        if (error.isUnreadable === true) isLoaded = false
+        if (isFailedRead(error)) isLoaded = false
       }
     }
     this.isLoaded = isLoaded

@@ -22,7 +22,7 @@ import { decode, encode, eraftpb, type metapb, type PeerId, type RegionId, type 
 import { type Entry, emptyBytes, entryBytes, type HardState, type Snapshot, type Storage } from "../../raft/index.ts"
 import { confStateOf } from "../codec/confState.ts"
 import type { ApplyState } from "../disk/records.ts"
-import { isProvenDamage, isUnreadable } from "../disk/unreadable.ts"
+import { isFailedRead, isProvenDamage, isUnreadable } from "../disk/unreadable.ts"
 
 /** Entries kept in memory per peer, in bytes; older ones are read from the log. */
 export const entryCacheBytesMax = 512 * 1024
@@ -254,8 +254,7 @@ export class PeerStorage implements Storage {
     try {
       return this.raftLog.entries(this.regionId, from, to, maxBytes)
     } catch (error) {
-      if (!(error instanceof EngineError)) throw error
-      if (isUnreadable(error)) {
+      if (isFailedRead(error)) {
         this.failedRead = error
         this.failedIndex = from
         return undefined

@@ -7,7 +7,7 @@
  * synchronously, as lease reads and the status port do.
  */
 
-import type { EngineError, EngineService, RaftLogService, TruncationMark } from "@reefkv/engine"
+import type { EngineError, EngineService, EngineStats, RaftLogService, TruncationMark } from "@reefkv/engine"
 import { isCorruption } from "@reefkv/engine/internal"
 import {
   type ClusterId,
@@ -28,6 +28,7 @@ import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { StoreDurations } from "../contract/StoreDurations.ts"
 import type { StoreEvent, StoreEventSink } from "../contract/StoreEvent.ts"
 import type { TransportService } from "../contract/Transport.ts"
+import { orFailedRead } from "../disk/unreadable.ts"
 import { Health } from "../health/Health.ts"
 import { Lag } from "../health/Lag.ts"
 import { Pace } from "../health/Pace.ts"
@@ -86,6 +87,8 @@ export interface Recheck extends HandOvers {
   /** The number of checks that have failed in a row. */
   failures: number
   dueMs: number
+  /** The replica's region when the read failed. A split or a merge can move its keys to another replica. */
+  readonly region: metapb.Region | undefined
   /**
    * A recovery without a quorum waits for the result. A recovery refuses a halted replica, so this replica must keep
    * running.
@@ -181,6 +184,10 @@ export class StoreState {
   mismatchCount = 0
   /** The key undefined stands for the store's own records. */
   readonly rechecks: Map<Peer | undefined, Recheck> = new Map()
+  /** Set from a failed check of the engine's pages until that check passes (peer/recheckPages.ts). */
+  pageRecheck: Pick<Recheck, "failures" | "dueMs"> | undefined
+  /** The last statistics that the engine could read (peer/diskRoom.ts). */
+  engineStats: EngineStats | undefined
   /** No recheck starts before this time. Infinite while one runs. */
   nextRecheckMs = 0
   /** True once the check after the start has ended (peer/verifyAtStart.ts). */
@@ -288,6 +295,12 @@ export class StoreState {
     return incoming.length === 0 ? published : distinctKeys([...published, ...incoming].sort(compareBytes))
   }
 
+  /** The size of a new or changed region. After a failed read it starts at 0, and a later measurement corrects it. */
+  initialSize(region: metapb.Region): RegionSize {
+    const size = orFailedRead(() => this.sizeOf(region))
+    return size instanceof RegionSize ? size : RegionSize.estimate({ bytes: 0, keys: 0 })
+  }
+
   /** The engine's estimate. */
   sizeOf(region: metapb.Region): RegionSize {
     try {
@@ -302,7 +315,7 @@ export class StoreState {
   makePeer(options: Pick<PeerOptions, "region" | "meta" | "storage" | "voteQuietTicks">): Peer {
     const { nowMs, raftConfig } = this
     if (raftConfig === undefined) throw new Error("the store has not started")
-    const size = options.region.peers.length === 0 ? RegionSize.empty() : this.sizeOf(options.region)
+    const size = options.region.peers.length === 0 ? RegionSize.empty() : this.initialSize(options.region)
     return new Peer({ ...options, raftConfig, nowMs, size })
   }
 

@@ -100,6 +100,20 @@ export const scrub = Effect.fnUntraced(function* (
   return found
 })
 
+/** True if the store's records, the engine's pages, and the rows and logs of these regions can all be read, and are intact. */
+export const isWhollyReadable = Effect.fnUntraced(function* (
+  { engine, raftLog }: { readonly engine: EngineService; readonly raftLog: RaftLogService },
+  regions: ReadonlyArray<metapb.Region>,
+  sliceEntries: number
+): Effect.fn.Return<boolean, EngineError> {
+  for (const region of [undefined, ...regions]) {
+    const task = { region, allRecords: region === undefined, isRecheck: true }
+    if ((yield* scrub(engine, raftLog, task, sliceEntries)).length > 0) return false
+  }
+  yield* engine.checkPages ?? Effect.void
+  return (engine.digests?.mismatches().length ?? 0) === 0
+})
+
 const readLog = Effect.fnUntraced(function* (
   raftLog: RaftLogService,
   regionId: RegionId

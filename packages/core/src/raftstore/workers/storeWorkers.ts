@@ -14,6 +14,7 @@ import type { ApplyState } from "../disk/records.ts"
 import { registerAgain } from "../disk/register.ts"
 import { type HashResult, type HashTask, runHashTask } from "./hashRegion.ts"
 import { compactLogs, type LogGcTask } from "./logGc.ts"
+import { pageCheck } from "./pageCheck.ts"
 import { type ScrubTask, scrub } from "./scrub.ts"
 import { type ApplySnapshotOptions, applySnapshot, clearRange } from "./snapshot/applySnapshot.ts"
 import type { SnapshotFormatError } from "./snapshot/format.ts"
@@ -47,6 +48,7 @@ export interface StoreWorkers {
   readonly scrub: Worker<ScrubTask, ReadonlyArray<EngineError>, EngineError>
   /** A second scrub worker, so that the check after a failed read does not wait for a slow scrub. */
   readonly recheck: StoreWorkers["scrub"]
+  readonly pageCheck: Worker<void, void, EngineError>
 }
 
 /**
@@ -102,6 +104,7 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
       waits
     ),
     scrub: yield* scrubWorker,
-    recheck: yield* scrubWorker
+    recheck: yield* scrubWorker,
+    pageCheck: yield* Worker.make(() => pageCheck(engine), waits)
   }
 })

@@ -4,12 +4,12 @@
  * command is proposed.
  */
 import { type EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
-import { isCorruption } from "@reefkv/engine/internal"
 import type { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import { type ApplyState, putApplyState, readApplyState } from "../disk/records.ts"
+import { isFailedRead, isProvenDamage } from "../disk/unreadable.ts"
 import { compactLogs, isOverQuietSize, type LogGcTask, quietLogBytes } from "./logGc.ts"
 
 interface Files {
@@ -47,8 +47,7 @@ const trimmedUnlessDamaged = (files: Files, config: StoreConfig, region: metapb.
   try {
     return trimmed(files, config, region)
   } catch (error) {
-    if (isCorruption(error) && (error.isUnreadable === true || (error.groupId ?? error.key) !== undefined))
-      return undefined
+    if (isFailedRead(error) || (isProvenDamage(error) && (error.groupId ?? error.key) !== undefined)) return undefined
     throw error
   }
 }

@@ -11,7 +11,7 @@ import type { AdminCommand } from "../../codec/commandCodec.ts"
 import { contain, containReadDamage } from "../../peer/damage.ts"
 import { reportUndecided } from "../../peer/undecided.ts"
 import type { AdminOutcome, AfterApply, PeerApply } from "../../state/ApplyPass.ts"
-import type { RegionCheck, Verdict } from "../../state/ConsistencyChecks.ts"
+import type { Verdict } from "../../state/ConsistencyChecks.ts"
 import type { Peer } from "../../state/Peer.ts"
 import type { HashDue, StoreState } from "../../state/StoreState.ts"
 import { type HashResult, type HashTask, hashMethod, periodicHashMsMax } from "../../workers/hashRegion.ts"
@@ -52,30 +52,36 @@ export const wantHash = (store: StoreState, peer: Peer, index: number, isPeriodi
 export const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTask, "view" | "scope">): void => {
   const { check, isPeriodic, peer, region } = due
   const isWanted = () => store.checks.at(region.id, check.index) === check
-  const end = (result: HashResult): void => {
-    if (isWanted()) onHashEnded(store, peer, check, result)
-  }
-  const noHash = { hash: undefined, busyMs: 0 }
   // If a message requested the hash, the same pass may have applied more entries since.
   if (peer.appliedIndex !== check.index || !ownsItsData(store, peer)) {
     store.viewsToClose.push(snapshot.scope)
-    store.mailbox.put({ type: "result", run: () => end(noHash) })
+    store.mailbox.put({ type: "result", run: () => endHash(store, due, noHash) })
     return
   }
   const deadlineMs = isPeriodic ? store.nowMs + periodicHashMsMax : undefined
   store.offLoop(store.services.workers.hash, { ...snapshot, region, isWanted, deadlineMs }, (answer) => {
     if (answer._tag === "Cancelled") store.viewsToClose.push(snapshot.scope)
-    if (answer._tag === "Failed") {
-      const error = Cause.squash(answer.cause)
-      if (!containReadDamage(store, error, region.id)) throw error
-    }
-    end(answer._tag === "Done" ? answer.value : noHash)
+    if (answer._tag === "Failed") onHashFailed(store, due, Cause.squash(answer.cause))
+    else endHash(store, due, answer._tag === "Done" ? answer.value : noHash)
   })
 }
 
-const onHashEnded = (store: StoreState, peer: Peer, check: RegionCheck, { busyMs, hash }: HashResult): void => {
+/** Called instead of `startHash` if the engine has given no snapshot. */
+export const skipHash = (store: StoreState, due: HashDue, error: EngineError): void =>
+  void store.mailbox.put({ type: "result", run: () => onHashFailed(store, due, error) })
+
+/** A replica that reports no hash counts neither for nor against any hash. */
+const noHash: HashResult = { hash: undefined, busyMs: 0 }
+
+const onHashFailed = (store: StoreState, due: HashDue, error: unknown): void => {
+  if (!containReadDamage(store, error, due.region.id)) throw error
+  endHash(store, due, noHash)
+}
+
+const endHash = (store: StoreState, { check, peer }: HashDue, { busyMs, hash }: HashResult): void => {
   const { index } = check
   const { regionId } = peer
+  if (store.checks.at(regionId, index) !== check) return
   check.busyMs = busyMs
   if (peer.damaged !== undefined) return
   if (hash !== undefined) {

@@ -28,6 +28,7 @@ import { cloneRegion, epochOf, formatEpoch, type metapb, sameEpoch, whyNotMergea
 import type { AdminCommand, CommandHeader } from "../../codec/commandCodec.ts"
 import type { AdminDone, Answer } from "../../contract/Router.ts"
 import { type Freeze, putRegionState, readStoreIdent } from "../../disk/records.ts"
+import { orFailedRead } from "../../disk/unreadable.ts"
 import { heartbeatNow } from "../../peer/heartbeats.ts"
 import { wake } from "../../peer/hibernate.ts"
 import { epochNotMatch } from "../../peer/requestChecks.ts"
@@ -51,7 +52,8 @@ export const startMerge = (store: StoreState, peer: Peer, target: metapb.Region,
 
 const whyNotNow = (store: StoreState, peer: Peer, target: metapb.Region): string | undefined => {
   const local = store.peers.get(target.id)
-  const api = readStoreIdent(store.engine.latest)?.apiVersion ?? "V1"
+  const api = orFailedRead(() => readStoreIdent(store.engine.latest)?.apiVersion ?? "V1")
+  if (typeof api !== "string") return `store ${store.storeId} cannot read its records: ${api.message}`
   if (local === undefined || !local.isInitialized) {
     return whyNotMergeable(peer.region, target, api) ?? `store ${store.storeId} has no replica of region ${target.id}`
   }

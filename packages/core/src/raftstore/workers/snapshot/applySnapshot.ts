@@ -31,7 +31,7 @@ import {
   stagedRange
 } from "../../disk/records.ts"
 import { putTombstone, type Tombstone } from "../../disk/tombstone.ts"
-import { failedChecksMax, isProvenDamage, isUnreadable, retryDelayMs } from "../../disk/unreadable.ts"
+import { failedChecksMax, isFailedRead, isProvenDamage, retryDelayMs } from "../../disk/unreadable.ts"
 import { decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
 import type { StagedSnapshot } from "./stage.ts"
 import { findMismatch } from "./verify.ts"
@@ -89,7 +89,7 @@ export const applySnapshot = Effect.fnUntraced(function* (
 /** The replacement cannot be undone, so a read that keeps failing stops the store. Its next start repeats all steps. */
 const retryUnreadable = <A>(read: Effect.Effect<A, EngineError>, attempt = 1): Effect.Effect<A, EngineError> =>
   Effect.catch(read, (error) =>
-    isUnreadable(error) && attempt < failedChecksMax
+    isFailedRead(error) && attempt < failedChecksMax
       ? Effect.delay(retryUnreadable(read, attempt + 1), retryDelayMs(attempt))
       : Effect.fail(error)
   )
@@ -165,4 +165,4 @@ const nthKey = (
       found += 1
     })
     return found < n ? undefined : last
-  }).pipe(Effect.catch((error) => (isUnreadable(error) ? Effect.undefined : Effect.fail(error))))
+  }).pipe(Effect.catch((error) => (isFailedRead(error) ? Effect.undefined : Effect.fail(error))))

@@ -1,0 +1,34 @@
+/**
+ * Repeats the engine's check of its pages after that check has failed. A record marks the store from the first repeated
+ * failure until a check passes, so that a restart does not clear the finding.
+ */
+import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
+import { Effect, Result } from "effect"
+
+const recordKey = /* @__PURE__ */ new TextEncoder().encode("store/failed-page-check")
+
+/** A record that cannot be read counts as present, which costs one check. */
+export const hasFailedPageCheck = (engine: EngineService): boolean => {
+  try {
+    return engine.latest.get("raft", recordKey) !== undefined
+  } catch (error) {
+    if (error instanceof EngineError) return true
+    throw error
+  }
+}
+
+/** Fails with the error of the check. */
+export const pageCheck = Effect.fnUntraced(function* (engine: EngineService): Effect.fn.Return<void, EngineError> {
+  const result = yield* Effect.result(engine.checkPages ?? Effect.void)
+  const hasFailed = Result.isFailure(result)
+  if (hasFailed !== hasFailedPageCheck(engine)) {
+    const batch = new WriteBatch()
+    if (hasFailed) batch.put("raft", recordKey, new Uint8Array(0))
+    else batch.delete("raft", recordKey)
+    // A store that refuses writes must still report the finding.
+    yield* Effect.catch(engine.write(batch, { sync: true }), ({ message }) =>
+      Effect.logWarning(`the result of the check of pages was not saved: ${message}`)
+    )
+  }
+  if (hasFailed) return yield* result.failure
+})
