@@ -41,6 +41,8 @@ export interface DamageReport {
   readonly peerId: PeerId
   /** Number of consecutive heartbeats that reported the region while it had this peer there. */
   readonly heartbeats: number
+  /** Absent if the replica is halted, or if its store runs 0.8 or older. */
+  readonly voter?: pdpb.DamagedVoter | undefined
 }
 export const noDamage: StoreInfo["damage"] = new Map()
 
@@ -48,14 +50,19 @@ export const noDamage: StoreInfo["damage"] = new Map()
 export const damageAfter = (
   before: StoreInfo["damage"],
   damagedRegionsId: ReadonlyArray<RegionId>,
-  peerOn: (regionId: RegionId) => PeerId
+  peerOn: (regionId: RegionId) => PeerId,
+  damagedVoters: ReadonlyArray<pdpb.DamagedVoter> = []
 ): StoreInfo["damage"] => {
   if (damagedRegionsId.length === 0) return noDamage
+  const voters = new Map(damagedVoters.map((voter) => [voter.regionId, voter]))
   return new Map(
     damagedRegionsId.map((regionId) => {
       const peerId = peerOn(regionId)
       const known = before.get(regionId)
-      return [regionId, { peerId, heartbeats: known?.peerId === peerId ? known.heartbeats + 1 : 1 }]
+      return [
+        regionId,
+        { peerId, heartbeats: known?.peerId === peerId ? known.heartbeats + 1 : 1, voter: voters.get(regionId) }
+      ]
     })
   )
 }

@@ -2,11 +2,11 @@
  * The regions that have a problem, by problem. One pass over all regions; a region whose stores are all healthy costs
  * little.
  *
- * A region has a quorum if more than half of its voters are on stores that send heartbeats, and are not corrupt. In a
+ * A region has a quorum if more than half of its voters are on stores that send heartbeats, and are not halted. In a
  * joint state this must hold for the old and for the new voters. The region's own heartbeats cannot tell: a region
  * without a quorum has no leader that sends them.
  */
-import { metapb, type RegionId, type StoreId } from "@reefkv/wire"
+import { metapb, type pdpb, type RegionId, type StoreId } from "@reefkv/wire"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDamagedPeer, isForgottenPeer, isTombstone, type StoreInfo } from "../cluster/StoreInfo.ts"
 import type { Liveness } from "../contract/SchedulerService.ts"
@@ -36,6 +36,24 @@ const quorumsOf = (peers: ReadonlyArray<metapb.Peer>): ReadonlyArray<ReadonlyArr
   peers.filter(isVoter)
 ]
 
+const hasQuorum = (peers: ReadonlyArray<metapb.Peer>, lost: ReadonlyArray<StoreId>): boolean =>
+  quorumsOf(peers).every((group) => group.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > group.length)
+
+/**
+ * Votes are not enough: a voter that serves requests must be able to lead. A leader that serves nothing has found no
+ * such successor, for example because the intact replica needs a snapshot.
+ */
+const servesWithDamagedVoters = (
+  peers: ReadonlyArray<metapb.Peer>,
+  lost: ReadonlyArray<StoreId>,
+  voting: ReadonlyMap<StoreId, pdpb.DamagedVoter>
+): boolean => {
+  if ([...voting.values()].some(({ isLeader, isServing }) => isLeader && !isServing)) return false
+  const canServe = ({ storeId }: metapb.Peer): boolean => voting.get(storeId)?.isServing ?? !lost.includes(storeId)
+  const absent = lost.filter((storeId) => !voting.has(storeId))
+  return peers.filter(isVoter).some(canServe) && hasQuorum(peers, absent)
+}
+
 export const findRegionProblems = (
   regions: Iterable<RegionInfo>,
   stores: ReadonlyArray<StoreInfo>,
@@ -45,6 +63,8 @@ export const findRegionProblems = (
   isHeardByPeers: (storeId: StoreId) => boolean = () => false
 ) => {
   const noQuorum = new Affected()
+  /** Also has the regions whose quorum depends on damaged replicas. No further replica of these may be given up. */
+  const noIntactQuorum = new Affected()
   const down = new Affected()
   const damaged = new Affected()
   const damagedAlone = new Affected()
@@ -74,6 +94,8 @@ export const findRegionProblems = (
     const reported: Array<StoreId> = []
     const older: Array<StoreId> = []
     const silent: Array<StoreId> = []
+    /** The corrupt replicas that still vote, by store. */
+    const voting = new Map<StoreId, pdpb.DamagedVoter>()
     for (const { id: peerId, storeId } of peers) {
       if (!joined.has(storeId)) {
         unknownStores.add(storeId)
@@ -87,15 +109,18 @@ export const findRegionProblems = (
         else reported.push(storeId)
       }
       if (isForgotten) older.push(storeId)
-      else if (peerId !== onlyVoter?.id && isDamagedPeer(suspect.store, id, peerId)) corrupt.push(storeId)
-      else if (suspect.isSilent) silent.push(storeId)
+      else if (peerId !== onlyVoter?.id && isDamagedPeer(suspect.store, id, peerId)) {
+        corrupt.push(storeId)
+        const voter = suspect.store.damage.get(id)?.voter
+        if (voter !== undefined && (!suspect.isSilent || isHeardByPeers(storeId))) voting.set(storeId, voter)
+      } else if (suspect.isSilent) silent.push(storeId)
     }
     if (reported.length > 0) damaged.add(id, reported)
     if (older.length > 0) forgotten.add(id, older)
     const lost = [...silent.filter((storeId) => !isHeardByPeers(storeId)), ...corrupt, ...older]
-    const isServing = quorumsOf(peers).every(
-      (group) => group.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > group.length
-    )
+    const hasIntactQuorum = hasQuorum(peers, lost)
+    if (!hasIntactQuorum) noIntactQuorum.add(id, lost)
+    const isServing = hasIntactQuorum || servesWithDamagedVoters(peers, lost, voting)
     if (!isServing || (onlyVoter !== undefined && suspects.get(onlyVoter.storeId)?.store.damage.has(id) === true)) {
       beyondRepair.add(id)
     }
@@ -117,5 +142,16 @@ export const findRegionProblems = (
     if (peers.length < wanted.replicas || voters < wanted.voters) missing.add(id, [])
     if (!region.reported) unreported.add(id, [])
   }
-  return { noQuorum, down, damaged, damagedAlone, forgotten, missing, unreported, unknownStores, beyondRepair }
+  return {
+    noQuorum,
+    noIntactQuorum,
+    down,
+    damaged,
+    damagedAlone,
+    forgotten,
+    missing,
+    unreported,
+    unknownStores,
+    beyondRepair
+  }
 }

@@ -42,7 +42,12 @@ export function* findNoQuorum({ isOutOfService, livenessOf, members, metaOf, reg
 }
 
 export function* findDamagedReplicas({ metaOf, regions, unlessHeldUp }: Survey): Iterable<Problem> {
-  const { damaged, damagedAlone, forgotten } = regions
+  const { damaged, damagedAlone, forgotten, noIntactQuorum, noQuorum } = regions
+  const dependent = noIntactQuorum.total - noQuorum.total
+  const stillServing =
+    dependent === 0
+      ? ""
+      : `Damaged replicas keep voting, so that reads and writes continue in ${dependent === 1 ? "1 region" : `${dependent} regions`} without an intact majority. Keep their stores running. `
   if (damagedAlone.total > 0) {
     yield problem(
       "damaged-replica",
@@ -62,7 +67,7 @@ export function* findDamagedReplicas({ metaOf, regions, unlessHeldUp }: Survey):
     yield problem(
       "damaged-replica",
       `${count(damaged, "region has", "regions have")} a damaged replica on ${listOf(damaged.stores.map((id) => `store ${id}`))}`,
-      `${unlessHeldUp("repair", "The scheduler replaces them from the other replicas, if their region still has a quorum.")} Check the disk: damage is often the first sign of a failure.`,
+      `${stillServing}${unlessHeldUp("repair", "The scheduler replaces them from the other replicas, if their region still has a quorum.")} Check the disk: damage is often the first sign of a failure.`,
       { count: damaged.total, storeIds: damaged.stores, regionIds: damaged.regionIds }
     )
   }

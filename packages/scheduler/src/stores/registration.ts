@@ -42,7 +42,7 @@ const withoutQuorum = (cluster: Cluster, old: StoreInfo, counts: (store: StoreIn
   const { id } = old.meta
   const regions = [...cluster.regions.all()].filter(({ meta }) => meta.peers.some(({ storeId }) => storeId === id))
   const livenessOf = (store: StoreInfo) => (store !== old && counts(store) ? "alive" : "down")
-  return findRegionProblems(regions, cluster.stores, livenessOf, { replicas: 1, voters: 1 }).noQuorum
+  return findRegionProblems(regions, cluster.stores, livenessOf, { replicas: 1, voters: 1 }).noIntactQuorum
 }
 
 /** What to do when the data of a store in memory is gone, and some regions have no quorum without it. */
@@ -188,7 +188,7 @@ export const whyNotRun = (cluster: Cluster, self: StoreInfo, run: metapb.StoreRu
   if (run.forgottenBelow <= self.run.forgottenBelow) return undefined
   const stores = cluster.stores.map((store) => (store === self ? { ...store, run } : store))
   const regions = [...cluster.regions.all()].filter(({ meta }) => meta.peers.some(({ storeId }) => storeId === id))
-  const { noQuorum } = findRegionProblems(regions, stores, () => "alive", { replicas: 1, voters: 1 })
+  const { noIntactQuorum: noQuorum } = findRegionProblems(regions, stores, () => "alive", { replicas: 1, voters: 1 })
   if (noQuorum.total === 0) return undefined
   return schedulerError(
     "refused",

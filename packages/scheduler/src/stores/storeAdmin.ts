@@ -299,10 +299,15 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         stats,
         heardMs: parts.nowMs(),
         silentBeforeMs: 0,
-        damage: damageAfter(store.damage, stats.damagedRegionsId, (regionId) => {
-          const region = cluster.regions.get(regionId)
-          return region === undefined ? 0 : (findPeer(region.meta, stats.storeId)?.id ?? 0)
-        }),
+        damage: damageAfter(
+          store.damage,
+          stats.damagedRegionsId,
+          (regionId) => {
+            const region = cluster.regions.get(regionId)
+            return region === undefined ? 0 : (findPeer(region.meta, stats.storeId)?.id ?? 0)
+          },
+          stats.damagedVoters
+        ),
         heardUnixMs: parts.nowUnixMs(),
         clockReadings: clockReadingsAfter(store, stats, parts.nowUnixMs()),
         cpuReadings: cpuReadingsAfter(store, stats)

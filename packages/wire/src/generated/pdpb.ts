@@ -5124,6 +5124,8 @@ export interface StoreStats {
   reclaimableSize: number
   /** The store has no disk, so capacity and available are nominal. */
   isInMemory: boolean
+  /** The replicas in damaged_regions_id that still take part in Raft. */
+  damagedVoters: DamagedVoter[]
 }
 
 function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
@@ -5164,11 +5166,18 @@ function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
     health: partial.health,
     cpu: partial.cpu,
     reclaimableSize: partial.reclaimableSize ?? 0,
-    isInMemory: partial.isInMemory ?? false
+    isInMemory: partial.isInMemory ?? false,
+    damagedVoters: partial.damagedVoters ?? []
   }
 }
 
 export function writeStoreStats(m: StoreStats, w: Writer): void {
+  for (let i = m.damagedVoters.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeDamagedVoter(m.damagedVoters[i]!, w)
+    w.lengthSince(start)
+    w.tag(16098)
+  }
   if (m.isInMemory) {
     w.bool(m.isInMemory)
     w.tag(16088)
@@ -5392,7 +5401,8 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
     health: undefined,
     cpu: undefined,
     reclaimableSize: 0,
-    isInMemory: false
+    isInMemory: false,
+    damagedVoters: []
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -5571,8 +5581,14 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
       case 16088:
         m.isInMemory = r.bool()
         break
+      case 16098: {
+        const to = r.enter()
+        m.damagedVoters.push(readDamagedVoter(r, to))
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000, 2001, 2002, 2010, 2011])
+        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000, 2001, 2002, 2010, 2011, 2012])
     }
   }
   return m
@@ -5583,6 +5599,69 @@ export const StoreStats: Codec<StoreStats> = {
   create: makeStoreStats,
   encode: writeStoreStats,
   decode: readStoreStats
+}
+
+/** ReefKV's own. */
+export interface DamagedVoter {
+  regionId: number
+  /** False if the replica only votes and stores entries, and rejects all requests. */
+  isServing: boolean
+  isLeader: boolean
+}
+
+function makeDamagedVoter(partial: Partial<DamagedVoter> = {}): DamagedVoter {
+  return {
+    regionId: partial.regionId ?? 0,
+    isServing: partial.isServing ?? false,
+    isLeader: partial.isLeader ?? false
+  }
+}
+
+export function writeDamagedVoter(m: DamagedVoter, w: Writer): void {
+  if (m.isLeader) {
+    w.bool(m.isLeader)
+    w.tag(24)
+  }
+  if (m.isServing) {
+    w.bool(m.isServing)
+    w.tag(16)
+  }
+  if (m.regionId !== 0) {
+    w.uint53(m.regionId)
+    w.tag(8)
+  }
+}
+
+export function readDamagedVoter(r: Reader, end: number): DamagedVoter {
+  const m: DamagedVoter = {
+    regionId: 0,
+    isServing: false,
+    isLeader: false
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.regionId = r.uint53()
+        break
+      case 16:
+        m.isServing = r.bool()
+        break
+      case 24:
+        m.isLeader = r.bool()
+        break
+      default:
+        r.unknown(tag, "pdpb.DamagedVoter", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const DamagedVoter: Codec<DamagedVoter> = {
+  name: "pdpb.DamagedVoter",
+  create: makeDamagedVoter,
+  encode: writeDamagedVoter,
+  decode: readDamagedVoter
 }
 
 export interface DfsStatScope {

@@ -432,6 +432,7 @@ export const codecs: readonly Codec<object>[] = [
   pdpb.RecordPair,
   pdpb.PeerStat,
   pdpb.StoreStats,
+  pdpb.DamagedVoter,
   pdpb.DfsStatScope,
   pdpb.DfsStatItem,
   pdpb.SlowTrend,

@@ -9,7 +9,7 @@ import type { SchedulerError } from "../contract/SchedulerClient.ts"
 import { highestIdOf, type Registration } from "../disk/register.ts"
 import { slowScoreOf } from "../health/Health.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { checkDiskRoom } from "./diskRoom.ts"
+import { checkDiskRoom, readStats } from "./diskRoom.ts"
 import { intervalSince } from "./heartbeats.ts"
 import { healthReport } from "./probes.ts"
 
@@ -21,7 +21,7 @@ export const onStoreHeartbeatDue = (store: StoreState): void => {
 }
 
 export const heartbeatStore = (store: StoreState): void => {
-  const stats = store.engine.stats()
+  const stats = readStats(store)
   const { receiving, staged, applying, inPlace } = store.incoming.counts()
   const { counters } = store
   const interval = intervalSince(store, store.reportedAtSeconds)
@@ -42,6 +42,7 @@ export const heartbeatStore = (store: StoreState): void => {
   const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
   const health = healthReport(store)
   const mismatched = [...store.mismatchedPeers].flatMap((peer) => (peer.destroyed ? [] : [peer.regionId]))
+  const damagedRegionsId = [...new Set([...store.damagedRegionIds, ...store.servedDamage.keys(), ...mismatched])]
   store.lastHeartbeat = pdpb.StoreStats.create({
     storeId: store.storeId,
     capacity: stats.capacityBytes ?? unboundedCapacityBytes,
@@ -61,7 +62,12 @@ export const heartbeatStore = (store: StoreState): void => {
     bytesRead,
     keysRead,
     interval,
-    damagedRegionsId: [...new Set([...store.damagedRegionIds, ...store.servedDamage.keys(), ...mismatched])],
+    damagedRegionsId,
+    damagedVoters: damagedRegionsId.flatMap((regionId) => {
+      const peer = store.peers.get(regionId)
+      if (peer === undefined || peer.isHalted) return []
+      return [{ regionId, isServing: peer.damaged === undefined, isLeader: peer.isLeader }]
+    }),
     isStopping: store.stopping !== undefined,
     slowScore: slowScoreOf(health),
     health,

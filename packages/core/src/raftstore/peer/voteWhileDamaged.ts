@@ -23,5 +23,7 @@ export const voteIfLeaderless = (store: StoreState, peer: Peer, type: eraftpb.Me
   peer.leaderlessSinceTick ??= store.tick
   if (store.tick - peer.leaderlessSinceTick < leaderlessElectionTimeouts * store.config.electionTicks) return
   peer.voting = { handOvers: 0, nextHandOverTick: 0 }
+  // The scheduler counts this peer as lost until it hears otherwise.
+  store.nextStoreHeartbeatMs = store.nowMs
   store.touch(peer)
 }
