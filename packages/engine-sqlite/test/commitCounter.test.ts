@@ -13,6 +13,7 @@ import { pageBytes } from "../src/options.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { dataVersions } from "../src/schema/versions.ts"
 import { shrinkLimits } from "../src/space/DataReclaimer.ts"
+import { truncateLog, vacuum } from "../src/space/fileSpace.ts"
 import { createFile, dataRole } from "../src/storeFile.ts"
 import { frameBytes, frameHeadBytes, walHeadBytes } from "../src/WriteAheadLog.ts"
 import { walMisfit } from "../src/walMisfit.ts"
@@ -142,6 +143,19 @@ test.each([
     "a vacuum that moves store_info",
     "data.db",
     (directory) => Effect.andThen(withoutAutoVacuum(directory), shrinkData(directory, 1))
+  ],
+  [
+    "a vacuum that frees no page",
+    "data.db",
+    (directory) =>
+      Effect.gen(function* () {
+        yield* (yield* open(directory)).close
+        const db = new Database(join(directory, "data.db"))
+        countCommit(db)
+        vacuum(db)
+        truncateLog(db)
+        db.close()
+      })
   ],
   [
     "a switch to a copy",
