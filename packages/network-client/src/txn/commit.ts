@@ -26,7 +26,7 @@ import { checkReads, needsCheck, readsForStore } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
 import { type Begun, isSmall, makePrewriting, PrewriteRound, withCheck } from "./commitAtOnce.ts"
-import { checkLimits, mayLoseLocks, staleView, timeIsOver } from "./commitConditions.ts"
+import { mayLoseLocks, renewedLimit, staleView, timeIsOver } from "./commitConditions.ts"
 import { LockWait } from "./LockWait.ts"
 import { fitsOnePhase, prewriteInOnePhase } from "./largeOnePhase.ts"
 import type { Mutation } from "./Mutation.ts"
@@ -166,10 +166,15 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     // The timestamp, the renewal of a limit and the check of reads can each take longer than the locks last.
     open.startHeartBeats(txn.startTs, txn.primary)
     yield* Effect.mapError(open.checkKept(txn.startTs), notCommitted)
+    // A renewal gives readers the time to overtake the commit timestamp, so the next round relies on the renewed limit.
+    let limitTs = 0n
     for (;;) {
       const commitTs = yield* parts.timestamp(deadlineMs)
-      const passed = yield* checkLimits(open, commitTs)
-      if (passed !== undefined) return passed
+      if (limitTs < commitTs) {
+        const limit = yield* renewedLimit(open, commitTs)
+        if (typeof limit !== "bigint") return limit
+        limitTs = limit
+      }
       if (txn.checksReads) {
         const changed = yield* Effect.mapError(checkReads(open, commitTs, { isPrewritten: true }), notCommitted)
         if (changed !== undefined) return changed
@@ -178,7 +183,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       const { command } = commitCommand(codec, [{ key: txn.primary }], txn, commitTs)
       const { error } = (yield* runner.runUntil(command, open.answerDeadlineMs)).reply.value
       if (error === undefined) return commitTs
-      // A reader has raised the minimum since the timestamp was taken.
+      // A reader has raised the minimum since the timestamp was taken. ReefKV's stores allow that only twice.
       if (error.commitTsExpired !== undefined) continue
       if (error.txnLockNotFound === undefined) {
         return yield* txn.hasLostAnswer ? undetermined(refusalOf(error)) : refusalOf(error)

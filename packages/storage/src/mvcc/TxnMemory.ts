@@ -2,6 +2,7 @@
 import type { SafePoint } from "@reefkv/core"
 import { KEYSPACE_ID_NONE, TIMESTAMP_MAX } from "@reefkv/wire"
 import { farDistance, HighestTimestamp } from "./HighestTimestamp.ts"
+import { RefusedCommits } from "./RefusedCommits.ts"
 import { SafePoints } from "./SafePoints.ts"
 
 /** Committed transactions that a store remembers; the oldest are forgotten first. */
@@ -21,6 +22,7 @@ export class TxnMemory {
   readonly noSafePoints: SafePoints
   /** The oldest timestamp at which a client has read since it was last reported. */
   oldestUse = TIMESTAMP_MAX
+  readonly refusedCommits = new RefusedCommits()
   private readonly committed = new Set<bigint>()
   /** The same in order of time, as a ring: `next` is the place of the oldest. Iterating over the set to find it is slow. */
   private readonly order: Array<bigint> = []

@@ -35,12 +35,13 @@ export type TxnStatus =
 
 /**
  * Throws KeyFailure. A timestamp that `mayBeFar` does not raise `minCommitTs`, because the transaction could not commit
- * before that time. Such a reader waits for the lock, or asks again.
+ * before that time. Such a reader waits for the lock, or asks again. For `mayPush`, see RefusedCommits.ts.
  */
 export const checkTxnStatus = (
   txn: MvccTxn,
   request: kvrpcpb.CheckTxnStatusRequest,
-  mayBeFar: (ts: bigint) => boolean = () => false
+  mayBeFar: (ts: bigint) => boolean = () => false,
+  mayPush = true
 ): TxnStatus => {
   const { callerStartTs, currentTs, resolvingPessimisticLock } = request
   const key = mvccKey(request.primaryKey)
@@ -78,7 +79,7 @@ export const checkTxnStatus = (
   }
   const isNewestRead = callerStartTs === TIMESTAMP_MAX
   const pushed =
-    isNewestRead || mayBeFar(callerStartTs)
+    isNewestRead || !mayPush || mayBeFar(callerStartTs)
       ? lock
       : pushMinCommitTs(txn, key, lock, callerStartTs, mayBeFar(currentTs) ? 0n : currentTs)
   const isPushed = isNewestRead || (callerStartTs !== 0n && pushed.minCommitTs > callerStartTs)

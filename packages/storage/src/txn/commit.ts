@@ -1,7 +1,7 @@
 /** KvCommit: all keys of the request, or none. The commit of the primary key decides the transaction. */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { commitKey } from "../mvcc/commit.ts"
-import { aborted } from "../mvcc/KeyFailure.ts"
+import { aborted, KeyFailure } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import { txnCommand } from "./txnCommand.ts"
 
@@ -18,7 +18,13 @@ export const kvCommit = txnCommand<kvrpcpb.CommitRequest, kvrpcpb.CommitResponse
     if (commitVersion <= txn.startTs) {
       throw aborted(`transaction ${txn.startTs} cannot commit at ${commitVersion}, before its start`)
     }
-    for (const key of keys) commitKey(txn, mvccKey(key), commitVersion)
+    try {
+      for (const key of keys) commitKey(txn, mvccKey(key), commitVersion)
+    } catch (failure) {
+      if (failure instanceof KeyFailure && failure.keyError.commitTsExpired !== undefined)
+        txnMemory.refusedCommits.onRefused(txn.startTs)
+      throw failure
+    }
     txnMemory.onCommitted(txn.startTs)
     return CommitResponse.create({ commitVersion })
   }

@@ -49,7 +49,7 @@ export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcp
   run: (txn, request, { mayBeFar, txnMemory }) => {
     for (const ts of [request.lockTs, request.callerStartTs]) txnMemory.onRead(ts)
     if (request.currentTs !== javaMaxTs) txnMemory.onRead(request.currentTs)
-    const status = checkTxnStatus(txn, request, mayBeFar)
+    const status = checkTxnStatus(txn, request, mayBeFar, txnMemory.refusedCommits.mayPush(txn.startTs))
     if (status.type === "committed") txnMemory.onCommitted(txn.startTs)
     return replyOf(status)
   }
