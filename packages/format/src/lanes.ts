@@ -14,6 +14,20 @@ import { msOf } from "./timestamps.ts"
 export const priorityMax = 100
 /** The first time that is no lane. */
 export const lanesEnd = 1
+
+/**
+ * The time of a timestamp in a queue. A clock at 0, as fake timers have it, would put messages among the lanes, so the first
+ * millisecond counts as the second.
+ */
+export const queueMsOf = (timestamp: bigint): number => Math.max(lanesEnd, msOf(timestamp))
+
+/** When a delay that begins at the timestamp ends. It counts from the true time, but a delayed message is never due at once. */
+export const queueMsAfter = (timestamp: bigint, delayMs: number): number => {
+  const nowMs = msOf(timestamp)
+  if (nowMs >= lanesEnd) return nowMs + delayMs
+  return delayMs === 0 ? lanesEnd : Math.max(lanesEnd + 1, delayMs)
+}
+
 /** The distance between two lanes, and between two priorities. */
 export const laneStep = 2 ** -52
 export const priorityStep = 2 ** -8
@@ -35,7 +49,7 @@ export const firstLaneAt = (lane: number): number => lane - (lane % priorityStep
 
 /** When a waiting message is or was due. */
 export const dueMsOf = (key: QueueKey, { dueMs }: Pick<Message, "dueMs">): number =>
-  isInLane(key) ? (dueMs ?? msOf(key[2])) : key[1]
+  isInLane(key) ? (dueMs ?? queueMsOf(key[2])) : key[1]
 
 /** FNV-1a with 64 bits over the UTF-8 bytes, reduced to a number from 1 to 2^44 - 1. */
 const hashOf = (group: string): number => {

@@ -340,7 +340,7 @@ export class Attempt<Output> {
       } else {
         const report = (problem: unknown) => failed("computing the backoff of", problem)
         const waitMs = retryDelay({ ...failure, countedBefore: before.attempts }, report)
-        await this.lease.release(message, (nowMs) => nowMs + waitMs)
+        await this.lease.release(message, waitMs)
       }
     } finally {
       // A listener sees the stored outcome, and learns of the error also if the store does not answer.

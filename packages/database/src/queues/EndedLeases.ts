@@ -3,7 +3,7 @@
  * behind all messages that were due before. A message with a lane has a promotion for this. For the others that would cost each job two
  * more writes, so a consumer in a backlog reads the keys of the due messages once instead.
  */
-import { encodeValue, hasLane, lanesEnd, msOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import { encodeValue, hasLane, lanesEnd, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"
 import type { Holder } from "./JobLease.ts"
 import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
@@ -53,7 +53,7 @@ export class EndedLeases {
   private async look(rows: QueueRows, from: QueueKey, cursorMs: number): Promise<Look> {
     const keys = await rows.messages.list({ from, to: keyAt(await rows.nowMs()), limit: keysMax }).keys()
     // A message under the key of its sending was never taken.
-    const candidates = keys.filter((key) => key[1] !== msOf(key[2]) && !this.isProcessed(key))
+    const candidates = keys.filter((key) => key[1] !== queueMsOf(key[2]) && !this.isProcessed(key))
     const size = new PageSize(movedMax)
     const moved: Array<Stored> = []
     let [count, bytes] = [0, 0]
@@ -70,7 +70,7 @@ export class EndedLeases {
         const message = found[i]
         if (message?.lease?.endMs !== key[1] || hasLane(message)) continue
         // Not the time of its sending alone: a message that was delayed for a month has not waited for a month.
-        const endMs = Math.max(msOf(key[2]), cursorMs - 1)
+        const endMs = Math.max(queueMsOf(key[2]), cursorMs - 1)
         await rows.messages.delete(...key)
         // The lease moves too, so that the taker learns of the crash.
         const lease = { ...message.lease, endMs }

@@ -57,7 +57,8 @@ export class Heads {
   private readonly lanes = [plainLane]
   /** Also of lanes that are empty now. */
   private readonly heads = new Map<number, QueueKey>()
-  private lastMs = 0
+  /** The first look-back reads the whole queue, however early the clock is. */
+  private lastMs = Number.NEGATIVE_INFINITY
   private scanFrom = lanesEnd
   /** Where the full scan before this one had to stop. */
   private resumeAt = lanesEnd

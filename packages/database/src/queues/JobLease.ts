@@ -166,7 +166,7 @@ export class JobLease {
       const nowMs = await rows.nowMs()
       const date = atMs === undefined ? undefined : { atMs, leadMs: await clockOffsetOf(this.holder.store) }
       // A message that is due would go into its lane, under another key.
-      const key = queueKeys.waiting(Math.max(nowMs + 1, nowMs + delayMs, timeOfDate(date)), this.serial)
+      const key = queueKeys.waiting(Math.max(nowMs + 1, await rows.msAfter(delayMs), timeOfDate(date)), this.serial)
       const rest = without(this.taken.message, "isSuspect", "lease")
       const message: Message = { ...rest, hasPlace: true, ...(hasLane(rest) && { isPostponed: true }) }
       await rows.unlink([[own, withoutSlot(this.message)]])
@@ -208,10 +208,10 @@ export class JobLease {
     })
   }
 
-  /** Ends the lease, and lets the message wait until the time that `dueMsAt` returns. */
-  release(message: Message, dueMsAt: (nowMs: number) => number): Promise<boolean> {
+  /** Ends the lease, and lets the message wait for `delayMs`. */
+  release(message: Message, delayMs: number): Promise<boolean> {
     return this.move(async (rows) => {
-      const key = queueKeys.waiting(dueMsAt(await rows.nowMs()), this.serial)
+      const key = queueKeys.waiting(await rows.msAfter(delayMs), this.serial)
       await rows.put([[key, { ...without(message, "lease"), hasPlace: true }]])
     })
   }

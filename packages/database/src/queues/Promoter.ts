@@ -9,7 +9,7 @@
  *    lane before the move:  sent at 100 │ sent at 300                  only the first one can be taken
  *    lane after the move:   sent at 100, due at 200, sent at 300
  */
-import { msOf } from "@reefkv/format/internal"
+import { queueMsOf } from "@reefkv/format/internal"
 import { deferredMs } from "../common/Background.ts"
 import { KvError } from "../common/errors.ts"
 import type { Heads } from "./Heads.ts"
@@ -213,7 +213,7 @@ export class Promoter {
   private async move(tx: QueueTransaction, lanes: ReadonlyArray<number>, knownMs: number) {
     // Other consumers watch the lanes, so no row has to tell them of the move.
     const rows = new QueueRows(tx, this.options.messages, () => {})
-    const nowMs = msOf(await tx.timestamp())
+    const nowMs = queueMsOf(await tx.timestamp())
     const fromMs = Math.min(knownMs, ...(await rows.groups.delayedMs(lanes)).map((dueMs) => dueMs ?? knownMs))
     const { keys, restMs } = await this.scanner.find(lanes, fromMs, nowMs)
     const values = await rows.messages.getMany(keys)

@@ -20,6 +20,8 @@ import {
   type Promotion,
   type QueueKey,
   queueKeys,
+  queueMsAfter,
+  queueMsOf,
   type Schedule,
   type Serial,
   type Slot,
@@ -42,13 +44,23 @@ const earlierMax = 100
 
 const isSame = (a: Serial, b: Serial): boolean => a[0] === b[0] && a[1] === b[1]
 
-/** An id of the program, like "2027-1", can look like a generated one. Its timestamp would be in 1970. */
+/** Older packages count from 0. So an id tells whether its sender would have stored the locator of a delayed message. */
+export const firstNumber = 1_000_000_000
+
+/**
+ * An id of the program, like "2027-1", can look like a generated one. Its timestamp would be in 1970. Fake timers begin there too,
+ * so in that year only the first numbers of this package count as generated.
+ */
 const earliestSentMs = Date.UTC(1971, 0)
+const numbersIn1970 = 100_000_000
 
 /** Undefined if the id was not generated. */
 export const serialIn = (id: string): Serial | undefined => {
   const [, sent, number] = /^([1-9]\d{0,19})-(0|[1-9]\d{0,14})$/.exec(id) ?? []
-  return sent === undefined || msOf(BigInt(sent)) < earliestSentMs ? undefined : [BigInt(sent), Number(number)]
+  if (sent === undefined) return undefined
+  const serial: Serial = [BigInt(sent), Number(number)]
+  const isOwnNumber = serial[1] >= firstNumber && serial[1] < firstNumber + numbersIn1970
+  return isOwnNumber || msOf(serial[0]) >= earliestSentMs ? serial : undefined
 }
 
 /** A copy that keeps all other fields, also those of a newer package. */
@@ -81,7 +93,7 @@ const routed = ([key, message]: Stored, nowMs: number): Stored => {
   const lane = laneOf(message)
   return [
     queueKeys.waiting(lane, serialOf(key)),
-    { ...rest, ...(lease && { lease: { ...lease, endMs: lane } }), ...(dueMs !== msOf(sent) && { dueMs }) }
+    { ...rest, ...(lease && { lease: { ...lease, endMs: lane } }), ...(dueMs !== queueMsOf(sent) && { dueMs }) }
   ]
 }
 
@@ -89,7 +101,7 @@ const isHolding = ([, { holdsGroup, lease }]: Stored): boolean => holdsGroup ===
 
 /** Whether a due message was delayed or postponed. Any other keeps its position in its lane. */
 const joinsLate = ([key, message]: Stored): boolean =>
-  key[1] > msOf(key[2]) &&
+  key[1] > queueMsOf(key[2]) &&
   (message.lease ?? message.holdsGroup) === undefined &&
   (message.isPostponed ?? attemptsOf(message) === 0)
 
@@ -135,7 +147,11 @@ export class QueueRows {
   }
 
   async nowMs(): Promise<number> {
-    return msOf(await this.timestamp())
+    return queueMsOf(await this.timestamp())
+  }
+
+  async msAfter(delayMs: number): Promise<number> {
+    return queueMsAfter(await this.timestamp(), delayMs)
   }
 
   /**
@@ -146,7 +162,7 @@ export class QueueRows {
     let all = given
     if (given.some(([, message]) => hasLane(message))) {
       const timestamp = await this.timestamp()
-      const nowMs = msOf(timestamp)
+      const nowMs = queueMsOf(timestamp)
       const isLate = (one: Stored): boolean => hasLane(one[1]) && one[0][1] <= nowMs && joinsLate(one)
       const route = (one: Stored): Stored => (hasLane(one[1]) ? routed(one, nowMs) : one)
       const late = (await this.renumber(given.filter(isLate))).map(route)
@@ -188,7 +204,7 @@ export class QueueRows {
       const row = message.occurrence && queueKeys.schedule(message.occurrence.name)
       const schedule = row && (await this.schedules.get(...row))
       if (row && schedule?.last) await this.schedules.put(row, { ...schedule, last: follow(schedule.last) })
-      moved.push([queueKeys.waiting(msOf(serial[0]), serial), { ...without(message, "isPostponed"), id }])
+      moved.push([queueKeys.waiting(queueMsOf(serial[0]), serial), { ...without(message, "isPostponed"), id }])
     }
     await this.locators.deleteMany(all.map(([key]) => queueKeys.locator(serialOf(key))))
     await this.claims.putMany([...claims].map(([id, claim]) => [queueKeys.id(id), claim]))
@@ -281,7 +297,7 @@ export class QueueRows {
     const serial = serialOf(key)
     const letter = without(message, "hasPlace", "interrupted", "isSuspect", "lease")
     await this.forget([[key, message]], "dropped")
-    const failedMs = (await this.nowMs()) - clockOffsetMs
+    const failedMs = msOf(await this.timestamp()) - clockOffsetMs
     await this.messages.put(queueKeys.dead(serial), { ...letter, attempts: attemptsOf(message), failedMs })
     if (message.id !== undefined) await this.deadIds.put(queueKeys.deadId(message.id, serial), true)
   }
@@ -313,7 +329,7 @@ export class QueueRows {
         deleted.push(queueKeys.id(id))
         continue
       }
-      const untilMs = (await this.nowMs()) + claim.keepMs
+      const untilMs = await this.msAfter(claim.keepMs)
       await this.claims.put(queueKeys.id(id), { ...claim, untilMs })
       await this.names.put(queueKeys.kept(untilMs, serial), id)
     }
@@ -323,7 +339,7 @@ export class QueueRows {
   /** Finds a message that is not dead by its locator, or else under the key with which it was sent. */
   async find(serial: Serial): Promise<Stored | undefined> {
     const locator = await this.locators.get(...queueKeys.locator(serial))
-    const key = queueKeys.waiting(locator?.dueMs ?? msOf(serial[0]), serial)
+    const key = queueKeys.waiting(locator?.dueMs ?? queueMsOf(serial[0]), serial)
     const message = await this.messages.get(...key)
     if (message !== undefined) return [key, message]
     // A locator without its message means that an older package has taken it.
@@ -368,7 +384,7 @@ export class QueueRows {
       const locator = await this.locators.get(...queueKeys.locator(serial))
       const isDead = (await this.messages.get(...queueKeys.dead(serial))) !== undefined
       // It is unknown when the message was done, so the id is kept from the time when it was due.
-      const dueMs = locator && Math.max(locator.dueMs, msOf(serial[0]))
+      const dueMs = locator && Math.max(locator.dueMs, queueMsOf(serial[0]))
       const isKept = dueMs !== undefined && claim.keepMs !== undefined && (await this.nowMs()) < dueMs + claim.keepMs
       if (isKept && !isDead) return false
       await this.claims.delete(...queueKeys.id(id))

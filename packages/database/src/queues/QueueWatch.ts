@@ -10,10 +10,10 @@ import {
   type KeyPart,
   laneOf,
   lanesEnd,
-  msOf,
   packKey,
   type QueueKey,
   queueKeys,
+  queueMsOf,
   rowsOf,
   unpackKey
 } from "@reefkv/format/internal"
@@ -173,7 +173,7 @@ export class QueueWatch {
     const { timestamp = 0n } = this.heads
     const [, timeMs, sent, number] = put.key
     // The last take has seen an earlier commit, unless that is behind a head.
-    if (timeMs > msOf(timestamp) + 1 && isSeenAt(timestamp, put)) return false
+    if (timeMs > queueMsOf(timestamp) + 1 && isSeenAt(timestamp, put)) return false
     if (this.unchecked !== undefined) {
       if (this.unchecked.length === uncheckedMax) return true
       this.unchecked.push(put)

@@ -36,9 +36,9 @@ import {
   lanesEnd,
   type Message,
   messageId,
-  msOf,
   priorityStep,
   queueKeys,
+  queueMsOf,
   serialOf
 } from "@reefkv/format/internal"
 import type { Shapes } from "../collections/shapes/shapes.ts"
@@ -133,10 +133,10 @@ export class Taker {
   private isWaitWanted = false
   private hasWaited = false
   private last = { isFull: false, isCut: false, isIdle: false }
-  private takenMs = 0
+  private takenMs = Number.NEGATIVE_INFINITY
   private promotionsAtMs = 0
   private conflicts = 0
-  private conflictMs = 0
+  private conflictMs = Number.NEGATIVE_INFINITY
 
   constructor(options: TakerOptions) {
     this.options = options
@@ -196,7 +196,7 @@ export class Taker {
     const keys = [queueKeys.paused(), ...finished.map(([key]) => key), ...expected]
     const { found, sent } = await due.first(keys, heads.timestamp, leaseMs)
     const timestamp = await txn.timestamp()
-    const nowMs = msOf(timestamp)
+    const nowMs = queueMsOf(timestamp)
     // The watch tells of these too, but perhaps only after this take.
     for (const key of sent) if (key[1] < lanesEnd) heads.add(key)
     heads.timestamp = timestamp

@@ -9,6 +9,7 @@ import {
   msOf,
   type QueueKey,
   queueKeys,
+  queueMsOf,
   serialOf,
   shown,
   stateOf
@@ -115,7 +116,7 @@ async function* list<Input, Output>(
   state: MessageState
 ): AsyncGenerator<QueuedMessage<Output>> {
   const snapshot = host.snapshot()
-  const nowMs = msOf(await snapshot.timestamp())
+  const nowMs = queueMsOf(await snapshot.timestamp())
   const clockOffsetMs = await clockOffsetOf(host.store)
   for await (const [key, message] of snapshot.in(queue.messages).list(rangeOf(state, nowMs))) {
     if (stateOf(key, message, nowMs) !== state) continue
@@ -165,15 +166,15 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
       const values = await rows.messages.getMany(keys)
       const left = keys
         .flatMap((key, at): Array<Stored> => (values[at] ? [[key, values[at]]] : []))
-        .filter(([key, message]) => isMeant(key, stateOf(key, message, msOf(began))))
+        .filter(([key, message]) => isMeant(key, stateOf(key, message, queueMsOf(began))))
       await rows.messages.deleteMany(left.map(([key]) => key))
       await rows.forget(left, "dropped")
       return left.length
     })
   const pages =
     group === undefined
-      ? pagesOfState(host, messages, state ?? "waiting", msOf(began))
-      : pagesOfGroup(host, messages, group, msOf(began))
+      ? pagesOfState(host, messages, state ?? "waiting", queueMsOf(began))
+      : pagesOfGroup(host, messages, group, queueMsOf(began))
   let count = 0
   try {
     for await (const page of pages) {

@@ -13,8 +13,8 @@ import {
   lanesEnd,
   longestLeaseKey,
   type Message,
-  msOf,
   type QueueKey,
+  queueMsOf,
   stateOf
 } from "@reefkv/format/internal"
 import type { TableReader } from "../collections/contract/Table.ts"
@@ -47,7 +47,7 @@ export const countMessages = async (
   messages: Messages
 ): Promise<QueueCounts> => {
   const table = snapshot.in(messages)
-  const nowMs = msOf(await snapshot.timestamp())
+  const nowMs = queueMsOf(await snapshot.timestamp())
   // The longest lease only grows, so a later snapshot will do. Taking one throws after a close, so no read has started yet.
   const later = store.snapshot()
   const [waiting, dead, longest] = await Promise.all([

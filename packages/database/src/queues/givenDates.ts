@@ -4,7 +4,7 @@
  * has a row with its date, by which consumers move it. A database without a clock offset writes no such rows.
  */
 
-import { type GivenDate, isTaken, msOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import { type GivenDate, isTaken, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import type { QueueHost } from "./QueueHost.ts"
@@ -60,7 +60,7 @@ export const followDates = async (
   const dates = table as Collection<QueueKey, GivenDate, GivenDate, never>
   for (let from: QueueKey | undefined = keyAt(1); from !== undefined && !signal.aborted; ) {
     const snapshot = host.snapshot()
-    const nowMs = msOf(await snapshot.timestamp())
+    const nowMs = queueMsOf(await snapshot.timestamp())
     const to = keyAt(which === "all" ? Number.POSITIVE_INFINITY : nowMs)
     const page: Array<readonly [QueueKey, GivenDate]> = await snapshot
       .in(dates)

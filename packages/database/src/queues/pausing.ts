@@ -8,6 +8,7 @@ import {
   type Pause,
   type QueueKey,
   queueKeys,
+  queueMsOf,
   type Slot
 } from "@reefkv/format/internal"
 import { findFailures } from "@reefkv/format/internal/browse"
@@ -113,7 +114,7 @@ const statusOf = async (
 ): Promise<QueueStatus> => {
   const table = snapshot.in(messages)
   const timestamp = await snapshot.timestamp()
-  const nowMs = msOf(timestamp)
+  const nowMs = queueMsOf(timestamp)
   const [counts, pause, oldestMs, holders] = await Promise.all([
     countMessages(store, snapshot, messages),
     table.get(...queueKeys.paused()),
@@ -130,7 +131,7 @@ const failuresAt = async (
   timestamp: bigint,
   { waiting }: QueueCounts
 ): Promise<Partial<QueueStatus>> => {
-  const nowMs = msOf(timestamp)
+  const nowMs = queueMsOf(timestamp)
   const found = await readPlan(store.snapshot({ timestamp }), findFailures(name, nowMs, { readsWaiting: waiting > 0 }))
   const { heldGroups, retryError } = found
   const dateMs = nowMs - (heldGroups === undefined ? 0 : await clockOffsetOf(store))
@@ -161,7 +162,7 @@ const slotHolders = async (
       id: slot.id ?? generatedId(serial),
       group: groupOfSlot(key),
       process,
-      runningMs: nowMs - msOf(taken)
+      runningMs: nowMs - queueMsOf(taken)
     }
     if (isHung) hung.push(handler)
     else if (handler.runningMs >= longRunMs) longRunning.push(handler)

@@ -7,9 +7,10 @@ import {
   hasLane,
   laneOf,
   type Message,
-  msOf,
   type QueueKey,
   queueKeys,
+  queueMsAfter,
+  queueMsOf,
   type Serial,
   shown,
   stateOf
@@ -24,7 +25,7 @@ import { freshIn } from "../schemas/rewritten.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { callingJobSerial } from "./jobContext.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
-import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
+import { firstNumber, QueueRows, type Stored, serialIn } from "./QueueRows.ts"
 import { checkName, innerTransaction, noteDroppedIn, type Queue, storedValue, type Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
 
@@ -77,9 +78,6 @@ export interface SenderHost {
   readonly processed: ReadonlySet<string>
 }
 
-/** Older packages count from 0. So an id tells whether its sender would have stored the locator of a delayed message. */
-export const firstNumber = 1_000_000_000
-
 /** How many keys `cancel` reads at once to find a message that has moved without a locator. */
 const keysAtOnce = 4_096
 
@@ -100,10 +98,10 @@ export const makeWriter = <Input, Output>(
     const send = (message: Message) =>
       write(async (tx) => {
         const serial: Serial = [await tx.timestamp(), number]
-        const sentMs = msOf(serial[0])
+        const sentMs = queueMsOf(serial[0])
         const date = atMs === undefined ? undefined : { atMs, leadMs: await clockOffsetOf(store) }
         // Consumers do not look far into the past.
-        const key = queueKeys.waiting(Math.max(sentMs + delayMs, timeOfDate(date)), serial)
+        const key = queueKeys.waiting(Math.max(queueMsAfter(serial[0], delayMs), timeOfDate(date)), serial)
         if (id === undefined && key[1] === sentMs && !hasLane(message)) {
           await tx.in(queue.messages).put(key, message)
           noteDroppedIn(tx, queue, dropped)
@@ -167,7 +165,7 @@ const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | 
   const isOfOlderSender = serial[1] < firstNumber
   // Beyond the longest wait for a retry, a message without a locator can only be running.
   const lastMs = isOfOlderSender ? Number.POSITIVE_INFINITY : (await rows.nowMs()) + retryMsMax + 1
-  let from: QueueKey | undefined = queueKeys.waiting(msOf(serial[0]), serial)
+  let from: QueueKey | undefined = queueKeys.waiting(queueMsOf(serial[0]), serial)
   while (from !== undefined) {
     const keys: Array<QueueKey> = await rows.messages
       .list({ from, to: ["waiting", lastMs], limit: keysAtOnce + 1 })

@@ -5,11 +5,11 @@ import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect } from "effect"
 import { fieldsOfIndex, optionsOfIndex } from "../indexPaths.ts"
 import { packKey, unpackKey } from "../key.ts"
+import { queueMsOf } from "../lanes.ts"
 import { allCounters, type Range, rowsOf, shapeKey, tuplesWith } from "../layout.ts"
 import { isQueueKey, isQueueShape } from "../messages.ts"
 import { withoutGuards } from "../pathsInShape.ts"
 import { shown, textOf } from "../shown.ts"
-import { msOf } from "../timestamps.ts"
 import { decodeValue } from "../values.ts"
 import { countKeys, countMessages, type QueueCounts } from "./counts.ts"
 import { firstKeyIn, type Reads, valueAt } from "./ranges.ts"
@@ -160,7 +160,7 @@ export const listCollections = Effect.fnUntraced(function* (
   for (const [name, shape] of yield* findShapes(reads)) {
     const collection = { name, ...shape, rows: yield* countKeys(reads, tuplesWith(rowsOf(name))) }
     if (!(yield* isQueue(reads, name, shape))) found.push(collection)
-    else found.push({ ...collection, queue: yield* countMessages(reads, name, msOf(yield* reads.timestamp)) })
+    else found.push({ ...collection, queue: yield* countMessages(reads, name, queueMsOf(yield* reads.timestamp)) })
   }
   const rows = yield* countKeys(reads, tuplesWith(allCounters()))
   return rows === 0 ? found : [...found, { name: countersName, ...countersShape, rows }]

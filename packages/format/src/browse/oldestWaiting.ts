@@ -5,9 +5,8 @@
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
 import { packKey } from "../key.ts"
-import { isInLane, laneStep, lanesEnd } from "../lanes.ts"
+import { isInLane, laneStep, lanesEnd, queueMsOf } from "../lanes.ts"
 import { join, rowsOf } from "../layout.ts"
-import { msOf } from "../timestamps.ts"
 import { rangeOfState } from "./counts.ts"
 import { firstKeyIn, type Reads, valueAt } from "./ranges.ts"
 import { queueKeyIn, storedMessage } from "./storedMessage.ts"
@@ -50,7 +49,7 @@ const firstsOfLanes = Effect.fnUntraced(function* (reads: Reads, queue: string, 
     for (const [position] of page) {
       const key = queueKeyIn(queue, position)
       if (key === undefined) continue
-      found.push({ position, sentMs: msOf(key[2]) })
+      found.push({ position, sentMs: queueMsOf(key[2]) })
       if (lanes.at(-1) !== key[1]) lanes.push(key[1])
     }
     const next = (lanes.at(-1) ?? lanesEnd) + laneStep

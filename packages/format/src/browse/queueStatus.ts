@@ -2,9 +2,9 @@
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect } from "effect"
 import { packKey } from "../key.ts"
+import { queueMsOf } from "../lanes.ts"
 import { join, rowsOf } from "../layout.ts"
 import { queueKeys } from "../messages.ts"
-import { msOf } from "../timestamps.ts"
 import { findShapes, isQueue, readsAtOnce } from "./collections.ts"
 import { type Count, countKeys, countMax, rangeOfState } from "./counts.ts"
 import { makeKeyBudget, type OldestWaiting, oldestWaiting } from "./oldestWaiting.ts"
@@ -54,7 +54,7 @@ export const overviewOfQueues = Effect.fnUntraced(function* (
   reads: Reads
 ): Effect.fn.Return<ReadonlyArray<QueueOverview>, KvError> {
   const names = yield* queueNames(reads)
-  const nowMs = msOf(yield* reads.timestamp)
+  const nowMs = queueMsOf(yield* reads.timestamp)
   const limit = Math.max(deadCountedMin, Math.floor(countMax / names.length))
   const budget = makeKeyBudget()
   const overviewOf = Effect.fnUntraced(function* (name: string) {

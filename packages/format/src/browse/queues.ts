@@ -3,10 +3,10 @@
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Option, Stream } from "effect"
 import { type KeyPart, packKey } from "../key.ts"
+import { queueMsOf } from "../lanes.ts"
 import { join, keyBytesMax, rowsOf, tuplesWith } from "../layout.ts"
 import { allSchedules, generatedId, type MessageState, queueKeys, type Serial, scheduleNameOf } from "../messages.ts"
 import { shown, textOf } from "../shown.ts"
-import { msOf } from "../timestamps.ts"
 import { collectionNamed, isQueue } from "./collections.ts"
 import { countMessages, rangeOfState } from "./counts.ts"
 import { GroupSearch } from "./GroupSearch.ts"
@@ -34,7 +34,7 @@ const keyIn = (queue: string, key: ReadonlyArray<KeyPart>): Uint8Array => join(r
 
 /** Returns the time of the database. */
 export const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: string) {
-  if (yield* isQueue(reads, name, yield* collectionNamed(reads, name))) return msOf(yield* reads.timestamp)
+  if (yield* isQueue(reads, name, yield* collectionNamed(reads, name))) return queueMsOf(yield* reads.timestamp)
   return yield* invalidArgument(`${shown(name)} is a collection, not a queue`)
 })
 
