@@ -37,7 +37,10 @@ const promisedReads = (snapshot: Snapshot): KvSnapshot => ({
   get: async (key, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("get", 1, surplus)
     const now = snapshot.getNow(key)
-    return now === undefined ? hold(snapshot.getAsync(key)) : now.value
+    if (now === undefined) return hold(snapshot.getAsync(key))
+    const delay = localProcess.budget?.onCall()
+    if (delay !== undefined) await delay
+    return now.value
   },
   getNow: snapshot.getNow,
   getString: async (key, ...surplus: ReadonlyArray<unknown>) => {

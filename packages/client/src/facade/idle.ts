@@ -27,8 +27,8 @@ const sleepMillis = (ms: number): Effect.Effect<void> => {
   })
 }
 
-/** Keeps the process alive until the call ends. */
-export const hold = <A>(call: Promise<A>): Promise<A> => localProcess.hold(call)
+/** Keeps the process alive until the call ends, and counts the call for the budget of this event-loop tick. */
+export const hold = <A>(call: Promise<A>): Promise<A> => localProcess.hold(localProcess.budget?.limited(call) ?? call)
 
 /** See `KeepProcess`. */
 export const keepProcess = (ms: number): (() => void) => {
@@ -38,7 +38,8 @@ export const keepProcess = (ms: number): (() => void) => {
 
 /** Runs an Effect as a call. */
 export const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
-  localProcess.hold(Effect.runPromiseWith(localProcess.context)(effect))
+  hold(Effect.runPromiseWith(localProcess.context)(effect))
 
 /** Resolves in a later event-loop tick, also in a simulated process and while a test has faked the timers. */
-export const yieldToEventLoop = (): Promise<void> => run(Effect.yieldNow)
+export const yieldToEventLoop = (): Promise<void> =>
+  localProcess.hold(Effect.runPromiseWith(localProcess.context)(Effect.yieldNow))

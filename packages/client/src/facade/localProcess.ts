@@ -5,6 +5,7 @@
 import { realNextTick, realTimers } from "@reefkv/network-client/internal"
 import { Context, Scheduler } from "effect"
 import { makePaced, type Paced } from "./admission.ts"
+import { CallBudget } from "./CallBudget.ts"
 
 export interface LocalProcess {
   /** The context of all fibers behind promises. */
@@ -12,6 +13,8 @@ export interface LocalProcess {
   /** Keeps the process alive until the call ends. */
   readonly hold: <A>(call: Promise<A>) => Promise<A>
   readonly paced: Paced
+  /** A simulated process has none, because each of its requests takes simulated time. */
+  readonly budget?: CallBudget
   /** If a microtask calls it, `task` runs when no microtask is left, and before the event loop continues. */
   readonly nextTick: (task: () => void) => void
   /** Only a simulated process has it. It throws if the application is the caller of a real database. */
@@ -51,6 +54,10 @@ const realProcess: LocalProcess = {
       const immediate = realTimers.setImmediate(task)
       return () => realTimers.clearImmediate(immediate)
     })
+  ),
+  budget: new CallBudget(
+    (task) => realTimers.setImmediate(task),
+    () => openCalls > 0
   ),
   hold,
   nextTick: realNextTick,

@@ -6,12 +6,18 @@
  * and so do not wait for it.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import { contextSlowsPromises, localProcess, yieldToEventLoop } from "@reefkv/client/internal"
+import { callingTransaction, contextSlowsPromises, localProcess, yieldToEventLoop } from "@reefkv/client/internal"
 
 interface Part {
   /** Unset when the part has ended, because a timer that it has started keeps its context. */
   order: CallOrder | undefined
 }
+
+/**
+ * The most event-loop ticks for which a commit waits for a task that does not call the transaction any more. Such a task may be a
+ * loop that reads through `db` until the commit has happened.
+ */
+const idleTicksMax = 64
 
 let context: AsyncLocalStorage<Part> | undefined
 let openParts = 0
@@ -23,6 +29,8 @@ export class CallOrder {
   /** A read joins the line only behind a write, so any call that ends here shows that there was one. */
   private hasWritten = false
   private onSettled: (() => void) | undefined
+  /** The ticks for which the commit has waited for delayed calls since the last call on the transaction. */
+  private idleTicks = 0
 
   /** True if a call that is made now has to wait. */
   get hasEarlier(): boolean {
@@ -31,6 +39,11 @@ export class CallOrder {
 
   private get isInPart(): boolean {
     return openParts > 0 && context?.getStore()?.order === this
+  }
+
+  /** Call it for each read of the transaction. */
+  onRead(): void {
+    this.idleTicks = 0
   }
 
   /** Runs `call` after the earlier calls, and before the later ones. */
@@ -82,12 +95,29 @@ export class CallOrder {
 
   /**
    * Works like `settled`, for a function of the program. A task that it has not awaited can be between two of its calls
-   * just when the function ends. No call is open then, so this first lets all pending microtasks run. A transaction
-   * that only reads does not wait, because it must also end beside a loop that never runs out of microtasks.
+   * just when the function ends. No call is open then, so this first lets all pending microtasks run. A loop of reads
+   * cannot prolong that, because the budget of the tick delays its calls. A transaction that only reads does not wait.
    */
   settledWithFollowUps(): Promise<void> | undefined {
-    if (this.open > 0 || !this.hasWritten) return this.settled()
-    return new Promise((resolve) => localProcess.nextTick(() => resolve(this.settled())))
+    if (this.open > 0 || !this.hasWritten) return this.followUpsSettled()
+    return new Promise((resolve) => localProcess.nextTick(() => resolve(this.followUpsSettled())))
+  }
+
+  /** The budget can also delay a call of the task, which then continues in the next tick. */
+  private followUpsSettled(): Promise<void> | undefined {
+    const waiting = this.settled() ?? this.delayedCalls()?.then(yieldToEventLoop)
+    return waiting?.then(() => this.followUpsSettled())
+  }
+
+  private delayedCalls(): Promise<void> | undefined {
+    const { budget } = localProcess
+    const resumed = budget?.resumed
+    if (resumed === undefined || this.idleTicks === idleTicksMax) return undefined
+    // The task may wait for the call of another caller, such as a read that they share. That gets one tick.
+    const mayBeShared = this.hasWritten && this.idleTicks === 0
+    if (!mayBeShared && budget?.delaysCallOf(callingTransaction()) !== true) return undefined
+    this.idleTicks++
+    return resumed
   }
 
   private async inLine<A>(call: () => A | Promise<A>): Promise<A> {
@@ -107,6 +137,7 @@ export class CallOrder {
 
   private end(): void {
     this.hasWritten = true
+    this.idleTicks = 0
     if (--this.open === 0) this.onSettled?.()
   }
 }

@@ -2,6 +2,7 @@
  * Adds the program's lines to the stack of an error. Most errors arise in a later event-loop tick, where the stack has only
  * ReefKV's functions. A runtime knows which functions await a promise, so a call that succeeds captures nothing.
  */
+import { localProcess } from "@reefkv/client/internal"
 import { CollectionError, KvError } from "./errors.ts"
 
 /** An error passes through nested transactions and locks, and each of them adds its caller. */
@@ -10,10 +11,15 @@ const callersMax = 4
 /** How many callers the stack of an error has. */
 const callers = new WeakMap<Error, number>()
 
-/** `passesOn`: the error must stay the same object, because it is that of a transaction or of a function of the program. */
+/**
+ * Every call of a program passes here, so it is also counted for the budget of the event-loop tick (CallBudget.ts of the client).
+ * `passesOn`: the error must stay the same object, because it is that of a transaction or of a function of the program.
+ */
 export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise<A> => {
   try {
-    return await call
+    const result = await (localProcess.budget?.limited(call) ?? call)
+    if (Array.isArray(result)) localProcess.budget?.onRows(result.length)
+    return result
   } catch (thrown) {
     if (!(thrown instanceof KvError || thrown instanceof CollectionError)) throw thrown
     // Calls that have shared a request fail with one error.

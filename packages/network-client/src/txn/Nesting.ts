@@ -60,6 +60,12 @@ export class Nesting {
     return this.outer?.isOpen === true
   }
 
+  /** True if the function of `run` has started this transaction, directly or through other transactions. */
+  isWithin(run: Run): boolean {
+    for (let outer = this.outer; outer !== undefined; outer = outer.nesting.outer) if (outer === run) return true
+    return false
+  }
+
   /** This transaction needs the key. An outer function may be waiting for it, so that one must not keep its rerun lock on it. */
   releaseRerunLocksAt(key: Uint8Array): void {
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {

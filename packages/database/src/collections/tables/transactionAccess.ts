@@ -30,14 +30,22 @@ export const transactionAccess = (
   const alone = makeSequence()
   const slices = new TimeSlices()
   // V8 puts a function literal that is assigned to a property into the old generation, where it retains the transaction.
-  const reader = Object.assign(() => txn, { newestNow: (key: Uint8Array) => tryReadIn(txn, key) })
+  const reader = Object.assign(() => txn, {
+    newestNow: (key: Uint8Array) => {
+      calls.onRead()
+      return tryReadIn(txn, key)
+    }
+  })
   return {
     intendWrite,
     shapes,
     calls,
     meter,
     reader,
-    view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),
+    view: () => {
+      calls.onRead()
+      return calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)
+    },
     write: (change) =>
       alone(() => {
         intendWrite()

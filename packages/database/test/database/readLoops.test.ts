@@ -1,0 +1,118 @@
+/** A loop of awaited reads holds up no commit, and no commit falls between two writes of a task because of such a loop. */
+import { afterEach, beforeEach, expect, test } from "bun:test"
+import { callsPerLoopTick, callsPerQuietLoopTick } from "../../../client/src/facade/CallBudget.ts"
+import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
+import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+
+const items = collection("items", { key: [Number], value: unchecked<number>() })
+const work = queue("work", { value: unchecked<string>() })
+const readsMax = 16 * callsPerLoopTick
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+  await db.in(items).put([0], 0)
+})
+afterEach(() => world.close())
+
+/** True if `call` has ended before the loops gave up. */
+const endsBeside = async (call: Promise<unknown>, read: () => Promise<unknown>, loops = 1, max = readsMax) => {
+  let [hasEnded, reads] = [false, 0]
+  const loop = async () => {
+    for (; !hasEnded && reads < max; reads++) await read()
+  }
+  await Promise.all([call.finally(() => (hasEnded = true)), ...Array.from({ length: loops }, loop)])
+  return reads < max
+}
+
+const write = (key: number) => db.transaction((tx) => tx.in(items).put([key], 1))
+
+const reads: Record<string, () => () => Promise<unknown>> = {
+  get: () => () => db.in(items).get(0),
+  "get that fails": () => () => db.in(items).get("0").catch(String),
+  getMany: () => () => db.in(items).getMany([0]),
+  "for await": () => () => Array.fromAsync(db.in(items).list()),
+  total: () => () => db.total("visits"),
+  "queue counts": () => () => db.in(work).counts(),
+  "read-only transactions": () => () => db.transaction((tx) => tx.in(items).get(0)),
+  "raw get": () => () => db.raw.get("a"),
+  "get of the byte store": () => () => world.store.get("a"),
+  "one raw snapshot": () => {
+    const snapshot = db.raw.snapshot()
+    return () => snapshot.get("a")
+  }
+}
+
+test.each(Object.keys(reads))("a transaction commits beside a loop of %s", async (name) => {
+  expect(await endsBeside(write(1), reads[name]())).toBe(true)
+})
+
+test("the event loop turns beside a loop, also if no other call is open", async () => {
+  const turned = new Promise((resolve) => setImmediate(resolve))
+  expect(await endsBeside(turned, reads.get(), 1, 2 * callsPerQuietLoopTick)).toBe(true)
+})
+
+test("a transaction commits beside several loops that read its row", async () => {
+  expect(await endsBeside(write(0), reads.get(), 5)).toBe(true)
+})
+
+test("a transaction commits beside a loop in the function of another one", async () => {
+  const writing = write(1)
+  expect(await db.transaction((tx) => endsBeside(writing, () => tx.in(items).get(0)))).toBe(true)
+})
+
+test("a transaction commits beside a loop that its own function has started", async () => {
+  const committed = Promise.withResolvers<void>()
+  let looping: Promise<boolean> | undefined
+  await db.transaction(async (tx) => {
+    await tx.in(items).put([1], 1)
+    looping = endsBeside(committed.promise, reads.get(), 1, 100 * callsPerLoopTick)
+  })
+  committed.resolve()
+  expect(await looping).toBe(true)
+})
+
+test.each([
+  ["the transaction", 70, (tx) => tx.in(items).get(0)],
+  ["db", 4, () => db.in(items).get(0)],
+  ["an inner transaction", 4, () => db.transaction((inner) => inner.in(items).get(0))]
+])("the commit waits for a task that reads through %s for several ticks between two writes", async (_, ticks, read) => {
+  let task: Promise<void> | undefined
+  await db.transaction((tx) => {
+    task = (async () => {
+      await tx.in(items).put([1], 1)
+      for (let i = 0; i < ticks * callsPerLoopTick; i++) await read(tx)
+      await tx.in(items).put([2], 2)
+    })()
+  })
+  await task
+  expect(await db.in(items).getMany([1, 2])).toEqual([1, 2])
+})
+
+test("beside a loop, the commit has all writes of forEach(async ...)", async () => {
+  const keys = Array.from({ length: 200 }, (_, i) => i + 1)
+  const writing = db.transaction((tx) => {
+    keys.forEach(async (key) => {
+      await tx.in(items).put([key], 1)
+      await tx.in(items).put([-key], await tx.in(items).get(key))
+    })
+  })
+  expect(await endsBeside(writing, reads.get())).toBe(true)
+  expect(await db.in(items).count()).toBe(1 + 2 * keys.length)
+})
+
+test("a commit in two phases renews its limit once, although a reader overtakes it during each renewal", async () => {
+  const seen: Array<string | undefined> = []
+  await world.store.transaction(async (txn) => {
+    txn.put("a", "new")
+    const renew = async () => {
+      seen.push(await world.store.snapshot().getString("a"))
+      return 2n ** 62n
+    }
+    txn.limitCommit({ timestamp: await txn.timestamp(), renew })
+  })
+  expect(seen).toEqual([undefined])
+  expect(await world.store.snapshot().getString("a")).toBe("new")
+})
