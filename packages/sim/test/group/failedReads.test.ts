@@ -15,10 +15,11 @@ test("a member keeps running after a failed read of its roster", () => {
   const { group, readErrors } = withReadErrors()
   group.start("a", ["a"])
   group.awaitLeader()
-  readErrors.add({ of: "data", count: 1, rows: { cf: "default", start: bytes("group/"), end: bytes("group0") } })
-  group.until("the read has failed", () => readErrors.failed > 0)
-  group.wait(100)
-  expect([readErrors.failed, group.at("a").error]).toEqual([1, undefined])
+  readErrors.add({ of: "data", rows: { cf: "default", start: bytes("group/"), end: bytes("group0") } })
+  group.wait(2_000)
+  readErrors.clear()
+  group.awaitLeader()
+  expect([readErrors.failed > 0, group.at("a").error]).toEqual([true, undefined])
 })
 
 test("a new leader loads its records again after a failed read", () => {
