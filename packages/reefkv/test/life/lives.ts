@@ -9,7 +9,8 @@ export const lives = [
   { seed: 4, origin: "8d504068/aged-killed", episodes: ["backup"] },
   { seed: 5, origin: "8e2259ae/aged-killed", episodes: ["closeOwner"] },
   { seed: 6, origin: "384ad4f6/aged-killed", episodes: ["killOwner"] },
-  { seed: 7, origin: "ba76eb20/aged-killed", episodes: ["restart"] }
+  { seed: 7, origin: "ba76eb20/aged-killed", episodes: ["restart"] },
+  { seed: 8, origin: "906a403c/aged-killed", episodes: ["killOwner"] }
 ]
 
 /** The number of the newest lives that CI plays. The hunt plays the others. */

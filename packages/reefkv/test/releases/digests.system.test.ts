@@ -1,4 +1,4 @@
-/** Rollbacks to 0.6 or 0.7 and upgrades, with kills in between: the digests raise no false alarm, and work again afterwards. */
+/** Rollbacks to 0.6 or later and upgrades, with kills in between: the digests raise no false alarm, and work again afterwards. */
 import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -6,10 +6,11 @@ import { join } from "node:path"
 import { checkoutOf, hasCommit } from "./checkout.ts"
 import { loseRow, mismatchesIn } from "./mismatches.ts"
 
-/** 0.6 ignores the digests, and 0.7 checks and updates them. */
+/** 0.6 ignores the digests, and later releases check and update them. */
 const releases = [
   ["0.6", "384ad4f6"],
-  ["0.7", "ba76eb20"]
+  ["0.7", "ba76eb20"],
+  ["0.8", "906a403c"]
 ]
 const today = join(import.meta.dir, "../../../..")
 const rowsPerRun = 300

@@ -10,7 +10,8 @@ import { checkoutOf, hasCommit } from "./checkout.ts"
 const releases = [
   ["0.5", "8e2259ae"],
   ["0.6", "384ad4f6"],
-  ["0.7", "ba76eb20"]
+  ["0.7", "ba76eb20"],
+  ["0.8", "906a403c"]
 ]
 const work = (code) => code.queue("work", { value: code.unchecked() })
 

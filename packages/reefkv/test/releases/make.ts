@@ -10,6 +10,7 @@ import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { writeAged } from "./agedSample.ts"
+import { writeChecked } from "./checkedSample.ts"
 import { archiveKey, writeContinuous } from "./continuousSample.ts"
 import { writeConversions } from "./convertedSample.ts"
 import { writeHandover } from "./handoverSample.ts"
@@ -261,5 +262,12 @@ if (has("packages/embedded/src/convert")) {
     const { convertDirectory } = await load("embedded/src/convert/convert.ts")
     const convert = (...args) => Effect.runPromise(convertDirectory(...args))
     pack(await writeConversions(await load("reefkv/src/index.ts"), convert, directory))
+  })
+}
+
+if (has("packages/engine/src/resumedCheck.ts")) {
+  await archive("checked", async (directory, pack) => {
+    await writeChecked(load, Effect, directory)
+    pack(directory)
   })
 }

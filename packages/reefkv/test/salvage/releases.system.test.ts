@@ -33,6 +33,8 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
 const lockCounts = { "ba76eb20/nodes-killed": 63 }
 
 test.each([
+  ["906a403c/nodes-killed", "node-1"],
+  ["906a403c/cluster-rocksdb-killed", "store-2"],
   ["ba76eb20/nodes-killed", "node-1"],
   ["ba76eb20/cluster-rocksdb-killed", "store-2"],
   ["384ad4f6/nodes-killed", "node-1"],
