@@ -207,7 +207,7 @@ describe.each([
 
   for (const [kind, aheadMs, context] of [
     ["marked", 30_000, { requestSource: GIVEN_SOURCE }],
-    ["unmarked", 3_600_000, {}]
+    ["unmarked", 59_000, {}]
   ]) {
     stageTest(`after a ${kind} read in the future it fails and writes nothing, until that time`, async (s) => {
       await s.read("other", composeTimestamp(s.scheduler.ms + aheadMs, 0), context)
