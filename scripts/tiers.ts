@@ -14,6 +14,7 @@ const patient: ReadonlyArray<string> = [
   "packages/sim/test/**/*.system.test.ts",
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
+  "packages/reefkv/test/releases/programs/*.system.test.ts",
   "examples/test/*.simulated.system.test.ts",
   "packages/engine-rocksdb/test/{crash,failedReads}.system.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",
@@ -43,7 +44,8 @@ const installing: ReadonlyArray<string> = [
   "bench/test/ycsb.hunt.test.ts",
   "packages/process/test/board.hunt.test.ts",
   "packages/reefkv/test/{betterAuth,frameworks,package,platforms}/*.{system,hunt}.test.ts",
-  "packages/reefkv/test/{kubernetes/apiServer,releases/toGroup}.hunt.test.ts"
+  "packages/reefkv/test/{kubernetes/apiServer,releases/toGroup}.hunt.test.ts",
+  "packages/reefkv/test/releases/programs/*.system.test.ts"
 ]
 
 export const root = join(import.meta.dir, "..")

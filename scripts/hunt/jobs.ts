@@ -175,7 +175,21 @@ const releaseJobs = (): ReadonlyArray<Job> =>
     .filter((name) => Bun.semver.order(`${name}.0`, firstTestedRelease) >= 0)
     .flatMap((name) => inParts(online(`released/${name}`, "scripts/hunt/releasedPart.ts", name), partsOfRelease))
 
+/** The previous release is installed on first use. */
+const programJobs = (): ReadonlyArray<Job> => {
+  const args: Job["args"] = (seed) => ["packages/reefkv/test/releases/programs/main.ts", "--seed", `${seed}`]
+  return inParts({ ...search("programs", 120, args), isOnline: true }, 4)
+}
+
 export const allJobs = (): ReadonlyArray<Job> =>
-  [testJobs, workloadJobs, plantedBugJobs, damageJobs, lifeJobs, chaosJobs, clientJobs, releaseJobs].flatMap((jobs) =>
-    jobs()
-  )
+  [
+    testJobs,
+    workloadJobs,
+    plantedBugJobs,
+    damageJobs,
+    lifeJobs,
+    chaosJobs,
+    clientJobs,
+    releaseJobs,
+    programJobs
+  ].flatMap((jobs) => jobs())

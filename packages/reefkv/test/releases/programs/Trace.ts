@@ -1,0 +1,33 @@
+/** What a program has observed on one release. All values are text, as side/show.ts writes it. */
+
+export interface Call {
+  /** Such as `Table#put`. */
+  readonly name: string
+  readonly args: string
+  outcome: string
+}
+
+export interface Step {
+  readonly name: string
+  /** Empty for a concurrent step, in which the order of the calls can differ. */
+  readonly calls: ReadonlyArray<Call>
+  readonly outcome: string
+  readonly events: ReadonlyArray<string>
+  /** The keys that the step has changed, with their values. */
+  readonly stored: ReadonlyArray<string>
+  /** What the program has chosen so far, such as `field caught`. */
+  readonly traits: ReadonlyArray<string>
+}
+
+export interface Trace {
+  readonly steps: ReadonlyArray<Step>
+  /** The public names that it has used with success. */
+  readonly reached: ReadonlyArray<string>
+  readonly cpuMs: number
+}
+
+/** The name of a step that must succeed. It shows that the program's schema accepts values. */
+export const firstWrite = "first write"
+
+/** The outcome of a step that waits forever. */
+export const neverEnds = "never ends"

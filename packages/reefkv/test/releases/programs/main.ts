@@ -1,0 +1,89 @@
+/**
+ * Runs seeded random programs on the previous release and on today's code, and fails at any difference that accepted.ts
+ * does not list.
+ *
+ *     bun packages/reefkv/test/releases/programs/main.ts [FLAGS] [NAME...]
+ *
+ * NAME is one program, such as `rows/zod/17`, or the start of names, such as `deploys` or `rows/zod`.
+ *
+ *     --seed N        the number of the first program (default 1, or REEFKV_SEED)
+ *     --sample        runs only a few programs of each kind and library, as CI does
+ *     --previous X    a release such as 0.7, instead of the newest in scripts/released/releases.ts
+ *     --trace         prints each call with its outcome
+ *
+ * The variable TEST_CHECKOUT names an installed checkout that takes the place of today's code.
+ */
+import { relative, resolve } from "node:path"
+import { parseArgs } from "node:util"
+import { inPart } from "../../../../../scripts/hunt/part.ts"
+import { commits } from "../../../../../scripts/released/releases.ts"
+import { parseSeed, seedOr } from "../../../../../scripts/testSeed.ts"
+import { root } from "../../../../../scripts/tiers.ts"
+import { checkoutOf } from "../checkout.ts"
+import { accepted } from "./accepted.ts"
+import { baseCases, completeCases, sampledCases } from "./cases.ts"
+import { compare } from "./compare.ts"
+import type { Trace } from "./Trace.ts"
+
+/** Later differences of a program often follow from the first ones. */
+const shownProblemsMax = 3
+
+const { positionals: names, values: flags } = parseArgs({
+  allowPositionals: true,
+  options: {
+    previous: { type: "string", default: [...commits.keys()].at(-1) },
+    sample: { type: "boolean" },
+    seed: { type: "string" },
+    trace: { type: "boolean" }
+  }
+})
+if (!commits.has(flags.previous))
+  throw new Error(`there is no release ${flags.previous}, only ${[...commits.keys()].join(", ")}`)
+const checkout = process.env["TEST_CHECKOUT"]
+const listed = accepted[flags.previous] ?? []
+
+const chooseCases = (): Array<string> => {
+  const drawn = (flags.sample ? sampledCases : completeCases)(parseSeed(flags.seed) ?? seedOr(1))
+  const all = [...baseCases, ...listed.map(({ example }) => example), ...drawn]
+  if (names.length === 0) return inPart([...new Set(all)])
+  const chosen = names.flatMap((name) => {
+    const some = /\/\d+$/.test(name) ? [name] : all.filter((one) => one.startsWith(`${name}/`))
+    if (some.length === 0) throw new Error(`no program's name starts with ${name}/`)
+    return some
+  })
+  return [...new Set(chosen)]
+}
+
+const printTrace = ({ steps }: Trace): void => {
+  for (const { calls, events, name, outcome, stored } of steps) {
+    console.log(`${name} → ${outcome}`)
+    for (const call of calls) console.log(`    ${call.name}(${call.args}) → ${call.outcome}`)
+    for (const event of events) console.log(`    event ${event}`)
+    for (const change of stored) console.log(`    stored ${change}`)
+  }
+}
+
+const command = `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun ${relative(root, import.meta.path)} --previous ${flags.previous}`
+const cases = chooseCases()
+let failed = 0
+const { problems, totals } = await compare({
+  previous: await checkoutOf(commits.get(flags.previous)),
+  today: resolve(checkout ?? root),
+  cases,
+  accepted: listed,
+  onCase: (name, own, [, today]) => {
+    if (flags.trace && !(today instanceof Error)) printTrace(today)
+    if (own.length === 0) return
+    failed++
+    console.log(`\n${name}: ${today.steps?.at(-1).traits.join(", ") ?? ""}`)
+    for (const problem of own.slice(0, shownProblemsMax)) console.log(`  ${problem}`)
+    if (own.length > shownProblemsMax) console.log(`  and ${own.length - shownProblemsMax} more`)
+    console.log(`  repeat: ${command} ${name}`)
+  }
+})
+for (const problem of problems) console.log(`\n${problem}\n  repeat: ${command} --sample`)
+console.log(
+  `\n${failed} of ${cases.length} programs failed beside ${flags.previous}. Compared ${totals.steps} steps with ${totals.calls} calls, ` +
+    `of which ${totals.refused} were refused. Accepted ${totals.accepted} differences. CPU time: ${Math.round(totals.cpuMs / 1000)} s.`
+)
+process.exit(failed + problems.length === 0 ? 0 : 1)

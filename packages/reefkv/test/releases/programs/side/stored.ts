@@ -1,0 +1,38 @@
+/** Reads all keys of a database as bytes, below the code that a comparison tests. */
+import { decodeRow, decodeValue } from "../../../../../format/src/index.ts"
+import { unpackAny } from "../../../../../format/src/key.ts"
+import { show } from "./show.ts"
+
+export const queueName = "jobs"
+/** The keys of that queue's rows and of locks. Their values hold timestamps and stacks, so they are decoded. */
+const withTimestamps = /^\["(jobs", 0|", 1|", 3)\b/
+
+/** The keys that programs write through `db.raw`, and index entries, which can hold a null. */
+const noTuple = /^(\w|%02(?!jobs)\w+%00%15%01)/
+
+const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1")
+
+const printable = (bytes: Uint8Array): string =>
+  latin1(bytes).replace(/[^ -$&-~]/g, (character) => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`)
+
+const lineOf = (key: Uint8Array, value: Uint8Array | undefined): string => {
+  if (noTuple.test(printable(key))) return `${printable(key)} = ${value === undefined ? "deleted" : printable(value)}`
+  const parts = unpackAny(key, [])
+  if (value === undefined) return `${show(parts)} = deleted`
+  if (!withTimestamps.test(show(parts))) return `${show(parts)} = ${printable(value)}`
+  const { encoded, ...header } = decodeRow(value)
+  return `${show(parts)} = ${show([header, decodeValue(encoded)])}`
+}
+
+/** Returns a function that lists the keys that have changed since its last call. */
+export const storedChanges = (db): (() => Promise<Array<string>>) => {
+  let before = new Map<string, string>()
+  return async () => {
+    const entries = await db.raw.snapshot().scan({}).toArray()
+    const now = new Map<string, string>(entries.map(([key, value]) => [latin1(key), latin1(value)]))
+    const changed = [...new Set([...now.keys(), ...before.keys()])].filter((key) => now.get(key) !== before.get(key))
+    before = now
+    const bytesOf = (text?: string) => (text === undefined ? undefined : Buffer.from(text, "latin1"))
+    return changed.sort().map((key) => lineOf(bytesOf(key), bytesOf(now.get(key))))
+  }
+}
