@@ -4,6 +4,6 @@ import { join, resolve } from "node:path"
 const checkout = resolve(process.env["TEST_CHECKOUT"] ?? join(import.meta.dir, "../../../.."))
 export const inCheckout = (path: string): string => join(checkout, "packages", path)
 
-export const { collection, connect, open, unchecked }: typeof import("../../src/index.ts") = await import(
+export const { collection, connect, open, queue, unchecked }: typeof import("../../src/index.ts") = await import(
   inCheckout("reefkv/src/index.ts")
 )

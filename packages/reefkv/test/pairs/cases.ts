@@ -1,0 +1,141 @@
+/**
+ * The cases and their names. `guest:backup+lists+jobs` runs these features at the same time, with small data.
+ * `guest:lists+load:above:database/common/read.pageEntriesMax` gives the first feature a size beside a threshold.
+ * A name says all about its case, so any features can be named, for example two of those that have failed together.
+ */
+import { features } from "./features/all.ts"
+import { laneNames } from "./Model.ts"
+import { isOfBytes, type Position, positionsOf, sizeAt, thresholds } from "./thresholds.ts"
+import { type Way, wayNames } from "./ways.ts"
+
+export interface Case {
+  readonly way: Way
+  /** Of the features. */
+  readonly names: ReadonlyArray<string>
+  readonly size?: { readonly position: Position; readonly threshold: string }
+}
+
+export const nameOf = ({ names, size, way }: Case): string =>
+  [way, names.join("+"), ...(size === undefined ? [] : [size.position, size.threshold])].join(":")
+
+export const caseOf = (name: string): Case => {
+  const [way, joined = "", position, threshold = ""] = name.split(":") as [Way, string?, Position?, string?]
+  const names = joined.split("+")
+  const [unit, ...sized] = thresholds[threshold] ?? []
+  const areKnown = names.length <= laneNames.length && names.every((feature) => Object.hasOwn(features, feature))
+  const isSize = position === undefined || (unit && positionsOf(unit).includes(position) && sized.includes(names[0]!))
+  if (!wayNames.includes(way) || !areKnown || !isSize) throw new Error(`${name} is not the name of a case: see --list`)
+  return { way, names, ...(position && { size: { position, threshold } }) }
+}
+
+export const needsArchive = ({ names }: Case): boolean => names.some((name) => features[name]!.needsArchive === true)
+
+export const needsEmptyDatabase = ({ names }: Case): boolean => features[names[0]!]!.inEmptyDatabase !== undefined
+
+const alone = Object.keys(features).filter((name) => features[name]!.inEmptyDatabase !== undefined)
+export const paired = Object.keys(features).filter((name) => !alone.includes(name))
+
+const shuffled = <Item>(items: ReadonlyArray<Item>, salt: string, name: (item: Item) => string = String): Array<Item> =>
+  items
+    .map((item) => ({ item, rank: Bun.hash.murmur32v3(`${salt} ${name(item)}`) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ item }) => item)
+
+/**
+ * Groups in which every feature meets every other, and itself. Seven features at once are 21 pairs for the cost of about
+ * four. A group takes the feature that adds the most missing pairs, and of several the one that lacks the most.
+ */
+const coveringGroups = (salt: string): Array<Array<string>> => {
+  const order = shuffled(paired, salt)
+  const missing = new Map(order.map((name) => [name, new Set(order)]))
+  const groups: Array<Array<string>> = []
+  while (missing.values().some(({ size }) => size > 0)) {
+    const group: Array<string> = []
+    while (group.length < laneNames.length) {
+      const gains = order.map((name) => missing.get(name)!.intersection(new Set(group)).size)
+      if (group.length > 0 && Math.max(...gains) === 0) break
+      const ranks = order.map((name, at) => gains[at]! * (order.length + 1) + missing.get(name)!.size)
+      const best = order[ranks.indexOf(Math.max(...ranks))]!
+      for (const other of group) {
+        missing.get(best)!.delete(other)
+        missing.get(other)!.delete(best)
+      }
+      group.push(best)
+    }
+    groups.push(group)
+  }
+  return groups
+}
+
+/** A constant of these packages has no effect on the other ways. */
+const waysOfPackages: Readonly<Record<string, ReadonlyArray<Way>>> = {
+  grpc: ["one-node", "three-nodes"],
+  server: ["three-nodes"],
+  "engine-sqlite": wayNames.filter((way) => way !== "memory")
+}
+
+/**
+ * Large cases are expensive, so the seed chooses one way for each threshold. A limit of bytes also runs in a guest,
+ * which is the cheapest way whose messages are cut into frames.
+ */
+const waysOf = (threshold: string, salt: string): ReadonlyArray<Way> => {
+  const possible = waysOfPackages[threshold.split("/")[0]!] ?? wayNames
+  const [drawn] = shuffled(possible, `${salt} ${threshold}`)
+  return possible.filter((way) => way === drawn || (way === "guest" && isOfBytes(thresholds[threshold]![0])))
+}
+
+/** The seed chooses the partner of each. It needs no archive, whose restores would repeat all earlier large writes. */
+const sizedCases = (seed: number): Array<Case> => {
+  const partners = paired.filter((name) => !features[name]!.needsArchive)
+  return Object.entries(thresholds).flatMap(([threshold, [unit, ...sized]]) =>
+    sized.flatMap((name) =>
+      waysOf(threshold, `${seed} ${name}`).flatMap((way) =>
+        positionsOf(unit).map((position): Case => {
+          const [partner] = shuffled(partners, `${seed} ${way} ${name} ${position} ${threshold}`)
+          // Large messages must also meet small ones on their connection, whichever partner was drawn.
+          return {
+            way,
+            names: [name, partner!, ...(isOfBytes(unit) ? ["read-loop"] : [])],
+            size: { position, threshold }
+          }
+        })
+      )
+    )
+  )
+}
+
+const casesAlone = (way: Way): Array<Case> => alone.map((name) => ({ way, names: [name, "lists"] }))
+
+/** Every pair of features on every way, and both sides of every threshold. */
+export const allCases = (seed: number): Array<Case> => [
+  ...wayNames.flatMap((way) => [
+    ...casesAlone(way),
+    ...coveringGroups(`${seed} ${way}`).map((names) => ({ way, names }))
+  ]),
+  ...sizedCases(seed)
+]
+
+const sampledItemsMax = 600
+
+/** Keeps the cost of the sample about the same for all seeds. */
+const isCheap = (one: Case): boolean =>
+  !needsArchive(one) &&
+  !needsEmptyDatabase(one) &&
+  sizeAt(one.size!.threshold, one.size!.position).count <= sampledItemsMax
+
+/**
+ * Every feature and every way. Starting a database costs more than its cases, so each way has only one. That in memory
+ * has the archive, and a guest runs all other features.
+ */
+export const sampleOf = (seed: number): Array<Case> => {
+  const sized = shuffled(sizedCases(seed).filter(isCheap), `${seed}`, nameOf)
+  const withArchive = paired.filter((name) => features[name]!.needsArchive)
+  return wayNames.flatMap((way) => {
+    const order = shuffled(paired, `${seed} ${way}`).filter((name) => !withArchive.includes(name))
+    if (way === "memory") return [{ way, names: [...withArchive, ...order].slice(0, laneNames.length) }]
+    const groups = Map.groupBy(order, (_, at) => at % Math.ceil(order.length / laneNames.length))
+    const cases = Array.from(groups.values(), (names) => ({ way, names }))
+    const size = sized.filter((one) => one.way === way).slice(0, 1)
+    return way === "guest" ? [...casesAlone(way), ...cases, ...size] : [cases[0]!, ...size]
+  })
+}

@@ -1,0 +1,162 @@
+/** Imports, exports, backups and restores. */
+import { join } from "node:path"
+import { awaitCondition } from "@reefkv/process/testing"
+import type { Database } from "../../../src/index.ts"
+import { collection, inCheckout, open } from "../../salvage/product.ts"
+import {
+  changesOf,
+  type Features,
+  newEntries,
+  numbers,
+  ownOf,
+  rewrite,
+  type Side,
+  sharedOptions,
+  textsOf
+} from "../Feature.ts"
+import { type Entry, Lane, same } from "../Model.ts"
+import { usualSize } from "../thresholds.ts"
+import { pairsOf } from "./bytes.ts"
+
+/** The functions behind `ctl import` and `ctl export`. A process for each case would take most of the sweep's time. */
+const transfer = (): Promise<typeof import("../../../../ctl/src/transfer/index.ts")> =>
+  import(inCheckout("ctl/src/transfer/index.ts"))
+
+const rowStoreOf = ({ db, isEmbedded }: Side) => ({ store: db.raw, isEmbedded })
+
+const rawKeysOf = (db: Database, name: string) => Array.fromAsync(db.raw.scan({ prefix: `${name}/` }).strings())
+
+const rowsAt = ({ db, shared }: Side, timestamp: bigint) => db.snapshot({ timestamp }).in(shared).list().toArray()
+
+/** The shared rows and the feature's raw keys in a database that is restored from `from`. */
+const restored = async ({ name, shared }: Side, from: string, at?: bigint) => {
+  await using copy = await open()
+  await copy.restore(from, { at })
+  const entries = await copy.in(shared).list().toArray()
+  same("restored index entries", await copy.in(shared).listBy("tag").count(), entries.length)
+  return { entries, pairs: await rawKeysOf(copy, name) }
+}
+
+export const copies: Features = {
+  import: {
+    run: async (side) => {
+      const { importRows } = await transfer()
+      await side.together(async () => {
+        const entries = newEntries(side)
+        const lines = entries.map(([key, value]) => JSON.stringify({ $row: side.shared.name, key, value, version: 0 }))
+        const chunks = async function* () {
+          yield Buffer.from(`${lines.join("\n")}\n`)
+        }
+        let stored = 0
+        const run = () =>
+          importRows(rowStoreOf(side), chunks(), {
+            collection: side.shared.name,
+            format: "jsonl",
+            types: new Map(),
+            ignoreUnknown: false,
+            overwrite: true,
+            fromLine: 1,
+            signal: new AbortController().signal,
+            onProgress: (progress) => {
+              stored = progress.stored
+            }
+          })
+        await side.lane.write(changesOf(entries), run, { isAtomic: false })
+        same("imported rows", stored, entries.length)
+        return textsOf(entries)
+      })
+    }
+  },
+
+  export: {
+    run: async (side) => {
+      const { exportRows } = await transfer()
+      const options = { collection: side.shared.name, format: "jsonl", delimiter: ",", onProgress: () => {} } as const
+      const read = async () => {
+        const lines = (await Array.fromAsync(exportRows(rowStoreOf(side), options))).join("\n").split("\n")
+        return lines.map((line) => JSON.parse(line)).map(({ key, value }): Entry => [key, value])
+      }
+      await side.together(async () => textsOf(ownOf(side, await side.model.read("export", read))))
+    }
+  },
+
+  backup: {
+    run: async (side) => {
+      const { db, folder, model, name } = side
+      // A backup copies rows and raw keys separately, so both get the size.
+      const pairs = pairsOf(side, 0)
+      await db.raw.putMany(pairs)
+      let last = { to: "", timestamp: 0n, oldest: model.oldest }
+      await side.together(async (round) => {
+        const { oldest } = model
+        // A backup costs much less than its restore. Several at once put large replies directly behind each other.
+        const places = numbers(side.size.bytes > usualSize.bytes ? 6 : 1).map((i) => join(folder, `${round}-${i}`))
+        const [{ timestamp }] = await Promise.all(places.map((to) => db.backup(to)))
+        last = { to: places[0]!, timestamp, oldest }
+        return textsOf(side.lane.entries)
+      })
+      const copy = await restored(side, last.to)
+      model.check("restored backup", copy.entries, last.oldest)
+      same("rows at the backup's timestamp", copy.entries, await rowsAt(side, last.timestamp))
+      same("restored raw keys", copy.pairs, pairs)
+      await db.raw.deleteRange({ prefix: `${name}/` })
+    }
+  },
+
+  "incremental-backup": {
+    run: async (side) => {
+      const { db, folder, model } = side
+      let last = { to: join(folder, "full"), timestamp: 0n, oldest: model.oldest }
+      await db.backup(last.to)
+      await side.together(async (round) => {
+        const entries = await rewrite(side)
+        const [to, { oldest }] = [join(folder, `${round}`), model]
+        last = { to, oldest, timestamp: (await db.backup(to, { since: last.to })).timestamp }
+        return textsOf(entries)
+      })
+      const { entries } = await restored(side, last.to)
+      model.check("restored chain of backups", entries, last.oldest)
+      same("rows at the backup's timestamp", entries, await rowsAt(side, last.timestamp))
+    }
+  },
+
+  "continuous-backup": {
+    needsArchive: true,
+    run: async (side) => {
+      const { archive, db, model } = side
+      // One call waits for only 8 seconds, which is too short on a busy machine.
+      const flush = () => awaitCondition("the archive has all commits", () => db.flushBackup().then(() => true), 60_000)
+      // An archive has no moment before its first base.
+      await flush()
+      let [at, oldest] = [0n, model.oldest]
+      await side.together(async (round) => {
+        const entries = await rewrite(side)
+        if (round === 0) [oldest, at] = [model.oldest, await db.snapshot().timestamp()]
+        await flush()
+        return textsOf(entries)
+      })
+      const { entries } = await restored(side, archive!, at)
+      model.check("restored archive", entries, oldest)
+      same("rows at the restored moment", entries, await rowsAt(side, at))
+    }
+  },
+
+  restore: {
+    inEmptyDatabase: async (db, folder, size) => {
+      const definition = collection("restored", sharedOptions)
+      const entries = newEntries({ lane: new Lane("a"), size })
+      const pairs = pairsOf({ name: "restored", size }, 0)
+      await using source = await open()
+      await source.in(definition).putMany(entries)
+      await source.raw.putMany(pairs)
+      await source.backup(folder)
+      await db.restore(folder)
+      same("restored rows", await db.in(definition).list().toArray(), entries)
+      same("restored raw keys", await rawKeysOf(db, "restored"), pairs)
+      same("faults after the restore", (await db.checkIndexes(definition)).examples, [])
+      await db.in(definition).clear()
+      await db.raw.deleteRange({ prefix: "restored/" })
+    },
+    run: (side) => side.together(async () => textsOf(await rewrite(side)))
+  }
+}

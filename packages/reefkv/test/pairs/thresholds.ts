@@ -1,0 +1,123 @@
+/** The product's thresholds of pages, frames and batches, and the sizes on both sides of each. */
+import { readFileSync } from "node:fs"
+import { inCheckout } from "../salvage/product.ts"
+import type { Size } from "./Feature.ts"
+
+/**
+ * What a threshold limits: the items of one call, the rows of the whole collection, the bytes of one value, or the bytes
+ * of all values of a call.
+ */
+export type Unit = "items" | "rows" | "value" | "total"
+
+export const isOfBytes = (unit: Unit): boolean => unit === "value" || unit === "total"
+
+/** A name is `PACKAGE/FILE.CONSTANT`, without `src` and `.ts`. The features are those that reach the constant. */
+export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Array<string>]>> = {
+  "database/common/read.smallReadMax": ["items", "batches"],
+  "database/common/read.pageEntriesMax": ["items", "lists"],
+  "database/common/read.pageBytesMax": ["total", "lists", "reports"],
+  "database/common/PageSize.firstRows": ["items", "searches"],
+  "database/common/PageSize.pageBytesMax": ["total", "searches"],
+  "database/common/TimeSlices.rowsPerYield": ["items", "load"],
+  "database/collections/rows/writeMany.pageRowsMax": ["items", "batches"],
+  "database/collections/rows/PackedRows.blockBytesMax": ["total", "batches"],
+  "database/collections/bulk/LoadBatch.batchInputBytesMax": ["total", "load"],
+  "database/collections/bulk/copyRows.copiedRowsMax": ["rows", "copy-from"],
+  "database/collections/lists/changeList.pageRowsMax": ["items", "list-writes"],
+  "database/collections/lists/changeList.keptBytesMax": ["total", "list-writes"],
+  "database/collections/tables/makeTable.clearedRowsMax": ["items", "list-writes"],
+  "database/collections/tables/groupCommit.followersMax": ["items", "contended-rows"],
+  "database/collections/queries/searchIndex.pageMax": ["items", "searches"],
+  "database/collections/queries/countKeys.expiriesMin": ["items", "expiry"],
+  "database/collections/schemaChanges/forEachRow.pageRowsMax": ["rows", "backfill", "checks"],
+  "database/queues/Taker.pageRowsMax": ["items", "jobs"],
+  "database/queues/DueRows.sentMax": ["items", "jobs"],
+  "database/queues/counts.firstRows": ["items", "backlogs"],
+  "format/decodePlain.plainBytesMax": ["value", "point-reads"],
+  "format/decodePlain.longBytesMax": ["value", "point-reads"],
+  "format/encodePlain.chunkBytes": ["value", "point-writes"],
+  "client/facade/WriteQueue.groupCallsMax": ["items", "counters"],
+  "network-client/routing/runBatch.ITEMS_MAX": ["items", "raw-keys"],
+  "network-client/routing/runBatch.EMBEDDED_ITEMS_MAX": ["items", "raw-keys"],
+  "network-client/routing/runBatch.BYTES_MAX": ["total", "raw-keys"],
+  "network-client/raw/scans.PAGE_ENTRIES": ["items", "raw-keys"],
+  "network-client/store/BatchLane.messageBytesMax": ["value", "raw-keys"],
+  "network-client/txn/commitAtOnce.smallKeysMax": ["items", "raw-transactions"],
+  "network-client/txn/checkReads.batchKeysMax": ["items", "raw-transactions"],
+  "network-client/txn/SnapshotReads.pageEntries": ["items", "raw-transactions"],
+  "network-client/txn/largeOnePhase.onePhaseKeysMax": ["items", "raw-transactions"],
+  "network-client/txn/largeOnePhase.onePhaseBytesMax": ["total", "transactions"],
+  "wire/replies/Budget.SMALL_REPLY_BYTES": ["value", "point-reads"],
+  "wire/items.releasedBytesMin": ["total", "backup"],
+  "grpc/http2/frames.frameBytesMax": ["value", "point-writes"],
+  "grpc/http2/frames.receiveWindow": ["value", "point-writes"],
+  "server/store/transport/raftFrames.FRAME_BYTES_MAX": ["value", "raw-keys"],
+  "storage/mvcc/LockRecord.shortValueMaxBytes": ["value", "raw-transactions", "watches"],
+  "storage/mvcc/ScanValues.rangeValueBytesMax": ["value", "snapshots"],
+  "storage/command/TransactionSteps.stepKeysMax": ["items", "raw-transactions"],
+  "storage/feed/FeedStream.messageBytesMax": ["total", "watches", "live-queries"],
+  "storage/backup/LongValues.bytesMax": ["total", "incremental-backup"],
+  "storage/backup/readBlock.blockBytes": ["total", "backup"],
+  "engine-sqlite/PackedRows.packedValueBytesMax": ["value", "lists"],
+  "backup/base/dataFile.pageBytesMin": ["total", "backup"],
+  "backup/common/Batch.batchItemsMax": ["rows", "backup", "restore"],
+  "backup/common/Batch.batchBytesMax": ["total", "backup"],
+  "backup/common/frames.frameBytesMax": ["total", "continuous-backup"],
+  "backup/writer/LogAppender.objectBytesMax": ["total", "continuous-backup"],
+  "ctl/transfer/importRows.batchRowsMax": ["items", "import"],
+  "ctl/transfer/importRows.batchCharsMax": ["total", "import"],
+  "ctl/transfer/exportRows.pageRowsMax": ["rows", "export"]
+}
+
+/** Most constants are not exported, so their value is taken from the source. It must be a product of numbers. */
+export const thresholdOf = (name: string): number => {
+  const [, workspace, file, constant] = /^([\w-]+)\/(.+)\.(\w+)$/.exec(name)!
+  const source = readFileSync(inCheckout(`${workspace}/src/${file}.ts`), "utf8")
+  const expression = new RegExp(`^(?:export )?const ${constant}(?:: number)? = (.+)$`, "m").exec(source)?.[1] ?? "none"
+  const value = expression.split(" * ").reduce((product, factor) => {
+    if (/^[a-z]\w*$/i.test(factor) && factor !== "none") return product * thresholdOf(`${workspace}/${file}.${factor}`)
+    const [base, exponent = 1] = factor.replaceAll("_", "").split(" ** ").map(Number)
+    return product * base! ** exponent
+  }, 1)
+  if (!Number.isSafeInteger(value)) throw new Error(`${name} is not a numeric constant: update pairs/thresholds.ts`)
+  return value
+}
+
+export type Position = "below" | "at" | "above"
+
+/** Only items can be exactly at a limit. Rows include those of the partner, and bytes include keys and headers. */
+export const positionsOf = (unit: Unit): ReadonlyArray<Position> =>
+  unit === "items" ? ["at", "above"] : ["below", "above"]
+
+export const usualSize: Size = { count: 3, bytes: 20 }
+
+/** More than the key, the other fields and the headers of one value take in any layer. */
+const overheadBytes = 160
+const valuesOfTotal = 16
+/** More than a partner with the usual size ever has. */
+const partnerRows = 3 * usualSize.count
+
+export const sizeAt = (name: string, position: Position): Size => {
+  const [unit] = thresholds[name]!
+  const limit = thresholdOf(name)
+  if (unit === "items") return { ...usualSize, count: limit + (position === "above" ? 1 : 0) }
+  if (unit === "rows") return { ...usualSize, count: position === "above" ? limit + 1 : limit - partnerRows }
+  if (unit === "value") return { count: 2, bytes: position === "above" ? limit + 1 : limit - overheadBytes }
+  // Above a total, one more value follows the one that crosses it. Below, the other feature's rows must fit too.
+  return position === "above"
+    ? { count: valuesOfTotal + 2, bytes: Math.ceil(limit / valuesOfTotal) }
+    : { count: valuesOfTotal - 1, bytes: Math.floor(limit / valuesOfTotal) - 3 * overheadBytes }
+}
+
+/** Where the values that a feature has read or written lie, compared with the threshold. */
+export const positionOf = (name: string, values: ReadonlyArray<{ readonly length: number }>): Position => {
+  const lengths = values.map(({ length }) => length)
+  const amounts = {
+    items: lengths.length,
+    rows: lengths.length,
+    value: Math.max(...lengths),
+    total: lengths.reduce((sum, length) => sum + length, 0)
+  }
+  const difference = amounts[thresholds[name]![0]] - thresholdOf(name)
+  return difference < 0 ? "below" : difference > 0 ? "above" : "at"
+}
