@@ -26,9 +26,10 @@ const turn = (): void => {
   realSetImmediate(turn)
   const wasBusy = isBusy
   isBusy = false
-  if (wasBusy) return
   let next: Timer | undefined
   for (const timer of timers) if (next === undefined || timer.atMs < next.atMs) next = timer
+  // A timer is overdue only after `compute`.
+  if (wasBusy && next.atMs >= elapsedMs) return
   timers.delete(next)
   moveTo(next.atMs)
   next.ring()
