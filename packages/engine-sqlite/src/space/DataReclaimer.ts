@@ -27,6 +27,7 @@ import { Backoff } from "./Backoff.ts"
 import { draftPath } from "./Draft.ts"
 import { type CopyResult, DraftSteps, type DraftStepsParts } from "./DraftSteps.ts"
 import {
+  awaitsCheckpoint,
   type FileSpace,
   isLogOversized,
   isWorthShrinking,
@@ -158,7 +159,8 @@ export class DataReclaimer {
         memtables.isFlushing ? Effect.succeed("idle" as const) : this.copyNext()
       )
     }
-    if (work === undefined && !isLogOversized(path, space)) return Effect.succeed("idle")
+    if (work === undefined && !isLogOversized(path, space) && !awaitsCheckpoint(path, space))
+      return Effect.succeed("idle")
     return Effect.gen({ self: this }, function* () {
       const before = sizeWithLog(path)
       if (work !== undefined) yield* work.type === "dropDraft" ? this.draft.drop : this.request(work)

@@ -11,6 +11,7 @@ import type { LogWorker } from "../log/LogWorker.ts"
 import type { RaftFile } from "../log/RaftFile.ts"
 import { withFileErrors } from "../sqliteError.ts"
 import {
+  awaitsCheckpoint,
   isLogOversized,
   isWorthShrinking,
   shrink,
@@ -90,7 +91,7 @@ export class LogReclaimer {
       const count = Effect.sync(() => {
         this.reclaimedBytes += Math.max(0, before - this.diskBytes())
       })
-      const checkpoint = hasWorked || (!worker.busy && this.isLogOversized()) ? this.checkpoint() : Effect.void
+      const checkpoint = hasWorked || (!worker.busy && this.isCheckpointDue()) ? this.checkpoint() : Effect.void
       const done = withFileErrors(Effect.andThen(checkpoint, count), "giving space back", this.parts.file.path)
       return Effect.as(done, hasWorked ? ("worked" as const) : ("idle" as const))
     } catch (cause) {
@@ -149,6 +150,12 @@ export class LogReclaimer {
     else if (space.isIncremental) shrink(file.db, stepBytes)
     else return false
     return true
+  }
+
+  private isCheckpointDue(): boolean {
+    const { db, path } = this.parts.file
+    const space = spaceOf(db)
+    return isLogOversized(path, space) || awaitsCheckpoint(path, space)
   }
 
   private isLogOversized(): boolean {

@@ -54,6 +54,13 @@ export const isLogOversized = (path: string, { usedBytes }: FileSpace): boolean 
   sizeOf(`${path}-wal`) > Math.max(worthBytes, usedBytes / 8)
 
 /**
+ * True if the file has dropped pages, but still has their space, because the checkpoint after that step has failed or a
+ * reader has held it back.
+ */
+export const awaitsCheckpoint = (path: string, { freeBytes, usedBytes }: FileSpace): boolean =>
+  sizeOf(path) > usedBytes + freeBytes && sizeOf(`${path}-wal`) > 0
+
+/**
  * SQLite searches its list of free pages for each page that it drops. So a step drops fewer pages if that list is long.
  */
 const searchedPagesMax = 2 ** 27
