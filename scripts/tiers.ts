@@ -15,6 +15,7 @@ const patient: ReadonlyArray<string> = [
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
   "packages/reefkv/test/releases/programs/*.system.test.ts",
+  "packages/reefkv/test/salvage/moments/*.system.test.ts",
   "examples/test/*.simulated.system.test.ts",
   "packages/engine-rocksdb/test/{crash,failedReads}.system.test.ts",
   "packages/engine-sqlite/test/{crash,log/logJournal}.system.test.ts",

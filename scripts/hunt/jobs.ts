@@ -115,6 +115,12 @@ const damageJobs = (): ReadonlyArray<Job> =>
     return inParts(search(`damage/${kind.name}`, 110, args), kind.parts)
   })
 
+const momentJobs = (): ReadonlyArray<Job> =>
+  inParts(
+    { ...search("damage/moments", 130, () => ["packages/reefkv/test/salvage/moments/main.ts"]), isSeeded: false },
+    6
+  )
+
 /** The seed also chooses the release from whose data a life starts. */
 const lifeJobs = (): ReadonlyArray<Job> =>
   numbers(5).map((life) =>
@@ -187,6 +193,7 @@ export const allJobs = (): ReadonlyArray<Job> =>
     workloadJobs,
     plantedBugJobs,
     damageJobs,
+    momentJobs,
     lifeJobs,
     chaosJobs,
     clientJobs,

@@ -50,14 +50,16 @@ class Timer {
   unref = () => this
 }
 
-const sleep = (ms: number): Effect.Effect<void> =>
+const sleep = (ms: number, timers = realTimers): Effect.Effect<void> =>
   Effect.callback((resume) => {
-    const timer = realTimers.setTimeout(() => resume(Effect.void), ms)
-    return Effect.sync(() => realTimers.clearTimeout(timer))
+    const timer = timers.setTimeout(() => resume(Effect.void), ms)
+    return Effect.sync(() => timers.clearTimeout(timer))
   })
 
-/** Returns the function that restores the real time. */
-const startVirtualTime = (): (() => void) => {
+const ownClient = { enterProcess, localProcess, realTimers }
+
+/** Returns the function that restores the real time. The argument can come from another checkout. */
+export const startVirtualTime = ({ enterProcess, localProcess, realTimers } = ownClient): (() => void) => {
   const real = { timers: { ...realTimers }, dateNow: Date.now, performanceNow: performance.now }
   const first = { wallMs: Date.now(), performanceMs: performance.now(), nanos: realTimers.monotonicNanos() }
   const timers = new Set<Timer>()
@@ -88,7 +90,8 @@ const startVirtualTime = (): (() => void) => {
     currentTimeNanos: Effect.sync(() => nanos(Date.now())),
     monotonicTimeNanosUnsafe: realTimers.monotonicNanos,
     monotonicTimeNanos: Effect.sync(realTimers.monotonicNanos),
-    sleep: (duration) => (Duration.toMillis(duration) > 0 ? sleep(Duration.toMillis(duration)) : Effect.yieldNow)
+    sleep: (duration) =>
+      Duration.toMillis(duration) > 0 ? sleep(Duration.toMillis(duration), realTimers) : Effect.yieldNow
   }
   enterProcess({ ...localProcess, context: Context.add(localProcess.context, Clock.Clock, clock) })
 
