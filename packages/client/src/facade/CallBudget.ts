@@ -23,6 +23,7 @@ export class CallBudget {
   private readonly setImmediate: (task: () => void) => unknown
   private readonly hasOpenCalls: () => boolean
   private calls = 0
+  private delayedCalls = 0
   private nextTick: Promise<void> | undefined
   /** The transactions whose functions have made the delayed calls; undefined stands for any other caller. */
   private readonly delayed = new Set<Transaction | undefined>()
@@ -40,6 +41,7 @@ export class CallBudget {
     if (this.calls <= callsPerLoopTick) return undefined
     // No call overtakes a delayed one.
     if (this.calls <= callsPerQuietLoopTick && this.delayed.size === 0 && !this.hasOpenCalls()) return undefined
+    this.delayedCalls++
     this.delayed.add(callingTransaction())
     return this.nextTick
   }
@@ -61,6 +63,11 @@ export class CallBudget {
     return this.delayed.size === 0 ? undefined : this.nextTick
   }
 
+  /** The share of the next tick's budget that each of the delayed callers gets. */
+  get callsPerCaller(): number {
+    return Math.max(1, callsPerLoopTick / Math.max(1, this.delayedCalls))
+  }
+
   /** True if a delayed call comes from the function of this transaction, or from a transaction that it has started. */
   delaysCallOf(transaction: Transaction | undefined): boolean {
     if (transaction === undefined) return false
@@ -72,6 +79,7 @@ export class CallBudget {
     return new Promise((resolve) => {
       this.setImmediate(() => {
         this.calls = 0
+        this.delayedCalls = 0
         this.nextTick = undefined
         this.delayed.clear()
         resolve()

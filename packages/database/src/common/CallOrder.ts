@@ -17,7 +17,14 @@ interface Part {
  * The most event-loop ticks for which a commit waits for a task that does not call the transaction any more. Such a task may be a
  * loop that reads through `db` until the commit has happened.
  */
-const idleTicksMax = 64
+const idleTicksMax = 128
+/**
+ * A task can also wait for another caller, such as a loader that it shares. That caller cannot be told from an endless
+ * loop, so the commit waits for this many calls of each one. The count is per caller, so that other traffic does not use it up.
+ */
+const otherCallsMax = 1_024
+/** Without a sign of a task, other callers get only this many ticks, so that a loop hardly delays an ordinary commit. */
+const ticksWithoutTaskMax = 2
 
 let context: AsyncLocalStorage<Part> | undefined
 let openParts = 0
@@ -31,6 +38,11 @@ export class CallOrder {
   private onSettled: (() => void) | undefined
   /** The ticks for which the commit has waited for delayed calls since the last call on the transaction. */
   private idleTicks = 0
+  /** The calls that each other caller could make in those ticks. */
+  private otherCalls = 0
+  private hasFunctionEnded = false
+  /** A call has ended after the function, so the function has left a task running. */
+  private hasTask = false
 
   /** True if a call that is made now has to wait. */
   get hasEarlier(): boolean {
@@ -43,7 +55,7 @@ export class CallOrder {
 
   /** Call it for each read of the transaction. */
   onRead(): void {
-    this.idleTicks = 0
+    this.onActivity()
   }
 
   /** Runs `call` after the earlier calls, and before the later ones. */
@@ -99,6 +111,7 @@ export class CallOrder {
    * cannot prolong that, because the budget of the tick delays its calls. A transaction that only reads does not wait.
    */
   settledWithFollowUps(): Promise<void> | undefined {
+    this.hasFunctionEnded = true
     if (this.open > 0 || !this.hasWritten) return this.followUpsSettled()
     return new Promise((resolve) => localProcess.nextTick(() => resolve(this.followUpsSettled())))
   }
@@ -112,11 +125,12 @@ export class CallOrder {
   private delayedCalls(): Promise<void> | undefined {
     const { budget } = localProcess
     const resumed = budget?.resumed
-    if (resumed === undefined || this.idleTicks === idleTicksMax) return undefined
-    // The task may wait for the call of another caller, such as a read that they share. That gets one tick.
-    const mayBeShared = this.hasWritten && this.idleTicks === 0
-    if (!mayBeShared && budget?.delaysCallOf(callingTransaction()) !== true) return undefined
+    if (budget === undefined || resumed === undefined || this.idleTicks === idleTicksMax) return undefined
+    const waitsForOthers =
+      this.hasWritten && this.otherCalls < otherCallsMax && (this.hasTask || this.idleTicks < ticksWithoutTaskMax)
+    if (!waitsForOthers && !budget.delaysCallOf(callingTransaction())) return undefined
     this.idleTicks++
+    this.otherCalls += budget.callsPerCaller
     return resumed
   }
 
@@ -137,7 +151,13 @@ export class CallOrder {
 
   private end(): void {
     this.hasWritten = true
-    this.idleTicks = 0
+    this.onActivity()
     if (--this.open === 0) this.onSettled?.()
+  }
+
+  private onActivity(): void {
+    this.hasTask = this.hasFunctionEnded
+    this.idleTicks = 0
+    this.otherCalls = 0
   }
 }

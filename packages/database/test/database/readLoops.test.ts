@@ -54,6 +54,12 @@ test("the event loop turns beside a loop, also if no other call is open", async 
   expect(await endsBeside(turned, reads.get(), 1, 2 * callsPerQuietLoopTick)).toBe(true)
 })
 
+test("large results use up the budget sooner", async () => {
+  const keys = Array.from({ length: 16 * 32 }, () => 0)
+  const turned = new Promise((resolve) => setImmediate(resolve))
+  expect(await endsBeside(turned, () => db.in(items).getMany(keys), 1, callsPerQuietLoopTick / 16)).toBe(true)
+})
+
 test("a transaction commits beside several loops that read its row", async () => {
   expect(await endsBeside(write(0), reads.get(), 5)).toBe(true)
 })
@@ -68,7 +74,7 @@ test("a transaction commits beside a loop that its own function has started", as
   let looping: Promise<boolean> | undefined
   await db.transaction(async (tx) => {
     await tx.in(items).put([1], 1)
-    looping = endsBeside(committed.promise, reads.get(), 1, 100 * callsPerLoopTick)
+    looping = endsBeside(committed.promise, reads.get(), 1, 200 * callsPerLoopTick)
   })
   committed.resolve()
   expect(await looping).toBe(true)
@@ -90,6 +96,36 @@ test.each([
   await task
   expect(await db.in(items).getMany([1, 2])).toEqual([1, 2])
 })
+
+const readTimes = async (count: number) => {
+  for (let i = 0; i < count; i++) await db.in(items).get(0)
+}
+
+test.each([
+  { loaderReads: 1_000, others: 0, isLeftRunning: true },
+  { loaderReads: 20, others: 300, isLeftRunning: true },
+  { loaderReads: 300, others: 0, isLeftRunning: false }
+])(
+  "the commit waits for a task that awaits a loader from outside: %j",
+  async ({ isLeftRunning, loaderReads, others }) => {
+    const started = Promise.withResolvers<void>()
+    const [loader, ...traffic] = Array.from({ length: 1 + others }, () =>
+      started.promise.then(() => readTimes(loaderReads))
+    )
+    let task: Promise<void> | undefined
+    await db.transaction((tx) => {
+      task = (async () => {
+        await tx.in(items).put([1], 1)
+        started.resolve()
+        await loader
+        await tx.in(items).put([2], 2)
+      })()
+      return isLeftRunning ? undefined : started.promise
+    })
+    await Promise.all([task, ...traffic])
+    expect(await db.in(items).getMany([1, 2])).toEqual([1, 2])
+  }
+)
 
 test("beside a loop, the commit has all writes of forEach(async ...)", async () => {
   const keys = Array.from({ length: 200 }, (_, i) => i + 1)
