@@ -106,6 +106,8 @@ const overwritesIn = (def: Node): ReadonlyArray<Node> =>
     .map((check) => nodeAt(check, "_zod", "def"))
     .filter(({ check }) => check === "overwrite")
 
+const isConditionalRefinement = ({ check, when }: Node): boolean => check === "custom" && when !== undefined
+
 const slugifying = /^\(?(\w+)\)? ?=> ?util\.slugify\(\1\)$/
 
 /** Whether the definition of a zod schema has an `overwrite` other than zod's own, which all return a string. */
@@ -126,6 +128,9 @@ const zod: Reader = readerWith((node) => {
     schema: Object(node),
     isMade: transforms || def["out"] !== undefined,
     isTidied: kind === "string" && overwritesIn(def).every(({ tx }) => tidying.test(String(tx))),
+    // With `when`, a check also runs on a value of another type, which can be the input of a union.
+    readsInput:
+      kind !== "object" && listOf(def["checks"]).some((check) => isConditionalRefinement(nodeAt(check, "_zod", "def"))),
     mayAdd: transforms || kind === "catch" || def["transform"] !== undefined
   }
   if (node["_zod"] === undefined) return { ...part, output: undefined }
@@ -185,6 +190,8 @@ const valibot: Reader = readerWith((node) => {
   return {
     schema: Object(node),
     mayAdd,
+    // A raw check also runs on a value of another type, which can be the input of a union.
+    readsInput: node["entries"] === undefined && listOf(node["pipe"]).some(({ type }) => type === "raw_check"),
     inner: valibot.all([first, ...steps.filter(({ kind }) => kind === "schema")]),
     input: [valibot.of(first)],
     output: steps.length === 0 ? "input" : undefined,
@@ -301,7 +308,9 @@ const effect: Reader = readerWith((node) => {
     ...(input && { input: [input], literals: [], inner: [...encodings, ...(structure.inner ?? [])] }),
     isMade: (node["encoding"] ?? node["transformation"]) !== undefined,
     mayAdd: encodings.length > 0 || isOpaque || hasMiddleware,
-    readsInput: node["encodingChecks"] !== undefined,
+    // An empty struct passes its input on.
+    readsInput:
+      node["encodingChecks"] !== undefined || (structure.fields?.length === 0 && node["checks"] !== undefined),
     isOpaque,
     isIndivisible: true
   }

@@ -111,8 +111,11 @@ const zodOutputs = (kind: string, def: Node): ReadonlyArray<Output> => {
       return zodEffectOutputs(nodeAt(def, "effect")["type"], zod(def["schema"]))
     case "string":
     case "boolean":
-      // Other coercions make no valid value of an absent one.
       return def["coerce"] === true ? asLaterStep(anything, named(kind)) : named(kind)
+    case "number":
+    case "date":
+      // These coercions take null for 0, and refuse undefined.
+      return def["coerce"] === true ? asLaterStep(() => scalars("null"), named(kind)) : named(kind)
     default:
       return named(kind)
   }
@@ -283,6 +286,8 @@ const effectDeclaration = (node: Node): ReadonlyArray<Output> => {
 const effect: (node: unknown) => Outputs = readerWith((node) => {
   // Middleware can replace an error by a fallback.
   if (linksOf(node).some((link) => nodeAt(link, "transformation")["_tag"] === "Middleware")) return unknown
+  // In Effect 3, this annotation does that.
+  if (annotationOf(node, "DecodingFallback") !== undefined) return unknown
   const encoded = linksOf(node).at(-1)?.["to"]
   return encoded === undefined ? effectOutputs(node) : asLaterStep(effect(encoded), effectOutputs(node))
 })

@@ -37,6 +37,7 @@ const ofZod = (name, z) => {
     [`${name}: a pipe from optional`, piped(z.number().optional()), ["missing"]],
     [`${name}: two pipes from optional`, piped(z.number().optional().transform(orZero).pipe(z.number())), ["missing"]],
     [`${name}: a pipe from nullable`, piped(z.number().nullable()), ["null"]],
+    [`${name}: a coercion to a number`, row(z.coerce.number()), ["null"]],
     [`${name}: a pipe from a required text`, piped(z.string()), []],
     [`${name}: a row whose input may lack it`, whole(row(z.number().optional())), ["missing"]],
     [`${name}: a row whose input does not have it`, whole(z.object({})), ["missing", "null"]],
@@ -80,6 +81,12 @@ test.each([
 test.each([z, z3])("a coercion to a text or a boolean accepts a missing input", (z) => {
   const schema = z.object({ note: z.coerce.string(), isNew: z.coerce.boolean(), cents: z.coerce.number() })
   expect(typeMismatchesIn(schema, {}).map(({ path }) => path)).toEqual([["cents"]])
+})
+
+test("each element of a tuple has the input at its position", () => {
+  const pair = (first) => z.tuple([first, z.number()])
+  const schema = pair(z.number().nullable()).transform(filled).pipe(pair(z.number()))
+  expect(typeMismatchesIn(schema, [null, null]).map(({ path }) => path)).toEqual([[1]])
 })
 
 test("a backfill indexes migrated rows that lack such a field", async () => {

@@ -1,7 +1,7 @@
 /** The checks of migrations and of search values read the output types of each supported version of Effect. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect, Schema as S4 } from "effect"
-import { Schema as S3 } from "effect3"
+import { Either as Either3, Schema as S3 } from "effect3"
 import { Effect as Effect42, Schema as S42 } from "effect42"
 import { collection, type Database, type DatabaseEvent, unchecked } from "../../src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
@@ -98,4 +98,10 @@ test.each([
 ])("a repair knows the basic type of %s in Effect 3", async (_, field, passing, broken) => {
   const value = S3.standardSchemaV1(S3.Struct({ field }))
   expect(await brokenFields(value, [{ field: passing }, { field: broken }])).toEqual([null, "field"])
+})
+
+test("a field with a fallback of Effect 3 may be missing", async () => {
+  const visits = S3.Number.annotations({ decodingFallback: () => Either3.right(0) })
+  const value = S3.standardSchemaV1(S3.Struct({ name: S3.String, visits }))
+  expect(await brokenFields(value, [{ name: "a" }, { name: "a", visits: null }, {}])).toEqual([null, null, "name"])
 })

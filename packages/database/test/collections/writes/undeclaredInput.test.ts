@@ -34,6 +34,26 @@ describe.each([
   ["a narrow of a field", stripping({ email: lookingField })],
   ["a morph of a field", stripping({ email: type("string").pipe((text, { root }) => looks(root) && text) })],
   ["a narrow in a scope", scope({ user: { "+": "delete", email: lookingField, "boss?": "user" } }).export().user],
+  [
+    "a refinement with when",
+    z.union([z.string().refine(looks, { when: () => true }), z.object({ email: z.string() })])
+  ],
+  [
+    "a raw check of another member",
+    v.union([
+      v.pipe(
+        v.string(),
+        v.rawCheck(({ dataset }) => looks(dataset.value))
+      ),
+      v.object({ email: v.string() })
+    ])
+  ],
+  [
+    "a check of an empty struct",
+    S.toStandardSchemaV1(
+      S.Union([S.Struct({}).check(S.makeFilter((input) => !looks(input))), S.Struct({ email: S.String })])
+    )
+  ],
   ["a check before a pipe", z.custom(looks).pipe(z.object({ email: z.string() }))],
   [
     "a wrapped catch",
