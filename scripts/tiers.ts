@@ -34,7 +34,7 @@ const offline: ReadonlyArray<string> = [
   "apps/{playground,scheduler,store}/test/**",
   "{chaos,examples}/test/**",
   "packages/{archive,client,ctl,embedded,engine-rocksdb,engine-sqlite,process,server}/test/**",
-  "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,restore}/**",
+  "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,pairs,restore}/**",
   "packages/reefkv/test/cli/{directoryTools,node*,scaleDown,stuck*,unusedFlags}.system.test.ts",
   "packages/reefkv/test/{commitTrips,namedRights,releases/cluster,releases/nodes,wrongClock}.system.test.ts",
   "packages/reefkv/test/{salvage/{advice,badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
