@@ -45,7 +45,7 @@ export type Work =
    */
   | { readonly type: "mark"; readonly record: number }
   | { readonly type: "checkPages" }
-  /** See space/checkDraft.ts. Only reads, so any thread can do it. */
+  /** One step of space/checkDraft.ts. Only reads, so any thread can do it. The answer has `checkFrom` unless it was the last. */
   | { readonly type: "checkDraft" }
   /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
   | { readonly type: "verify"; readonly range: FamilyRange; readonly stepRanges: number }
@@ -62,7 +62,11 @@ export type Work =
   /** See space/fileSpace.ts and space/Draft.ts. Not between the first `write` of a memtable and its `commit`. */
   | { readonly type: "shrink"; readonly bytes: number }
   | { readonly type: "vacuum" | "truncateLog" | "dropDraft" }
-  | { readonly type: "copyNext"; readonly deleted?: ReadonlyArray<FamilyRange> }
+  | {
+      readonly type: "copyNext"
+      readonly deleted?: ReadonlyArray<FamilyRange>
+      readonly checkFrom?: string | undefined
+    }
   /** Commits the transaction and makes it durable. */
   | { readonly type: "commit"; readonly lastBatch: number }
 
@@ -132,7 +136,9 @@ export class FileServant {
       if (request.type === "verify") return { type: "done", next: this.verify(request.range, request.stepRanges) }
       if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
       if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
-      if (request.type === "copyNext") return { type: "done", ...this.copyNext(request.deleted ?? []) }
+      if (request.type === "copyNext")
+        return { type: "done", ...this.copyNext(request.deleted ?? [], request.checkFrom) }
+      if (request.type === "checkDraft") return { type: "done", checkFrom: checkDraft(this.path, this.statements()) }
       if (request.type === "dropDraft") return { type: "done", draftFailure: this.dropDraft() }
       if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests(request.stepRanges) }
       if (request.type === "checkpoint") return { type: "done", hasMore: this.checkpoint(request) }
@@ -260,13 +266,13 @@ export class FileServant {
     }
   }
 
-  private copyNext(deleted: ReadonlyArray<FamilyRange>): CopyStep {
+  private copyNext(deleted: ReadonlyArray<FamilyRange>, checkFrom: string | undefined): CopyStep {
     try {
       if (this.hasDroppedDraft) this.dropDraft()
       this.openDraft(true)
       const { draft } = this
       if (draft === undefined) return { hasMore: true, hasCopied: true }
-      const step = this.withDraft(draft, () => draft.copyNext(deleted, (copied) => this.vouchFor(copied)))
+      const step = this.withDraft(draft, () => draft.copyNext(deleted, (copied) => this.vouchFor(copied), checkFrom))
       if (step.hasMore || draft.isAtItsPath()) return step
       // The next step opens the file that is at the path, if that fits.
       this.draft = undefined
@@ -336,9 +342,6 @@ export class FileServant {
         return
       case "truncateLog":
         truncateLog(this.db)
-        return
-      case "checkDraft":
-        checkDraft(this.path, this.statements())
         return
       case "close":
         this.close()

@@ -25,7 +25,7 @@ import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
 import { type Done, failureOf, type Work } from "../workerProtocol.ts"
 import { Backoff } from "./Backoff.ts"
 import { draftPath } from "./Draft.ts"
-import { type CopyResult, DraftSteps, type DraftStepsParts } from "./DraftSteps.ts"
+import { type CheckResult, type CopyResult, DraftSteps, type DraftStepsParts } from "./DraftSteps.ts"
 import {
   awaitsCheckpoint,
   type FileSpace,
@@ -198,10 +198,11 @@ export class DataReclaimer {
       )
     })
     return Effect.gen({ self: this }, function* () {
-      let result: CopyResult | "checked" = yield* copy
+      let result: CopyResult | CheckResult = yield* copy
       if (result === "unchecked") result = yield* this.draft.check()
-      // The result of the check ends with the process, so a short program must use it in the same step.
-      if (result === "checked" && !memtables.isFlushing && mayContinue()) result = yield* copy
+      // This step may be the last of a short program, so it saves the position of the check, or uses its result.
+      if ((result === "checking" || result === "checked") && !memtables.isFlushing && mayContinue())
+        result = yield* copy
       if (result === "discarded") this.backoff.onFailure()
       if (result === "replaced") this.backoff.reset()
       return result === "in-use" ? ("idle" as const) : ("worked" as const)

@@ -11,7 +11,7 @@ import { fileIdentity } from "@reefkv/disk/internal"
 import type { ColumnFamily } from "@reefkv/engine"
 import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
-import { counterName, parseCounter } from "../commitCounter.ts"
+import { countedTransaction, counterName, parseCounter } from "../commitCounter.ts"
 import { connect } from "../connection.ts"
 import { repeatingFailedReads, wrongContent } from "../corruption.ts"
 import { DigestTable } from "../digest/DigestTable.ts"
@@ -33,7 +33,11 @@ const stepBytes = 2 * 1024 * 1024
 const rowBytes = 256
 /** In `store_info` of the draft: the family and the key, in hex, at which the copy continues. */
 const positionName = "copy_from"
-/** The position of a complete draft. Older releases take it for the start of the last family, and copy that again. */
+/**
+ * The position of a complete draft. After a colon follows where its check (checkDraft.ts) continues. Older releases take
+ * both forms for the start of the last family, and copy that again. A row of its own would not do for the check: they
+ * would copy it from `data.db` into the next draft.
+ */
 const endPosition = "end"
 
 export type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array]
@@ -42,7 +46,10 @@ type Info = ReadonlyMap<string, string>
 export const infoOf = (db: Database, { allInfo }: WriterStatements): Info =>
   new Map(db.prepare<[], [string, string]>(allInfo).raw().all())
 
-export const isComplete = (info: Info): boolean => info.get(positionName) === endPosition
+export const isComplete = (info: Info): boolean => info.get(positionName)?.split(":")[0] === endPosition
+
+/** Where the check of a complete draft continues. Empty at its start. */
+export const checkPositionOf = (info: Info): string => info.get(positionName)?.slice(endPosition.length + 1) ?? ""
 
 export const rowsIn = (
   db: Database,
@@ -57,6 +64,8 @@ export interface CopyStep {
   readonly hasMore: boolean
   /** False if the draft was complete before the step. */
   readonly hasCopied: boolean
+  /** Where the check of a complete draft continues. */
+  readonly checkFrom?: string | undefined
 }
 
 /** The keys of a family from `from` on, without the `deleted` ranges, which may overlap. */
@@ -120,15 +129,15 @@ export class Draft {
   /**
    * Copies the next rows durably, except those in `deleted`. `vouchFor` must throw if the source's rows in a range differ
    * from their digests, because the draft computes its own digests from the rows that it gets. If this throws, the draft
-   * must be dropped.
+   * must be dropped. A draft that is complete already saves `checkFrom` as the position of its check.
    */
-  copyNext(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void): CopyStep {
+  copyNext(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void, checkFrom?: string): CopyStep {
     const { db, statements, writer } = this
     const hasCopied = !isComplete(repeatingFailedReads(() => infoOf(db, statements)))
     this.wal.open()
     const hasMore = repeatingFailedReads(() => {
       try {
-        return this.commitStep(deleted, vouchFor)
+        return this.commitStep(deleted, vouchFor, checkFrom)
       } finally {
         writer.rollback()
       }
@@ -136,7 +145,8 @@ export class Draft {
     this.wal.sync()
     // The check must read the pages from their final place, not from the write-ahead log.
     if (!repeatingFailedReads(() => checkpoint(db)) && !hasMore) throw new Error(`another program has ${db.name} open`)
-    return { hasCopied, hasMore }
+    if (hasMore) return { hasCopied, hasMore }
+    return { hasCopied, hasMore, checkFrom: checkPositionOf(repeatingFailedReads(() => infoOf(db, statements))) }
   }
 
   /**
@@ -150,14 +160,23 @@ export class Draft {
     return true
   }
 
-  /** True if rows are left. A complete draft gets only what has changed in the source's `store_info`. */
-  private commitStep(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void): boolean {
+  /** True if rows are left. A complete draft gets only `checkFrom`, and what has changed in the source's `store_info`. */
+  private commitStep(
+    deleted: ReadonlyArray<FamilyRange>,
+    vouchFor: (copied: FamilyRange) => void,
+    checkFrom: string | undefined
+  ): boolean {
     const { db, source, statements } = this
-    const own = infoOf(db, statements)
-    const changes = new Map([...infoOf(source, statements)].filter(([name, value]) => own.get(name) !== value))
+    const [own, other] = [infoOf(db, statements), infoOf(source, statements)]
+    const changes = new Map([...other].filter(([name, value]) => own.get(name) !== value))
     changes.delete(positionName)
     // The draft keeps its own commit counter, so that no log of `data.db` fits it.
     changes.delete(counterName)
+    if (isComplete(own) && checkFrom !== undefined && checkFrom !== checkPositionOf(own)) {
+      // An older release that copies rows may keep the position. It also copies the source's counter, and so fails `fits`.
+      if (!other.has(counterName)) countedTransaction(source, () => true)
+      changes.set(positionName, checkFrom === "" ? endPosition : `${endPosition}:${checkFrom}`)
+    }
     if (isComplete(own) && changes.size === 0) return false
     const { digest } = this.writer.rows
     digest.begin()

@@ -1,10 +1,10 @@
 /**
  * Takes a draft (Draft.ts) through its life, for the reclaimer and for a rebuild:
  *
- *   copy in steps ─▶ read back (checkDraft.ts) ─▶ wait until no one uses `data.db` ─▶ replace it (replaceByDraft.ts)
+ *   copy in steps ─▶ read back in steps (checkDraft.ts) ─▶ wait until no one uses `data.db` ─▶ replace it (replaceByDraft.ts)
  *
- * The result of the check is only in memory, and ends when a step copies rows. So a draft that an earlier process has
- * left is always checked. A draft that fails is deleted, which says nothing about `data.db`.
+ * The draft saves the position of the check, so that a later process continues it. That it has passed is only in memory.
+ * Both end when a step copies rows. A draft that fails is deleted, which says nothing about `data.db`.
  */
 import { dirname } from "node:path"
 import { isPresent, syncDirectoryLater } from "@reefkv/disk/internal"
@@ -15,6 +15,7 @@ import type { FamilyRange } from "../digest/RangeDigest.ts"
 import { withFileErrors } from "../sqliteError.ts"
 import { createFile, createFileLater, dataRole } from "../storeFile.ts"
 import type { Done, Work, WorkerAnswer } from "../workerProtocol.ts"
+import { pagesPosition } from "./checkDraft.ts"
 import { draftPath } from "./Draft.ts"
 import { checkedHereBytesMax, sizeWithLog } from "./fileSpace.ts"
 import { syncBeforeReplacing } from "./replaceByDraft.ts"
@@ -40,6 +41,9 @@ export interface DraftStepsParts {
 /** `unchecked`: the draft is complete, and `check` is due. `discarded`: it has failed, which was reported. */
 export type CopyResult = "copied" | "unchecked" | "in-use" | "replaced" | "discarded"
 
+/** `checking`: more steps are due. */
+export type CheckResult = "checking" | "checked" | "discarded"
+
 /** No step may be interrupted, nor run beside another. */
 export class DraftSteps {
   reclaimedBytes = 0
@@ -48,6 +52,8 @@ export class DraftSteps {
   private readonly parts: DraftStepsParts
   private readonly request: (work: Work) => Effect.Effect<Done, EngineError>
   private state: "none" | "begun" | "checked" = "none"
+  /** Where the check continues. After `check`, the next `copy` saves it, because until then a flush may write to the draft. */
+  private checkFrom: string | undefined
 
   constructor(parts: DraftStepsParts, request: (work: Work) => Effect.Effect<Done, EngineError>) {
     this.parts = parts
@@ -69,9 +75,13 @@ export class DraftSteps {
         else yield* Effect.promise(() => createFileLater(draftPath(path), dataRole, pairId))
       }
       const wasChecked = this.state === "checked"
+      // A checked draft may wait for long. If the process ends meanwhile, the next one checks all of it again.
+      const checkFrom = wasChecked && this.isInUse() ? "" : this.checkFrom
+      this.checkFrom = undefined
       // The worker deletes the draft if the request fails.
       this.state = "none"
-      const { hasCopied, hasMore } = yield* this.request({ type: "copyNext", deleted })
+      const { hasCopied, hasMore, checkFrom: saved } = yield* this.request({ type: "copyNext", deleted, checkFrom })
+      this.checkFrom = saved
       this.state = wasChecked && hasCopied !== true ? "checked" : "begun"
       if (hasMore === true) return "copied" as const
       if (this.state !== "checked") return "unchecked" as const
@@ -85,17 +95,21 @@ export class DraftSteps {
     return withFileErrors(step, "copying data.db", path)
   }
 
-  /** Reads the complete draft back. It does not use the thread that flushes. */
-  check(): Effect.Effect<"checked" | "discarded", EngineError> {
+  /** One step of the read-back, after `copy` has returned `unchecked`. It does not use the thread that flushes. */
+  check(): Effect.Effect<CheckResult, EngineError> {
     const { besideChecks, file, path } = this.parts
     const step = Effect.gen({ self: this }, function* () {
-      const send = sizeWithLog(draftPath(path)) <= checkedHereBytesMax ? "requestWithoutStart" : "request"
+      // A close starts no thread for bounded steps, because that would take most of its time.
+      const isShort = !file().worker.threaded && this.checkFrom !== pagesPosition
+      const send = isShort || sizeWithLog(draftPath(path)) <= checkedHereBytesMax ? "requestWithoutStart" : "request"
       const answer = yield* besideChecks(
         Effect.callback<WorkerAnswer>((resume) =>
           file().copier[send]({ type: "checkDraft" }, (given) => resume(Effect.succeed(given)))
         )
       )
       if (answer.type === "failed") return yield* this.discard(answer.message)
+      this.checkFrom = answer.checkFrom
+      if (answer.checkFrom !== undefined) return "checking" as const
       this.state = "checked"
       return "checked" as const
     })
@@ -104,6 +118,7 @@ export class DraftSteps {
 
   readonly drop: Effect.Effect<Done, EngineError> = Effect.suspend(() => {
     this.state = "none"
+    this.checkFrom = undefined
     return this.request({ type: "dropDraft" })
   })
 

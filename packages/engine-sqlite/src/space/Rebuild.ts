@@ -139,7 +139,7 @@ export class Rebuild {
         const { draft } = this.parts.reclaimer
         const copied = yield* draft.copy(copy.deleted)
         const result = copied === "unchecked" ? yield* draft.check() : copied
-        if (result === "copied" || result === "checked") continue
+        if (result === "copied" || result === "checking" || result === "checked") continue
         if (result === "discarded") {
           if (!this.retries()) this.giveUp()
           break

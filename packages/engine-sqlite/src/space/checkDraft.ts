@@ -2,6 +2,9 @@
  * Reads a complete draft (Draft.ts) back before it replaces `data.db`: its pages, the checksum of every row, and the
  * digests, which were computed from the rows on their way in. The connections are new, because the writer's cache would
  * hide a lost write. Flushes may continue meanwhile. Runs on a worker thread, so it must not import Effect.
+ *
+ * The rows are checked in bounded steps, from the position that the draft has saved. The pages come last, in one step:
+ * SQLite's check of a single table misses a page that two tables use, and one table usually has most of the pages.
  */
 import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
@@ -11,19 +14,24 @@ import { checkPages } from "../checkPages.ts"
 import { connect } from "../connection.ts"
 import { repeatingFailedReads, wrongContent } from "../corruption.ts"
 import { DigestTable } from "../digest/DigestTable.ts"
-import { wholeFamily } from "../digest/RangeChecker.ts"
-import { differenceOf, isCounted, noRows, taggedFamilies, weightOf } from "../digest/RangeDigest.ts"
+import { differenceOf, isCounted, noRows, type RangeDigest, taggedFamilies, weightOf } from "../digest/RangeDigest.ts"
 import type { WriterStatements } from "../table/MemTableWriter.ts"
-import { draftPath, infoOf, isComplete, type Row, rowsIn } from "./Draft.ts"
+import { checkPositionOf, draftPath, infoOf, isComplete, type Row, rowsIn } from "./Draft.ts"
 
+/** A step ends with the digest that reaches this size. Tests lower it, to get several steps with little data. */
+export const checkLimits = { stepBytes: 16 * 1024 * 1024 }
+/** What a row costs besides its bytes, which are quick to check. */
+const rowBytes = 2048
+/** The position after the last row. It stays in the new `data.db`, so it must be short (docs/formats.md). */
+export const pagesPosition = "pages"
 const cacheBytes = 1024 * 1024
 /** The rows of `store_info` that say whose file this is. */
 const identityNames = ["engine", "part", "pair_id"]
 
-const reading = (path: string, read: (db: Database) => void): void => {
+const reading = <A>(path: string, read: (db: Database) => A): A => {
   const db = connect(path, { cacheBytes, readonly: true })
   try {
-    read(db)
+    return read(db)
   } finally {
     db.close()
   }
@@ -46,24 +54,40 @@ const isIntactInSource = ({ source, statements }: Files, cf: ColumnFamily, [key,
     (row) => row[1] === sum && isIntact(row)
   )
 
-const checkFamily = (files: Files, table: DigestTable, cf: ColumnFamily): void => {
-  for (const digest of table.overlapping(wholeFamily(cf))) {
-    if (!isCounted(digest)) throw wrongContent(`rows in ${cf} have no valid digest`)
-    const found = { ...noRows }
-    for (const row of rowsIn(files.draft, files.statements, digest)) {
-      const [key, sum, value] = row
-      if (!(isBytes(key) && isSumOfKey(sum, key))) throw wrongContent(`a key in ${cf} is corrupt`)
-      if (!isIntact(row) && isIntactInSource(files, cf, row)) throw wrongContent(`a value in ${cf} is corrupt`)
-      found.rows++
-      found.bytes += key.length + value.length
-      found.sum = (found.sum + weightOf(sum)) >>> 0
-    }
-    const difference = differenceOf(digest, found)
-    if (difference !== undefined) throw wrongContent(`rows in ${cf} do not match their digest: ${difference}`)
+const checkRange = (files: Files, digest: RangeDigest): void => {
+  const { cf } = digest
+  if (!isCounted(digest)) throw wrongContent(`rows in ${cf} have no valid digest`)
+  const found = { ...noRows }
+  for (const row of rowsIn(files.draft, files.statements, digest)) {
+    const [key, sum, value] = row
+    if (!(isBytes(key) && isSumOfKey(sum, key))) throw wrongContent(`a key in ${cf} is corrupt`)
+    if (!isIntact(row) && isIntactInSource(files, cf, row)) throw wrongContent(`a value in ${cf} is corrupt`)
+    found.rows++
+    found.bytes += key.length + value.length
+    found.sum = (found.sum + weightOf(sum)) >>> 0
   }
+  const difference = differenceOf(digest, found)
+  if (difference !== undefined) throw wrongContent(`rows in ${cf} do not match their digest: ${difference}`)
 }
 
-const checkContent = (files: Files): void => {
+/** Returns the next position. If a flush has merged digests at `position`, some rows are checked twice. */
+const checkRows = (files: Files, table: DigestTable, position: string): string => {
+  const [name, hex = ""] = position.split(":")
+  const first = position === "" ? 0 : taggedFamilies.indexOf(name as ColumnFamily)
+  if (first < 0) throw wrongContent("store_info is corrupt")
+  let leftBytes = checkLimits.stepBytes
+  for (const cf of taggedFamilies.slice(first)) {
+    for (const digest of table.overlapping({ cf, start: Buffer.from(cf === name ? hex : "", "hex"), end: undefined })) {
+      if (leftBytes <= 0) return `${cf}:${Buffer.from(digest.start).toString("hex")}`
+      checkRange(files, digest)
+      leftBytes -= digest.bytes + digest.rows * rowBytes
+    }
+  }
+  return pagesPosition
+}
+
+/** Returns the next position, or undefined if the pages are to be checked in this step. */
+const checkContent = (files: Files): string | undefined => {
   const { draft, source, statements } = files
   // Rows and digests must be of one commit. Closing the connection ends the transaction.
   draft.exec("BEGIN")
@@ -75,13 +99,21 @@ const checkContent = (files: Files): void => {
   const header = table.header()
   const mismatch = header === undefined ? "the digests are missing" : table.headerMismatch(header)
   if (mismatch !== undefined) throw wrongContent(mismatch)
-  for (const cf of taggedFamilies) checkFamily(files, table, cf)
+  const position = checkPositionOf(own)
+  if (position === pagesPosition) return undefined
+  const next = checkRows(files, table, position)
+  // A small draft needs only one step.
+  return position === "" && next === pagesPosition ? undefined : next
 }
 
-/** Throws unless the draft of the file at `path` is complete and intact. */
-export const checkDraft = (path: string, statements: WriterStatements): void => {
-  repeatingFailedReads(() => checkPages(draftPath(path)))
-  repeatingFailedReads(() =>
+/**
+ * One step of the check of the draft of the file at `path`. Throws if the draft is incomplete or damaged. Returns the
+ * position to save for the next step, or undefined if the draft has passed.
+ */
+export const checkDraft = (path: string, statements: WriterStatements): string | undefined => {
+  const next = repeatingFailedReads(() =>
     reading(draftPath(path), (draft) => reading(path, (source) => checkContent({ draft, source, statements })))
   )
+  if (next === undefined) repeatingFailedReads(() => checkPages(draftPath(path)))
+  return next
 }

@@ -7,14 +7,18 @@ import Database from "better-sqlite3"
 import { Effect, Fiber, Logger } from "effect"
 import { FileWorker } from "../../src/FileWorker.ts"
 import { Backoff } from "../../src/space/Backoff.ts"
+import { checkLimits } from "../../src/space/checkDraft.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
+import { Draft } from "../../src/space/Draft.ts"
 import { allKeys, check, dataPath, keyOf, pageBytes, putRows, reclaimAll, withEngine } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
 const usual = { ...shrinkLimits }
+const usualCheck = { ...checkLimits }
 beforeEach(() => void Object.assign(shrinkLimits, { vacuumBytesMax: 0, searchedBytesMax: 0 }))
 afterEach(() => {
   Object.assign(shrinkLimits, usual)
+  Object.assign(checkLimits, usualCheck)
   mock.restore()
 })
 
@@ -243,3 +247,139 @@ test.each([1, 2, 3, 4])("a good copy is kept if call %d for its identity fails",
     expect(inodeOf(directory)).not.toBe(inode)
   })
 )
+
+const infoIn = (path: string, name: string) => {
+  const db = new Database(path)
+  const value = db.prepare("SELECT value FROM store_info WHERE name = ?").pluck().get(name)
+  db.close()
+  return value
+}
+const positionOf = (directory: string) => infoIn(draftOf(directory), "copy_from")
+
+/** A program whose close has time for one step, which checks the rows of one digest. */
+const runBriefly = (directory: string) => {
+  checkLimits.stepBytes = 1
+  let nowMs = 0
+  const clock = spyOn(performance, "now").mockImplementation(() => nowMs)
+  const { copyNext } = Draft.prototype
+  const step = spyOn(Draft.prototype, "copyNext").mockImplementation(function (...parameters) {
+    nowMs += 250
+    return copyNext.apply(this, parameters)
+  })
+  return Effect.ensuring(
+    withEngine(directory, () => Effect.void, { reclaimAtCloseMs: 250 }),
+    Effect.sync(() => {
+      clock.mockRestore()
+      step.mockRestore()
+    })
+  )
+}
+
+test("each close continues the read-back for its time only, until the copy replaces the file", () =>
+  run(function* (directory, warnings) {
+    const inode = inodeOf(directory)
+    for (const position of ["end:default:78", "end:raft:", "end:pages"]) {
+      yield* runBriefly(directory)
+      expect([positionOf(directory), inodeOf(directory)]).toEqual([position, inode])
+    }
+    yield* runBriefly(directory)
+    expect(inodeOf(directory)).not.toBe(inode)
+    expect(warnings).toEqual([])
+    yield* withEngine(directory, expectIntact)
+  }))
+
+test.each([
+  ["a value is corrupt", 1, (draft) => flip(draft, "short value-77-"), "a value in write is corrupt"],
+  ["the free list is wrong", 3, breakFreeList, "Freelist"],
+  [
+    "its position is corrupt",
+    1,
+    (draft) => withSql(draft, "UPDATE store_info SET value = 'end:lick:' WHERE name = 'copy_from'"),
+    "store_info is corrupt"
+  ]
+])("a continued read-back finds that %s", (_, closes, damage, cause) =>
+  run(function* (directory, warnings) {
+    const inode = inodeOf(directory)
+    for (let i = 0; i < closes; i++) yield* runBriefly(directory)
+    damage(draftOf(directory))
+    yield* runBriefly(directory)
+    expect([inodeOf(directory), warnings]).toEqual([inode, [expect.stringContaining(cause)]])
+  })
+)
+
+test("steps within a family leave out no row, while flushes come between them", () =>
+  run(function* (directory, warnings) {
+    const inode = inodeOf(directory)
+    checkLimits.stepBytes = 1
+    yield* withEngine(directory, function* (engine) {
+      yield* Effect.andThen(putRows(engine, "write", 400, 1_500, "later"), engine.flush)
+      const positions: Array<unknown> = []
+      onCheck((start) => {
+        positions.push(positionOf(directory))
+        start()
+      })
+      for (let step = 0; step < 20 && inodeOf(directory) === inode; step++) {
+        yield* engine.reclaim
+        yield* Effect.andThen(putRows(engine, "write", step, step + 1, "between"), engine.flush)
+      }
+      expect(positions).toContainEqual(expect.stringMatching(/^end:write:[0-9a-f]+$/))
+      expect([new Set(positions).size, warnings]).toEqual([positions.length, []])
+      expect(inodeOf(directory)).not.toBe(inode)
+      yield* expectIntact(engine, 1_500)
+    })
+  }))
+
+test("a copy that was checked in steps and had to wait is checked from its start by the next process", () =>
+  run(function* (directory) {
+    checkLimits.stepBytes = 1
+    yield* withEngine(directory, (engine) => Effect.scoped(Effect.andThen(engine.snapshot, reclaimAll(engine))))
+    expect(positionOf(directory)).toBe("end")
+  }))
+
+test("a partly checked copy that an older release has continued is deleted", () =>
+  run(function* (directory) {
+    const inode = inodeOf(directory)
+    withSql(dataPath(directory), "DELETE FROM store_info WHERE name = 'commit_counter'")
+    yield* runBriefly(directory)
+    yield* runBriefly(directory)
+    // Release 0.8 copies the rows of store_info in each step, and leaves the position as it is in the last one.
+    const counter = infoIn(dataPath(directory), "commit_counter")
+    expect(counter).toBeString()
+    withSql(draftOf(directory), `UPDATE store_info SET value = '${counter}' WHERE name = 'commit_counter'`)
+    yield* runBriefly(directory)
+    expect([inodeOf(directory), fs.existsSync(draftOf(directory))]).toEqual([inode, false])
+  }))
+
+test("a checked copy is checked again after a step has copied rows", () =>
+  run(function* (directory, warnings) {
+    const inode = inodeOf(directory)
+    yield* withEngine(directory, function* (engine) {
+      yield* Effect.scoped(Effect.andThen(engine.snapshot, reclaimAll(engine)))
+      withSql(draftOf(directory), "UPDATE store_info SET value = 'write:' WHERE name = 'copy_from'")
+      onCheck((start) => {
+        flip(draftOf(directory), "short value-77-")
+        start()
+      })
+      yield* engine.reclaim
+      expect([inodeOf(directory), warnings]).toEqual([inode, [expect.stringContaining("a value in write is corrupt")]])
+    })
+  }))
+
+test("a copy is not read back while a reader keeps its last pages in the write-ahead log", () =>
+  run(function* (directory) {
+    const inode = inodeOf(directory)
+    const { copyNext } = Draft.prototype
+    spyOn(Draft.prototype, "copyNext").mockImplementationOnce(function (...parameters) {
+      const reader = new Database(draftOf(directory), { readonly: true })
+      try {
+        reader.exec("BEGIN; SELECT * FROM store_info")
+        return copyNext.apply(this, parameters)
+      } finally {
+        reader.close()
+      }
+    })
+    yield* withEngine(directory, function* (engine) {
+      expect((yield* Effect.flip(engine.reclaim)).message).toContain("another program has")
+      expect([inodeOf(directory), fs.existsSync(draftOf(directory))]).toEqual([inode, false])
+    })
+  }))
