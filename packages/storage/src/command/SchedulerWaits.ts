@@ -1,7 +1,7 @@
 /**
  * Waits until the scheduler's timestamps have reached a given one, which proves that it is not in the future. A
- * prewrite whose client cannot fall back to two phases waits here (rule 5 in CommitTimestamps.ts), and so does a rollback
- * whose start timestamp may be far.
+ * prewrite whose client cannot fall back to two phases waits here (rule 5 in CommitTimestamps.ts), and so does a write
+ * whose timestamp may be far (txn/farWrites.ts).
  */
 import { type errorpb, physicalMsOf, type RegionId, regionError } from "@reefkv/wire"
 import { Effect, Exit } from "effect"

@@ -29,6 +29,8 @@ export class MvccTxn {
   isCommitTsCalculated = false
   /** The calculated timestamp follows this one, which may be in the future. See `Outcome.unconfirmed`. */
   unconfirmedTs: bigint | undefined
+  /** The writes remove a lock of this transaction. */
+  hasUnlocked = false
 
   /** `writes` can be shared by the transactions of one request. */
   constructor(reader: MvccReader, startTs: bigint, writes: Array<WriteCommand> = [], bounds?: RegionBounds) {
@@ -80,6 +82,7 @@ export class MvccTxn {
   }
   /** As `putLock`. Requests that wait for the key continue when its last lock is removed. */
   unlock(key: MvccKey): void {
+    this.hasUnlocked = true
     const shared = this.shared?.get(key)
     const others = shared === undefined ? undefined : withoutLock(shared, this.startTs)
     if (others === undefined || others.locks.length === 0) {

@@ -41,6 +41,19 @@ export const rollbackKey = (
   if (outcome.type === "committed") throw new AlreadyCommitted(txn.startTs, outcome.commitTs)
 }
 
+/**
+ * As `rollbackKey`, but a key without the transaction's lock gets no record. The rollback must be recorded on another key,
+ * because a late prewrite can still lock this one. Throws KeyFailure if the transaction has committed.
+ */
+export const rollbackIfLocked = (txn: MvccTxn, key: MvccKey): void => {
+  if (txn.lock(key)?.startTs === txn.startTs) {
+    rollbackKey(txn, key, { isProtected: false })
+    return
+  }
+  const outcome = txn.reader.outcome(key, txn.startTs)
+  if (outcome.type === "committed") throw new AlreadyCommitted(txn.startTs, outcome.commitTs)
+}
+
 /** Removes the transaction's lock and its value, and records the rollback. Throws KeyFailure if it has committed. */
 export const removeLock = (
   txn: MvccTxn,

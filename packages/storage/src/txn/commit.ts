@@ -3,6 +3,7 @@ import { kvrpcpb, services } from "@reefkv/wire"
 import { commitKey } from "../mvcc/commit.ts"
 import { aborted, KeyFailure } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
+import { farCommit } from "./farWrites.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { CommitResponse } = kvrpcpb
@@ -10,6 +11,7 @@ const { CommitResponse } = kvrpcpb
 export const kvCommit = txnCommand<kvrpcpb.CommitRequest, kvrpcpb.CommitResponse>({
   method: services.Tikv.methods.KvCommit,
   step: "commit",
+  far: (txn, env, failed, { commitVersion }, keys) => farCommit(txn, keys, commitVersion, env, failed),
   keysOf: ({ keys }) => keys,
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => CommitResponse.create({ regionError }),

@@ -2,6 +2,7 @@
 import { kvrpcpb, services } from "@reefkv/wire"
 import { flush } from "../mvcc/flush.ts"
 import { checkStart, refusalOfLocks } from "./checks.ts"
+import { farLock } from "./farWrites.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { FlushResponse } = kvrpcpb
@@ -13,6 +14,7 @@ export const kvFlush = txnCommand<kvrpcpb.FlushRequest, kvrpcpb.FlushResponse>({
   refusalOf: ({ mutations, primaryKey }, config) => refusalOfLocks(config, primaryKey, mutations),
   mutationsOf: ({ mutations }) => mutations,
   step: "prewrite",
+  far: farLock,
   primaryOf: ({ primaryKey }) => primaryKey,
   startTsOf: ({ startTs }) => startTs,
   regionError: (regionError) => FlushResponse.create({ regionError }),

@@ -18,6 +18,7 @@ import { locksIn } from "../mvcc/SharedLocks.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { refusalOf, refusalOfLocks } from "./checks.ts"
+import { farLock } from "./farWrites.ts"
 
 const { PessimisticLockKeyResult, PessimisticLockKeyResultType: Result, PessimisticLockResponse } = kvrpcpb
 
@@ -33,7 +34,8 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
     primaryOf: ({ primaryLock }) => primaryLock,
     errorOf: errorText
   },
-  plan: (request, { config, txnMemory }, reservation) => {
+  plan: (request, env, reservation) => {
+    const { config, txnMemory } = env
     const keys = request.mutations.map(({ key }) => key)
     const refusal =
       refusalOf(config, request.context, keys) ??
@@ -52,17 +54,14 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
         const released =
           awaited !== undefined && !isForceLock(request) ? releasedLock(reader, request, awaited) : undefined
         if (released !== undefined) return { reply: failed(request, released.keyError), writes: [] }
-        return run(
-          new MvccTxn(reader, request.startVersion),
-          request,
-          txnMemory,
-          new ReplyBudget(config.replyMaxBytes, reservation),
-          (wait) => {
-            awaited = wait
-            // No memory is held while the request waits for a lock.
-            reservation?.release()
-          }
-        )
+        const txn = new MvccTxn(reader, request.startVersion)
+        const outcome = run(txn, request, txnMemory, new ReplyBudget(config.replyMaxBytes, reservation), (wait) => {
+          awaited = wait
+          // No memory is held while the request waits for a lock.
+          reservation?.release()
+        })
+        const unconfirmed = farLock(txn, env, (error) => failed(request, error))
+        return unconfirmed === undefined ? outcome : { ...outcome, unconfirmed }
       }
     }
   }

@@ -4,6 +4,7 @@ import type { Environment } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { prewrite } from "../mvcc/prewrite.ts"
 import { checkStart, refusalOfLocks } from "./checks.ts"
+import { farLock } from "./farWrites.ts"
 import { txnCommand } from "./txnCommand.ts"
 import { areReadsUnchanged } from "./unchangedReads.ts"
 
@@ -57,6 +58,7 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
       : refusalOfLocks(config, primaryLock, mutations, secondaries),
   mutationsOf: ({ mutations }) => mutations,
   step: "prewrite",
+  far: farLock,
   primaryOf: ({ primaryLock }) => primaryLock,
   isOnePhase: ({ onePcCommitTs }) => onePcCommitTs > 0n,
   startTsOf: ({ startVersion }) => startVersion,

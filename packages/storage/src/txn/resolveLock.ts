@@ -12,7 +12,7 @@ import { aborted, orKeyError } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { MvccTxn } from "../mvcc/MvccTxn.ts"
-import { rollbackKey } from "../mvcc/rollback.ts"
+import { rollbackIfLocked, rollbackKey } from "../mvcc/rollback.ts"
 import { locksIn } from "../mvcc/SharedLocks.ts"
 import { refusalOf } from "./checks.ts"
 import { keysLockedBy, needsOfUnlock } from "./locksInRegion.ts"
@@ -20,12 +20,14 @@ import { keysLockedBy, needsOfUnlock } from "./locksInRegion.ts"
 const { ResolveLockResponse } = kvrpcpb
 
 /** `commitTs` 0n: the transaction was rolled back. */
-const resolveKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint, { txnMemory }: Environment): void => {
+const resolveKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint, { mayBeFar, txnMemory }: Environment): void => {
   // The lock is gone, so another request has resolved it. Below the safe point its commit record may be gone too, and so may that
   // of the primary key, which the client then took for a rollback. So the request cannot be checked, and changes nothing.
   if (txn.startTs < txnMemory.safePoints.ofKeys([key.user]) && txn.lock(key)?.startTs !== txn.startTs) return
   if (commitTs === 0n) {
-    rollbackKey(txn, key, { isProtected: false })
+    // A far record would block the key. The transaction is decided already, so a key without its lock needs none.
+    if (mayBeFar(txn.startTs)) rollbackIfLocked(txn, key)
+    else rollbackKey(txn, key, { isProtected: false })
     return
   }
   commitKey(txn, key, commitTs)

@@ -2,7 +2,8 @@
 import { kvrpcpb, services } from "@reefkv/wire"
 import { AlreadyCommitted } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
-import { rollbackKey } from "../mvcc/rollback.ts"
+import { rollbackIfLocked, rollbackKey } from "../mvcc/rollback.ts"
+import { farRollback } from "./farWrites.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { BatchRollbackResponse, CleanupResponse } = kvrpcpb
@@ -10,13 +11,21 @@ const { BatchRollbackResponse, CleanupResponse } = kvrpcpb
 export const kvBatchRollback = txnCommand<kvrpcpb.BatchRollbackRequest, kvrpcpb.BatchRollbackResponse>({
   method: services.Tikv.methods.KvBatchRollback,
   step: "rollback",
-  canRollBack: true,
+  far: farRollback,
   keysOf: ({ keys }) => keys,
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => BatchRollbackResponse.create({ regionError }),
   failed: (error) => BatchRollbackResponse.create({ error }),
-  run: (txn, { keys }) => {
-    for (const key of keys) rollbackKey(txn, mvccKey(key), { isProtected: false })
+  run: (txn, _request, { mayBeFar }, keys) => {
+    if (mayBeFar(txn.startTs)) {
+      // The removal of a lock is not held back, so it must not take far records to other keys with it. One record is
+      // enough to keep the transaction from committing.
+      for (const key of keys) rollbackIfLocked(txn, key)
+      if (txn.writes.some((write) => write.type === "put" && write.cf === "write"))
+        return BatchRollbackResponse.create()
+      txn.writes.length = 0
+    }
+    for (const key of keys) rollbackKey(txn, key, { isProtected: false })
     return BatchRollbackResponse.create()
   }
 })
@@ -25,7 +34,7 @@ export const kvBatchRollback = txnCommand<kvrpcpb.BatchRollbackRequest, kvrpcpb.
 export const kvCleanup = txnCommand<kvrpcpb.CleanupRequest, kvrpcpb.CleanupResponse>({
   method: services.Tikv.methods.KvCleanup,
   step: "rollback",
-  canRollBack: true,
+  far: farRollback,
   keysOf: ({ key }) => [key],
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => CleanupResponse.create({ regionError }),

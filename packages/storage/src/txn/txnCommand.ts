@@ -1,6 +1,6 @@
 /** The common part of the commands that change given keys for one transaction. */
 import { type errorpb, kvrpcpb } from "@reefkv/wire"
-import type { Command, CommandRequest, Environment, Outcome } from "../command/Command.ts"
+import type { Command, CommandRequest, Environment, Outcome, UnconfirmedCommit } from "../command/Command.ts"
 import type { Needs } from "../command/Needs.ts"
 import { errorText, type TransactionStepName, type TxnResponse } from "../command/TransactionSteps.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
@@ -9,7 +9,6 @@ import { MvccReader } from "../mvcc/MvccReader.ts"
 import { MvccTxn } from "../mvcc/MvccTxn.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { refusalOf } from "./checks.ts"
-import { farRollback } from "./farRollback.ts"
 
 export interface TxnCommand<Request extends CommandRequest, Response extends TxnResponse> {
   readonly method: Command<Request, Response>["method"]
@@ -25,8 +24,14 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
   readonly step?: TransactionStepName
   readonly primaryOf?: (request: Request) => Uint8Array
   readonly isOnePhase?: (response: Response) => boolean
-  /** The command can leave a rollback record on a key that the transaction has not locked. */
-  readonly canRollBack?: true
+  /** Holds back the writes of `run` if their timestamp may be far: see farWrites.ts. */
+  readonly far?: (
+    txn: MvccTxn,
+    env: Environment,
+    failed: (error: kvrpcpb.KeyError) => Response,
+    request: Request,
+    keys: ReadonlyArray<MvccKey>
+  ) => UnconfirmedCommit<Response> | undefined
   /** For a command that can write values, which a full disk refuses. */
   readonly mutationsOf?: (request: Request) => ReadonlyArray<kvrpcpb.Mutation>
   /** Adds writes to `txn` and returns the reply. If it throws KeyFailure, nothing is written. `keys` are those of `keysOf`. */
@@ -82,14 +87,13 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
           () => {
             const reply = command.run(txn, request, env, mvccKeys, ignoresPending)
             const { isCommitTsCalculated, startTs, unconfirmedTs: ts, writes } = txn
-            if (command.canRollBack) return { reply, writes, unconfirmed: farRollback(txn, env, command.failed) }
             return {
               reply,
               writes,
               commitsAfterTs: isCommitTsCalculated ? startTs : undefined,
               unconfirmed:
                 ts === undefined
-                  ? undefined
+                  ? command.far?.(txn, env, command.failed, request, mvccKeys)
                   : {
                       ts,
                       isPending: !ignoresPending && ts === env.txnMemory.pendingTs,

@@ -3,6 +3,7 @@ import { kvrpcpb, services } from "@reefkv/wire"
 import { lockInfoOf } from "../mvcc/LockRecord.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import { checkSecondaryLocks, checkTxnStatus, type TxnStatus } from "../mvcc/txnStatus.ts"
+import { farRollback } from "./farWrites.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { Action, CheckSecondaryLocksResponse, CheckTxnStatusResponse } = kvrpcpb
@@ -40,7 +41,7 @@ export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcp
       ? { right: "any", keys: [primaryKey], rollbackTs: lockTs }
       : { right: "write", keys: [primaryKey] },
   step: "check",
-  canRollBack: true,
+  far: farRollback,
   keysOf: ({ primaryKey }) => [primaryKey],
   primaryOf: ({ primaryKey }) => primaryKey,
   startTsOf: ({ lockTs }) => lockTs,
@@ -62,7 +63,7 @@ export const kvCheckSecondaryLocks = txnCommand<
   method: services.Tikv.methods.KvCheckSecondaryLocks,
   needs: ({ keys, startVersion }) => ({ right: "any", keys, rollbackTs: startVersion }),
   step: "check",
-  canRollBack: true,
+  far: farRollback,
   keysOf: ({ keys }) => keys,
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => CheckSecondaryLocksResponse.create({ regionError }),

@@ -98,6 +98,7 @@ describe.each([
   ["KvCheckSecondaryLocks", "start_version", (startVersion) => ({ keys: [key], startVersion })],
   ["KvCleanup", "start_version", (startVersion) => ({ key, startVersion })],
   ["KvBatchRollback", "start_version", (startVersion) => ({ keys: [key], startVersion })],
+  ["KvResolveLock", "start_version", (startVersion) => ({ keys: [key], startVersion })],
   ["KvPrewrite", "start_version", (startVersion) => ({ ...inserting, startVersion })],
   [
     "KvPrewrite",
@@ -262,6 +263,91 @@ stageTest("a commit with a far start timestamp of its own fails, and holds up no
   await s.answerAll()
   expect(far.reply.errors[0].abort).toContain("in the future")
   expect((await s.prewrite("other", s.now())).reply.errors).toEqual([])
+})
+
+stageTest("a rollback of a far lock removes it at once, and blocks no key that it had not locked", async (s) => {
+  const startVersion = s.ahead(hourMs)
+  await s.prewrite("other", startVersion, {})
+  const { reply } = await s.send("KvBatchRollback", { keys: [key, other], startVersion })
+  expect([reply.error, await s.read("other", 2n ** 64n - 1n)]).toEqual([undefined, ""])
+  expect((await s.prewrite("k", s.now())).reply.errors).toEqual([])
+  const late = await s.prewrite("other", startVersion, {})
+  expect(late.reply.errors[0].conflict.reason).toBe(kvrpcpb.WriteConflict_Reason.SelfRolledBack)
+})
+
+const putting = [Mutation.create({ key, value: key })]
+const lockRequests = [
+  ["KvPrewrite", (startVersion) => ({ mutations: putting, primaryLock: key, startVersion })],
+  ["KvFlush", (startTs) => ({ mutations: putting, primaryKey: key, startTs, generation: 1n })],
+  [
+    "KvPessimisticLock",
+    (startVersion) => ({
+      mutations: [Mutation.create({ op: Op.PessimisticLock, key })],
+      primaryLock: key,
+      startVersion,
+      forUpdateTs: startVersion
+    })
+  ]
+]
+const yearMs = 365 * 24 * hourMs
+
+for (const [name, fieldsOf] of lockRequests) {
+  stageTest(`${name} that starts centuries ahead fails, and leaves no lock`, async (s) => {
+    const far = await s.send(name, fieldsOf(farthest))
+    await s.answerAll()
+    expect(far.reply.errors[0].abort).toContain(`the start timestamp ${farthest} is`)
+    expect((await s.prewrite("k", s.now())).reply.errors).toEqual([])
+  })
+
+  stageTest(`${name} and its commit do not wait for a silent scheduler whose time has jumped`, async (s) => {
+    s.scheduler.ms += 60 * yearMs
+    const startVersion = s.now()
+    expect((await s.send(name, fieldsOf(startVersion))).reply).toMatchObject({ errors: [] })
+    const committed = await s.send("KvCommit", { keys: [key], startVersion, commitVersion: s.now() })
+    expect(committed.reply).toMatchObject({ error: undefined, regionError: undefined })
+  })
+
+  stageTest(`${name} succeeds if the scheduler has really jumped by centuries`, async (s) => {
+    s.scheduler.ms += 200 * yearMs
+    const call = await s.send(name, fieldsOf(s.now()))
+    await s.answerAll()
+    expect(call.reply).toMatchObject({ errors: [], regionError: undefined })
+  })
+}
+
+stageTest("a commit of the primary key centuries ahead fails, and the transaction can still commit", async (s) => {
+  const startVersion = s.now()
+  await s.prewrite("k", startVersion, {})
+  const far = await s.send("KvCommit", { keys: [key], startVersion, commitVersion: farthest })
+  await s.answerAll()
+  expect(far.reply.error.abort).toContain(`the commit timestamp ${farthest} is`)
+  await s.send("KvCommit", { keys: [key], startVersion, commitVersion: s.now() })
+  expect(await s.read("k")).toBe("new")
+})
+
+for (const [name, what, fields] of [
+  ["KvCommit", "a secondary key", { primaryLock: other }],
+  ["KvCommit", "an async commit", { useAsyncCommit: true }],
+  ["KvResolveLock", "a secondary key", { primaryLock: other }],
+  ["KvResolveLock", "a primary key", {}]
+]) {
+  stageTest(`${name} finishes ${what} at any timestamp, without the scheduler`, async (s) => {
+    const startVersion = s.now()
+    await s.prewrite("k", startVersion, fields)
+    const { reply } = await s.send(name, { keys: [key], startVersion, commitVersion: farthest })
+    expect([reply.error, await s.read("k", farthest)]).toEqual([undefined, "new"])
+  })
+}
+
+test("a pending timestamp still counts if its request to the scheduler was interrupted", () => {
+  const highest = new HighestTimestamp()
+  const ordinary = composeTimestamp(hourMs, 7)
+  highest.add(ordinary, farDistance)
+  highest.onAsked()
+  highest.onAsked()
+  expect(highest.value).toBe(ordinary)
+  highest.onAnswered(ordinary + farDistance)
+  expect(highest.value).toBe(ordinary)
 })
 
 test("pending timestamps take bounded memory, and a flood of far ones displaces no ordinary one", () => {
