@@ -21,11 +21,15 @@ export const lanesEnd = 1
  */
 export const queueMsOf = (timestamp: bigint): number => Math.max(lanesEnd, msOf(timestamp))
 
-/** When a delay that begins at the timestamp ends. It counts from the true time, but a delayed message is never due at once. */
-export const queueMsAfter = (timestamp: bigint, delayMs: number): number => {
+/**
+ * When a delay that begins at the timestamp ends, or `notBeforeMs` if that is later. It counts from the true time, but a
+ * message for a later time is never due at once.
+ */
+export const queueMsAfter = (timestamp: bigint, delayMs: number, notBeforeMs = 0): number => {
   const nowMs = msOf(timestamp)
-  if (nowMs >= lanesEnd) return nowMs + delayMs
-  return delayMs === 0 ? lanesEnd : Math.max(lanesEnd + 1, delayMs)
+  const dueMs = Math.max(nowMs + delayMs, notBeforeMs)
+  if (nowMs >= lanesEnd) return dueMs
+  return dueMs === 0 ? lanesEnd : Math.max(lanesEnd + 1, dueMs)
 }
 
 /** The distance between two lanes, and between two priorities. */

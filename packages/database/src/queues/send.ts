@@ -101,7 +101,7 @@ export const makeWriter = <Input, Output>(
         const sentMs = queueMsOf(serial[0])
         const date = atMs === undefined ? undefined : { atMs, leadMs: await clockOffsetOf(store) }
         // Consumers do not look far into the past.
-        const key = queueKeys.waiting(Math.max(queueMsAfter(serial[0], delayMs), timeOfDate(date)), serial)
+        const key = queueKeys.waiting(queueMsAfter(serial[0], delayMs, timeOfDate(date)), serial)
         if (id === undefined && key[1] === sentMs && !hasLane(message)) {
           await tx.in(queue.messages).put(key, message)
           noteDroppedIn(tx, queue, dropped)

@@ -42,6 +42,15 @@ describe.each([0, 1, 5_000])("with the clock at %d", (clockMs) => {
     expect(await db.in(work).counts()).toMatchObject({ waiting: 1, delayed: 0 })
   })
 
+  test("a job for the next millisecond is not due at once", async () => {
+    await db.in(work).send("delayed", { delay: "1ms" })
+    await db.in(work).send("dated", { at: new Date(clockMs + 1) })
+    expect(await db.in(work).counts()).toMatchObject({ waiting: 0, delayed: 2 })
+    // A queue cannot tell the first millisecond from the second.
+    await world.clock.pause(clockMs === 0 ? 2 : 1)
+    expect(await db.in(work).counts()).toMatchObject({ waiting: 2, delayed: 0 })
+  })
+
   test("a message is cancelled by its generated id", async () => {
     const ids = [await db.in(work).send("now"), await db.in(work).send("late", { delay: "1s" })]
     for (const id of ids) expect(await db.in(work).cancel(id)).toBe(true)
