@@ -2,7 +2,7 @@
 import { EngineError, type EngineService, type WriteOp } from "@reefkv/engine"
 import { closedError } from "@reefkv/engine/internal"
 import { Effect } from "effect"
-import { checkPages } from "./checkPages.ts"
+import { checkPages, isUnreadableInCheck } from "./checkPages.ts"
 import type { DataFile } from "./DataFile.ts"
 import { checkedHereBytesMax, sizeWithLog } from "./space/fileSpace.ts"
 import { toEngineError } from "./sqliteError.ts"
@@ -34,9 +34,22 @@ export class FileHealth {
   /** True from a check of pages that could not read or parse a page, until a check passes or the file is rebuilt. */
   private hasUnreadablePage = false
   private hasFailedRebuild = false
+  /** The failed checks of pages in background work since a check has passed. */
+  private failedBackgroundChecks = 0
+  private onFailedPageCheck: (() => void) | undefined
 
   constructor(parts: FileHealthParts) {
     this.parts = parts
+  }
+
+  /** A page that stays unreadable stops the reclaiming of space only until a check passes. */
+  get allowsReclaim(): boolean {
+    return !this.isDamaged && !(this.hasUnreadablePage && this.failedBackgroundChecks >= unreadableStepsMax)
+  }
+
+  watchPageChecks(listener: () => void): void {
+    this.onFailedPageCheck = listener
+    if (this.failedBackgroundChecks > 0) listener()
   }
 
   /** A step of background work has succeeded. */
@@ -47,6 +60,7 @@ export class FileHealth {
   onRebuilt(): void {
     this.isDamaged = false
     this.pageDamage = undefined
+    this.failedBackgroundChecks = 0
     this.hasUnreadablePage = this.hasFailedRebuild = false
   }
 
@@ -64,12 +78,16 @@ export class FileHealth {
   onWorkFailed(cause: unknown, state: { readonly canFlush: boolean }): EngineError {
     const error = toEngineError(cause, "writing to data.db", this.parts.path)
     if (isSyncFailure(cause)) this.failure ??= error
-    else if (error.reason === "corrupt" && (!state.canFlush || this.isLasting(error))) this.onDamage(error, state)
+    else if (isUnreadableInCheck(cause) && this.onFailedPageCheck !== undefined) {
+      // The worker checks the pages before a VACUUM.
+      this.hasUnreadablePage = true
+      this.onBackgroundCheckFailed()
+    } else if (error.reason === "corrupt" && (!state.canFlush || this.isLasting(error))) this.onDamage(error, state)
     return error
   }
 
   /** Counts the failure. A failed step of background work has changed nothing, and is repeated later. */
-  isLasting({ isUnreadable }: EngineError): boolean {
+  private isLasting({ isUnreadable }: EngineError): boolean {
     return isUnreadable !== true || ++this.unreadableSteps >= unreadableStepsMax
   }
 
@@ -82,7 +100,21 @@ export class FileHealth {
   checkPages(): Effect.Effect<void, EngineError> {
     return Effect.map(this.runPageCheck(), () => {
       this.hasUnreadablePage = false
+      this.failedBackgroundChecks = 0
     })
+  }
+
+  /** No caller waits for this check, so the listener gets its failure. */
+  checkPagesBeforeCopy(): Effect.Effect<void, EngineError> {
+    return Effect.mapError(this.checkPages(), (error) => {
+      if (error.reason === "corrupt" || error.reason === "io") this.onBackgroundCheckFailed()
+      return error
+    })
+  }
+
+  private onBackgroundCheckFailed(): void {
+    this.failedBackgroundChecks++
+    this.onFailedPageCheck?.()
   }
 
   private runPageCheck(): Effect.Effect<void, EngineError> {

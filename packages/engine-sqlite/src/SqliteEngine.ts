@@ -191,13 +191,7 @@ class SqliteEngineState {
       journal: this.journal,
       deletedBytes: () => this.sizes.deletedBytes,
       isCopied: () => this.copies + this.health.pageChecks > 0,
-      checkPages: Effect.mapError(
-        Effect.suspend(() => this.health.checkPages()),
-        (error) => {
-          this.health.isDamaged ||= error.reason === "corrupt" && this.health.isLasting(error)
-          return error
-        }
-      ),
+      checkPages: Effect.suspend(() => this.health.checkPagesBeforeCopy()),
       mayBlock: this.mayBlock,
       mayContinue: () => this.mayReclaim() && this.digests.mismatches.length === 0 && !this.rebuild.isDue,
       besideChecks: (wait) => Effect.andThen(this.mutex.release(1), Effect.ensuring(wait, this.mutex.take(1))),
@@ -257,7 +251,7 @@ class SqliteEngineState {
   }
 
   private mayReclaim(): boolean {
-    return !this.health.isDamaged && (this.journal.failed ?? this.health.failure) === undefined
+    return this.health.allowsReclaim && (this.journal.failed ?? this.health.failure) === undefined
   }
 
   /** One step, if the engine can write. */
@@ -329,6 +323,7 @@ class SqliteEngineState {
       onDamage: (survives) => {
         this.health.survivesDamage = survives
       },
+      onFailedPageCheck: (listener) => this.health.watchPageChecks(listener),
       lostFile: () => (this.file.isLost() ? this.path : undefined),
       reclaim: this.exclusively(() =>
         this.closed

@@ -11,6 +11,12 @@ const cacheBytes = 1024 * 1024
  */
 const failedRead = /unable to get the page|failed to get page|Failed to read ptrmap/
 
+const unreadableLead = "a page is unreadable or corrupt: "
+
+/** True if `checkPages` has thrown this for a page that it could not read or parse, also on another thread. */
+export const isUnreadableInCheck = (cause: unknown): boolean =>
+  cause instanceof Error && cause.message.startsWith(unreadableLead)
+
 /** Throws the binding's errors. Opens its own connection, because the cache of another one could hide the damage. */
 export const checkPages = (path: string): void => {
   const db = connect(path, { cacheBytes, readonly: true })
@@ -24,7 +30,7 @@ export const checkPages = (path: string): void => {
     // A first line names the database.
     const detail = found.split("\n").at(-1)
     if (!failedRead.test(found)) throw wrongContent(`a page is corrupt, so rows may be missing: ${detail}`)
-    throw Object.assign(new Error(`a page is unreadable or corrupt: ${detail}`), { code: "SQLITE_CORRUPT" })
+    throw Object.assign(new Error(`${unreadableLead}${detail}`), { code: "SQLITE_CORRUPT" })
   } finally {
     db.close()
   }

@@ -210,6 +210,11 @@ export interface EngineService {
    * page. A backup runs this check first.
    */
   readonly checkPages?: Effect.Effect<void, EngineError>
+  /**
+   * For an engine that also checks its pages in its background work. Calls `listener` when such a check fails, and at
+   * once if one has failed already. The listener must repeat `checkPages`, and report the damage if it keeps failing.
+   */
+  readonly onFailedPageCheck?: (listener: () => void) => void
   /** For an engine that can tell whether its files still have what it wrote. The store then checks that by itself. */
   readonly digests?: Digests
   /**

@@ -195,7 +195,11 @@ const start = Effect.fnUntraced(function* (
   }
   const files = { engine, raftLog: Context.get(storeEngines, RaftLog) }
   const regions = router.regions().map(({ region }) => region)
-  yield* damage.checkOldNote([records], isWhollyReadable(files, regions, config.scanSliceEntries))
+  yield* damage.checkOldNote([records], (checks) =>
+    Effect.tapError(isWhollyReadable(files, regions, config.scanSliceEntries, checks), (error) =>
+      error.isOfPageCheck === true ? (router.onFailedPageCheck?.(error) ?? Effect.void) : Effect.void
+    )
+  )
   // Otherwise the first calls after a crash would wait, against their timeouts.
   yield* scheduler.time.ready
   // A failure is repeated at the next interval, and fails the calls that need a timestamp.

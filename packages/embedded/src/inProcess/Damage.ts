@@ -4,13 +4,14 @@
  */
 
 import type { StoreEvent } from "@reefkv/core"
+import type { FileCheck } from "@reefkv/core/internal"
 import { type EngineError, type EngineService, rejoinAdvice } from "@reefkv/engine"
 import { adviceForEngine, asOnlyCopy, verifyRows, withFinalAdvice, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
 import type { RegionId } from "@reefkv/wire"
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
 import { Effect, Fiber, type Scope } from "effect"
-import { deleteDamageNote, hasNoteOfFailedRead, writeDamageNote } from "../directory/damageNote.ts"
+import { checksToClearNote, deleteDamageNote, writeDamageNote } from "../directory/damageNote.ts"
 
 /** The message of an engine's error for a store that is not in a cluster. */
 export const embeddedMessage = (error: { readonly message: string }, engineKind: string): string =>
@@ -50,20 +51,22 @@ export class Damage {
   }
 
   /**
-   * Deletes an earlier run's note of a failed read. The note does not say which check has failed, so all must pass: the
-   * digests of `engines`, and `isStoreReadable`. A corrupt page keeps its note.
+   * Deletes an earlier run's note of a failed read. The digests of `engines` must pass, and `isStoreReadable` with the
+   * checks that the note needs. A corrupt page keeps its note.
    */
   checkOldNote(
     engines: ReadonlyArray<Pick<EngineService, "digests">>,
-    isStoreReadable: Effect.Effect<boolean, EngineError> = Effect.succeed(true)
+    isStoreReadable: (checks: ReadonlyArray<FileCheck>) => Effect.Effect<boolean, EngineError> = () =>
+      Effect.succeed(true)
   ): Effect.Effect<void, never, Scope.Scope> {
     const { directory } = this
     if (directory === undefined) return Effect.void
     const check = Effect.gen({ self: this }, function* () {
-      if (!(yield* Effect.try(() => hasNoteOfFailedRead(directory)))) return
+      const checks = yield* Effect.try(() => checksToClearNote(directory))
+      if (checks === undefined) return
       for (const engine of engines) if ((yield* verifyRows(engine)).length > 0) return
       // A failure keeps the note, and the store reports it by itself.
-      if (!(yield* Effect.orElseSucceed(isStoreReadable, () => false))) return
+      if (!(yield* Effect.orElseSucceed(isStoreReadable(checks), () => false))) return
       if (!this.hasReported) yield* Effect.try(() => deleteDamageNote(directory))
     })
     const logged = Effect.catch(check, (error) => Effect.logWarning("an old report of damage may remain", error))

@@ -8,6 +8,9 @@ import type { Fork } from "../region/SlicedReads.ts"
 
 export type PageVerdict = "intact" | "pending" | EngineError
 
+/** No backup learns of the failure before this has ended. */
+type OnFailed = (error: EngineError) => Effect.Effect<void>
+
 /** A request waits this long. The check of a large file takes longer than any client's timeout. */
 const waitMsMax = 500
 /** So many backups are remembered. An earlier one that still runs gets another check. */
@@ -16,6 +19,7 @@ const backupsMax = 64
 export class PageChecks {
   private readonly engine: Pick<EngineService, "checkPages" | "digests">
   private readonly fork: Fork
+  private readonly onFailed: OnFailed
   /** The timestamps of the backups whose check has passed. */
   private passed: ReadonlyArray<bigint> = []
   /**
@@ -27,9 +31,14 @@ export class PageChecks {
   private checkedTs = 0n
   private running: Latch.Latch | undefined
 
-  constructor(engine: Pick<EngineService, "checkPages" | "digests">, fork: Fork) {
+  constructor(
+    engine: Pick<EngineService, "checkPages" | "digests">,
+    fork: Fork,
+    onFailed: OnFailed = () => Effect.void
+  ) {
     this.engine = engine
     this.fork = fork
+    this.onFailed = onFailed
   }
 
   /** Calls `done` once, within the call or later. */
@@ -49,7 +58,7 @@ export class PageChecks {
     const ended = Latch.makeUnsafe()
     this.running = ended
     this.fork(
-      Effect.map(Effect.result(check), (result) => {
+      Effect.map(Effect.result(Effect.tapError(check, this.onFailed)), (result) => {
         this.checkedTs = backupTs
         if (result._tag === "Failure") this.failure = result.failure
         else this.passed = [...this.passed, backupTs].slice(-backupsMax)

@@ -191,7 +191,7 @@ export class Runner {
       sliceEntries: config.scanSliceEntries
     })
     this.reads = new Reads({ router, commits, txnMemory, slicedReads, sliceEntries: config.scanSliceEntries })
-    const pageChecks = new PageChecks(engine, fork)
+    const pageChecks = new PageChecks(engine, fork, (error) => router.onFailedPageCheck?.(error) ?? Effect.void)
     const rowChecks = new RowChecks({ engine, raftLog, router })
     this.blockReads = new BlockReads({ router, reads: this.reads, pageChecks, rowChecks, fork })
     const { latchWaitersMax } = config

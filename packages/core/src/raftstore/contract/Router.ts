@@ -238,6 +238,8 @@ export interface RouterService {
    * concerns every replica in its `range`, whatever `regionId` is.
    */
   onDamage(error: EngineError, regionId?: RegionId): void
+  /** The engine's `checkPages` has failed. Ends when the store has saved that, so that a restart does not clear the finding. */
+  onFailedPageCheck?(error: EngineError): Effect.Effect<void>
   /** True if no other replica can replace this store's peer. After `onDamage` such a peer keeps serving, and any other halts. */
   isOnlyCopy?(regionId: RegionId): boolean
   /** The kind of the store's engine, on which the advice in errors depends. */

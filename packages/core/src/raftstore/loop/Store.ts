@@ -57,7 +57,7 @@ import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
 import { containMismatches, surviveEngineDamage } from "../peer/mismatch.ts"
 import { checkAtStart, checkAtStop } from "../peer/recheck.ts"
-import { checkPagesAtStop, schedulePageRecheck } from "../peer/recheckPages.ts"
+import { checkPagesAtStop, watchPageChecks } from "../peer/recheckPages.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import { verifyAtStart } from "../peer/verifyAtStart.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"
@@ -65,7 +65,6 @@ import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
 import { Run } from "../state/Run.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { hasFailedPageCheck } from "../workers/pageCheck.ts"
 import { applySnapshot } from "../workers/snapshot/applySnapshot.ts"
 import { SnapshotFormatError } from "../workers/snapshot/format.ts"
 import { dropStaged, readStaged, type StagedSnapshot, stagedRegionIds } from "../workers/snapshot/stage.ts"
@@ -323,7 +322,7 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   engine.digests?.setBoundaries(() => store.boundaries())
   for (const [error, regionId] of foundByChecks) if (!containReadDamage(store, error, regionId)) return yield* error
   containMismatches(store)
-  if (hasFailedPageCheck(engine)) schedulePageRecheck(store)
+  watchPageChecks(store)
   for (const { groupId, message } of raftLog.mismatches?.() ?? []) {
     if (!store.peers.has(groupId ?? 0)) yield* Effect.logWarning(`${message}; no replica uses this log. Check the disk`)
   }

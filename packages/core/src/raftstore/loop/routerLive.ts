@@ -32,7 +32,7 @@ import { contain, containReadDamage, isOnlyCopy } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
 import { containMismatches, onMismatchFound, ownersOf } from "../peer/mismatch.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
-import { schedulePageRecheck } from "../peer/recheckPages.ts"
+import { onFailedPageCheck, schedulePageRecheck } from "../peer/recheckPages.ts"
 import { checkRead } from "../peer/requestChecks.ts"
 import { receive } from "../peer/snapshotFlow.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -162,6 +162,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       // If the mailbox is full, the report is dropped: the next read of the corrupt key reports it again.
       store.mailbox.offer({ type: "result", run }, 1)
     },
+    onFailedPageCheck: (error) => onFailedPageCheck(store, error),
     engineKind: () => store.services.engineKind,
     isOnlyCopy: (regionId) => isOnlyCopy(store, store.peers.get(regionId)),
     regions: () => store.regions.all().flatMap((region) => statusOf(store, store.peers.get(region.id))),

@@ -1,7 +1,7 @@
 /**
- * Follows up on a failed check of the engine's pages, which a backup runs. That check also reads pages without rows, so
- * a check of rows (recheck.ts) cannot clear its finding. And the engine cannot always tell a failed read of such a page
- * from wrong content. So the same check is repeated until it passes.
+ * Follows up on a failed check of the engine's pages, which runs before a backup and before a copy of the file. That
+ * check also reads pages without rows, so a check of rows (recheck.ts) cannot clear its finding. And the engine cannot
+ * always tell a failed read of such a page from wrong content. So the same check is repeated until it passes.
  *
  * After `failedChecksMax` failures in a row, all replicas of the store are reported, because the page belongs to no
  * region. They keep running. When the scheduler removes the first one, the engine rebuilds its file, and the check passes.
@@ -11,7 +11,7 @@ import { Cause, Effect } from "effect"
 import { asUnreadable, failedChecksMax, isFailedRead, isProvenDamage, retryDelayMs } from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { pageCheck } from "../workers/pageCheck.ts"
+import { hasFailedPageCheck, pageCheck, savePageCheck } from "../workers/pageCheck.ts"
 import { contain, containReadDamage, isOnlyCopy } from "./damage.ts"
 import { containMismatches, ownersOf } from "./mismatch.ts"
 
@@ -21,6 +21,26 @@ const pauseFactor = 16
 /** Any fiber may call this. */
 export const schedulePageRecheck = (store: StoreState): void => {
   store.pageRecheck ??= { failures: 0, dueMs: 0 }
+}
+
+/** Called at the store's start. Takes over the finding of an earlier run, and those of the engine's background work. */
+export const watchPageChecks = (store: StoreState): void => {
+  if (hasFailedPageCheck(store.engine)) store.pageRecheck = { failures: 0, dueMs: 0, isFromEarlierRun: true }
+  store.engine.onFailedPageCheck?.(() => schedulePageRecheck(store))
+}
+
+/** For a check whose caller may end the program when it learns of the failure. Ends when the finding is saved. */
+export const onFailedPageCheck = (store: StoreState, error: EngineError): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    if (!isFailedRead(error) && !isProvenDamage(error)) return Effect.void
+    schedulePageRecheck(store)
+    reportIfRepeated(store, error)
+    return savePageCheck(store.engine, "failed")
+  })
+
+/** A program may never run long enough for `failedChecksMax` checks. So a failure in two runs suffices for an only copy. */
+const reportIfRepeated = (store: StoreState, error: unknown): void => {
+  if (store.pageRecheck?.isFromEarlierRun === true && isFailedRead(error)) report(store, onlyCopiesOf(store), error)
 }
 
 /** Called at each tick. */
@@ -41,6 +61,7 @@ export const startPageRecheck = (store: StoreState): void => {
     const pauseMs = isLasting ? pauseFactor * (store.nowMs - nowMs) : 0
     recheck.dueMs = store.nowMs + Math.max(pauseMs, retryDelayMs(recheck.failures))
     if (isLasting && isFailedRead(error)) report(store, [...store.peers.values()], error)
+    else reportIfRepeated(store, error)
   })
 }
 

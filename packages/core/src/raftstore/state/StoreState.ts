@@ -185,7 +185,7 @@ export class StoreState {
   /** The key undefined stands for the store's own records. */
   readonly rechecks: Map<Peer | undefined, Recheck> = new Map()
   /** Set from a failed check of the engine's pages until that check passes (peer/recheckPages.ts). */
-  pageRecheck: Pick<Recheck, "failures" | "dueMs"> | undefined
+  pageRecheck: (Pick<Recheck, "failures" | "dueMs"> & { readonly isFromEarlierRun?: boolean }) | undefined
   /** The last statistics that the engine could read (peer/diskRoom.ts). */
   engineStats: EngineStats | undefined
   /** No recheck starts before this time. Infinite while one runs. */

@@ -1,9 +1,9 @@
 /**
- * Repeats the engine's check of its pages after that check has failed. A record marks the store from the first repeated
+ * Repeats the engine's check of its pages after that check has failed. A record marks the store from the first
  * failure until a check passes, so that a restart does not clear the finding.
  */
 import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
-import { Effect, Result } from "effect"
+import { Effect } from "effect"
 
 const recordKey = /* @__PURE__ */ new TextEncoder().encode("store/failed-page-check")
 
@@ -17,18 +17,21 @@ export const hasFailedPageCheck = (engine: EngineService): boolean => {
   }
 }
 
-/** Fails with the error of the check. */
-export const pageCheck = Effect.fnUntraced(function* (engine: EngineService): Effect.fn.Return<void, EngineError> {
-  const result = yield* Effect.result(engine.checkPages ?? Effect.void)
-  const hasFailed = Result.isFailure(result)
-  if (hasFailed !== hasFailedPageCheck(engine)) {
+export const savePageCheck = (engine: EngineService, result: "failed" | "passed"): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    if ((result === "failed") === hasFailedPageCheck(engine)) return Effect.void
     const batch = new WriteBatch()
-    if (hasFailed) batch.put("raft", recordKey, new Uint8Array(0))
+    if (result === "failed") batch.put("raft", recordKey, new Uint8Array(0))
     else batch.delete("raft", recordKey)
     // A store that refuses writes must still report the finding.
-    yield* Effect.catch(engine.write(batch, { sync: true }), ({ message }) =>
+    return Effect.catch(engine.write(batch, { sync: true }), ({ message }) =>
       Effect.logWarning(`the result of the check of pages was not saved: ${message}`)
     )
-  }
-  if (hasFailed) return yield* result.failure
+  })
+
+/** Fails with the error of the check. Saves the earlier failure first, because the process may end during the check. */
+export const pageCheck = Effect.fnUntraced(function* (engine: EngineService): Effect.fn.Return<void, EngineError> {
+  yield* savePageCheck(engine, "failed")
+  yield* engine.checkPages ?? Effect.void
+  yield* savePageCheck(engine, "passed")
 })

@@ -21,7 +21,7 @@ export interface ScrubTask {
   readonly allRecords: boolean
   /** Also compares the rows with their digests. The result does not list the mismatches, because the engine does. */
   readonly verifies?: boolean
-  /** The check after a failed read. It takes no pauses, and fails unless it has compared all rows. */
+  /** The check after a failed read. It takes no pauses, and fails unless it has compared all rows, if it `verifies`. */
   readonly isRecheck?: boolean
 }
 
@@ -41,7 +41,7 @@ const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) 
 export const scrub = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService,
-  { region, allRecords, isRecheck = false, verifies = false }: ScrubTask,
+  { region, allRecords, isRecheck = false, verifies = isRecheck }: ScrubTask,
   sliceEntries: number
 ): Effect.fn.Return<ReadonlyArray<EngineError>, EngineError> {
   const found: Array<EngineError> = []
@@ -73,7 +73,7 @@ export const scrub = Effect.fnUntraced(function* (
     }
   })
   const range = region && { start: region.startKey, end: region.endKey }
-  if (isRecheck) {
+  if (isRecheck && verifies) {
     const compared = yield* verifyRows(
       engine,
       range ? { families: dataFamiliesOf(engine), range } : { families: ["raft"] }
@@ -100,17 +100,25 @@ export const scrub = Effect.fnUntraced(function* (
   return found
 })
 
-/** True if the store's records, the engine's pages, and the rows and logs of these regions can all be read, and are intact. */
+/** The checks that read the whole file: the comparison of its rows with their digests, a scan of them, and `checkPages`. */
+export type FileCheck = "digests" | "scan" | "pages"
+
+/** True if the logs of these regions can be read, and the store's records and their rows pass `checks`. */
 export const isWhollyReadable = Effect.fnUntraced(function* (
   { engine, raftLog }: { readonly engine: EngineService; readonly raftLog: RaftLogService },
   regions: ReadonlyArray<metapb.Region>,
-  sliceEntries: number
+  sliceEntries: number,
+  checks: ReadonlyArray<FileCheck> = ["digests", "scan", "pages"]
 ): Effect.fn.Return<boolean, EngineError> {
-  for (const region of [undefined, ...regions]) {
-    const task = { region, allRecords: region === undefined, isRecheck: true }
-    if ((yield* scrub(engine, raftLog, task, sliceEntries)).length > 0) return false
-  }
-  yield* engine.checkPages ?? Effect.void
+  if (checks.includes("digests") && (yield* verifyRows(engine)).length > 0) return false
+  // Only a scan reads the rows of an engine without digests.
+  if (checks.includes("scan") || (checks.includes("digests") && engine.digests === undefined)) {
+    for (const region of [undefined, ...regions]) {
+      const task = { region, allRecords: region === undefined, isRecheck: true, verifies: false }
+      if ((yield* scrub(engine, raftLog, task, sliceEntries)).length > 0) return false
+    }
+  } else for (const { id } of regions) yield* readLog(raftLog, id)
+  if (checks.includes("pages")) yield* engine.checkPages ?? Effect.void
   return (engine.digests?.mismatches().length ?? 0) === 0
 })
 

@@ -4,7 +4,7 @@ import { damagedRow, EngineError } from "@reefkv/engine"
 import { MemoryDisk } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 import { failedChecksMax } from "../../../src/raftstore/disk/unreadable.ts"
-import { hasFailedPageCheck } from "../../../src/raftstore/workers/pageCheck.ts"
+import { hasFailedPageCheck, savePageCheck } from "../../../src/raftstore/workers/pageCheck.ts"
 import { isWhollyReadable } from "../../../src/raftstore/workers/scrub.ts"
 import { localScheduler, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
@@ -85,6 +85,77 @@ test.each([true, false])("a failed check of pages is reported again after a rest
       expect(reportsOf(first)).toHaveLength(1)
       const second = yield* startOneStore({ ...options, seed: 2 })
       yield* second.until("the page is reported", () => reportsOf(second).length > 0, 10_000)
+    })
+  )
+)
+
+test.each([true, false])("the next run decides on a failure that has ended the program (it lasts: %p)", (lasts) =>
+  runTest(
+    Effect.gen(function* () {
+      const first = yield* startOneStore({ config })
+      yield* first.router.onFailedPageCheck(ofPages(true))
+      expect([hasFailedPageCheck(first.engine), reportsOf(first)]).toEqual([true, []])
+      // A stop would check the pages again, so the next run gets the record in another way.
+      const pages = withPages(lasts ? ofPages(true) : undefined)
+      const options = { disk: new MemoryDisk(), cluster: yield* localScheduler, config }
+      const killed = yield* startOneStore(options)
+      yield* savePageCheck(killed.engine, "failed")
+      yield* killed.stop
+      const next = yield* startOneStore({ ...options, engine: pages.engine, seed: 2 })
+      yield* next.until("the pages are checked", () => pages.checks > 0)
+      yield* next.forMs(20)
+      expect([pages.checks, reportsOf(next).length, hasFailedPageCheck(next.engine)]).toEqual([1, +lasts, lasts])
+    })
+  )
+)
+
+test("a backup's failed check is reported at once if an earlier run had one too", () =>
+  runTest(
+    Effect.gen(function* () {
+      const options = { disk: new MemoryDisk(), cluster: yield* localScheduler, config }
+      const first = yield* startOneStore(options)
+      yield* Effect.andThen(savePageCheck(first.engine, "failed"), first.stop)
+      // The store's own recheck comes to no result.
+      const pages = withPages(new EngineError({ reason: "disk-full", message: "no space" }))
+      const next = yield* startOneStore({ ...options, engine: pages.engine, seed: 2 })
+      expect(reportsOf(next)).toEqual([])
+      yield* next.router.onFailedPageCheck(ofPages(true))
+      expect(reportsOf(next)).toHaveLength(1)
+      pages.failure = undefined
+      yield* next.until("a pass ends the report", () => next.state.mismatchedPeers.size === 0)
+    })
+  ))
+
+test("a check of pages that fails in the engine's background work is repeated and reported", () =>
+  runTest(
+    Effect.gen(function* () {
+      const listeners: Array<() => void> = []
+      const pages = withPages(ofPages(true))
+      const engine = (real) => ({ ...pages.engine(real), onFailedPageCheck: (one) => void listeners.push(one) })
+      const store = yield* startOneStore({ engine, config })
+      for (const listener of listeners) listener()
+      yield* store.until("the page is reported", () => reportsOf(store).length > 0, 10_000)
+      expect(pages.checks).toBe(failedChecksMax)
+    })
+  ))
+
+test.each(["digests", "scan", "pages"] as const)("a note that needs the check of %s gets no other", (check) =>
+  runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore()
+      const run = new Set<string>()
+      const verify = () =>
+        Effect.as(
+          Effect.sync(() => run.add("digests")),
+          { next: undefined, found: [] }
+        )
+      const engine = {
+        ...withScans(() => void run.add("scan"))(store.engine),
+        digests: { verify, mismatches: () => [] },
+        checkPages: Effect.sync(() => run.add("pages"))
+      }
+      const passes = yield* isWhollyReadable({ engine, raftLog: store.raftLog }, [store.region("k")], 100, [check])
+      expect([passes, ...run]).toEqual([true, check])
     })
   )
 )
