@@ -95,6 +95,32 @@ test("the page of the API has signatures and docstrings, also of types that are 
   expect(page).not.toContain("secretBody")
 })
 
+test("the page of the API ends with the helper types, and has each of them once", () => {
+  using project = entriesWith({
+    "package.json": JSON.stringify({ name: "reefkv", exports: { ".": "./index.ts", "./more": "./more.ts" } }),
+    "index.ts": `
+      type Key = string
+      export type Given<Value> = Value | Readonly<Value>
+      export type RowOf<Of> = Of
+      export type Mode = "fast" | "safe"
+      export const put = (key: Key, value: Given<number>): void => {}`,
+    "more.ts": "type Key = string\nexport const get = (key: Key): number => 1"
+  })
+  const page = apiPage(project.entries)
+  expect(page.match(/^##.*/gm)).toEqual([
+    "## Import from `reefkv`",
+    "### RowOf",
+    "### Mode",
+    "### function put",
+    "## Import from `reefkv/more`",
+    "### function get",
+    "## Helper types",
+    "### Given",
+    "### Key"
+  ])
+  expect(page).toContain("Types: [Key](#key), [Given](#given).")
+})
+
 test("routes are read from calls and from objects, with their docstrings", () => {
   const text = `
     const v1 = "/v1"

@@ -72,6 +72,26 @@ const sectionsOf = ({ source }: Entry, seen: Set<string>): ReadonlyArray<Section
   return sections
 }
 
+/** The generic aliases that programs write in their own annotations. */
+const annotations: ReadonlyArray<string> = [
+  "Group",
+  "InputOf",
+  "KeyOf",
+  "NewRowOf",
+  "ProcessFunction",
+  "RowChange",
+  "RowKeyOf",
+  "RowOf",
+  "StoredValue"
+]
+
+/** An alias that a program cannot import, or a generic one that only computes the type of an argument or a result. */
+const isHelper = (declaration: Declaration, exported: ReadonlySet<string>): boolean => {
+  const { name, node } = declaration
+  if (node.type !== "TsTypeAliasDeclaration") return false
+  return !exported.has(idOf(declaration)) || (Boolean(node.typeParams) && !annotations.includes(name))
+}
+
 /** Such as `AsyncIterable<Change>`. */
 const foreignParentsOf = ({ node, source }: Declaration): ReadonlyArray<string> =>
   node.type === "TsInterfaceDeclaration"
@@ -98,6 +118,10 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
     .filter(({ specifier }) => /^reefkv($|\/)/.test(specifier))
     .map((entry) => ({ ...entry, sections: sectionsOf(entry, seen) }))
   const all = chapters.flatMap(({ sections }) => sections.map(([first]) => first))
+  const exported = new Set(
+    chapters.flatMap(({ source }) => exportsOf(source).flatMap((name) => resolve(source, name).map(idOf)))
+  )
+  const isHelperSection = (section: Section): boolean => section.every((one) => isHelper(one, exported))
   // GitHub's anchors ignore case, and `db.raw` has options with the same names as those of collections.
   const headingOf = (declaration: Declaration): string => {
     const { name, source } = declaration
@@ -127,12 +151,17 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
       types.length === 0 ? "" : `Types: ${linksTo(types)}.`
     ]
   }
+  const textOf = (section: Section): string =>
+    [`### ${headingOf(section[0])}`, ...section.flatMap(blocksOf)].filter((block) => block !== "").join("\n\n")
+  // Several files declare the same alias, such as `Key`. The page has it once.
+  const helpers = [...new Set(chapters.flatMap(({ sections }) => sections.filter(isHelperSection).map(textOf)))]
   return page(
     "API of the package `reefkv`",
     "the docstrings of packages/reefkv, packages/database and packages/client",
     [
       "[The package's README](../../packages/reefkv/README.md) has examples. `open` and `connect` return a [Database](#database).",
       "Each chapter begins with the names that you can import. Its other sections explain the types that those names use.",
+      helpers.length === 0 ? "" : "The [helper types](#helper-types) of the signatures are at the end of the page.",
       ...chapters.flatMap(({ sections, source, specifier }) => [
         `## Import from ${code(specifier)}`,
         linksTo(
@@ -140,8 +169,15 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
             .toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1))
             .flatMap((name) => resolve(source, name).slice(0, 1))
         ),
-        ...sections.flatMap((section) => [`### ${headingOf(section[0])}`, ...section.flatMap(blocksOf)])
-      ])
+        ...sections.filter((section) => !isHelperSection(section)).map(textOf)
+      ]),
+      ...(helpers.length === 0
+        ? []
+        : [
+            "## Helper types",
+            "The signatures above use these types. A program does not need to name them.",
+            ...helpers
+          ])
     ]
   )
 }
