@@ -13,7 +13,8 @@
  * - Scans remember where they have passed many deleted rows (Gaps.ts).
  * - A snapshot is taken by the next commit (Snapshots.ts).
  * - After a failure of a background thread RocksDB refuses writes. Each write then tries once to continue, and fails with the
- *   cause if that remains. RocksDB continues after a full disk; other I/O errors need a restart.
+ *   cause if that remains. RocksDB continues after a full disk; other I/O errors need a restart. Each step of
+ *   the reclaimer looks for a failed read of that kind, and reports it.
  */
 
 import { mkdirSync, statfsSync } from "node:fs"
@@ -54,7 +55,7 @@ import { RocksdbJournal, replayJournal } from "./RocksdbJournal.ts"
 import { isRangeDelete, RocksdbMemTables } from "./RocksdbMemTables.ts"
 import { RocksdbView, type State } from "./RocksdbView.ts"
 import { Rows } from "./Rows.ts"
-import { isDefect, isSyncFailure, toEngineError } from "./rocksdbError.ts"
+import { fatalReadOf, isDefect, isSyncFailure, toEngineError } from "./rocksdbError.ts"
 import { Snapshots } from "./Snapshots.ts"
 import { rangesOf } from "./Sweeper.ts"
 import { dataFolder } from "./storeDirectory.ts"
@@ -106,6 +107,8 @@ class RocksdbEngineState {
   private lastBatch: number
   private readonly threaded: boolean
   private closeFailure: EngineError | undefined
+  /** Undefined after it has been called. */
+  private onFatalRead: ((error: EngineError) => void) | undefined
   private closed = false
   private hasClosedFiles = false
 
@@ -194,7 +197,12 @@ class RocksdbEngineState {
       setReserve: (bytes) => {
         this.reclaimer.reserveBytes = bytes
       },
-      reclaim: this.alone(() => (this.closed ? Effect.succeed("idle") : this.reclaimer.step)),
+      reclaim: this.alone(() =>
+        this.closed ? Effect.succeed("idle") : Effect.ensuring(this.reclaimer.step, this.reportFatalRead)
+      ),
+      onFatalRead: (listener) => {
+        this.onFatalRead = listener
+      },
       approximateSize: (range) => {
         this.checkRead()
         return this.sizes.estimate(range)
@@ -213,6 +221,16 @@ class RocksdbEngineState {
   private alone<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.uninterruptible(this.mutex.withPermits(1)(Effect.suspend(work)))
   }
+
+  /** RocksDB also merges files by itself, so a step that has succeeded proves nothing. */
+  private readonly reportFatalRead: Effect.Effect<void> = Effect.sync(() => {
+    const { onFatalRead, rows } = this
+    if (onFatalRead === undefined) return
+    const error = fatalReadOf(rows.failure, rows.path)
+    if (error === undefined) return
+    this.onFatalRead = undefined
+    onFatalRead(error)
+  })
 
   private closedRefusal(): EngineError | undefined {
     return this.closed ? closedError("engine", this.rows.path) : undefined

@@ -339,7 +339,7 @@ export class Rows {
   }
 
   /** The failure of a background thread that disabled writes, if there is one. */
-  get failure(): Error | undefined {
+  get failure(): (Error & { readonly severity: number }) | undefined {
     const error = this.db.getLastError()
     return error?.writesDisabled === true ? error : undefined
   }

@@ -53,6 +53,20 @@ export const isDefect = (cause: unknown): boolean =>
 export const isSyncFailure = ({ cause, message }: EngineError): boolean =>
   isSyncError(cause) || /While f(data)?sync|F_FULLFSYNC|FlushFileBuffers/i.test(message)
 
+/** From this severity on, `resume` always fails. Source: RocksDB's `Status::Severity` and `DBImpl::ResumeImpl`. */
+const fatalSeverity = 3
+
+/** The error to report, if this failure of a background thread is a failed read that only a restart ends. */
+export const fatalReadOf = (
+  failure: (Error & { readonly severity: number }) | undefined,
+  path: string
+): EngineError | undefined => {
+  if (failure === undefined || failure.severity < fatalSeverity || !failure.message.includes("While pread"))
+    return undefined
+  const message = `RocksDB accepts no writes until the process is restarted, because its background work has failed: ${failure.message}`
+  return new EngineError({ reason: "io", message, path, cause: failure })
+}
+
 /** `name` is the file's path within the store's directory. */
 export const missingFile = (directory: string, name: string): EngineError =>
   new EngineError({

@@ -223,6 +223,11 @@ export interface EngineService {
    * memory, so the store must limit them.
    */
   readonly onDamage?: (survives: (error: EngineError, state: { readonly canFlush: boolean }) => boolean) => void
+  /**
+   * For an engine that refuses all writes until its next start after a read has failed on one of its own threads. Calls
+   * `listener` once, so that a store which does not write learns of it too.
+   */
+  readonly onFatalRead?: (listener: (error: EngineError) => void) => void
   /** Works on the latest state. An engine implements this only if it is much faster than a scan. */
   readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate

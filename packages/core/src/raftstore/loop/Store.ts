@@ -55,7 +55,7 @@ import { decide } from "../peer/damagePolicy.ts"
 import { startClearing } from "../peer/destroy.ts"
 import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
-import { containMismatches, surviveEngineDamage } from "../peer/mismatch.ts"
+import { containMismatches, surviveEngineDamage, watchFatalRead } from "../peer/mismatch.ts"
 import { checkAtStart, checkAtStop } from "../peer/recheck.ts"
 import { checkPagesAtStop, watchPageChecks } from "../peer/recheckPages.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
@@ -259,6 +259,7 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     store,
     states.flatMap(({ kind, region }) => (kind === "Tombstone" ? [] : [region]))
   )
+  watchFatalRead(store)
   const { regions: whole, damaged } = yield* finishInterrupted(store, states)
   const resets = []
   const finished: Array<metapb.Region> = []

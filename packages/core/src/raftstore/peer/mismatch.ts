@@ -12,11 +12,12 @@ import { withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import type { metapb } from "@reefkv/wire"
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
+import { asUnreadable } from "../disk/unreadable.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { contain, execute, isOnlyCopy, roleOf } from "./damage.ts"
-import { decide, type Fault } from "./damagePolicy.ts"
+import { type Action, decide, type Fault } from "./damagePolicy.ts"
 
 /** While the number of mismatches stays the same, they are compared with the regions only once in this many ticks. */
 const pollTicks = 16
@@ -97,6 +98,25 @@ export const containRecords = (store: StoreState, fault: Fault, error: EngineErr
   }
 }
 
+/** The engine does not know which region owns the page, so the store survives only if each of its peers would. */
+const afterFailedWork = ({ storeId }: StoreState, regions: ReadonlyArray<metapb.Region>): Action => {
+  const isAlone = regions.length > 0 && regions.every((region) => isOnlyVoter(region, storeId))
+  return decide("failed background work", { role: isAlone ? "only voter" : "spare", isStoreNeeded: isAlone })
+}
+
+/** A store that survives such a read reports it, and serves reads. Its next write to the engine fails, and stops it. */
+export const watchFatalRead = (store: StoreState): void =>
+  store.engine.onFatalRead?.((cause) => {
+    const run = (): void => {
+      const error = asUnreadable(cause)
+      const action = afterFailedWork(store, store.regions.all())
+      if (action === "stop the store") throw error
+      const [first] = store.peers.values()
+      if (first !== undefined) execute(store, first, action, error)
+    }
+    store.mailbox.put({ type: "result", run })
+  })
+
 /**
  * Handles damage that the engine finds in its background work. If the engine cannot write its file any more, a store
  * that survives refuses further writes and serves reads. Until the peers are loaded, the regions are taken from
@@ -106,10 +126,7 @@ export const surviveEngineDamage = (store: StoreState, stored: ReadonlyArray<met
   store.engine.onDamage?.((error, { canFlush }) => {
     // The loop finds the mismatch in the engine's list at its next tick, and acts on it region by region.
     if (error.range !== undefined && canFlush) return true
-    // The engine does not know which region owns the page, so the store survives only if each of its peers would.
-    const regions = store.phase === "running" ? store.regions.all() : stored
-    const isAlone = regions.length > 0 && regions.every((region) => isOnlyVoter(region, store.storeId))
-    const action = decide("failed background work", { role: isAlone ? "only voter" : "spare", isStoreNeeded: isAlone })
+    const action = afterFailedWork(store, store.phase === "running" ? store.regions.all() : stored)
     if (action === "stop the store") return false
     if (!canFlush)
       store.writeRefusal = `${DATA_DAMAGED}the store only serves reads: ${withOnlyCopyAdvice(error.message, store.services.engineKind)}`
