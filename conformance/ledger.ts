@@ -34,6 +34,10 @@ const borders = Array.from({ length: bucketsPerArea - 1 }, (_, i) => areas.map((
 const concurrencyMin = 4
 const writePauseMs = 100
 const readPauseMs = 50
+/** client-go commits in two phases while a far read is pending, so the pause lets it use its other protocols too. */
+const farReadPauseMs = 250
+/** Ten minutes, as a difference of timestamps. */
+const farDistance = 600_000n << 18n
 const disturbancePauseMs = 200
 /** Rounds of a merge, a leader transfer and a split: before, between and after the restarts. */
 const roundsPerPart = 2
@@ -119,6 +123,10 @@ const runPhase = async (
     const timestamp = await kv.snapshot().timestamp()
     await disturb("read of the past", () => readAt(kv, [...areas, ...borders], timestamp))
   }
+  const readFarAhead = async (turn: number): Promise<void> => {
+    const timestamp = turn % 2 === 0 ? 2n ** 63n - 1n : (await kv.snapshot().timestamp()) + farDistance
+    await disturb("far read", () => readAt(kv, [...areas, ...borders], timestamp))
+  }
   const readRecentWrites = async (): Promise<void> => {
     // A reader may abort a running transaction, as in TiKV. That must not happen in the healthy phase.
     const recent = (phase === "healthy" ? ledger.entries : ledger.writes).slice(-writesPerPastRead)
@@ -155,6 +163,7 @@ const runPhase = async (
     runPlan(),
     ...lanes.map((lane) => repeat(writePauseMs, (turn) => write(lane, turn))),
     repeat(readPauseMs, readOtherKeys),
+    repeat(farReadPauseMs, readFarAhead),
     repeat(2 * readPauseMs, readRecentWrites)
   ]
   // Only the plan ends by itself, unless a task fails.

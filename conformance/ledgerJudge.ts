@@ -12,8 +12,16 @@ export type Shape = (typeof shapes)[number]
 
 /** In the healthy phase transactions have no conflicts, and none may fail. */
 export const disturbancesOf = {
-  healthy: ["split", "read of the past"],
-  disturbed: ["split", "read of the past", "merge", "leader transfer", "kill and restart", "stop and restart"]
+  healthy: ["split", "read of the past", "far read"],
+  disturbed: [
+    "split",
+    "read of the past",
+    "far read",
+    "merge",
+    "leader transfer",
+    "kill and restart",
+    "stop and restart"
+  ]
 } as const
 export type Phase = keyof typeof disturbancesOf
 export const phases = Object.keys(disturbancesOf) as ReadonlyArray<Phase>
