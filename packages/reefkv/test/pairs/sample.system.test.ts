@@ -43,7 +43,7 @@ test("each threshold is a constant of the product, with sizes on both sides", ()
   }
 })
 
-test("the model refuses an old state, a part of a transaction, and a row that nobody wrote", async () => {
+test("the model refuses an old state, a part of a transaction, and a row that no client wrote", async () => {
   const model = new Model(1)
   const [lane] = model.lanes
   const [old, next] = [0, 1].map(() => [0, 1].map((id): Entry => [["a", id], lane.newRow(id, 8)]))
