@@ -2,7 +2,7 @@
 import { kvrpcpb, services } from "@reefkv/wire"
 import { AlreadyCommitted } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
-import { rollbackIfLocked, rollbackKey } from "../mvcc/rollback.ts"
+import { rollbackKey } from "../mvcc/rollback.ts"
 import { farRollback } from "./farWrites.ts"
 import { txnCommand } from "./txnCommand.ts"
 
@@ -16,15 +16,8 @@ export const kvBatchRollback = txnCommand<kvrpcpb.BatchRollbackRequest, kvrpcpb.
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => BatchRollbackResponse.create({ regionError }),
   failed: (error) => BatchRollbackResponse.create({ error }),
-  run: (txn, _request, { mayBeFar }, keys) => {
-    if (mayBeFar(txn.startTs)) {
-      // The removal of a lock is not held back, so it must not take far records to other keys with it. One record is
-      // enough to keep the transaction from committing.
-      for (const key of keys) rollbackIfLocked(txn, key)
-      if (txn.writes.some((write) => write.type === "put" && write.cf === "write"))
-        return BatchRollbackResponse.create()
-      txn.writes.length = 0
-    }
+  run: (txn, _request, _env, keys) => {
+    // Each key needs its record, also at a timestamp that may be far. Any of them can be the primary key of a late prewrite.
     for (const key of keys) rollbackKey(txn, key, { isProtected: false })
     return BatchRollbackResponse.create()
   }

@@ -265,14 +265,23 @@ stageTest("a commit with a far start timestamp of its own fails, and holds up no
   expect((await s.prewrite("other", s.now())).reply.errors).toEqual([])
 })
 
-stageTest("a rollback of a far lock removes it at once, and blocks no key that it had not locked", async (s) => {
+stageTest("a rollback that removes a lock does not wait, and stops a late prewrite of each of its keys", async (s) => {
   const startVersion = s.ahead(hourMs)
   await s.prewrite("other", startVersion, {})
   const { reply } = await s.send("KvBatchRollback", { keys: [key, other], startVersion })
   expect([reply.error, await s.read("other", 2n ** 64n - 1n)]).toEqual([undefined, ""])
-  expect((await s.prewrite("k", s.now())).reply.errors).toEqual([])
-  const late = await s.prewrite("other", startVersion, {})
-  expect(late.reply.errors[0].conflict.reason).toBe(kvrpcpb.WriteConflict_Reason.SelfRolledBack)
+  for (const name of ["k", "other"]) {
+    const late = await s.prewrite(name, startVersion, { primaryLock: key })
+    expect(late.reply.errors[0].conflict.reason).toBe(kvrpcpb.WriteConflict_Reason.SelfRolledBack)
+  }
+})
+
+stageTest("ResolveLock does not roll back a far transaction that has committed", async (s) => {
+  const startVersion = s.ahead(hourMs)
+  await s.prewrite("k", startVersion, {})
+  await s.send("KvCommit", { keys: [key], startVersion, commitVersion: startVersion + 1n })
+  const { reply } = await s.send("KvResolveLock", { keys: [key], startVersion })
+  expect(reply.error.abort).toContain("committed")
 })
 
 const putting = [Mutation.create({ key, value: key })]
