@@ -23,8 +23,8 @@ const idleTicksMax = 128
  * loop, so the commit waits for this many calls of each one. The count is per caller, so that other traffic does not use it up.
  */
 const otherCallsMax = 1_024
-/** Without a sign of a task, other callers get only this many ticks, so that a loop hardly delays an ordinary commit. */
-const ticksWithoutTaskMax = 2
+/** Without a sign of a task, they get only these ticks and calls, so that a loop hardly delays an ordinary commit. */
+const withoutTask = { ticks: 2, otherCalls: 32 }
 
 let context: AsyncLocalStorage<Part> | undefined
 let openParts = 0
@@ -126,12 +126,16 @@ export class CallOrder {
     const { budget } = localProcess
     const resumed = budget?.resumed
     if (budget === undefined || resumed === undefined || this.idleTicks === idleTicksMax) return undefined
-    const waitsForOthers =
-      this.hasWritten && this.otherCalls < otherCallsMax && (this.hasTask || this.idleTicks < ticksWithoutTaskMax)
-    if (!waitsForOthers && !budget.delaysCallOf(callingTransaction())) return undefined
+    if (!this.waitsForOthers && !budget.delaysCallOf(callingTransaction())) return undefined
     this.idleTicks++
     this.otherCalls += budget.callsPerCaller
     return resumed
+  }
+
+  private get waitsForOthers(): boolean {
+    if (!this.hasWritten) return false
+    if (this.hasTask) return this.otherCalls < otherCallsMax
+    return this.idleTicks < withoutTask.ticks || this.otherCalls < withoutTask.otherCalls
   }
 
   private async inLine<A>(call: () => A | Promise<A>): Promise<A> {

@@ -104,7 +104,9 @@ const readTimes = async (count: number) => {
 test.each([
   { loaderReads: 1_000, others: 0, isLeftRunning: true },
   { loaderReads: 20, others: 300, isLeftRunning: true },
-  { loaderReads: 300, others: 0, isLeftRunning: false }
+  { loaderReads: 300, others: 0, isLeftRunning: false },
+  { loaderReads: 30, others: 50, isLeftRunning: false },
+  { loaderReads: 6, others: 300, isLeftRunning: false }
 ])(
   "the commit waits for a task that awaits a loader from outside: %j",
   async ({ isLeftRunning, loaderReads, others }) => {
@@ -126,6 +128,24 @@ test.each([
     expect(await db.in(items).getMany([1, 2])).toEqual([1, 2])
   }
 )
+
+test("each write of a task renews the wait for other callers", async () => {
+  const gates = [1, 2, 3].map(() => Promise.withResolvers<void>())
+  const loaders = gates.map(({ promise }) => promise.then(() => readTimes(700)))
+  let task: Promise<void> | undefined
+  await db.transaction((tx) => {
+    task = (async () => {
+      for (const [i, gate] of gates.entries()) {
+        await tx.in(items).put([1], i)
+        gate.resolve()
+        await loaders[i]
+      }
+      await tx.in(items).put([2], 2)
+    })()
+  })
+  await task
+  expect(await db.in(items).get(2)).toBe(2)
+})
 
 test("beside a loop, the commit has all writes of forEach(async ...)", async () => {
   const keys = Array.from({ length: 200 }, (_, i) => i + 1)
