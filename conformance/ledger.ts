@@ -98,6 +98,8 @@ const runPhase = async (
   ledger: Ledger
 ): Promise<void> => {
   let isOver = false
+  let isExtended = false
+  const gaps = (): ReadonlyArray<string> => lanes.flatMap(({ mode }) => gapsOf(mode, phase, ledger))
   const repeat = async (pauseMs: number, step: (turn: number) => Promise<void>): Promise<void> => {
     for (let turn = 0; !isOver; turn++) {
       await step(turn)
@@ -124,6 +126,8 @@ const runPhase = async (
     await disturb("read of the past", () => readAt(kv, [...areas, ...borders], timestamp))
   }
   const readFarAhead = async (turn: number): Promise<void> => {
+    // On a slow machine, a far read is nearly always pending. That must not keep client-go from filling its gaps.
+    if (isExtended && !gaps().some((gap) => gap.includes("far read"))) return
     const timestamp = turn % 2 === 0 ? 2n ** 63n - 1n : (await kv.snapshot().timestamp()) + farDistance
     await disturb("far read", () => readAt(kv, [...areas, ...borders], timestamp))
   }
@@ -155,7 +159,8 @@ const runPhase = async (
       }
     }
     const endMs = performance.now() + extensionMsMax
-    while (performance.now() < endMs && lanes.some(({ mode }) => gapsOf(mode, phase, ledger).length > 0)) {
+    isExtended = true
+    while (performance.now() < endMs && gaps().length > 0) {
       await (phase === "healthy" ? Bun.sleep(disturbancePauseMs) : runRound())
     }
   }
