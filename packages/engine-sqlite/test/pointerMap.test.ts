@@ -84,7 +84,11 @@ test.each([
         // A listener that comes late learns of it too.
         engine.onFailedPageCheck(() => failures++)
         expect(failures).toBe(4)
-        yield* Effect.andThen(engine.checkPages, reclaimAll(engine))
+        yield* engine.checkPages
+        // A pass resets the count, so a later listener learns of no failure.
+        engine.onFailedPageCheck(() => failures++)
+        expect(failures).toBe(4)
+        yield* reclaimAll(engine)
         expect(statSync(dataPath(directory)).size).toBeLessThan(1_000_000)
       })
     })

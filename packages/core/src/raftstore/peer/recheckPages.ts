@@ -34,13 +34,22 @@ export const onFailedPageCheck = (store: StoreState, error: EngineError): Effect
   Effect.suspend(() => {
     if (!isFailedRead(error) && !isProvenDamage(error)) return Effect.void
     schedulePageRecheck(store)
-    reportIfRepeated(store, error)
-    return savePageCheck(store.engine, "failed")
+    const isRepeated = store.pageRecheck?.isFromEarlierRun === true && isFailedRead(error)
+    return isRepeated ? reportIfFailsAgain(store) : savePageCheck(store.engine, "failed")
   })
 
-/** A program may never run long enough for `failedChecksMax` checks. So a failure in two runs suffices for an only copy. */
-const reportIfRepeated = (store: StoreState, error: unknown): void => {
-  if (store.pageRecheck?.isFromEarlierRun === true && isFailedRead(error)) report(store, onlyCopiesOf(store), error)
+/**
+ * A program may never run long enough for `failedChecksMax` checks. So for an only copy, a failure in an earlier run and
+ * two in a row in this one suffice. One failure in each run does not, because a healthy disk can cause that.
+ */
+const reportIfFailsAgain = (store: StoreState): Effect.Effect<void> => {
+  if (onlyCopiesOf(store).length === 0) return savePageCheck(store.engine, "failed")
+  // The scheduled recheck handles any other error.
+  return Effect.catch(pageCheck(store.engine), (error) =>
+    Effect.sync(() => {
+      if (isFailedRead(error)) report(store, onlyCopiesOf(store), error)
+    })
+  )
 }
 
 /** Called at each tick. */
@@ -60,8 +69,13 @@ export const startPageRecheck = (store: StoreState): void => {
     const isLasting = recheck.failures >= failedChecksMax
     const pauseMs = isLasting ? pauseFactor * (store.nowMs - nowMs) : 0
     recheck.dueMs = store.nowMs + Math.max(pauseMs, retryDelayMs(recheck.failures))
-    if (isLasting && isFailedRead(error)) report(store, [...store.peers.values()], error)
-    else reportIfRepeated(store, error)
+    if (!isFailedRead(error)) return
+    if (isLasting) return report(store, [...store.peers.values()], error)
+    if (recheck.isFromEarlierRun !== true) return
+    // The rule of `reportIfFailsAgain`.
+    if (recheck.failures > 1) return report(store, onlyCopiesOf(store), error)
+    recheck.dueMs = store.nowMs
+    startPageRecheck(store)
   })
 }
 
@@ -88,7 +102,11 @@ export const checkPagesAtStop = (store: StoreState): Effect.Effect<void> => {
   const peers = onlyCopiesOf(store)
   const isReported = store.mismatchedPeers.size + store.servedDamage.size > 0
   if (store.pageRecheck === undefined || peers.length === 0 || isReported) return Effect.void
-  return Effect.catch(pageCheck(store.engine), (error) =>
+  const check = pageCheck(store.engine)
+  // The finding of an earlier run may not have been checked in this one yet.
+  const isFirst = store.pageRecheck.isFromEarlierRun === true && store.pageRecheck.failures === 0
+  const confirmed = Effect.catch(check, (error) => (isFirst && isFailedRead(error) ? check : Effect.fail(error)))
+  return Effect.catch(confirmed, (error) =>
     Effect.sync(() => {
       if (isFailedRead(error)) report(store, peers, error)
       else if (isProvenDamage(error)) containCorruptPage(store, error)

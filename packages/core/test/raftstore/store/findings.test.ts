@@ -104,7 +104,11 @@ test.each([true, false])("the next run decides on a failure that has ended the p
       const next = yield* startOneStore({ ...options, engine: pages.engine, seed: 2 })
       yield* next.until("the pages are checked", () => pages.checks > 0)
       yield* next.forMs(20)
-      expect([pages.checks, reportsOf(next).length, hasFailedPageCheck(next.engine)]).toEqual([1, +lasts, lasts])
+      expect([pages.checks, reportsOf(next).length, hasFailedPageCheck(next.engine)]).toEqual([
+        1 + +lasts,
+        +lasts,
+        lasts
+      ])
     })
   )
 )
@@ -119,12 +123,33 @@ test("a backup's failed check is reported at once if an earlier run had one too"
       const pages = withPages(new EngineError({ reason: "disk-full", message: "no space" }))
       const next = yield* startOneStore({ ...options, engine: pages.engine, seed: 2 })
       expect(reportsOf(next)).toEqual([])
+      pages.failure = ofPages(true)
       yield* next.router.onFailedPageCheck(ofPages(true))
       expect(reportsOf(next)).toHaveLength(1)
       pages.failure = undefined
       yield* next.until("a pass ends the report", () => next.state.mismatchedPeers.size === 0)
     })
   ))
+
+test.each(["recheck", "backup", "stop"])("one failed read in each of two runs is not reported (%s)", (reader) =>
+  runTest(
+    Effect.gen(function* () {
+      const options = { disk: new MemoryDisk(), cluster: yield* localScheduler, config }
+      const first = yield* startOneStore(options)
+      yield* Effect.andThen(savePageCheck(first.engine, "failed"), first.stop)
+      // The checks come to no result until the test sets their results.
+      let results: Array<EngineError> | undefined
+      const noResult = new EngineError({ reason: "disk-full", message: "no space" })
+      const checkPages = Effect.suspend(() => (results === undefined ? noResult : (results.shift() ?? Effect.void)))
+      const next = yield* startOneStore({ ...options, engine: (real) => ({ ...real, checkPages }), seed: 2 })
+      results = reader === "backup" ? [] : [ofPages(true)]
+      if (reader === "backup") yield* next.router.onFailedPageCheck(ofPages(true))
+      if (reader === "stop") yield* next.stop
+      else yield* next.until("the finding is cleared", () => next.state.pageRecheck === undefined)
+      expect([results, reportsOf(next)]).toEqual([[], []])
+    })
+  )
+)
 
 test("a check of pages that fails in the engine's background work is repeated and reported", () =>
   runTest(
