@@ -45,8 +45,6 @@ export class DataFile {
     this.path = path
     this.identity = fileIdentity(path)
     const { db } = this.opened
-    this.begin = db.prepare("BEGIN")
-    this.rollback = db.prepare("ROLLBACK")
     this.makeWorker = () =>
       new FileWorker(
         path,
@@ -55,9 +53,17 @@ export class DataFile {
         () => this.endRead(),
         options.workerCacheBytes ?? defaults.workerCacheBytes
       )
-    this.worker = this.makeWorker()
-    this.copier = this.makeWorker()
-    this.view = new SqliteView(db, path, () => this.beginRead(), owner.onBadPage)
+    try {
+      this.begin = db.prepare("BEGIN")
+      this.rollback = db.prepare("ROLLBACK")
+      this.worker = this.makeWorker()
+      this.copier = this.makeWorker()
+      this.view = new SqliteView(db, path, () => this.beginRead(), owner.onBadPage)
+    } catch (cause) {
+      // Threads and snapshots open their connections at their first use, so this is the only one.
+      this.opened.close({ checkpoint: false })
+      throw cause
+    }
     this.readers = new ReaderPool({
       path,
       cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
@@ -91,6 +97,8 @@ export class DataFile {
 
   /** True if the path leads to no file, or to another file than the open one. */
   isLost(): boolean {
+    // The engine has closed the file, and may have replaced it itself.
+    if (!this.opened.db.open) return false
     const found = fileIdentity(this.path)
     return found !== "unknown" && this.identity !== "unknown" && found !== this.identity
   }

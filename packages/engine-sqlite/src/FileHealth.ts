@@ -22,6 +22,8 @@ export interface FileHealthParts {
 export class FileHealth {
   /** Why the file cannot be written any more. */
   failure: EngineError | undefined
+  /** Why the file could not be opened again after its replacement. Reads fail with it too. */
+  reopenFailure: EngineError | undefined
   /** No space is reclaimed in a damaged file: that would overwrite rows which a salvage can save. */
   isDamaged = false
   /** The number of running checks of pages. */
@@ -130,7 +132,7 @@ export class FileHealth {
       }
       return error
     }
-    if (!file.opened.db.open) return Effect.fail(closedError("engine", path))
+    if (!file.opened.db.open) return Effect.fail(this.reopenFailure ?? closedError("engine", path))
     if (this.pageDamage !== undefined) return Effect.fail(this.pageDamage)
     if (sizeWithLog(path) <= checkedHereBytesMax) return Effect.try({ try: () => checkPages(path), catch: toError })
     return Effect.callback((resume) => {

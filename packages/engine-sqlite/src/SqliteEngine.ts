@@ -26,6 +26,7 @@ import { closedError, fittingVolume, LayeredView, type Syncing, type VerifiedSte
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
 import { copyDataFile } from "./copyDataFile.ts"
+import { repeatingFailedReads } from "./corruption.ts"
 import { DataFile } from "./DataFile.ts"
 import { DataDigests } from "./digest/DataDigests.ts"
 import { readDigestHeader } from "./digest/digestHeader.ts"
@@ -224,7 +225,7 @@ class SqliteEngineState {
   private openFile(): DataFile {
     return new DataFile(this.path, this.options, {
       memtables: () => this.memtables,
-      refusal: () => this.closedRefusal(),
+      refusal: () => this.readRefusal(),
       onBadPage: (cf, key) => this.digests.onBadPage(cf, key)
     })
   }
@@ -235,7 +236,7 @@ class SqliteEngineState {
         this.file.close({ checkpoint: true })
         replaceByDraft(this.path, syncs)
       } finally {
-        this.file = this.openFile()
+        this.file = repeatingFailedReads(() => this.openFile())
         this.view.file = this.file.view
       }
     } catch (cause) {
@@ -247,6 +248,7 @@ class SqliteEngineState {
     const error = toEngineError(cause, "replacing data.db by a smaller copy", this.path)
     // After a failed sync it is not known which of the two files a power loss would leave.
     if (isSyncFailure(cause) || !this.file.opened.db.open) this.health.failure ??= error
+    if (!this.file.opened.db.open) this.health.reopenFailure ??= error
     return error
   }
 
@@ -283,7 +285,8 @@ class SqliteEngineState {
 
   private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
     const step = this.withFile(() => {
-      if (this.closed || !this.file.opened.db.open) return Effect.fail(closedError("engine", this.path))
+      const refusal = this.readRefusal()
+      if (refusal !== undefined) return Effect.fail(refusal)
       // The data file was deleted, moved or replaced. The store reports that through `lostFile`.
       if (this.file.isLost()) return Effect.succeed({ next: undefined, found: [] })
       return this.digests.verify(cf, range)
@@ -345,6 +348,9 @@ class SqliteEngineState {
 
   private closedRefusal(): EngineError | undefined {
     return this.closed ? closedError("engine", this.path) : undefined
+  }
+  private readRefusal(): EngineError | undefined {
+    return this.closedRefusal() ?? this.health.reopenFailure
   }
   private writeRefusal(): EngineError | undefined {
     return this.closedRefusal() ?? this.journal.failed ?? this.health.failure

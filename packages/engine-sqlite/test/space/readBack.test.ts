@@ -5,6 +5,7 @@ import { WriteBatch } from "@reefkv/engine"
 import { runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect, Fiber, Logger } from "effect"
+import { readAttemptsMax } from "../../src/corruption.ts"
 import { FileWorker } from "../../src/FileWorker.ts"
 import { Backoff } from "../../src/space/Backoff.ts"
 import { checkLimits } from "../../src/space/checkDraft.ts"
@@ -382,4 +383,49 @@ test("a copy is not read back while a reader keeps its last pages in the write-a
       expect((yield* Effect.flip(engine.reclaim)).message).toContain("another program has")
       expect([inodeOf(directory), fs.existsSync(draftOf(directory))]).toEqual([inode, false])
     })
+  }))
+
+/** Fails the first `count` calls with this SQL on a writing connection to the new `data.db`, and returns those connections. */
+const failReopening = (directory: string, method: string, text: string, count: number) => {
+  const inode = inodeOf(directory)
+  const original = Database.prototype[method]
+  const failed: Array<Database.Database> = []
+  spyOn(Database.prototype, method).mockImplementation(function (sql, ...rest) {
+    const isDue = this.name === dataPath(directory) && !this.readonly && inodeOf(directory) !== inode
+    if (!isDue || !sql.includes(text) || failed.length === count) return original.call(this, sql, ...rest)
+    failed.push(this)
+    throw Object.assign(new Error("disk I/O error"), { code: "SQLITE_IOERR_CORRUPTFS" })
+  })
+  return failed
+}
+
+test.each([
+  ["pragma", "cache_size"],
+  ["pragma", "user_version"],
+  ["prepare", "BEGIN"]
+])("the new data.db is opened again after one failed read (%s of %s)", (method, text) =>
+  run(function* (directory, warnings) {
+    const failed = failReopening(directory, method, text, 1)
+    yield* withEngine(directory, function* (engine) {
+      yield* reclaimAll(engine)
+      expect([failed.map((db) => db.open), engine.lostFile(), warnings]).toEqual([[false], undefined, []])
+      yield* putRows(engine, "write", 400, 410, "after")
+      yield* expectIntact(engine, 410)
+    })
+  })
+)
+
+test("if the new data.db stays unreadable, every operation names that cause, and the next start has all rows", () =>
+  run(function* (directory) {
+    failReopening(directory, "pragma", "user_version", readAttemptsMax)
+    yield* withEngine(directory, function* (engine) {
+      const { message } = yield* Effect.flip(reclaimAll(engine))
+      expect(message).toContain("replacing data.db by a smaller copy: disk I/O error")
+      expect(engine.lostFile()).toBeUndefined()
+      expect(() => engine.latest.get("write", keyOf(7))).toThrow(message)
+      const verify = engine.digests.verify("write", allKeys)
+      for (const work of [putRows(engine, "write", 0, 1, "late"), engine.snapshot, engine.checkPages, verify])
+        expect((yield* Effect.flip(work)).message).toBe(message)
+    })
+    yield* withEngine(directory, expectIntact)
   }))
