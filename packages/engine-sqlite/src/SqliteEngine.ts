@@ -52,6 +52,8 @@ export interface SqliteEngineHandle extends EngineService, Syncing {
   readonly flush: Effect.Effect<void, EngineError>
   /** One step of reclaiming disk space. */
   readonly reclaim: Reclaim
+  /** True if the next step of `reclaim` continues the read-back of a copy, or uses its result. It needs no pause. */
+  readonly isCheckingCopy?: () => boolean
   /** Writes everything to the file and closes it. A second close does nothing. */
   readonly close: Effect.Effect<void>
 }
@@ -340,6 +342,7 @@ class SqliteEngineState {
               })
             )
       ),
+      isCheckingCopy: () => !this.closed && this.reclaimer.isCheckingCopy,
       syncFailure: () =>
         this.journal.failed ?? (isSyncFailure(this.health.failure?.cause) ? this.health.failure : undefined),
       close: Effect.suspend(() => this.close())

@@ -62,13 +62,13 @@ export const makeSqliteStore = (options: SqliteOptions): Effect.Effect<SqliteSto
   })
 
 /** Opens a part that reclaims its disk space automatically. Without this the caller decides when `reclaim` runs. */
-const reclaiming = <Part extends Syncing & { readonly reclaim: Reclaim }>(
+const reclaiming = <Part extends Syncing & { readonly reclaim: Reclaim; readonly isCheckingCopy?: () => boolean }>(
   make: (options: SqliteOptions) => Effect.Effect<Part, EngineError, Scope.Scope>,
   options: SqliteOptions
 ) =>
   Effect.tap(
     reportFailedSync(make({ ...layerOptions, ...options }), (part) => [part]),
-    ({ reclaim }) => reclaimSpace(reclaim)
+    ({ isCheckingCopy, reclaim }) => reclaimSpace(reclaim, isCheckingCopy)
   )
 
 export const SqliteEngine = {
@@ -86,7 +86,7 @@ export const sqliteStoreLayer = (options: SqliteOptions): Layer.Layer<Engine | R
     Effect.gen(function* () {
       const open = makeSqliteStore({ ...layerOptions, ...options })
       const store = yield* reportFailedSync(open, (parts) => [parts.engine, parts.raftLog])
-      yield* reclaimSpace(store.engine.reclaim)
+      yield* reclaimSpace(store.engine.reclaim, store.engine.isCheckingCopy)
       yield* reclaimSpace(store.raftLog.reclaim)
       return Context.make(Engine, store.engine).pipe(Context.add(RaftLog, store.raftLog))
     })

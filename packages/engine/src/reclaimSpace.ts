@@ -18,10 +18,18 @@ const idlePauseMs = 1_000
 const pausePerWork = 7
 /** On a slow or busy machine the work must still come to an end. */
 const workPauseMsMax = 2_000
+/** Lets clients run between urgent steps, and keeps a step that has to wait from spinning. */
+const urgentPauseMs = 10
 const failurePauseMs = 30_000
 
-/** Runs the steps until the scope closes. A failed step changes no data; it is logged, and repeated later. */
-export const reclaimSpace = (step: Reclaim): Effect.Effect<void, never, Scope.Scope> =>
+const pauseAfter = (result: "worked" | "idle", workMs: number): number =>
+  result === "idle" ? idlePauseMs : Math.min(workPauseMsMax, Math.ceil(workMs * pausePerWork) + 1)
+
+/**
+ * Runs the steps until the scope closes. A failed step changes no data; it is logged, and repeated later. If `isUrgent`
+ * returns true after a step, the next one follows almost at once: for work that has steps only so that a close can stop it.
+ */
+export const reclaimSpace = (step: Reclaim, isUrgent?: () => boolean): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function* () {
     const clock = yield* Clock.Clock
     const idleness = yield* Idleness
@@ -31,11 +39,7 @@ export const reclaimSpace = (step: Reclaim): Effect.Effect<void, never, Scope.Sc
       const startMs = nowMs()
       pauseMs = yield* Effect.matchEffect(step, {
         onSuccess: (result) =>
-          Effect.succeed(
-            result === "idle"
-              ? idlePauseMs
-              : Math.min(workPauseMsMax, Math.ceil((nowMs() - startMs) * pausePerWork) + 1)
-          ),
+          Effect.succeed(isUrgent?.() === true ? urgentPauseMs : pauseAfter(result, nowMs() - startMs)),
         onFailure: ({ message }) =>
           Effect.as(Effect.logWarning(`disk space could not be given back: ${message}`), failurePauseMs)
       })

@@ -5,7 +5,7 @@
  * 2. The file shrinks: at once if it has little data, otherwise by moving pages from its end, or by a copy (DraftSteps.ts).
  * 3. The write-ahead log and the journal are truncated.
  *
- * The engine and the log free space in small steps, with pauses seven times as long.
+ * The engine and the log free space in small steps, with pauses seven times as long. The read-back of a copy has no pauses.
  *
  * - The engine flushes a memtable early if it deletes much data, mostly overwrites keys, or is a minute old.
  * - When a fifth of a file is free, `incremental_vacuum` moves 4 MiB per step. `VACUUM` rewrites only small files,
@@ -82,6 +82,8 @@ export class DataReclaimer {
   private memtable: { readonly firstBatch: number; steps: number; readonly deletedBefore: number }
   private deletedAtStep = 0
   private isShrinking = false
+  /** The last step that no flush has kept from running has advanced the read-back, and the draft still waits. */
+  private hasChecked = false
 
   constructor(parts: DataReclaimerParts) {
     this.parts = parts
@@ -95,6 +97,10 @@ export class DataReclaimer {
     return this.freedBytes + this.draft.reclaimedBytes
   }
 
+  get isCheckingCopy(): boolean {
+    return this.hasChecked && this.parts.mayContinue()
+  }
+
   /** The used and free space of the file, as the worker has left it. */
   space(): FileSpace {
     const file = this.parts.file()
@@ -105,8 +111,10 @@ export class DataReclaimer {
   /** Must not be interrupted, nor run twice at a time. */
   readonly step: Reclaim = Effect.suspend(() => {
     const { file, isCopied, journal, path, memtables } = this.parts
+    if (memtables.isFlushing) return Effect.succeed("idle" as const)
+    this.hasChecked = false
     // Programs delete the directory of a store that is still open.
-    if (memtables.isFlushing || isCopied() || file().isLost()) return Effect.succeed("idle" as const)
+    if (isCopied() || file().isLost()) return Effect.succeed("idle" as const)
     this.freedBytes += journal.keepOnly(memtables.all)
     const space = this.space()
     const { bavail, bsize } = statfsSync(dirname(path))
@@ -203,6 +211,7 @@ export class DataReclaimer {
       // This step may be the last of a short program, so it saves the position of the check, or uses its result.
       if ((result === "checking" || result === "checked") && !memtables.isFlushing && mayContinue())
         result = yield* copy
+      this.hasChecked = result === "checking" || result === "checked" || result === "unchecked"
       if (result === "discarded") this.backoff.onFailure()
       if (result === "replaced") this.backoff.reset()
       return result === "in-use" ? ("idle" as const) : ("worked" as const)

@@ -4,9 +4,11 @@ import * as fs from "node:fs"
 import { WriteBatch } from "@reefkv/engine"
 import { runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
-import { Effect, Fiber, Logger } from "effect"
+import { Clock, Effect, Fiber, Layer, Logger } from "effect"
+import { TestClock } from "effect/testing"
 import { readAttemptsMax } from "../../src/corruption.ts"
 import { FileWorker } from "../../src/FileWorker.ts"
+import { SqliteEngine } from "../../src/index.ts"
 import { Backoff } from "../../src/space/Backoff.ts"
 import { checkLimits } from "../../src/space/checkDraft.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
@@ -428,4 +430,35 @@ test("if the new data.db stays unreadable, every operation names that cause, and
         expect((yield* Effect.flip(work)).message).toBe(message)
     })
     yield* withEngine(directory, expectIntact)
+  }))
+
+test("only the steps of the read-back ask for no pause", () =>
+  run(function* (directory) {
+    const inode = inodeOf(directory)
+    checkLimits.stepBytes = 1
+    yield* withEngine(directory, function* (engine) {
+      const steps: Array<string> = []
+      const step = Effect.map(engine.reclaim, (result) => steps.push(engine.isCheckingCopy() ? "urgent" : result))
+      yield* Effect.scoped(Effect.andThen(engine.snapshot, Effect.all([step, step, step, step])))
+      yield* step
+      expect(steps).toEqual(["urgent", "urgent", "urgent", "idle", "worked"])
+      expect(inodeOf(directory)).not.toBe(inode)
+    })
+  }))
+
+test("the layer reads a copy back without pauses, and its scope closes between two steps", () =>
+  run(function* (directory) {
+    checkLimits.stepBytes = 1
+    const clock = yield* TestClock.make()
+    let [checks, workMs] = [0, 0]
+    onCheck((start) => {
+      checks++
+      workMs += 100
+      start()
+    })
+    const monotonicTimeNanosUnsafe = () => clock.monotonicTimeNanosUnsafe() + BigInt(workMs * 1e6)
+    const options = { directory, checkpointWorker: false, syncThread: false, reclaimAtCloseMs: 0 }
+    const program = Effect.andThen(Layer.build(SqliteEngine.layer(options)), clock.adjust(215))
+    yield* Effect.provideService(Effect.scoped(program), Clock.Clock, { ...clock, monotonicTimeNanosUnsafe })
+    expect([checks, positionOf(directory)]).toEqual([2, "end:raft:"])
   }))
