@@ -59,6 +59,31 @@ const consumed = async (queue, handle, options: object) => {
   return seen
 }
 
+/** Every delay is a multiple of this. Releases may differ by less in the time that their own work takes. */
+const delayUnitMs = 100
+
+/**
+ * Fails a new job until its last attempt, and returns when each attempt began. Other jobs succeed. Linear and doubling
+ * delays differ only from the fourth attempt on.
+ */
+const retried = async (queue, message: unknown, attempts: number, options: object) => {
+  const id = await queue.send(message)
+  const starts: Array<{ attempt: number; atMs: number }> = []
+  const last = Promise.withResolvers<void>()
+  const consumer = queue.consume(
+    (job) => {
+      if (job.id !== id) return
+      if (starts.push({ attempt: job.attempt, atMs: Date.now() }) < attempts) throw new Error("failed")
+      last.resolve()
+    },
+    { attempts, ...options }
+  )
+  await last.promise
+  await consumer.stop()
+  const rounded = (ms: number) => Math.round(ms / delayUnitMs) * delayUnitMs
+  return starts.map(({ atMs, attempt }) => ({ attempt, afterMs: rounded(atMs - starts[0].atMs) }))
+}
+
 const stepsOf = (p: Program, jobs, model: Model) => {
   const { db } = p
   const queue = db.in(jobs)
@@ -110,6 +135,9 @@ const stepsOf = (p: Program, jobs, model: Model) => {
       await queue.repeating()
       return [await consumed(queue, ignoreError, {}), await queue.stopRepeating("tick")]
     },
+    "retry delays": () => retried(queue, model.validInput(1), 5, { retry: "100ms" }),
+    "default retry delay": () => retried(queue, model.validInput(1), 2, {}),
+    "backoff delays": () => retried(queue, model.validInput(1), 4, { backoff: (attempt) => `${attempt * 100}ms` }),
     "stop during a job": async () => {
       await send({})
       return consumed(queue, handlers(p, jobs, model)["times out"], { stopTimeout: "100ms" })
