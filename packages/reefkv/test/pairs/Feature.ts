@@ -48,6 +48,8 @@ export interface Feature {
   readonly run: (side: Side) => Promise<void>
   /** The size applies to data that the feature writes elsewhere, so its lane stays small. */
   readonly hasOwnData?: boolean
+  /** Its lane starts with at least this many rows, whatever the size is. */
+  readonly laneRowsMin?: number
   /** Its rounds are so cheap that many can follow each other closely. */
   readonly isSteady?: boolean
   /** The database is opened with the option `backup`. */

@@ -24,7 +24,8 @@ export const caseOf = (name: string): Case => {
   const [unit, ...sized] = thresholds[threshold] ?? []
   const areKnown = names.length <= laneNames.length && names.every((feature) => Object.hasOwn(features, feature))
   const isSize = position === undefined || (unit && positionsOf(unit).includes(position) && sized.includes(names[0]!))
-  if (!wayNames.includes(way) || !areKnown || !isSize) throw new Error(`${name} is not the name of a case: see --list`)
+  if (!wayNames.includes(way) || !areKnown || !isSize)
+    throw new Error(`${name} is not the name of a case; --list prints the names`)
   return { way, names, ...(position && { size: { position, threshold } }) }
 }
 
@@ -67,11 +68,13 @@ const coveringGroups = (salt: string): Array<Array<string>> => {
   return groups
 }
 
-/** A constant of these packages has no effect on the other ways. */
-const waysOfPackages: Readonly<Record<string, ReadonlyArray<Way>>> = {
-  grpc: ["one-node", "three-nodes"],
-  server: ["three-nodes"],
-  "engine-sqlite": wayNames.filter((way) => way !== "memory")
+/** A constant whose name begins like this has no effect on the other ways. */
+const waysByPrefix: Readonly<Record<string, ReadonlyArray<Way>>> = {
+  "grpc/": ["one-node", "three-nodes"],
+  "server/": ["three-nodes"],
+  "engine-sqlite/": wayNames.filter((way) => way !== "memory"),
+  // A request over a connection has too few keys.
+  "storage/mvcc/PagedReader.": ["memory", "owner"]
 }
 
 /**
@@ -79,7 +82,7 @@ const waysOfPackages: Readonly<Record<string, ReadonlyArray<Way>>> = {
  * which is the cheapest way whose messages are cut into frames.
  */
 const waysOf = (threshold: string, salt: string): ReadonlyArray<Way> => {
-  const possible = waysOfPackages[threshold.split("/")[0]!] ?? wayNames
+  const possible = Object.entries(waysByPrefix).find(([prefix]) => threshold.startsWith(prefix))?.[1] ?? wayNames
   const [drawn] = shuffled(possible, `${salt} ${threshold}`)
   return possible.filter((way) => way === drawn || (way === "guest" && isOfBytes(thresholds[threshold]![0])))
 }

@@ -66,9 +66,11 @@ export const runCase = async ({ names, size }: Case, opened: Opened, { archive, 
     }
     return { db, isEmbedded, shared, table, model, archive, together, ...own }
   })
-  const filled = sides.map((side, at) =>
-    newEntries(features[names[at]!]!.hasOwnData ? { ...side, size: usualSize } : side)
-  )
+  const filled = sides.map((side, at) => {
+    const { hasOwnData, laneRowsMin = 0 } = features[names[at]!]!
+    const { bytes, count } = hasOwnData ? usualSize : side.size
+    return newEntries({ lane: side.lane, size: { bytes, count: Math.max(count, laneRowsMin) } })
+  })
   const filling = table.putMany(filled.flat())
   await Promise.all(sides.map(({ lane }, at) => lane.write(changesOf(filled[at]!), () => filling)))
   await Promise.all(

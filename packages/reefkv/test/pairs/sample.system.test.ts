@@ -1,11 +1,12 @@
 /** The sample of the sweep in main.ts, and the checks that the sweep itself covers what it says. */
 import { expect, test } from "bun:test"
 import { seedOr } from "../../../../scripts/testSeed.ts"
+import { PageSize } from "../../../database/src/common/PageSize.ts"
 import { allCases, caseOf, nameOf, paired, sampleOf } from "./cases.ts"
 import { features } from "./features/all.ts"
 import { type Entry, Model } from "./Model.ts"
 import { sweep } from "./sweep.ts"
-import { positionOf, positionsOf, sizeAt, thresholds } from "./thresholds.ts"
+import { limitsGrowingPages, positionOf, positionsOf, sizeAt, thresholdOf, thresholds } from "./thresholds.ts"
 import { wayNames } from "./ways.ts"
 
 const seed = seedOr(1)
@@ -40,6 +41,19 @@ test("each threshold is a constant of the product, with sizes on both sides", ()
       const { bytes, count } = sizeAt(name, position)
       expect([name, bytes > 0, positionOf(name, Array(count).fill({ length: bytes }))]).toEqual([name, true, position])
     }
+  }
+})
+
+test("above a limit of growing pages, a page has that many rows, and another follows it", () => {
+  const names = Object.keys(thresholds).filter(limitsGrowingPages)
+  expect(names).toContain("ctl/transfer/exportRows.pageRowsMax")
+  for (const name of names) {
+    const size = new PageSize(thresholdOf(name))
+    const { bytes, count } = sizeAt(name, "above")
+    const pages: Array<number> = []
+    for (const rows = Array(count).fill(bytes); rows.length > 0; )
+      pages.push(size.cut(rows.splice(0, size.rows), Number).length)
+    expect([name, pages.at(-2)]).toEqual([name, thresholdOf(name)])
   }
 })
 

@@ -5,7 +5,7 @@ import { withoutThreads } from "../../../../scripts/runTests.ts"
 import { type Case, nameOf, needsArchive, needsEmptyDatabase } from "./cases.ts"
 import { ways } from "./ways.ts"
 
-/** It only catches a hang. The first case also waits for its database to open. */
+/** It only catches a hang, and `waitForLine` scales it. The first case also waits for its database to open. */
 const caseTimeoutMs = 180_000
 
 export interface SweepOptions {

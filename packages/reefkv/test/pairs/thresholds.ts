@@ -29,8 +29,11 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "database/collections/tables/groupCommit.followersMax": ["items", "contended-rows"],
   "database/collections/queries/searchIndex.pageMax": ["items", "searches"],
   "database/collections/queries/countKeys.expiriesMin": ["items", "expiry"],
-  "database/collections/schemaChanges/forEachRow.pageRowsMax": ["rows", "backfill", "checks"],
-  "database/queues/Taker.pageRowsMax": ["items", "jobs"],
+  "database/collections/writes/insertRow.pageRows": ["items", "batches"],
+  "database/collections/writes/finalRows.pageRowsMax": ["items", "deploys"],
+  "database/collections/schemaChanges/forEachRow.pageRowsMax": ["items", "deploys"],
+  "database/collections/schemaChanges/forEachRow.preparedRowsMax": ["rows", "backfill"],
+  "database/collections/schemaChanges/removeIndexes.pageEntriesMax": ["items", "deploys"],
   "database/queues/DueRows.sentMax": ["items", "jobs"],
   "database/queues/counts.firstRows": ["items", "backlogs"],
   "format/decodePlain.plainBytesMax": ["value", "point-reads"],
@@ -44,6 +47,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "network-client/store/BatchLane.messageBytesMax": ["value", "raw-keys"],
   "network-client/txn/commitAtOnce.smallKeysMax": ["items", "raw-transactions"],
   "network-client/txn/checkReads.batchKeysMax": ["items", "raw-transactions"],
+  "network-client/txn/checkReads.batchBytesMax": ["total", "raw-transactions"],
   "network-client/txn/SnapshotReads.pageEntries": ["items", "raw-transactions"],
   "network-client/txn/largeOnePhase.onePhaseKeysMax": ["items", "raw-transactions"],
   "network-client/txn/largeOnePhase.onePhaseBytesMax": ["total", "transactions"],
@@ -53,6 +57,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "grpc/http2/frames.receiveWindow": ["value", "point-writes"],
   "server/store/transport/raftFrames.FRAME_BYTES_MAX": ["value", "raw-keys"],
   "storage/mvcc/LockRecord.shortValueMaxBytes": ["value", "raw-transactions", "watches"],
+  "storage/mvcc/PagedReader.pageRowsMax": ["items", "raw-transactions"],
   "storage/mvcc/ScanValues.rangeValueBytesMax": ["value", "snapshots"],
   "storage/command/TransactionSteps.stepKeysMax": ["items", "raw-transactions"],
   "storage/feed/FeedStream.messageBytesMax": ["total", "watches", "live-queries"],
@@ -64,15 +69,20 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "backup/common/Batch.batchBytesMax": ["total", "backup"],
   "backup/common/frames.frameBytesMax": ["total", "continuous-backup"],
   "backup/writer/LogAppender.objectBytesMax": ["total", "continuous-backup"],
+  "archive/encryption/cipher.frameBytes": ["total", "incremental-backup"],
   "ctl/transfer/importRows.batchRowsMax": ["items", "import"],
   "ctl/transfer/importRows.batchCharsMax": ["total", "import"],
   "ctl/transfer/exportRows.pageRowsMax": ["rows", "export"]
 }
 
+const placeOf = (name: string) => {
+  const [, workspace, file, constant] = /^([\w-]+)\/(.+)\.(\w+)$/.exec(name)!
+  return { workspace, file, constant, source: readFileSync(inCheckout(`${workspace}/src/${file}.ts`), "utf8") }
+}
+
 /** Most constants are not exported, so their value is taken from the source. It must be a product of numbers. */
 export const thresholdOf = (name: string): number => {
-  const [, workspace, file, constant] = /^([\w-]+)\/(.+)\.(\w+)$/.exec(name)!
-  const source = readFileSync(inCheckout(`${workspace}/src/${file}.ts`), "utf8")
+  const { constant, file, source, workspace } = placeOf(name)
   const expression = new RegExp(`^(?:export )?const ${constant}(?:: number)? = (.+)$`, "m").exec(source)?.[1] ?? "none"
   const value = expression.split(" * ").reduce((product, factor) => {
     if (/^[a-z]\w*$/i.test(factor) && factor !== "none") return product * thresholdOf(`${workspace}/${file}.${factor}`)
@@ -81,6 +91,34 @@ export const thresholdOf = (name: string): number => {
   }, 1)
   if (!Number.isSafeInteger(value)) throw new Error(`${name} is not a numeric constant: update pairs/thresholds.ts`)
   return value
+}
+
+export const firstPageRows = (): number => thresholdOf("database/common/PageSize.firstRows")
+
+/** Whether the constant limits a `PageSize`, whose pages start small and grow. */
+export const limitsGrowingPages = (name: string): boolean => {
+  const { constant, source } = placeOf(name)
+  return new RegExp(`new PageSize\\([^)]*\\b${constant}\\b`).test(source)
+}
+
+/** The rows of the pages that grow from `first` rows, and are still smaller than `limit`. */
+const rowsBelow = (limit: number, first: number, growth: number): number =>
+  first < limit ? first + rowsBelow(limit, first * growth, growth) : 0
+
+/** The rows that a feature handles before its first page of `limit` rows. */
+const earlierRowsOf = (name: string, limit: number): number => {
+  // After its first page, a search takes `limit` index entries at a time. Its pages of rows still grow within the first of these.
+  if (name === "database/collections/queries/searchIndex.pageMax") return firstPageRows() + limit
+  if (name === "storage/mvcc/PagedReader.pageRowsMax")
+    return rowsBelow(limit, thresholdOf("storage/mvcc/PagedReader.pageRowsMin"), 2)
+  if (!limitsGrowingPages(name)) return 0
+  return rowsBelow(limit, firstPageRows(), thresholdOf("database/common/PageSize.growth"))
+}
+
+/** The amount at which a feature meets the threshold. */
+const boundaryOf = (name: string): number => {
+  const limit = thresholdOf(name)
+  return earlierRowsOf(name, limit) + limit
 }
 
 export type Position = "below" | "at" | "above"
@@ -95,11 +133,11 @@ export const usualSize: Size = { count: 3, bytes: 20 }
 const overheadBytes = 160
 const valuesOfTotal = 16
 /** More than a partner with the usual size ever has. */
-const partnerRows = 3 * usualSize.count
+const partnerRows = 4 * usualSize.count
 
 export const sizeAt = (name: string, position: Position): Size => {
   const [unit] = thresholds[name]!
-  const limit = thresholdOf(name)
+  const limit = boundaryOf(name)
   if (unit === "items") return { ...usualSize, count: limit + (position === "above" ? 1 : 0) }
   if (unit === "rows") return { ...usualSize, count: position === "above" ? limit + 1 : limit - partnerRows }
   if (unit === "value") return { count: 2, bytes: position === "above" ? limit + 1 : limit - overheadBytes }
@@ -118,6 +156,6 @@ export const positionOf = (name: string, values: ReadonlyArray<{ readonly length
     value: Math.max(...lengths),
     total: lengths.reduce((sum, length) => sum + length, 0)
   }
-  const difference = amounts[thresholds[name]![0]] - thresholdOf(name)
+  const difference = amounts[thresholds[name]![0]] - boundaryOf(name)
   return difference < 0 ? "below" : difference > 0 ? "above" : "at"
 }

@@ -1,6 +1,7 @@
 /** The five ways to open a database. Each can tell whether the database still is what its name says. */
 import { join } from "node:path"
 import { awaitCondition, fetchJson, flagArgs, steadyLeaderFlags } from "@reefkv/process/testing"
+import { scaled } from "../../../process/src/testing/deadlines.ts"
 import type { Database, DatabaseEvent, OpenOptions } from "../../src/index.ts"
 import { inCheckout, open } from "../salvage/product.ts"
 import { PlannedFailure } from "./Feature.ts"
@@ -18,7 +19,7 @@ export interface Opened {
 }
 
 /** Longer than the sweep waits for a case, so that a slow machine fails no call. */
-export const timeoutMs = 3_600_000
+export const timeoutMs = scaled(3_600_000)
 
 /** Where the processes of one database find it. */
 export interface Site {

@@ -1,11 +1,14 @@
 /** `db.raw`. Its transactions have no index entries, so a size is exactly their number of keys. */
 import { type Features, numbers, type Side } from "../Feature.ts"
 import { same, textOf } from "../Model.ts"
+import { thresholdOf, usualSize } from "../thresholds.ts"
 
 type Pair = readonly [key: string, value: string]
 
 export const pairsOf = ({ name, size }: Pick<Side, "name" | "size">, round: number): Array<Pair> =>
   numbers(size.count).map((i) => [`${name}/${String(i).padStart(5, "0")}`, textOf(round + i, size.bytes)])
+
+const checkedKeysMax = thresholdOf("wire/checkedReads.CHECKED_KEYS_MAX")
 
 const decoded = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString()
 
@@ -47,8 +50,20 @@ export const bytes: Features = {
         })
         const scanned = await Array.fromAsync(raw.snapshot().scan(range).strings())
         same("scan", scanned, pairs)
+        const marker = `${side.name}/read`
+        // The store checks few keys itself. Only with these does the client check large values, in batches.
+        const absent = numbers(side.size.bytes > usualSize.bytes ? checkedKeysMax : 0).map((i) => `${marker}/${i}`)
         await raw.transaction(
           async (tx) => {
+            // A commit checks a read separately only if the transaction does not write its key.
+            await tx.getMany([...pairs.map(([key]) => key), ...absent])
+            tx.put(marker, "")
+          },
+          { isolation: "serializable" }
+        )
+        await raw.transaction(
+          async (tx) => {
+            tx.delete(marker)
             const values = await tx.getMany(pairs.map(([key]) => key))
             same(
               "getMany",

@@ -15,7 +15,7 @@ import {
   textsOf
 } from "../Feature.ts"
 import { type Entry, Lane, same } from "../Model.ts"
-import { usualSize } from "../thresholds.ts"
+import { firstPageRows, usualSize } from "../thresholds.ts"
 import { pairsOf } from "./bytes.ts"
 
 /** The functions behind `ctl import` and `ctl export`. A process for each case would take most of the sweep's time. */
@@ -29,9 +29,9 @@ const rawKeysOf = (db: Database, name: string) => Array.fromAsync(db.raw.scan({ 
 const rowsAt = ({ db, shared }: Side, timestamp: bigint) => db.snapshot({ timestamp }).in(shared).list().toArray()
 
 /** The shared rows and the feature's raw keys in a database that is restored from `from`. */
-const restored = async ({ name, shared }: Side, from: string, at?: bigint) => {
+const restored = async ({ name, shared }: Side, from: string, options: { at?: bigint; key?: Uint8Array } = {}) => {
   await using copy = await open()
-  await copy.restore(from, { at })
+  await copy.restore(from, options)
   const entries = await copy.in(shared).list().toArray()
   same("restored index entries", await copy.in(shared).listBy("tag").count(), entries.length)
   return { entries, pairs: await rawKeysOf(copy, name) }
@@ -69,14 +69,31 @@ export const copies: Features = {
   },
 
   export: {
+    // So the lane's last row is never on the first page.
+    laneRowsMin: firstPageRows() + 1,
     run: async (side) => {
+      const { lane, model, size, table } = side
       const { exportRows } = await transfer()
       const options = { collection: side.shared.name, format: "jsonl", delimiter: ",", onProgress: () => {} } as const
+      const changeBothEnds = () => {
+        const ends = [0, lane.entries.length - 1].map((id): Entry => [[lane.name, id], lane.newRow(id, size.bytes)])
+        return lane.write(changesOf(ends), () => table.putMany(ends))
+      }
       const read = async () => {
-        const lines = (await Array.fromAsync(exportRows(rowStoreOf(side), options))).join("\n").split("\n")
+        const pages: Array<string> = []
+        for await (const page of exportRows(rowStoreOf(side), options)) {
+          if (pages.push(page) === 1) await changeBothEnds()
+        }
+        same("the export has several pages", pages.length > 1, true)
+        const lines = pages.join("\n").split("\n")
         return lines.map((line) => JSON.parse(line)).map(({ key, value }): Entry => [key, value])
       }
-      await side.together(async () => textsOf(ownOf(side, await side.model.read("export", read))))
+      await side.together(async () => {
+        const before = lane.entries
+        const own = ownOf(side, await model.read("export", read))
+        same("own rows in an export that began before their change", own, before)
+        return textsOf(own)
+      })
     }
   },
 
@@ -107,14 +124,16 @@ export const copies: Features = {
     run: async (side) => {
       const { db, folder, model } = side
       let last = { to: join(folder, "full"), timestamp: 0n, oldest: model.oldest }
-      await db.backup(last.to)
+      // The other backups are not encrypted.
+      const key = new Uint8Array(32).map((_, i) => i)
+      await db.backup(last.to, { key })
       await side.together(async (round) => {
         const entries = await rewrite(side)
         const [to, { oldest }] = [join(folder, `${round}`), model]
-        last = { to, oldest, timestamp: (await db.backup(to, { since: last.to })).timestamp }
+        last = { to, oldest, timestamp: (await db.backup(to, { key, since: last.to })).timestamp }
         return textsOf(entries)
       })
-      const { entries } = await restored(side, last.to)
+      const { entries } = await restored(side, last.to, { key })
       model.check("restored chain of backups", entries, last.oldest)
       same("rows at the backup's timestamp", entries, await rowsAt(side, last.timestamp))
     }
@@ -135,7 +154,7 @@ export const copies: Features = {
         await flush()
         return textsOf(entries)
       })
-      const { entries } = await restored(side, archive!, at)
+      const { entries } = await restored(side, archive!, { at })
       model.check("restored archive", entries, oldest)
       same("rows at the restored moment", entries, await rowsAt(side, at))
     }
