@@ -11,25 +11,29 @@
  */
 import { parseArgs } from "node:util"
 import { parseSeed, seedOr } from "../../../../scripts/testSeed.ts"
+import { parseOrExit } from "../sweepArguments.ts"
 import { allCases, caseOf, nameOf, sampleOf } from "./cases.ts"
 import { sweep } from "./sweep.ts"
 
-const { positionals, values } = parseArgs({
-  allowPositionals: true,
-  options: {
-    sample: { type: "boolean" },
-    seed: { type: "string" },
-    only: { type: "string", default: "" },
-    jobs: { type: "string", default: "2" },
-    list: { type: "boolean" },
-    verbose: { type: "boolean" }
-  }
+const { cases, values } = parseOrExit(import.meta.path, () => {
+  const { positionals, values } = parseArgs({
+    allowPositionals: true,
+    options: {
+      sample: { type: "boolean" },
+      seed: { type: "string" },
+      only: { type: "string", default: "" },
+      jobs: { type: "string", default: "2" },
+      list: { type: "boolean" },
+      verbose: { type: "boolean" }
+    }
+  })
+  if (!/^[1-9]\d?$/.test(values.jobs)) throw new Error(`--jobs must be a number from 1 to 99, got ${values.jobs}`)
+  const seed = parseSeed(values.seed) ?? seedOr(1)
+  const chosen = positionals.length > 0 ? positionals.map(caseOf) : values.sample ? sampleOf(seed) : allCases(seed)
+  const cases = chosen.filter((one) => new RegExp(values.only).test(nameOf(one)))
+  if (cases.length === 0) throw new Error(`no case matches ${values.only}`)
+  return { cases, values }
 })
-if (!/^[1-9]\d?$/.test(values.jobs)) throw new Error(`--jobs must be a number from 1 to 99, got ${values.jobs}`)
-const seed = parseSeed(values.seed) ?? seedOr(1)
-const chosen = positionals.length > 0 ? positionals.map(caseOf) : values.sample ? sampleOf(seed) : allCases(seed)
-const cases = chosen.filter((one) => new RegExp(values.only).test(nameOf(one)))
-if (cases.length === 0) throw new Error(`no case matches ${values.only}`)
 
 // An exit, unlike a signal, ends the processes of the running cases too.
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1))

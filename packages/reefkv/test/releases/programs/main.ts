@@ -9,6 +9,7 @@
  *     --seed N        the number of the first program (default 1, or REEFKV_SEED)
  *     --sample        runs only a few programs of each kind and library, as CI does
  *     --previous X    a release such as 0.7, instead of the newest in scripts/released/releases.ts
+ *     --list          prints the names, and runs nothing
  *     --trace         prints each call with its outcome
  *
  * The variable TEST_CHECKOUT names an installed checkout that takes the place of today's code.
@@ -19,26 +20,30 @@ import { inPart } from "../../../../../scripts/hunt/part.ts"
 import { commits } from "../../../../../scripts/released/releases.ts"
 import { parseSeed, seedOr } from "../../../../../scripts/testSeed.ts"
 import { root } from "../../../../../scripts/tiers.ts"
+import { parseOrExit, refuse } from "../../sweepArguments.ts"
 import { checkoutOf } from "../checkout.ts"
 import { accepted } from "./accepted.ts"
-import { baseCases, completeCases, sampledCases } from "./cases.ts"
+import { baseCases, completeCases, parseCase, sampledCases } from "./cases.ts"
 import { compare } from "./compare.ts"
 import type { Trace } from "./Trace.ts"
 
 /** Later differences of a program often follow from the first ones. */
 const shownProblemsMax = 3
 
-const { positionals: names, values: flags } = parseArgs({
-  allowPositionals: true,
-  options: {
-    previous: { type: "string", default: [...commits.keys()].at(-1) },
-    sample: { type: "boolean" },
-    seed: { type: "string" },
-    trace: { type: "boolean" }
-  }
-})
+const { positionals: names, values: flags } = parseOrExit(import.meta.path, () =>
+  parseArgs({
+    allowPositionals: true,
+    options: {
+      previous: { type: "string", default: [...commits.keys()].at(-1) },
+      list: { type: "boolean" },
+      sample: { type: "boolean" },
+      seed: { type: "string" },
+      trace: { type: "boolean" }
+    }
+  })
+)
 if (!commits.has(flags.previous))
-  throw new Error(`there is no release ${flags.previous}, only ${[...commits.keys()].join(", ")}`)
+  refuse(`there is no release ${flags.previous}, only ${[...commits.keys()].join(", ")}`)
 const checkout = process.env["TEST_CHECKOUT"]
 const listed = accepted[flags.previous] ?? []
 
@@ -49,6 +54,7 @@ const chooseCases = (): Array<string> => {
   const chosen = names.flatMap((name) => {
     const some = /\/\d+$/.test(name) ? [name] : all.filter((one) => one.startsWith(`${name}/`))
     if (some.length === 0) throw new Error(`no program's name starts with ${name}/`)
+    for (const one of some) parseCase(one)
     return some
   })
   return [...new Set(chosen)]
@@ -64,7 +70,11 @@ const printTrace = ({ steps }: Trace): void => {
 }
 
 const command = `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun ${relative(root, import.meta.path)} --previous ${flags.previous}`
-const cases = chooseCases()
+const cases = parseOrExit(import.meta.path, chooseCases)
+if (flags.list) {
+  await Bun.write(Bun.stdout, `${cases.join("\n")}\n`)
+  process.exit(0)
+}
 let failed = 0
 const { problems, totals } = await compare({
   previous: await checkoutOf(commits.get(flags.previous)),

@@ -1,7 +1,9 @@
 /** Selects the cases, runs them, and prints the results. main.ts starts it with the library of disk.c, and lists its flags. */
+import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { inPart } from "../../../../../scripts/hunt/part.ts"
 import { parseSeed, seedOr } from "../../../../../scripts/testSeed.ts"
+import { parseOrExit, refuse } from "../../sweepArguments.ts"
 import { someOf } from "../damages.ts"
 import { type Case, casesOf, tryCase } from "./cases.ts"
 import { exitNow } from "./disk.ts"
@@ -10,15 +12,21 @@ import { tasks } from "./tasks.ts"
 
 const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const
 const options = { sample: text, seed: text, list: flag, verbose: flag }
-const { positionals, values } = parseArgs({ allowPositionals: true, options })
+const { positionals, seed, values } = parseOrExit(join(import.meta.dir, "main.ts"), () => {
+  const { positionals, values } = parseArgs({ allowPositionals: true, options })
+  if (!/^[1-9]\d*$/.test(values.sample ?? "1")) throw new Error(`--sample must be at least 1, got ${values.sample}`)
+  return { positionals, values, seed: parseSeed(values.seed) ?? seedOr(1) }
+})
 const [scratch, ...names] = positionals as [string, ...Array<string>]
-const seed = parseSeed(values.seed) ?? seedOr(1)
-if (!/^[1-9]\d*$/.test(values.sample ?? "1")) throw new Error(`--sample must be at least 1, got ${values.sample}`)
+
+const selects = (wanted: ReadonlyArray<string>, name: string): boolean => {
+  const parts = name.split("/")
+  return wanted.length <= parts.length && wanted.every((part, i) => part === "*" || part === parts[i])
+}
 
 /** `name` can also be the beginning of a case's name. */
 const isSelected = (name: string): boolean =>
-  names.length === 0 ||
-  names.some((wanted) => wanted.split("/").every((part, i) => part === "*" || part === (name.split("/")[i] ?? part)))
+  names.length === 0 || names.some((wanted) => selects(wanted.split("/").slice(0, name.split("/").length), name))
 
 const rowOf = ({ name }: Case): string => name.replace(/\/\d+$/, "")
 
@@ -28,9 +36,9 @@ const selectedCases = async (): Promise<ReadonlyArray<Case>> => {
     for (const engine of task.engines)
       if (isSelected(`${task.name}/${engine}`)) all.push(...(await casesOf(scratch, task, engine)))
   }
-  const selected = all.filter(({ name }) => isSelected(name))
-  if (selected.length === 0) throw new Error(`no case is named ${names.join(" or ")}`)
-  return selected
+  const unknown = names.filter((wanted) => !all.some(({ name }) => selects(wanted.split("/"), name)))
+  if (unknown.length > 0) refuse(`no case is named ${unknown.join(" or ")}; --list prints the names`)
+  return all.filter(({ name }) => isSelected(name))
 }
 
 const sampleOf = (all: ReadonlyArray<Case>): ReadonlyArray<Case> => {
@@ -78,9 +86,8 @@ const sweep = async (): Promise<boolean> => {
     console.log(`${row}: ${Array.from(counts, ([outcome, count]) => `${count} ${outcome}`).join(", ")}`)
   }
   const { system, user } = process.cpuUsage()
-  console.log(
-    `${chosen.length} of ${all.length} cases, ${failures} failed, ${Math.round((user + system) / 1e6)} s of CPU`
-  )
+  const result = values.list && failures === 0 ? "none was run" : `${failures} failed`
+  console.log(`${chosen.length} of ${all.length} cases, ${result}, ${Math.round((user + system) / 1e6)} s of CPU`)
   return failures === 0
 }
 
