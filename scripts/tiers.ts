@@ -36,7 +36,7 @@ const offline: ReadonlyArray<string> = [
   "packages/{archive,client,ctl,embedded,engine-rocksdb,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,pairs,restore}/**",
   "packages/reefkv/test/cli/{directoryTools,node*,scaleDown,stuck*,unusedFlags}.system.test.ts",
-  "packages/reefkv/test/{commitTrips,namedRights,releases/cluster,releases/nodes,wrongClock}.system.test.ts",
+  "packages/reefkv/test/{commitTrips,namedRights,releases/{cluster,continuous,handover,nodes},wrongClock}.system.test.ts",
   "packages/reefkv/test/{salvage/{advice,badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
 ]
 
