@@ -98,7 +98,8 @@ export class DataReclaimer {
   }
 
   get isCheckingCopy(): boolean {
-    return this.hasChecked && this.parts.mayContinue()
+    // Without a thread the check runs on the event loop, and must leave most of the time to the clients.
+    return this.hasChecked && this.parts.mayContinue() && this.parts.file().worker.threaded
   }
 
   /** The used and free space of the file, as the worker has left it. */

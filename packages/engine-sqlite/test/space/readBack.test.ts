@@ -18,10 +18,14 @@ import { temporaryDirectory } from "../temporary.ts"
 
 const usual = { ...shrinkLimits }
 const usualCheck = { ...checkLimits }
+const threaded = Object.getOwnPropertyDescriptor(FileWorker.prototype, "threaded")
+/** The requests still run on this thread. */
+const claimThread = () => Object.defineProperty(FileWorker.prototype, "threaded", { get: () => true })
 beforeEach(() => void Object.assign(shrinkLimits, { vacuumBytesMax: 0, searchedBytesMax: 0 }))
 afterEach(() => {
   Object.assign(shrinkLimits, usual)
   Object.assign(checkLimits, usualCheck)
+  Object.defineProperty(FileWorker.prototype, "threaded", threaded)
   mock.restore()
 })
 
@@ -432,8 +436,18 @@ test("if the new data.db stays unreadable, every operation names that cause, and
     yield* withEngine(directory, expectIntact)
   }))
 
+test("a read-back on the event loop keeps its pauses", () =>
+  run(function* (directory) {
+    checkLimits.stepBytes = 1
+    yield* withEngine(directory, function* (engine) {
+      expect([yield* engine.reclaim, engine.isCheckingCopy()]).toEqual(["worked", false])
+      expect(positionOf(directory)).toStartWith("end:")
+    })
+  }))
+
 test("only the steps of the read-back ask for no pause", () =>
   run(function* (directory) {
+    claimThread()
     const inode = inodeOf(directory)
     checkLimits.stepBytes = 1
     yield* withEngine(directory, function* (engine) {
@@ -448,6 +462,7 @@ test("only the steps of the read-back ask for no pause", () =>
 
 test("the layer reads a copy back without pauses, and its scope closes between two steps", () =>
   run(function* (directory) {
+    claimThread()
     checkLimits.stepBytes = 1
     const clock = yield* TestClock.make()
     let [checks, workMs] = [0, 0]
