@@ -7,7 +7,10 @@
  * Stores write this form too, so that a backup does not have to touch each key.
  */
 import { WireError } from "./codec/WireError.ts"
-import { ownedBuffer, shortenOwned } from "./ownedBytes.ts"
+import { ownedUninitialized, shortenOwned } from "./ownedBytes.ts"
+
+/** The type is named only here, because the declarations of the package must not need those of Node. */
+const ownedBuffer = (length: number): Buffer => ownedUninitialized(length) as Buffer
 
 const headBytes = 9
 const expiryBytes = 8

@@ -20,7 +20,7 @@ const asOwner = <Bytes extends Uint8Array>(bytes: Bytes): Bytes => {
 export const ownedBytes = (length: number): Uint8Array => asOwner(new Uint8Array(length))
 
 /** Uninitialized bytes with a buffer of their own, whatever `Buffer.poolSize` is. */
-export const ownedBuffer = (length: number): Buffer => asOwner(Buffer.allocUnsafeSlow(length))
+export const ownedUninitialized = (length: number): Uint8Array => asOwner(Buffer.allocUnsafeSlow(length))
 
 /** The first `length` bytes. If `bytes` owns its buffer, the result owns it instead. */
 export const shortenOwned = (bytes: Uint8Array, length: number): Uint8Array => {
