@@ -29,8 +29,8 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
   await expectAged(db, archive)
 })
 
-/** All replicas of this sample still have locks of a committed transaction, which a salvage reports as doubtful. */
-const lockCounts = { "ba76eb20/nodes-killed": 63 }
+/** All replicas of these samples still have locks of a committed transaction, which a salvage reports as doubtful. */
+const lockCounts = { "ba76eb20/nodes-killed": 63, "906a403c/nodes-killed": 63 }
 
 test.each([
   ["906a403c/nodes-killed", "node-1"],
