@@ -15,6 +15,7 @@ import { transform } from "esbuild"
 import { withoutAssignedFields } from "./assignedFields.ts"
 import { awsSdkFile, withAwsSdkLoader, writeAwsSdk } from "./awsSdk.ts"
 import { byLines } from "./byLines.ts"
+import { withConstAsLet } from "./constAsLet.ts"
 import { withRuntime } from "./forBundlers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
 import { declareSingleMethods, useSingleMethods } from "./singleMethods.ts"
@@ -131,7 +132,7 @@ const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
 const shorten = async (path: string): Promise<void> => {
   const whole = withRuntime(withoutAssignedFields(readFileSync(path, "utf8")).replace(/^\/\/# \w+=.*$/gm, ""))
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
-  const code = whole.replace(importOrExport, "")
+  const code = withConstAsLet(whole.replace(importOrExport, ""))
   const links = (whole.match(importOrExport) ?? []).join("\n").replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
   const wrapped = links.replace(/(.{100,}?,) /g, "$1\n").replaceAll(", ", ",")
   const mapFromSources = readFileSync(`${path}.map`, "base64")
