@@ -5,6 +5,7 @@
  *
  * Forgetting a transaction is safe, as after a change of the leader: it then needs these refusals again.
  */
+import type { kvrpcpb } from "@reefkv/wire"
 
 /** A single refusal is common, and readers should not wait because of it. */
 const refusalsMax = 2
@@ -12,16 +13,19 @@ const refusalsMax = 2
 const transactionsMax = 4_096
 
 export class RefusedCommits {
-  private readonly refusals = new Map<bigint, number>()
+  private readonly refusals = new Map<bigint, { readonly count: number; readonly minCommitTs: bigint }>()
 
-  onRefused(startTs: bigint): void {
-    this.refusals.set(startTs, (this.refusals.get(startTs) ?? 0) + 1)
+  onRefused({ attemptedCommitTs, minCommitTs, startTs }: kvrpcpb.CommitTsExpired): void {
+    const last = this.refusals.get(startTs)
+    // No reader has overtaken a commit that is still below the minimum of the last refusal, such as a duplicate request.
+    if (last !== undefined && attemptedCommitTs < last.minCommitTs) return
+    this.refusals.set(startTs, { count: (last?.count ?? 0) + 1, minCommitTs })
     if (this.refusals.size <= transactionsMax) return
     const [oldest] = this.refusals.keys()
     this.refusals.delete(oldest as bigint)
   }
 
   mayPush(startTs: bigint): boolean {
-    return (this.refusals.get(startTs) ?? 0) < refusalsMax
+    return (this.refusals.get(startTs)?.count ?? 0) < refusalsMax
   }
 }

@@ -24,7 +24,7 @@ export const kvCommit = txnCommand<kvrpcpb.CommitRequest, kvrpcpb.CommitResponse
       for (const key of keys) commitKey(txn, mvccKey(key), commitVersion)
     } catch (failure) {
       if (failure instanceof KeyFailure && failure.keyError.commitTsExpired !== undefined)
-        txnMemory.refusedCommits.onRefused(txn.startTs)
+        txnMemory.refusedCommits.onRefused(failure.keyError.commitTsExpired)
       throw failure
     }
     txnMemory.onCommitted(txn.startTs)

@@ -21,3 +21,13 @@ test("readers overtake a commit only twice, and then wait for it", async () => {
   expect((await w.commit(10, 40, ["a"])).error).toBeUndefined()
   expect([await w.get("a", 31), await w.get("a", 41)]).toEqual([undefined, "new"])
 })
+
+test("a commit that repeats a refused timestamp makes no reader wait", async () => {
+  const w = await makeTxnWorld()
+  await w.prewrite(10, { a: "new" }, { minCommitTs: 25n })
+  for (const commitTs of [20, 20, 24])
+    expect((await w.commit(10, commitTs, ["a"])).error?.commitTsExpired).toBeDefined()
+  const times = { lockTs: 10n, callerStartTs: 30n, currentTs: 30n }
+  const request = kvrpcpb.CheckTxnStatusRequest.create({ context: w.context(), primaryKey: bytes("a"), ...times })
+  expect((await w.call(kvCheckTxnStatus, request)).action).toBe(kvrpcpb.Action.MinCommitTSPushed)
+})
