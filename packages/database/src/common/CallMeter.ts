@@ -6,6 +6,8 @@
 export class CallMeter {
   rowsRead = 0
   attempts = 1
+  /** That of the first `find` that lacks an index. */
+  advice: string | undefined
   readonly collections = new Set<string>()
 }
 

@@ -120,6 +120,7 @@ export type DatabaseEvent =
    * `by.toArray` or `transaction`. For a transaction, `collection` has the names that it has used, separated by commas.
    * It is `db` for the other calls of the database, such as `add`, and `raw` for those of `db.raw`.
    * `rowsRead` leaves out the rows that were only counted, and `attempts` is above 1 after a conflict.
+   * `advice` names the index that a `find` lacks, as its `explain` does.
    */
   | {
       readonly type: "slow-call"
@@ -128,6 +129,7 @@ export type DatabaseEvent =
       readonly rowsRead: number
       readonly attempts: number
       readonly ms: number
+      readonly advice?: string
     }
   /** Background work has failed and will be retried. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
@@ -186,8 +188,9 @@ const jobErrorLengthMax = 1_000
 /** For the events that can come often. */
 const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => string } | undefined => {
   if (event.type === "slow-call") {
-    const { attempts, call, collection, ms, rowsRead } = event
-    const text = () => `${collection}: ${call} took ${ms} ms; rows read: ${rowsRead}, attempts: ${attempts}`
+    const { advice, attempts, call, collection, ms, rowsRead } = event
+    const text = () =>
+      `${collection}: ${call} took ${ms} ms; rows read: ${rowsRead}, attempts: ${attempts}${advice === undefined ? "" : `; ${advice}`}`
     return { kind: `${collection}: slow calls`, text }
   }
   if (event.type === "schedule-ambiguous") {

@@ -133,10 +133,18 @@ export class ObservedCalls {
     return Object.assign(list, { [Symbol.asyncIterator]: loop })
   }
 
-  private report(call: string, { attempts, collections, rowsRead }: CallMeter, ms: number): void {
+  private report(call: string, { advice, attempts, collections, rowsRead }: CallMeter, ms: number): void {
     if (this.slowMs === undefined || ms < this.slowMs) return
     const collection = [...collections].join(", ")
-    this.onEvent({ type: "slow-call", collection, call, rowsRead, attempts, ms: Math.round(ms) })
+    this.onEvent({
+      type: "slow-call",
+      collection,
+      call,
+      rowsRead,
+      attempts,
+      ms: Math.round(ms),
+      ...(advice !== undefined && { advice })
+    })
   }
 }
 

@@ -7,7 +7,7 @@ import { copySource } from "../collections/rows/ReadAccess.ts"
 import { withCaller } from "../common/callerStack.ts"
 import { withCallers } from "./ObservedCalls.ts"
 
-type Listing = "list" | "by" | "byAny" | "listBy"
+type Listing = "list" | "find" | "by" | "byAny" | "listBy"
 type Call = Exclude<keyof Table<never, never, never, never>, Listing | symbol> | "load"
 
 /** The compiler notices if a method of `Table` is missing below. */
@@ -21,6 +21,7 @@ export const tableWithCallers = (table: Methods): Methods => {
     getMany: (...args) => withCaller(table.getMany(...args), true),
     join: (...args) => withCaller(table.join(...args), true),
     list: (...args) => withCallers(table.list(...args), true),
+    find: (...args) => withCallers(table.find(...args), true),
     count: (...args) => withCaller(table.count(...args), true),
     getBy: (...args) => withCaller(table.getBy(...args), true),
     by: (...args) => withCallers(table.by(...args), true),

@@ -4,6 +4,7 @@
  */
 
 export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "../collections/contract/arguments.ts"
+export type { Equalities, Explanation, QueryList, QueryOptions } from "../collections/contract/find.ts"
 export type {
   FindOptions,
   IndexListOptions,

@@ -5,6 +5,7 @@ import type { Duration } from "../../common/duration.ts"
 import type { IndexName, NullIn, ValueAt } from "../definitions/IndexOn.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./arguments.ts"
+import type { Equalities, QueryList, QueryOptions } from "./find.ts"
 import type { FindOptions, IndexListOptions, KeyRange, List, ListOptions, WritableList } from "./List.ts"
 import type { Joined, JoinOptions, SortOptions } from "./reports.ts"
 
@@ -112,6 +113,12 @@ export interface TableReader<
     rows: ReadonlyArray<Row>,
     options: JoinOptions<Key, Row, As>
   ): Promise<Array<Joined<Row, As, Output>>>
+  /**
+   * Lists the rows that meet all conditions, in the order of `sort` and then of their keys. ReefKV picks the index:
+   * `find({ studioId }, { optional: { status }, from: { startsAt: monday }, sort: ["startsAt"], limit: 25 })`. It throws if a
+   * value of `equals` is undefined. The answer never depends on the indexes.
+   */
+  find(equals: Equalities<Output>, options?: QueryOptions<Key, Output>): QueryList<Key, Output>
   /** Lists the rows in the order of their keys. */
   list(
     options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>> & SortOptions<Key, Output>

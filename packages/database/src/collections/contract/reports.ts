@@ -23,12 +23,13 @@ export type SortTerm<Key, Value> =
 /** The terms of a sort. It is declared contravariant, as `where` is, so that a table can stand for one of a wider row type. */
 export interface SortTerms<in Key, in Value> extends ReadonlyArray<SortTerm<Key, Value>> {}
 
-/** An option of `list`, `by`, `byAny` and `listBy`. */
+/** An option of `find`, `list`, `by`, `byAny` and `listBy`. */
 export interface SortOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
   /**
    * Orders the rows by these terms, and then by ascending keys: `[{ on: "priority", reverse: true }, "createdAt"]`. It applies
-   * after `where`, and before `cursor`, `offset` and `limit`. Each call reads the whole range, and rejects if `offset` and
-   * `limit` select more than 100,000 rows. A sorted list takes no `reverse`, and cannot update, patch or delete.
+   * after `where`, and before `cursor`, `offset` and `limit`. Unless `find` has an index in this order, each call reads the
+   * whole range, and rejects if `offset` and `limit` select more than 100,000 rows.
+   * A sorted list takes no `reverse`, and cannot update, patch or delete.
    */
   readonly sort?: SortTerms<Key, Value> | undefined
 }

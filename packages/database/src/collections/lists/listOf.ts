@@ -10,14 +10,14 @@ import { held } from "../../common/storedRows.ts"
 import type { List, Page } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { cursorOf } from "../keys/cursors.ts"
-import type { Finder, Keyed, Listed, Pages, Query } from "../queries/Query.ts"
+import type { Keyed, Listed, Pages, RowFinder, RowQuery } from "../queries/Query.ts"
 import { grouping } from "../reports/groupBy.ts"
 import { type Report, summing } from "../reports/sum.ts"
 import { handedOut } from "../rows/handedOut.ts"
 import { pagesInView, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
 import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
 
-type Select<Item> = (finder: Finder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
+type Select<Item> = (finder: RowFinder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
 
 /** `Response.json(list)` sends no rows, and the compiler accepts it. */
 const withWarning = {
@@ -29,10 +29,18 @@ const withWarning = {
 
 const withCursor = sharedGetter("cursor")
 
+/** Checks the options of `page`. */
+export const hasTotalIn = (collection: string, options: { readonly total?: unknown }): boolean => {
+  checkOptions(collection, options, ["total"])
+  const { total = false } = options
+  if (typeof total !== "boolean") throw errorIn(collection, `total must be a boolean, got ${shown(total)}`)
+  return total
+}
+
 export const listOf = <Key, Value>(
   access: ReadAccess,
   definition: AnyCollection,
-  query: Query,
+  query: RowQuery,
   selection: Selection
 ): List<Key, Value> => {
   const { keyTypes, name } = definition
@@ -47,12 +55,12 @@ export const listOf = <Key, Value>(
   const valueOf = (listed: Listed) => handedOut(access, definition, listed[1], listed[0]) as Value | Promise<Value>
   const entryOf = (listed: Listed, value: Value): readonly [Key, Value] => [keyOf(listed), value]
 
-  const open = async (view: KvSnapshot): Promise<Finder> => {
+  const open = async (view: KvSnapshot, hasTotal?: boolean): Promise<RowFinder> => {
     await access.shapes.check(definition)
-    return query.open(view, query.after)
+    return query.open(view, query.after, hasTotal)
   }
-  const read = <A>(use: (finder: Finder, view: KvSnapshot) => Promise<A>): Promise<A> =>
-    readInView(access, (view) => held(view, async () => use(await open(view), view)))
+  const read = <A>(use: (finder: RowFinder, view: KvSnapshot) => Promise<A>, hasTotal?: boolean): Promise<A> =>
+    readInView(access, (view) => held(view, async () => use(await open(view, hasTotal), view)))
   const gathered = async <A>(
     pages: Pages<Listed> | [ReadonlyArray<Listed>],
     make: (listed: Listed, value: Value) => A
@@ -111,7 +119,7 @@ export const listOf = <Key, Value>(
         return { rows, cursor, total: await countSelected(await query.open(view, undefined), all) }
       if (end !== undefined && !hasMore) return { rows, cursor, total: offset + rows.length }
       return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
-    })
+    }, hasTotal)
 
   const reported = <Answer>(report: Report<Answer>): Promise<Answer> =>
     read(async (finder) => report(selectRows(...(await skipping(finder, selection)))))
@@ -152,10 +160,7 @@ export const listOf = <Key, Value>(
     },
     page: (async (options: { readonly total?: unknown } = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("page", 1, surplus)
-      checkOptions(name, options, ["total"])
-      const { total = false } = options
-      if (typeof total !== "boolean") throw errorIn(name, `total must be a boolean, got ${shown(total)}`)
-      return page(total)
+      return page(hasTotalIn(name, options))
     }) as List<Key, Value>["page"],
     count: async (...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("count", 0, surplus)

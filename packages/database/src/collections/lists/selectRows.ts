@@ -4,7 +4,7 @@ import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.t
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import type { Finder, Keyed, Listed, Pages } from "../queries/Query.ts"
+import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
 import { readValue } from "../rows/readValue.ts"
 
 export interface Selection {
@@ -64,7 +64,7 @@ const testOf = (definition: AnyCollection, where: (value: never, key: never) => 
 }
 
 /** Leaves `offset` at what the finder could not skip. */
-export const skipping = async (finder: Finder, selection: Selection): Promise<readonly [Finder, Selection]> => {
+export const skipping = async (finder: RowFinder, selection: Selection): Promise<readonly [RowFinder, Selection]> => {
   const { limit, offset, where } = selection
   const passed = offset > 0 && limit > 0 && where === undefined ? await finder.skip(offset) : undefined
   return passed === undefined ? [finder, selection] : [passed.rest, { ...selection, offset: offset - passed.skipped }]
@@ -109,16 +109,16 @@ const selected = async function* <Item>(
   }
 }
 
-export const selectRows = (finder: Finder, selection: Selection): Pages<Listed> =>
+export const selectRows = (finder: RowFinder, selection: Selection): Pages<Listed> =>
   selected(finder.rows(neededFor(selection)), selection, selection.where)
 
-export const selectKeys = async (finder: Finder, selection: Selection): Promise<Pages<Keyed>> => {
+export const selectKeys = async (finder: RowFinder, selection: Selection): Promise<Pages<Keyed>> => {
   const keys =
     selection.where === undefined && selection.limit > 0 ? await finder.keys(neededFor(selection)) : undefined
   return keys === undefined ? selectRows(finder, selection) : selected(keys, selection)
 }
 
-export const countSelected = async (finder: Finder, selection: Selection): Promise<number> => {
+export const countSelected = async (finder: RowFinder, selection: Selection): Promise<number> => {
   const { limit, offset, where } = selection
   if (limit === 0) return 0
   const counted = where === undefined ? await finder.count(neededFor(selection)) : undefined

@@ -9,8 +9,8 @@ import { read, smallReadMax } from "../../common/read.ts"
 import { rowIn } from "../../common/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import { sortKeyOfCursor } from "../keys/cursors.ts"
-import type { Finder, Keyed, Listed, Query } from "../queries/Query.ts"
+import { type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
+import type { Keyed, Listed, Query, RowFinder } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"
 import { comparePositions, FirstRows, type Kept, type Position } from "../reports/FirstRows.ts"
 import { keptBytesMax, keptMax, type Part } from "../reports/order.ts"
@@ -31,6 +31,28 @@ interface Sort {
   readonly selection: Selection
 }
 
+interface SortedCursors extends Required<Pick<Query, "after" | "scope" | "sortKeyOf">> {
+  readonly positionOf: (sortKey: Uint8Array) => Position | undefined
+}
+
+/** Checks the cursor. */
+export const sortedCursors = (
+  definition: AnyCollection,
+  unsorted: Scope,
+  terms: ReadonlyArray<Term>,
+  cursor: unknown
+): SortedCursors => {
+  const { name: collection } = definition
+  const scope = sortedScope(collection, unsorted, terms)
+  const positionOf = (sortKey: Uint8Array) => unpackPosition(definition, terms.length, sortKey)
+  return {
+    scope,
+    after: sortKeyOfCursor(collection, scope, cursor, (sortKey) => positionOf(sortKey) !== undefined),
+    sortKeyOf: ({ 0: key, 3: parts = [] }) => packPosition(collection, { key, parts }),
+    positionOf
+  }
+}
+
 /** `unsorted` has no cursor. The new query applies `where` and `offset` itself, so the list has only the limit left to apply. */
 export const sortedQuery = (
   shapes: Shapes,
@@ -48,20 +70,26 @@ export const sortedQuery = (
     )
   }
   const sort = { shapes, definition, terms, selection }
-  const scope = sortedScope(collection, unsorted.scope, terms)
-  const positionOf = (sortKey: Uint8Array) => unpackPosition(definition, terms.length, sortKey)
+  const { after, positionOf, scope, sortKeyOf } = sortedCursors(definition, unsorted.scope, terms, options.cursor)
   const query: Query = {
     ...unsorted,
     scope,
-    after: sortKeyOfCursor(collection, scope, options.cursor, (sortKey) => positionOf(sortKey) !== undefined),
-    sortKeyOf: ({ 0: key, 3: parts = [] }) => packPosition(collection, { key, parts }),
-    open: async (view, after) =>
-      sortedFinder(sort, view, await unsorted.open(view, undefined), after && positionOf(after))
+    after,
+    sortKeyOf,
+    open: async (view, from) => {
+      const rows = await unsorted.open(view, undefined)
+      return Object.assign(sortedFinder(sort, view, rows, from && positionOf(from)), { has: rows.has })
+    }
   }
   return { query, selection: { offset: 0, limit: selection.limit, where: undefined } }
 }
 
-const sortedFinder = (sort: Sort, view: KvSnapshot, unsorted: Finder, after: Position | undefined): Finder => {
+export const sortedFinder = (
+  sort: Sort,
+  view: KvSnapshot,
+  unsorted: RowFinder,
+  after: Position | undefined
+): RowFinder => {
   const { definition, selection, shapes, terms } = sort
   const { offset } = selection
   const all = { ...selection, offset: 0, limit: unlimited }
@@ -132,7 +160,6 @@ const sortedFinder = (sort: Sort, view: KvSnapshot, unsorted: Finder, after: Pos
       return Math.min(limit, Math.max(0, count - offset))
     },
     total: async () => total ?? countSelected(unsorted, all),
-    skip: async () => undefined,
-    has: unsorted.has
+    skip: async () => undefined
   }
 }

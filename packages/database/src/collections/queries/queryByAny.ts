@@ -26,7 +26,7 @@ import { searchOf } from "./searchOf.ts"
 import { expiredAhead } from "./storedKeys.ts"
 
 /** The most different values of one call. Each of them takes at least one read for each page. */
-const valuesMax = 1_000
+export const valuesMax = 1_000
 
 /** A search for each different value, in the order of the index. */
 const searchesOf = (whole: Search, fields: IndexFields, values: Iterable<unknown>): ReadonlyArray<Search> => {

@@ -30,20 +30,24 @@ export const queryByIndex = (shapes: Shapes, whole: Search, cursor: unknown): Qu
     rowRange: tuplesWith(rowsOf(collection)),
     open: (view, after) => {
       const asked = after === undefined ? whole : { ...whole, range: rangeAfter(all, join(head(), after), reverse) }
-      let plan: Plan | undefined
-      const planned = async (): Promise<Finder> => {
-        plan ??= await planOf(shapes, view, asked)
-        return finderOf(shapes, view, asked, plan, after !== undefined)
-      }
-      return {
-        // A plan takes a request of its own, and the first rows need none.
-        rows: (limit) => searchIndex(shapes, view, asked, limit, plan),
-        keys: async (limit) => (await planned()).keys(limit),
-        count: async (limit) => (await planned()).count(limit),
-        skip: async (count) => (await planned()).skip(count),
-        has: async (listed) => (await planned()).has(listed)
-      }
+      return finderOfSearch(shapes, view, asked, after !== undefined)
     }
+  }
+}
+
+export const finderOfSearch = (shapes: Shapes, view: KvSnapshot, asked: Search, hasCursor: boolean): Finder => {
+  let plan: Plan | undefined
+  const planned = async (): Promise<Finder> => {
+    plan ??= await planOf(shapes, view, asked)
+    return finderOf(shapes, view, asked, plan, hasCursor)
+  }
+  return {
+    // A plan takes a request of its own, and the first rows need none.
+    rows: (limit) => searchIndex(shapes, view, asked, limit, plan),
+    keys: async (limit) => (await planned()).keys(limit),
+    count: async (limit) => (await planned()).count(limit),
+    skip: async (count) => (await planned()).skip(count),
+    has: async (listed) => (await planned()).has(listed)
   }
 }
 

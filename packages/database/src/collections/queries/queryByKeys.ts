@@ -12,6 +12,18 @@ import { countKeys } from "./countKeys.ts"
 import type { Finder, Keyed, Query } from "./Query.ts"
 import { aliveKeys, skipKeys } from "./storedKeys.ts"
 
+export const finderOfKeys = (view: KvSnapshot, collection: string, range: Range, reverse: boolean): Finder => ({
+  rows: (limit) => scanRows(view, range, limit, reverse),
+  keys: (limit) =>
+    aliveKeys(view, { collection, range, limit, reverse }, (entries) => entries.map(([key]): Keyed => [key])),
+  count: (limit) => countKeys(view, { collection, range, limit, reverse }),
+  skip: async (limit) => {
+    const passed = await skipKeys(view, { collection, range, limit, reverse })
+    return passed && { skipped: passed.skipped, rest: finderOfKeys(view, collection, passed.rest, reverse) }
+  },
+  has: ([key]) => isIn(range, key)
+})
+
 export const queryByKeys = (
   definition: AnyCollection,
   options: KeyBounds & Pick<FindOptions<ReadonlyArray<KeyPart>>, "reverse">,
@@ -24,22 +36,12 @@ export const queryByKeys = (
   const all = rangeOf(definition, options, prefixed)
   const scope: Scope = { kind: "keys", starts: [prefixed.start], reverse }
   const fits = (packed: Uint8Array) => isKeyOf(definition, packed) && isIn(prefixed, join(rows, packed))
-  const finderOf = (view: KvSnapshot, range: Range): Finder => ({
-    rows: (limit) => scanRows(view, range, limit, reverse),
-    keys: (limit) =>
-      aliveKeys(view, { collection, range, limit, reverse }, (entries) => entries.map(([key]): Keyed => [key])),
-    count: (limit) => countKeys(view, { collection, range, limit, reverse }),
-    skip: async (limit) => {
-      const passed = await skipKeys(view, { collection, range, limit, reverse })
-      return passed && { skipped: passed.skipped, rest: finderOf(view, passed.rest) }
-    },
-    has: ([key]) => isIn(range, key)
-  })
   return {
     scope,
     after: sortKeyOfCursor(collection, scope, cursor, fits),
     rowRange: all,
     searches: [],
-    open: (view, after) => finderOf(view, after === undefined ? all : rangeAfter(all, join(rows, after), reverse))
+    open: (view, after) =>
+      finderOfKeys(view, collection, after === undefined ? all : rangeAfter(all, join(rows, after), reverse), reverse)
   }
 }

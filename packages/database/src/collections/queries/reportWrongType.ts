@@ -22,10 +22,10 @@ const sortTypes: ReadonlyMap<BasicType, string> = new Map([
 ])
 
 /** The search has already refused all objects other than bytes and dates. */
-const typeOf = (value: unknown): string =>
+export const typeOf = (value: unknown): string =>
   typeof value !== "object" ? typeof value : isBytes(value) ? "bytes" : "date"
 
-interface TypedField {
+export interface TypedField {
   readonly field: string
   /** The types that the schema states, for the message. */
   readonly stated: string
@@ -34,7 +34,7 @@ interface TypedField {
 }
 
 /** Undefined unless the schema fixes the field's types. */
-const typedField = (schema: Schema, field: string): TypedField | undefined => {
+export const typedField = (schema: Schema, field: string): TypedField | undefined => {
   const types = basicTypesAt(schema, stepsOf(field) ?? [field])
   // A schema for objects may also accept dates and bytes.
   if (types === undefined || types.has("object")) return undefined

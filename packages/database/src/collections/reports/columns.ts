@@ -78,15 +78,27 @@ export class ColumnReader {
   async forEach(pages: Pages<Listed>, visit: (key: Uint8Array, bytes: number) => void, afterPage?: () => void) {
     for await (const page of pages) {
       for (let i = 0; i < page.length; i++) {
-        const { 0: key, 1: row } = page[i]!
-        if (row.version !== this.definition.migrations.length || !this.tryPick(row.encoded)) {
-          const value = readValue(this.definition, row, key, this.shapes)
-          this.fill(value instanceof Promise ? await value : value, key)
-        }
-        visit(key, row.encoded.length)
+        const listed = page[i]!
+        const reading = this.read(listed)
+        if (reading !== undefined) await reading
+        visit(listed[0], listed[1].encoded.length)
       }
       afterPage?.()
     }
+  }
+
+  /** Fills `values`. Returns a promise only if the schema is asynchronous. */
+  read({ 0: key, 1: row }: Listed): Promise<void> | undefined {
+    if (row.version === this.definition.migrations.length && this.tryPick(row.encoded)) return undefined
+    const value = readValue(this.definition, row, key, this.shapes)
+    if (value instanceof Promise) return this.fillLater(value, key)
+    this.fill(value, key)
+    return undefined
+  }
+
+  /** What is compared for each column. */
+  parts(key: Uint8Array): ReadonlyArray<Part> {
+    return this.columns.map((_, at) => this.partAt(at, key))
   }
 
   /** What is compared for the column at this position. */
@@ -118,6 +130,10 @@ export class ColumnReader {
   private tryPick(encoded: Uint8Array): boolean {
     const { pick, values } = this
     return pick?.(encoded, values) === true && !(this.mayAddFields && values.includes(undefined))
+  }
+
+  private async fillLater(value: Promise<unknown>, stored: Uint8Array): Promise<void> {
+    this.fill(await value, stored)
   }
 
   private fill(value: unknown, stored: Uint8Array): void {

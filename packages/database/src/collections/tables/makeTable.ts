@@ -232,6 +232,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     getMany: reader.getMany,
     join: reader.join,
     list: reader.list,
+    find: reader.find,
     count: reader.count,
     getBy: reader.getBy,
     by: reader.by,

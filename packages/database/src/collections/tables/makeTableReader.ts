@@ -12,6 +12,7 @@ import type { SortOptions } from "../contract/reports.ts"
 import type { TableReader } from "../contract/Table.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
+import { findList } from "../find/findList.ts"
 import { checkIterable, keyIn, rowKey } from "../keys/rowKeys.ts"
 import { listOf } from "../lists/listOf.ts"
 import { type Selection, selectionOf } from "../lists/selectRows.ts"
@@ -134,6 +135,10 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       return joinRows(definition, (keys) => getMany(keys as ReadonlyArray<K>), given, options)
     }) as TableReader<K, O, F>["join"],
     list,
+    find: (equals, options = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("find", 2, surplus)
+      return findList(access, definition, equals, options)
+    },
     count: async (range = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("count", 1, surplus)
       checkOptions(name, range, ["from", "prefix", "to"])

@@ -1,0 +1,151 @@
+/** Plans a `find` in one view, and runs the plan. A plan that turns out to be expensive is replaced on the way. */
+import { KvError } from "../../common/errors.ts"
+import { type Selection, unlimited } from "../lists/selectRows.ts"
+import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
+import type { Position } from "../reports/FirstRows.ts"
+import type { Term } from "../reports/terms.ts"
+import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
+import {
+  cheapestOf,
+  fewRows,
+  narrowestOf,
+  type Plan,
+  type PlanInput,
+  planPage,
+  planScan,
+  planTotal,
+  rowCostOf
+} from "./plan.ts"
+import type { Source } from "./Source.ts"
+import type { SourceReader } from "./SourceReader.ts"
+
+/** A walk compares its cost with that of a sort each time that it has grown by this factor. */
+const budgetGrowth = 4
+
+export const emptyFinder: RowFinder = {
+  rows: async function* () {},
+  keys: async () => undefined,
+  count: async () => 0,
+  total: async () => 0,
+  skip: async () => undefined
+}
+
+/** It applies `where` and `offset` itself. */
+export class PlannedFinder implements RowFinder {
+  private readonly reader: SourceReader
+  private readonly input: PlanInput
+  private readonly terms: ReadonlyArray<Term>
+  private readonly selection: Selection
+  private readonly after: Position | undefined
+  /** A sort that has seen all matching rows, and so knows the total. */
+  private completeSort: RowFinder | undefined
+
+  constructor(
+    reader: SourceReader,
+    input: PlanInput,
+    terms: ReadonlyArray<Term>,
+    selection: Selection,
+    after: Position | undefined
+  ) {
+    this.reader = reader
+    this.input = input
+    this.terms = terms
+    this.selection = selection
+    this.after = after
+  }
+
+  rows(limit: number): Pages<Listed> {
+    const planned = planPage(this.input, this.selection.offset + limit).next()
+    if (planned.done !== true) return this.rowsByCounts(limit)
+    return this.rowsByPlan(planned.value, this.orderedRows(limit))
+  }
+
+  async keys(): Promise<undefined> {}
+
+  async skip(): Promise<undefined> {}
+
+  async count(limit: number): Promise<number | undefined> {
+    const source = await this.reader.run(planTotal(this.input))
+    return this.orderedRows(limit).sorted(source).count(limit)
+  }
+
+  async total(): Promise<number> {
+    const sort = this.completeSort ?? this.orderedRows(unlimited).sorted(await this.reader.run(planTotal(this.input)))
+    return (await sort.total?.()) as number
+  }
+
+  private orderedRows(limit: number): OrderedRows {
+    return new OrderedRows(this.reader, this.terms, this.selection, this.after, limit)
+  }
+
+  /** Most queries select few rows. So the sort of the narrowest source begins at once, and only a longer one counts. */
+  private async *rowsByCounts(limit: number): Pages<Listed> {
+    const { input, reader } = this
+    const choose = (): Promise<Plan> => reader.run(planPage(input, this.selection.offset + limit))
+    const page = this.orderedRows(limit)
+    const source = narrowestOf(input.sources)
+    if (source === undefined || source.used.length === 0 || input.hasTotal)
+      return yield* this.rowsByPlan(await choose(), page)
+    const finder = reader.finderOf(source)
+    let other: Plan | undefined
+    const rows = async function* (): Pages<Listed> {
+      let count = 0
+      for await (const found of finder.rows(unlimited)) {
+        if (count <= fewRows && count + found.length > fewRows) {
+          const plan = await choose()
+          if (plan.source !== source) other = plan
+          if (other !== undefined) return
+        }
+        count += found.length
+        yield found
+      }
+    }
+    for await (const found of this.sort(page, page.sorted(source, { ...finder, rows }))) {
+      if (other !== undefined) break
+      yield found
+    }
+    if (other !== undefined) yield* this.rowsByPlan(other, page)
+  }
+
+  private rowsByPlan({ method, source }: Plan, page: OrderedRows): Pages<Listed> {
+    if (method === "sort") {
+      this.completeSort = page.sorted(source)
+      return this.sort(page, this.completeSort)
+    }
+    const mayGiveUp = this.input.mayCount && source.residual.length > 0 && this.input.sources.length > 1
+    return mayGiveUp || source.isSparse ? this.walk(source, page, mayGiveUp) : page.walk(source)
+  }
+
+  private async *sort(page: OrderedRows, sort: RowFinder): Pages<Listed> {
+    try {
+      yield* sort.rows(page.wanted)
+    } catch (error) {
+      // A sort fails before its first row. A walk has no such limit, and the key serves every query without `sort`.
+      const ordered = this.input.sources.find(({ isSparse, order }) => order !== undefined && !isSparse)
+      if (!(error instanceof KvError && error.code === "too-large") || ordered === undefined) throw error
+      yield* page.walk(ordered)
+    }
+  }
+
+  private async *walk(source: Source, page: OrderedRows, mayGiveUp: boolean): Pages<Listed> {
+    const { input, reader } = this
+    let budget = fewRows * rowCostOf(source)
+    let cheapest: Source | undefined
+    const reconsider = async (spent: number): Promise<boolean> => {
+      if (cheapest !== undefined) return true
+      const estimate = await reader.run(cheapestOf(input.sources, budgetGrowth * spent))
+      cheapest = estimate?.source
+      budget = cheapest === source ? unlimited : (estimate?.cost ?? budgetGrowth * spent)
+      return spent > budget
+    }
+    const givesUp: GiveUp = (rejected) =>
+      rejected * rowCostOf(source) > budget && reconsider(rejected * rowCostOf(source))
+    if (!(yield* page.walk(source, mayGiveUp ? givesUp : undefined)))
+      return yield* this.rowsByPlan({ source: cheapest as Source, method: "sort" }, page)
+    // The rows that a sparse index lacks come last in reverse. For the other direction, the plan has counted none.
+    if (page.wanted === 0 || !source.isSparse || source.order?.reverse !== true) return
+    if (input.mayCount && (await reader.count({ source, limit: "absent" })) === 0) return
+    const absent = page.narrowed(await reader.run(planScan(input)), source.path.fields.slice(0, 1), [null])
+    yield* absent.order === undefined ? page.sorted(absent).rows(page.wanted) : page.walk(absent)
+  }
+}

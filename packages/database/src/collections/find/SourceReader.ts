@@ -1,0 +1,233 @@
+/** Reads and counts the sources of a `find` in one view, with the queries of `list`, `listBy` and `byAny`. */
+import {
+  entryStart,
+  hasElements,
+  join,
+  keyBytesMax,
+  packKey,
+  type Range,
+  sharedRowsOf,
+  tuplesWith
+} from "@reefkv/format/internal"
+import { mapKey } from "@reefkv/wire"
+import { PageSize } from "../../common/PageSize.ts"
+import { keyReadsOf, read, smallReadMax, storable } from "../../common/read.ts"
+import { rowIn } from "../../common/storedRows.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { within } from "../keys/cursors.ts"
+import { textsWith } from "../keys/rowKeys.ts"
+import { unlimited } from "../lists/selectRows.ts"
+import type { CountReader } from "../queries/countKeys.ts"
+import type { Finder, Listed, Pages, RowFinder } from "../queries/Query.ts"
+import { queryByAny, valuesMax } from "../queries/queryByAny.ts"
+import { finderOfSearch } from "../queries/queryByIndex.ts"
+import { finderOfKeys } from "../queries/queryByKeys.ts"
+import type { Search } from "../queries/Search.ts"
+import { gapRowsFor } from "../queries/searchGaps.ts"
+import { inIndex, storedIndexOf } from "../queries/searchIndex.ts"
+import type { Part } from "../reports/order.ts"
+import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
+import { isPath } from "./conditions.ts"
+import type { Count, Planning } from "./plan.ts"
+import { type AccessPath, isLookup, type Source } from "./Source.ts"
+
+/** The size of a source with more ranges is estimated from this many. */
+const sampledRangesMax = 8
+/** A seek takes about as long as this many rows of a time slice. */
+const rowsPerSeek = 16
+/** Each search reads the rows that lack a stored default. An index is not used if that adds up to more rows. */
+const gapReadsMax = 65_536
+
+const packedNull = Uint8Array.of(0)
+const unknown = async (): Promise<undefined> => undefined
+
+/** The source for one of the values of `anyOf`. */
+const withValue = (source: Source, value: Part): Source => ({
+  ...source,
+  prefix: [...source.prefix, value],
+  next: undefined
+})
+
+export class SourceReader {
+  readonly shapes: Shapes
+  readonly definition: AnyCollection
+  readonly view: CountReader
+  /** The stored index of each usable path. Its name and its uniqueness can differ from the declared ones. */
+  readonly stored = new Map<AccessPath, ReadyIndex>()
+
+  constructor(shapes: Shapes, definition: AnyCollection, view: CountReader) {
+    this.shapes = shapes
+    this.definition = definition
+    this.view = view
+  }
+
+  /** Leaves out the indexes that are not filled. A search by one of them would omit the rows that do not fit it. */
+  async usable(sources: ReadonlyArray<Source>): Promise<ReadonlyArray<Source>> {
+    const { definition, shapes, view } = this
+    const usable: Array<Source> = []
+    for (const source of sources) {
+      const { path, seeks } = source
+      if (path.name !== undefined) {
+        const index = await shapes.readyIndex(definition, path.name, view)
+        if (index === undefined) continue
+        if (path.fields.some(isPath)) {
+          const meant = await storedIndexOf(shapes, view, this.searchOf(source))
+          if (meant.index === undefined || meant.isLiteral) continue
+        }
+        if (index.defaults.some(({ hasUnlisted }) => hasUnlisted || seeks > 1)) {
+          const gaps = await gapRowsFor(shapes, view, [this.searchOf(source)], index)
+          if (gaps === undefined || gaps.size * seeks > gapReadsMax) continue
+        }
+        this.stored.set(path, index)
+      }
+      usable.push(source)
+    }
+    return usable
+  }
+
+  /** What the keys or entries with these first values begin with. */
+  startOf({ name }: AccessPath, values: ReadonlyArray<Part>): Uint8Array {
+    const { name: collection } = this.definition
+    if (name !== undefined) return entryStart(collection, name, values)
+    const rows = sharedRowsOf(collection)
+    return values.reduce<Uint8Array>((start, part) => join(start, part === null ? packedNull : packKey([part])), rows)
+  }
+
+  /** For a list of values, it is the range of the prefix. */
+  rangeOf({ next, path, prefix }: Source): Range {
+    const all = tuplesWith(this.startOf(path, prefix))
+    if (next === undefined || next.values !== undefined) return all
+    const { from, startsWith, to } = next
+    const at = (value: Part): Uint8Array => this.startOf(path, [...prefix, value])
+    const start = from === undefined ? tuplesWith(at(null)).end : at(from)
+    const end = to === undefined ? all.end : at(to)
+    return within(startsWith === undefined ? all : textsWith(at(startsWith)), { start, end })
+  }
+
+  /** For a source with one range, which is `all`. */
+  finderIn(source: Source, all = this.rangeOf(source), range = all, reverse = false): Finder {
+    const { definition, shapes, view } = this
+    if (source.path.name === undefined) return finderOfKeys(view, definition.name, range, reverse)
+    return finderOfSearch(shapes, view, this.searchOf(source, all, range, reverse), range !== all)
+  }
+
+  /** It has each row of the source once, in any order. */
+  finderOf(source: Source): RowFinder {
+    const { next, path } = source
+    if (next?.values === undefined) return this.finderIn(source)
+    let values = [...next.values.values()]
+    if (path.ignoreCase)
+      values = [...new Map(values.map((value) => [mapKey(this.startOf(path, [value])), value])).values()]
+    const isByKeys = path.name === undefined && isLookup(source)
+    const mayOverlap = hasElements(next.field)
+    const count = async (limit: number): Promise<number | undefined> => {
+      let sum = 0
+      for await (const finder of this.findersOf(source, values)) {
+        const counted = await finder.count(limit - sum)
+        if (counted === undefined) return undefined
+        sum += counted
+        if (sum >= limit) break
+      }
+      return sum
+    }
+    return {
+      rows: () => (isByKeys ? this.rowsByKeys(source, values) : rowsOfAll(this.findersOf(source, values), mayOverlap)),
+      count: isByKeys || mayOverlap ? unknown : count,
+      keys: unknown,
+      skip: unknown
+    }
+  }
+
+  /** Answers the counts that the planning asks for. */
+  async run<Result>(planning: Planning<Result>): Promise<Result> {
+    let step = planning.next()
+    while (step.done !== true) step = planning.next(await this.count(step.value))
+    return step.value
+  }
+
+  async count({ limit, source }: Count): Promise<number> {
+    const { definition, view } = this
+    if (limit === "absent") {
+      const entries = await this.finderOf(source).count(unlimited)
+      if (entries === undefined) return unlimited
+      const table = finderOfKeys(view, definition.name, tuplesWith(sharedRowsOf(definition.name)), false)
+      return ((await table.count(unlimited)) ?? unlimited) - entries
+    }
+    const { next, path, seeks } = source
+    if (isLookup(source)) return Math.min(limit, seeks)
+    const stride = Math.ceil(seeks / sampledRangesMax)
+    const sampled = next?.values && [...next.values.values()].filter((_, at) => at % stride === 0)
+    const parts = sampled?.map((value) => withValue(source, value)) ?? [source]
+    const index = this.stored.get(path)
+    let rows = 0
+    for (const part of parts) {
+      const range = index === undefined ? this.rangeOf(part) : inIndex(this.searchOf(part), index.field).all
+      const left = Math.ceil(((limit - rows) * parts.length) / seeks)
+      const counted = await keyReadsOf(view)?.count(storable(range), left, false)
+      rows += Math.ceil(((counted?.count ?? 0) * seeks) / parts.length)
+      if (rows >= limit) return limit
+    }
+    return rows
+  }
+
+  private searchOf(source: Source, all = this.rangeOf(source), range = all, reverse = false): Search {
+    const { path, prefix } = source
+    const isOneValue = prefix.length === path.fields.length && !prefix.includes(null)
+    const { definition } = this
+    const [name, isByValue] = [path.name as string, prefix.length > 0]
+    return { definition, name, prefixed: all, all, range, holes: [], bounds: {}, reverse, isByValue, isOneValue }
+  }
+
+  private async *findersOf(source: Source, values: ReadonlyArray<Part>): AsyncGenerator<Finder> {
+    const { definition, shapes, view } = this
+    const { path, prefix } = source
+    const slices = new TimeSlices()
+    // `byAny` sends its requests together, but needs a value for each field.
+    const step = path.name !== undefined && prefix.length + 1 === path.fields.length ? valuesMax : 1
+    for (let at = 0; at < values.length; at += step) {
+      await slices.before(step * rowsPerSeek)
+      const some = values.slice(at, at + step)
+      if (step === 1) yield this.finderIn(withValue(source, some[0] as Part))
+      else {
+        const fields = prefix.length === 0 ? (path.fields[0] as string) : path.fields
+        const tuples = prefix.length === 0 ? some : some.map((value) => [...prefix, value])
+        yield queryByAny(shapes, definition, fields, tuples, {}, undefined).open(view, undefined)
+      }
+    }
+  }
+
+  private async *rowsByKeys({ path, prefix }: Source, values: ReadonlyArray<Part>): Pages<Listed> {
+    const [size, slices] = [new PageSize(smallReadMax), new TimeSlices()]
+    for (let at = 0; at < values.length; ) {
+      const some = values.slice(at, at + size.rows)
+      at += some.length
+      await slices.before(some.length)
+      const keys = some
+        .map((value) => this.startOf(path, [...prefix, value]))
+        .filter((key) => key.length <= keyBytesMax)
+      const stored = await read(this.view, keys)
+      size.cut(stored, (bytes) => bytes?.length ?? 1)
+      const found: Array<Listed> = []
+      for (const [i, key] of keys.entries()) {
+        const row = await rowIn(key, stored[i], this.view)
+        if (row !== undefined) found.push([key, row])
+      }
+      yield found
+    }
+  }
+}
+
+async function* rowsOfAll(finders: AsyncIterable<Finder>, mayOverlap: boolean): Pages<Listed> {
+  const earlier: Array<Finder> = []
+  for await (const finder of finders) {
+    for await (let page of finder.rows(unlimited)) {
+      for (const other of earlier) {
+        const repeated = await Promise.all(page.map((listed) => other.has(listed)))
+        page = page.filter((_, at) => !repeated[at])
+      }
+      yield page
+    }
+    if (mayOverlap) earlier.push(finder)
+  }
+}

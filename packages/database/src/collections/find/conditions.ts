@@ -1,0 +1,169 @@
+/** Checks the conditions of a `find`, and tests rows against them. */
+import { kindOf, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
+import { errorIn } from "../../common/errors.ts"
+import { memoized } from "../../schemas/Part.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import type { Selection } from "../lists/selectRows.ts"
+import type { Listed } from "../queries/Query.ts"
+import { type TypedField, typedField, typeOf } from "../queries/reportWrongType.ts"
+import { ColumnReader } from "../reports/columns.ts"
+import { compareParts, detached, idOf, type Part, partOf, typeNameOf, whyUnordered } from "../reports/order.ts"
+import { columnsMax } from "../reports/terms.ts"
+import type { Shapes } from "../shapes/shapes.ts"
+
+/** All that is asked of one field or path. */
+export interface Condition {
+  readonly field: string
+  /** The allowed values by their `idOf`. They are all within the bounds. */
+  values?: ReadonlyMap<unknown, Part>
+  from?: Part
+  to?: Part
+  startsWith?: string
+}
+
+export type Conditions = ReadonlyMap<string, Condition>
+
+export const operators = ["from", "to", "startsWith", "optional", "anyOf"] as const
+type Operator = (typeof operators)[number]
+
+/** The most values of one field in `anyOf`. */
+export const anyOfMax = 100_000
+/** Field names can come from a request, so the cache of their types is emptied at this size. */
+const typedFieldsMax = 256
+
+const typedFieldsOf = memoized((_: AnyCollection) => new Map<string, TypedField | undefined>())
+
+const typesOf = (definition: AnyCollection, field: string): TypedField | undefined => {
+  const known = typedFieldsOf(definition)
+  if (known.has(field)) return known.get(field)
+  if (known.size === typedFieldsMax) known.clear()
+  return known.set(field, typedField(definition.schema, field)).get(field)
+}
+
+export const isPath = (field: string): boolean =>
+  (field.includes(".") || field.includes("[]")) && stepsOf(field) !== undefined
+
+/** Undefined unless the condition allows exactly one value. */
+export const onlyValueOf = (condition: Condition | undefined): Part | undefined =>
+  condition?.values?.size === 1 ? condition.values.values().next().value : undefined
+
+export const equalTo = (field: string, part: Part): Condition => ({ field, values: new Map([[idOf([part]), part]]) })
+
+const allows = ({ from, startsWith, to, values }: Condition, part: Part | undefined): boolean => {
+  if (part === undefined) return false
+  if (values !== undefined) return values.has(idOf([part]))
+  if (from !== undefined && compareParts(part, from) < 0) return false
+  if (to !== undefined && (part === null || compareParts(part, to) >= 0)) return false
+  return startsWith === undefined || (typeof part === "string" && part.startsWith(startsWith))
+}
+
+/** The fields of a Map, a promise or URLSearchParams are not its own properties, so it would match all rows. */
+const isPlainObject = (given: unknown): given is Readonly<Record<string, unknown>> => {
+  if (typeof given !== "object" || given === null) return false
+  const prototype: unknown = Object.getPrototypeOf(given)
+  return prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+/** `operator` is undefined for the first argument. A field's bounds must be added before its values. */
+const narrow = (definition: AnyCollection, condition: Condition, operator: Operator | undefined, given: unknown) => {
+  const { field } = condition
+  const wrong = (problem: string): Error =>
+    errorIn(definition.name, `find: ${shown(field)}${operator === undefined ? "" : ` in ${operator}`}: ${problem}`)
+  const typed = typesOf(definition, field)
+  const checked = (value: unknown): Part => {
+    if (value === undefined)
+      throw wrong("a value is undefined. Use null for a missing field, or optional for a filter that can be left out")
+    const part = partOf(value)
+    if (part === undefined) throw wrong(whyUnordered(value))
+    if (part !== null && typed?.accepted.has(typeOf(value)) === false)
+      throw wrong(`the schema has the type ${typed.stated}, got ${typeOf(value)}. Convert the value first`)
+    return typeof part === "object" ? detached(part) : part
+  }
+  if (operator === "from" || operator === "to") {
+    if (given === null) throw wrong("a bound cannot be null. Use undefined to leave it out")
+    condition[operator] = checked(given)
+  } else if (operator === "startsWith") {
+    if (typeof given !== "string") throw wrong(`expected a string, got ${typeNameOf(given)}`)
+    condition.startsWith = checked(given) as string
+  } else {
+    const listed = operator === "anyOf" ? given : [given]
+    if (!Array.isArray(listed) && !(typeof listed === "object" && listed !== null && kindOf(listed) === "Set"))
+      throw wrong(`expected an array or a Set, got ${typeNameOf(listed)}`)
+    const values = new Map<unknown, Part>()
+    let count = 0
+    for (const value of listed as Iterable<unknown>) {
+      if (++count > anyOfMax) throw wrong(`at most ${anyOfMax} values are allowed; split them into several calls`)
+      const part = checked(value)
+      if (allows(condition, part)) values.set(idOf([part]), part)
+    }
+    condition.values = values
+  }
+}
+
+export const conditionsOf = (
+  definition: AnyCollection,
+  equals: unknown,
+  options: Readonly<Partial<Record<Operator, unknown>>>
+): Conditions => {
+  const conditions = new Map<string, Condition>()
+  const add = (operator: Operator | undefined, fields: unknown): void => {
+    if (!isPlainObject(fields)) {
+      const got = typeNameOf(fields) === "Object" ? "an instance of a class" : typeNameOf(fields)
+      const place = operator ?? "the first argument"
+      throw errorIn(definition.name, `find: ${place} must be a plain object with a value for each field, got ${got}`)
+    }
+    for (const field of Object.keys(fields)) {
+      const given = fields[field]
+      if (given === undefined && operator !== undefined) continue
+      const condition = conditions.get(field) ?? { field }
+      if (conditions.set(field, condition).size > columnsMax)
+        throw errorIn(definition.name, `find accepts conditions on at most ${columnsMax} fields`)
+      narrow(definition, condition, operator, given)
+    }
+  }
+  for (const operator of operators) if (options[operator] !== undefined) add(operator, options[operator])
+  add(undefined, equals)
+  return conditions
+}
+
+const allowsPath = (condition: Condition, steps: ReadonlyArray<string>, parent: unknown): boolean => {
+  try {
+    const values = valuesAt({ [steps[0] as string]: parent }, condition.field, steps)
+    return values.length === 0 ? allows(condition, null) : values.some((value) => allows(condition, partOf(value)))
+  } catch (error) {
+    // The row has another structure than the path.
+    if (error instanceof Unindexable) return false
+    throw error
+  }
+}
+
+/** The test decodes only the named fields. `where` gets only the rows that meet the conditions. */
+export const rowTestOf = (
+  shapes: Shapes,
+  definition: AnyCollection,
+  conditions: ReadonlyArray<Condition>,
+  where: Selection["where"]
+): Selection["where"] => {
+  if (conditions.length === 0) return where
+  const fields = conditions.map(({ field }) => field)
+  const tests = conditions.map((condition, at): ((values: ReadonlyArray<unknown>) => boolean) => {
+    const steps = isPath(condition.field) ? stepsOf(condition.field) : undefined
+    if (steps === undefined) return (values) => allows(condition, partOf(values[at]))
+    // As in an index, a property that is named like the whole path comes first. Without one, the reader applies
+    // the schema's defaults, and so also those inside the parent.
+    const parentAt = fields.push(steps[0] as string) - 1
+    return (values) =>
+      values[at] === undefined ? allowsPath(condition, steps, values[parentAt]) : allows(condition, partOf(values[at]))
+  })
+  const columns = fields.map((on) => ({ on, label: "find" }))
+  const reader = new ColumnReader(shapes, definition, columns)
+  const matches = (listed: Listed): boolean | Promise<boolean> => {
+    for (let i = 0; i < tests.length; i++) if (!tests[i]!(reader.values)) return false
+    return where === undefined || where(listed)
+  }
+  const matchesLater = (reading: Promise<void>, listed: Listed) => reading.then(() => matches(listed))
+  return (listed) => {
+    const reading = reader.read(listed)
+    return reading === undefined ? matches(listed) : matchesLater(reading, listed)
+  }
+}

@@ -1,0 +1,73 @@
+/** Describes the plan of a `find`, and names the index that it lacks. */
+import { hasElements, shown } from "@reefkv/format/internal"
+import type { Explanation } from "../contract/find.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import type { IndexFields } from "../definitions/indexEntries.ts"
+import type { Term } from "../reports/terms.ts"
+import { isPath, onlyValueOf } from "./conditions.ts"
+import { type PlanInput, type Planning, planPage, planTotal, walksWithoutCount } from "./plan.ts"
+import { accessPathOf, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
+
+const listed = (fields: ReadonlyArray<string>): string => fields.map((field) => shown(field)).join(", ")
+
+const indexText = (fields: ReadonlyArray<string>): string =>
+  fields.length > 1 ? `[${listed(fields)}]` : listed(fields)
+
+const sourceText = ({ path, seeks, used }: Source): string => {
+  const ranges = seeks > 1 ? ` at ${seeks} values` : ""
+  if (path.name !== undefined) return `the index ${indexText(path.fields)}${ranges}`
+  return used.length === 0 ? "all rows" : `the key ${indexText(used)}${ranges}`
+}
+
+export function* explainPlan(input: PlanInput, wanted: number): Planning<Pick<Explanation, "page" | "total">> {
+  const nothing = "read nothing, because no value meets the conditions"
+  if (input.sources.length === 0) return { page: nothing, total: nothing }
+  const testsOf = ({ residual }: Source): string => {
+    const tests = [...residual.map(({ field }) => shown(field)), ...(input.hasWhere ? ["where"] : [])]
+    return tests.length === 0 ? "" : `, testing ${tests.join(", ")}`
+  }
+  const { method, source } = yield* planPage(input, wanted)
+  const direction = method === "walk" && source.order?.reverse === true ? " in reverse" : ""
+  const page = `${method} ${sourceText(source)}${direction}${testsOf(source)}`
+  if (method === "sort" && input.hasTotal) return { page, total: "count in the same pass as the page" }
+  const counted = yield* planTotal(input)
+  const readsRows = testsOf(counted) !== "" || counted.path.fields.some(isPath)
+  return { page, total: `${readsRows ? "read" : "count"} ${sourceText(counted)}${testsOf(counted)}` }
+}
+
+/** `declared` has the sources of all declared indexes, because one that is still being filled is not missing. */
+export const adviceFor = (
+  definition: AnyCollection,
+  declared: ReadonlyArray<Source>,
+  terms: ReadonlyArray<Term>
+): Pick<Explanation, "advice" | "missingIndex"> => {
+  const none = { missingIndex: undefined, advice: undefined }
+  const conditions = declared[0]?.conditions
+  if (conditions === undefined || declared.some(isLookup)) return none
+  // An index can have only one array.
+  const array = [...conditions.keys()].find(hasElements)
+  const all = [...conditions.values()].filter(({ field }) => field === array || !hasElements(field))
+  const open = terms.filter(({ on }) => fixedValueOf(conditions, on) === undefined)
+  const end = open.findIndex(({ on, reverse }) => typeof on !== "string" || isPath(on) || reverse !== open[0]?.reverse)
+  const sorted = open.slice(0, end < 0 ? undefined : end).map(({ on }) => on as string)
+  // Each entry ends with the key anyway.
+  if (definition.keyFields?.length === 1 && sorted.at(-1) === definition.keyFields[0]) sorted.pop()
+  const others = all.filter((condition) => onlyValueOf(condition) === undefined)
+  const range = others.find(({ field }) => field === sorted[0]) ?? others[0]
+  const keepsOrder = range === undefined || (range.field === sorted[0] && range.values === undefined)
+  const equal = all.filter((condition) => !others.includes(condition)).map(({ field }) => field)
+  const fields = [...new Set([...equal, ...(keepsOrder ? sorted : [range.field])])]
+  const [first] = fields
+  if (first === undefined) return none
+  const nulls = conditions.has(first) ? conditions.get(first)?.values?.has(null) === true : !open[0]?.reverse
+  const on = fields.length === 1 ? first : fields
+  const missingIndex: IndexFields = nulls ? { on, nulls } : on
+  const better = sourceOf(accessPathOf(definition, missingIndex, false), conditions, terms)
+  const isAsGood = (source: Source): boolean =>
+    better === undefined ||
+    (source.used.length >= better.used.length && (walksWithoutCount(source) || !walksWithoutCount(better)))
+  if (declared.some(isAsGood)) return none
+  const text = nulls ? `{ on: ${indexText(fields)}, nulls: true }` : indexText(fields)
+  const effect = better?.residual.length === 0 ? "cover" : "narrow"
+  return { missingIndex, advice: `the index ${text} of ${shown(definition.name)} would ${effect} this query` }
+}

@@ -1,0 +1,133 @@
+/** The invariant of `find`: with any indexes, it has the rows, the order and the cursors of `list({ where, sort })`. */
+import { expect, test } from "bun:test"
+import { seedOr } from "../../../../../scripts/testSeed.ts"
+import { collection, unchecked } from "../../../../reefkv/src/index.ts"
+import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { compareParts, partOf } from "../../../src/collections/reports/order.ts"
+
+let state = seedOr(1)
+const random = (n) => {
+  state = (state * 48_271) % 2_147_483_647
+  return state % n
+}
+const pick = (values) => values[random(values.length)]
+const some = (length, make) => Array.from({ length }, make)
+
+// `kind` and `flag` have more ties than a walk sorts in memory.
+const rowCount = 400
+const domains = {
+  org: () => pick(["a", "a\0", "ab"]),
+  id: () => random(rowCount),
+  kind: () => pick(["x", "x", "X", "y"]),
+  flag: () => pick([true, true, false, null]),
+  at: () => new Date(random(90)),
+  mixed: () => pick([null, 1, 1n, -0, "", "1", "\uffff", "😀", true, Uint8Array.of(0), Uint8Array.of()]),
+  code: () => pick([null, random(rowCount), random(rowCount)]),
+  "tags[]": () => pick(["a", "A", "b", "c", null]),
+  "place.city": () => pick(["Oslo", "Lima", null])
+}
+const fields = Object.keys(domains)
+const plain = fields.slice(0, -2)
+const newRow = (_, id) => ({
+  ...Object.fromEntries(plain.map((field) => [field, domains[field]() ?? pick([null, undefined])])),
+  id,
+  code: random(3) === 0 ? null : (id * 7) % rowCount,
+  tags: some(random(3), domains["tags[]"]),
+  place: { city: domains["place.city"]() }
+})
+
+const compare = (a, b) => compareParts(partOf(a), partOf(b))
+const tests = {
+  optional: (value, given) => compare(value, given) === 0,
+  anyOf: (value, given) => given.some((one) => compare(value, one) === 0),
+  from: (value, given) => value !== null && compare(value, given) >= 0,
+  to: (value, given) => value !== null && compare(value, given) < 0,
+  startsWith: (value, given) => typeof value === "string" && value.startsWith(given)
+}
+const valuesOf = (row, field) => {
+  const all = field === "tags[]" ? row.tags : [field === "place.city" ? row.place.city : row[field]]
+  const present = all.filter((value) => value !== null && value !== undefined)
+  return present.length === 0 ? [null] : present
+}
+
+const newQuery = (indexes) => {
+  const liked = pick(indexes)
+  const fixed = random(liked.length + 1)
+  const options = { optional: {}, anyOf: {}, from: {}, to: {}, startsWith: {} }
+  for (const field of liked.slice(0, fixed)) options.optional[field] = domains[field]()
+  for (const field of some(pick([0, 0, 1, 1, 2]), () => pick([liked[fixed] ?? "id", pick(fields)]))) {
+    const [operator, value] = [pick(Object.keys(tests)), domains[field]()]
+    if (operator === "anyOf") options.anyOf[field] = some(pick([2, 3, 40]), domains[field])
+    else if (operator === "startsWith") options.startsWith[field] = pick(["", "a", "a\0", "x", "O"])
+    else options[operator][field] = operator === "optional" ? value : (value ?? undefined)
+  }
+  const reverse = random(2) === 0
+  const along = pick([liked.slice(fixed), liked, liked.slice(fixed, fixed + 1), pick(indexes), []])
+  const terms = [...along, ...pick([[], [], ["org", "id"], ["org"], [pick(plain)], [(row) => row.tags.length]])]
+  const sort = random(6) === 0 ? undefined : terms.map((on) => ({ on, reverse: (random(6) === 0) !== reverse }))
+  const where = random(8) === 0 ? (row) => row.id % 3 > 0 : undefined
+  const checks = fields.flatMap((field) => {
+    const used = Object.keys(tests).filter((operator) => options[operator][field] !== undefined)
+    const meets = (value) => used.every((operator) => tests[operator](value, options[operator][field]))
+    return used.length === 0 ? [] : (row) => valuesOf(row, field).some(meets)
+  })
+  return {
+    find: { ...options, sort, where },
+    list: { sort, where: (row) => checks.every((check) => check(row)) && (where?.(row) ?? true) }
+  }
+}
+
+const check = async (table, indexes, declared) => {
+  const { find, list } = newQuery(indexes)
+  const label = Bun.inspect({ declared, find }, { compact: true, depth: 4 })
+  // A cursor is bound only to the sort, so it can be at a row that does not match.
+  let cursor =
+    random(3) > 0
+      ? undefined
+      : (await table.list({ sort: list.sort, offset: random(rowCount), limit: 1 }).page()).cursor
+  for (let pages = 0; pages < 2; pages++) {
+    const window = { cursor, limit: pick([1, 2, 5, 90, undefined]), offset: pick([0, 0, 0, 3, 150]) }
+    const total = random(4) === 0
+    const expected = await table.list({ ...list, ...window }).page({ total })
+    const found = table.find({}, { ...find, ...window })
+    expect(await found.page({ total }), `${label} ${JSON.stringify(window)}`).toEqual(expected)
+    if (total) expect(await found.count(), label).toBe(expected.rows.length)
+    cursor = expected.cursor
+    if (cursor === undefined) return
+  }
+}
+
+test.each([0, 1, 2, 3, 4, 5])(
+  "random indexes and queries %d",
+  async (round) => {
+    await using world = await virtualStore()
+    const db = world.process()
+    const drawn = some(5, () => [...new Set(some(pick([1, 1, 2, 3]), () => pick(fields)))])
+    const indexes = [...new Map(drawn.map((on) => [on.join(), on])).values()]
+    const declared = indexes.map((on) => ({
+      on: on.length === 1 ? on[0] : on,
+      nulls: random(3) === 0,
+      ignoreCase: random(6) === 0
+    }))
+    const isUnique = ({ on }) => [on].flat().includes("code")
+    const rows = collection("rows", {
+      key: [String, Number],
+      keyFields: round % 3 === 0 ? undefined : ["org", "id"],
+      value: unchecked(),
+      index: declared.filter((one) => !isUnique(one)),
+      unique: declared.filter(isUnique)
+    })
+    const written = some(rowCount, newRow).map((row) => [[row.org, row.id], row])
+    await db.in(rows).putMany(written.slice(10))
+    await db.in(rows).putMany(written.slice(0, 10), { ttl: "1ms" })
+    await world.clock.pause(2)
+    indexes.push(["org", "id"])
+    for (let i = 0; i < 40; i++) await check(db.in(rows), indexes, declared)
+    await db.transaction(async (tx) => {
+      await tx.in(rows).deleteMany(written.slice(10, 20).map(([key]) => key))
+      for (const [key] of written.slice(20, 30)) await tx.in(rows).put(key, { ...newRow(0, key[1]), org: key[0] })
+      for (let i = 0; i < 15; i++) await check(tx.in(rows), indexes, declared)
+    })
+  },
+  60_000
+)

@@ -1,0 +1,53 @@
+/** Checked by the compiler alone: the types of `find`. */
+import { z } from "zod"
+import { collection, type Database, type List, type TableReader, unchecked } from "../src/index.ts"
+
+const value = z.object({
+  status: z.enum(["new", "paid"]),
+  at: z.date(),
+  note: z.string().optional(),
+  tags: z.array(z.string()),
+  place: z.object({ city: z.string() })
+})
+const bookings = collection("bookings", { key: [Number], value, index: ["status"] })
+
+export const conditions = (db: Database, status: "new" | undefined): List<[number], z.infer<typeof value>> => {
+  const table = db.in(bookings)
+  // @ts-expect-error: a misspelt field
+  table.find({ statsu: "new" })
+  // @ts-expect-error: a misspelt path
+  table.find({}, { optional: { "place.town": "Oslo" } })
+  // @ts-expect-error: no such status
+  table.find({ status: "lost" })
+  // @ts-expect-error: it may be undefined
+  table.find({ status })
+  // @ts-expect-error: an array is no value
+  table.find({ tags: ["a"] })
+  // @ts-expect-error: not a date
+  table.find({}, { from: { at: "2027" } })
+  // @ts-expect-error: a bound cannot be null
+  table.find({}, { to: { at: null } })
+  // @ts-expect-error: a date has no text
+  table.find({}, { startsWith: { at: "2" } })
+  // @ts-expect-error: not a list
+  table.find({}, { anyOf: { note: "a" } })
+  // @ts-expect-error: the list is read-only
+  table.find({}).delete()
+  return table.find(
+    { note: null, "tags[]": "a", "place.city": "Oslo" },
+    { optional: { status }, anyOf: { note: new Set(["a"]) }, startsWith: { status: "n" }, sort: ["at"] }
+  )
+}
+
+export const otherRows = (db: Database) => {
+  db.in(collection("any", { key: [Number], value: unchecked() })).find({ a: 1 }, { startsWith: { b: "x" } })
+  db.in(collection("record", { key: [Number], value: unchecked<Record<string, unknown>>() })).find({ a: 1 })
+  type Shape = { kind: "circle"; radius: number } | { kind: "square"; side: number }
+  db.in(collection("shapes", { key: [Number], value: unchecked<Shape>() })).find({ kind: "circle", radius: 1 })
+}
+
+export const widerRows = (table: TableReader<[number], { a: 1; b: string }, never>) => {
+  const wider: TableReader<[number], { a: number }, never> = table
+  const widest: TableReader<[number], unknown, never> = table
+  return [wider, widest]
+}
