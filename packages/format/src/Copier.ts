@@ -36,7 +36,8 @@ interface Copied {
 export const tags = { object: 27, buffer: 64, arrayBuffer: 55_799 }
 
 // The entry exports it, and its declarations do not.
-const { Tag } = cbor as typeof import("cbor-x")
+// Destructuring would keep all exports of the library in the bundle.
+const Tag = (cbor as typeof import("cbor-x")).Tag
 
 /** The message begins with the path of the part. */
 export class Unstorable extends Error {}

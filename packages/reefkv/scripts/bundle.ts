@@ -6,7 +6,7 @@
  *            ─▶ hints that tell the compiler which functions run first (runAtStart.ts)
  *            ─▶ classes without needless field declarations (assignedFields.ts)
  *            ─▶ calls that a program's bundler does not follow (forBundlers.ts)
- *            ─▶ esbuild: short lines, without comments and indentation
+ *            ─▶ esbuild: short lines, without comments and indentation, and with short names for imports (shortImports.ts)
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join, normalize, resolve } from "node:path"
@@ -18,6 +18,7 @@ import { byLines } from "./byLines.ts"
 import { withConstAsLet } from "./constAsLet.ts"
 import { withRuntime } from "./forBundlers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
+import { shortImports } from "./shortImports.ts"
 import { declareSingleMethods, useSingleMethods } from "./singleMethods.ts"
 import { type StartModules, splitChunks } from "./splitChunks.ts"
 import { writeTraced } from "./traced.ts"
@@ -133,11 +134,16 @@ const shorten = async (path: string): Promise<void> => {
   const whole = withRuntime(withoutAssignedFields(readFileSync(path, "utf8")).replace(/^\/\/# \w+=.*$/gm, ""))
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
   const code = withConstAsLet(whole.replace(importOrExport, ""))
-  const links = (whole.match(importOrExport) ?? []).join("\n").replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
-  const wrapped = links.replace(/(.{100,}?,) /g, "$1\n").replaceAll(", ", ",")
+  const { links, renamed } = shortImports((whole.match(importOrExport) ?? []).join("\n"), code)
+  const wrapped = links
+    .replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
+    .replace(/(.{100,}?,) /g, "$1\n")
+    .replaceAll(", ", ",")
   const mapFromSources = readFileSync(`${path}.map`, "base64")
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     target: "node22",
+    // The imports look like global names here, so this replaces them wherever no local name hides them.
+    define: renamed,
     minifyIdentifiers: true,
     minifyWhitespace: true,
     minifySyntax: true,
