@@ -81,10 +81,24 @@ const isAt = (name: Uint8Array, bytes: Uint8Array, start: number): boolean => {
   return true
 }
 
+/** Encoding a name takes as long as picking from several rows. Names can come from a request, so the cache has bounds. */
+const encodedNames = new Map<string, Uint8Array>()
+const encodedNamesMax = 1_024
+const cachedLengthMax = 256
+
+const encodedName = (name: string): Uint8Array => {
+  const known = encodedNames.get(name)
+  if (known !== undefined) return known
+  const encoded = new TextEncoder().encode(name)
+  if (encodedNames.size === encodedNamesMax) encodedNames.clear()
+  if (name.length <= cachedLengthMax) encodedNames.set(name, encoded)
+  return encoded
+}
+
 export const fieldPickerOf = (names: ReadonlyArray<string>): FieldPicker => {
   // UTF-8 has no lone surrogates, so the bytes of such a name would be those of another one.
   if (!names.every((name) => name.isWellFormed())) return () => false
-  const wanted = names.map((name) => new TextEncoder().encode(name))
+  const wanted = names.map(encodedName)
   return (bytes, values) => {
     const initial = bytes[0] as number
     if (initial >> 5 !== majorTypes.map || !hasShortArgument(initial)) return false

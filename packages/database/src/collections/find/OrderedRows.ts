@@ -2,7 +2,7 @@
  * Yields the rows of one page of a `find`, in their order. It keeps the position of the last row, so that a sort can
  * continue where a walk has stopped, and the other way round.
  */
-import { join, type Range, sharedRowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
+import { join, sharedRowsOf, tuplesWith } from "@reefkv/format/internal"
 import { pageBytesMax } from "../../common/PageSize.ts"
 import { keyReadsOf } from "../../common/read.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
@@ -10,12 +10,12 @@ import { rangeAfter, within } from "../keys/cursors.ts"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
 import { sortedFinder } from "../lists/sortedQuery.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
-import { ColumnReader } from "../reports/columns.ts"
 import { comparePositions, type Position } from "../reports/FirstRows.ts"
-import { compareParts, type Part } from "../reports/order.ts"
+import type { Part } from "../reports/order.ts"
 import type { Term } from "../reports/terms.ts"
 import { equalTo, rowTestOf } from "./conditions.ts"
-import { fixedValueOf, type IndexColumn, type Order, type Source, sourceOf } from "./Source.ts"
+import { Positions, positionOf } from "./Positions.ts"
+import { type IndexColumn, type Order, type Source, sourceOf } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 
 /** A walk sorts this many rows with equal values in memory. More of them get a search of their own. */
@@ -24,13 +24,20 @@ const tiesMax = 64
 /** Gets the number of rows that a walk has read in vain, and says whether it should stop. */
 export type GiveUp = (rejected: number) => Promise<boolean> | false
 
-const positionOf = ({ 0: key, 3: parts = [] }: Listed): Position => ({ key, parts })
+const inOrder = (terms: ReadonlyArray<Term>, rows: ReadonlyArray<Listed>): ReadonlyArray<Listed> =>
+  rows
+    .map((row) => ({ row, position: positionOf(terms, row) }))
+    .sort((a, b) => comparePositions(terms, a.position, b.position))
+    .map(({ row }) => row)
 
 export class OrderedRows {
   /** The rows that are still needed. */
   wanted: number
   private offset: number
-  private after: Position | undefined
+  /** Where the current walk has begun. */
+  private cursor: Position | undefined
+  /** The last row that was taken or skipped since then. */
+  private last: Listed | undefined
   private rejected = 0
   private readonly reader: SourceReader
   private readonly terms: ReadonlyArray<Term>
@@ -48,7 +55,7 @@ export class OrderedRows {
     this.terms = terms
     this.selection = selection
     this.offset = selection.offset
-    this.after = after
+    this.cursor = after
     this.wanted = wanted
   }
 
@@ -70,11 +77,13 @@ export class OrderedRows {
   /** Reads the source in its own order, in rounds of growing size. Returns false if it has given up. */
   async *walk(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
     const { after, reader, terms } = this
+    this.cursor = after
+    this.last = undefined
     const { columns, isExact, reverse } = source.order as Order
     const test = this.testOf(source)
-    const sortValues = terms.length === 0 ? undefined : new ColumnReader(reader.shapes, reader.definition, terms)
+    const positions = new Positions(reader, source, terms)
     const all = reader.rangeOf(source)
-    let range = after === undefined ? all : this.seek(source, all, after)
+    let range = after === undefined ? all : positions.seek(all, after)
     let finder: RowFinder = reader.finderIn(source, all, range, reverse)
     if (this.offset > 0 && isExact && test === undefined && after === undefined) {
       const passed = await finder.skip(this.offset)
@@ -83,9 +92,6 @@ export class OrderedRows {
     }
     let ties: Array<Listed> = []
     let tiedBytes = 0
-    const valuesOf = columns.map((column) => this.getterOf(source, column))
-    const isTied = (a: Listed, b: Listed): boolean =>
-      valuesOf.every((valueOf) => compareParts(valueOf(a[0], a[3]), valueOf(b[0], b[3])) === 0)
     // The seek finds the cursor's row again, and one more row shows that a group of ties has ended.
     const firstSize = (): number => this.offset + this.wanted + (after === undefined ? 0 : 1) + (isExact ? 0 : 1)
 
@@ -104,17 +110,17 @@ export class OrderedRows {
             this.rejected += 1
             continue
           }
-          const reading = sortValues?.read(last)
-          if (reading !== undefined) await reading
-          const row: Listed = sortValues === undefined ? last : [last[0], last[1], undefined, sortValues.parts(last[0])]
+          const reading = positions.withSortValues(last)
+          const row = reading instanceof Promise ? await reading : reading
           if (isExact) {
-            this.take(row, after, taken)
+            this.take(row, taken)
             continue
           }
-          if (ties.length > 0 && !isTied(row, ties[0] as Listed)) {
-            this.takeSorted(ties, after, taken)
-            ties = []
-            tiedBytes = 0
+          if (ties.length > 0 && !positions.isTied(row, ties[0] as Listed)) {
+            this.takeSorted(ties, taken)
+            ties = [row]
+            tiedBytes = row[1].encoded.length
+            continue
           }
           hasManyTies = ties.push(row) > tiesMax || tiedBytes > pageBytesMax
           tiedBytes += row[1].encoded.length
@@ -122,12 +128,11 @@ export class OrderedRows {
         count += page.length
         if (taken.length > 0) yield taken
         if (this.wanted === 0) return true
-        if (await givesUp?.(this.rejected)) return false
+        if (givesUp !== undefined && (await givesUp(this.rejected))) return false
         if (hasManyTies) break
       }
       if (hasManyTies) {
-        const { 0: key, 3: parts } = ties[0] as Listed
-        const values = valuesOf.map((valueOf) => valueOf(key, parts))
+        const values = positions.columnsOf(ties[0] as Listed)
         if (!(yield* this.group(this.narrowed(source, columns, values), givesUp))) return false
         if (this.wanted === 0) return true
         const tied = tuplesWith(reader.startOf(source.path, [...source.prefix, ...values]))
@@ -139,22 +144,29 @@ export class OrderedRows {
       range = rangeAfter(range, sortKey === undefined ? key : join(reader.startOf(source.path, []), sortKey), reverse)
       size = hasManyTies ? firstSize() : 2 * size
     }
-    if (ties.length > 0) yield this.takeSorted(ties, after, [])
+    if (ties.length > 0) yield this.takeSorted(ties, [])
     return true
+  }
+
+  private get after(): Position | undefined {
+    return this.last === undefined ? this.cursor : positionOf(this.terms, this.last)
   }
 
   private async *group(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
     if (source.order !== undefined) return yield* this.walk(source, givesUp)
     // The offset can reach beyond this group, so it is counted here and not by the sort.
     const pages: Pages<Listed> = this.sorted(source, undefined, 0).rows(this.offset + this.wanted)
-    for await (const page of pages) yield this.takeSorted([...page], undefined, [])
+    for await (const page of pages) yield this.takeSorted(page, [])
     return true
   }
 
-  private take(row: Listed, after: Position | undefined, taken: Array<Listed>): void {
-    const position = positionOf(row)
-    if (this.wanted === 0 || (after !== undefined && comparePositions(this.terms, position, after) <= 0)) return
-    this.after = position
+  /** The rows come in order, so those after the first one that follows the cursor need no comparison. */
+  private take(row: Listed, taken: Array<Listed>): void {
+    const { cursor, last, terms } = this
+    if (this.wanted === 0) return
+    if (last === undefined && cursor !== undefined && comparePositions(terms, positionOf(terms, row), cursor) <= 0)
+      return
+    this.last = row
     if (this.offset > 0) this.offset -= 1
     else {
       this.wanted -= 1
@@ -162,48 +174,17 @@ export class OrderedRows {
     }
   }
 
-  private takeSorted(rows: Array<Listed>, after: Position | undefined, taken: Array<Listed>): ReadonlyArray<Listed> {
-    if (rows.length > 1) rows.sort((a, b) => comparePositions(this.terms, positionOf(a), positionOf(b)))
-    for (const row of rows) this.take(row, after, taken)
+  private takeSorted(rows: ReadonlyArray<Listed>, taken: Array<Listed>): ReadonlyArray<Listed> {
+    for (const row of rows.length === 1 ? rows : inOrder(this.terms, rows)) this.take(row, taken)
     return taken
   }
 
   private testOf({ conditions, residual }: Source): Selection["where"] {
     const { definition, shapes, view } = this.reader
     // A row that the transaction has locked can be newer than its index entries.
-    const mayBeNewer = keyReadsOf(view)?.mayHaveLocked(tuplesWith(sharedRowsOf(definition.name))) === true
+    const mayBeNewer =
+      view.isolation !== undefined &&
+      keyReadsOf(view)?.mayHaveLocked(tuplesWith(sharedRowsOf(definition.name))) === true
     return rowTestOf(shapes, definition, mayBeNewer ? [...conditions.values()] : residual, this.selection.where)
-  }
-
-  /** The value of a column of the source's order, at a position. */
-  private getterOf(
-    { conditions, path }: Source,
-    column: unknown
-  ): (key: Uint8Array, parts?: Position["parts"]) => Part {
-    const { keyTypes, name } = this.reader.definition
-    const termAt = this.terms.findIndex(({ on }) => on === column)
-    if (termAt >= 0) return (_, parts) => parts?.[termAt] as Part
-    const keyAt = path.keyColumns.indexOf(column as IndexColumn)
-    if (keyAt >= 0) return (key) => unpackKey(key, keyTypes, sharedRowsOf(name).length)[keyAt] as Part
-    return () => fixedValueOf(conditions, column) as Part
-  }
-
-  /** Leaves out most of what precedes the position. `take` drops the rest. */
-  private seek(source: Source, all: Range, { key, parts }: Position): Range {
-    const { reader } = this
-    const { conditions, path, prefix } = source
-    const { columns, isExact, reverse } = source.order as Order
-    const valueOf = (column: unknown): Part => this.getterOf(source, column)(key, parts)
-    // A cursor is not bound to the conditions. If it contradicts one, it has no place in this source.
-    for (const column of [...this.terms.map(({ on }) => on), ...path.keyColumns]) {
-      const fixed = fixedValueOf(conditions, column)
-      if (fixed !== undefined && compareParts(fixed, valueOf(column)) !== 0) return all
-    }
-    const index = reader.stored.get(path)
-    const values = [...prefix, ...(index ? columns.slice(0, path.fields.length - prefix.length) : columns).map(valueOf)]
-    const hasKey = index !== undefined && isExact && (!index.isUnique || values.includes(null))
-    const start = reader.startOf(path, values)
-    const at = tuplesWith(hasKey ? join(start, key.subarray(index.rowPrefix.length)) : start)
-    return within(all, reverse ? { start: all.start, end: at.end } : { start: at.start, end: all.end })
   }
 }

@@ -13,16 +13,19 @@ import { held } from "../../common/storedRows.ts"
 import type { Explanation, QueryList } from "../contract/find.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import { hasTotalIn, listOf } from "../lists/listOf.ts"
-import { selectionOf } from "../lists/selectRows.ts"
-import { isSorted, sortedCursors } from "../lists/sortedQuery.ts"
-import type { RowQuery } from "../queries/Query.ts"
+import type { Scope } from "../keys/cursors.ts"
+import { hasTotalIn, listOf, withWarning } from "../lists/listOf.ts"
+import { type Selection, selectionOf } from "../lists/selectRows.ts"
+import { type Cursors, isSorted, sortedCursors } from "../lists/sortedQuery.ts"
+import type { CountReader } from "../queries/countKeys.ts"
+import type { Keyed, RowFinder, RowQuery } from "../queries/Query.ts"
 import { queryByKeys } from "../queries/queryByKeys.ts"
-import { termsOf } from "../reports/terms.ts"
+import { type Term, termsOf } from "../reports/terms.ts"
 import { type ReadAccess, readInView } from "../rows/ReadAccess.ts"
 import { conditionsOf, operators } from "./conditions.ts"
 import { adviceFor, explainPlan } from "./explain.ts"
 import { emptyFinder, PlannedFinder } from "./PlannedFinder.ts"
+import { positionOf } from "./Positions.ts"
 import type { PlanInput } from "./plan.ts"
 import { type Source, sourcesOf } from "./Source.ts"
 import { SourceReader } from "./SourceReader.ts"
@@ -35,66 +38,98 @@ type Options = FindOptions<never, never> & Readonly<Partial<Record<(typeof opera
 const refusalOf = (call: string, other: string) => async (): Promise<never> => {
   throw errorIn("find", `its list cannot ${call} rows. In a transaction, pass its keys() to the table's ${other}`)
 }
-const refusals = {
+const withRefusals = {
+  ...withWarning,
   update: refusalOf("update", "update"),
   patch: refusalOf("patch", "patch"),
   delete: refusalOf("delete", "deleteMany")
+}
+
+const cursorsOf = (definition: AnyCollection, terms: ReadonlyArray<Term> | undefined, cursor: unknown): Cursors => {
+  const { after, scope } = queryByKeys(definition, {}, terms === undefined ? cursor : undefined)
+  if (terms !== undefined) return sortedCursors(definition, scope, terms, cursor)
+  const rows = sharedRowsOf(definition.name)
+  return {
+    scope,
+    after,
+    sortKeyOf: ([key]) => key.subarray(rows.length),
+    positionOf: (packed) => ({ parts: [], key: join(rows, packed) })
+  }
+}
+
+class FindQuery implements RowQuery {
+  readonly after: Uint8Array | undefined
+  readonly selection: Selection
+  private readonly access: ReadAccess
+  private readonly definition: AnyCollection
+  private readonly hasSort: boolean
+  private readonly terms: ReadonlyArray<Term>
+  /** The sources of the key and of all declared indexes, filled or not. */
+  private readonly declared: ReadonlyArray<Source>
+  private knownCursors: Cursors | undefined
+
+  constructor(access: ReadAccess, definition: AnyCollection, equals: unknown, options: Options) {
+    this.access = access
+    this.definition = definition
+    this.selection = selectionOf(definition, options)
+    this.hasSort = isSorted(options)
+    this.terms = this.hasSort ? termsOf(definition.name, options.sort) : []
+    this.declared = sourcesOf(definition, conditionsOf(definition, equals, options), this.terms)
+    this.after = options.cursor === undefined ? undefined : this.cursors(options.cursor).after
+  }
+
+  get scope(): Scope {
+    return this.cursors().scope
+  }
+
+  sortKeyOf(keyed: Keyed): Uint8Array {
+    return this.cursors().sortKeyOf([keyed[0], undefined, undefined, positionOf(this.terms, keyed).parts])
+  }
+
+  async open(view: CountReader, after: Uint8Array | undefined, hasTotal = false): Promise<RowFinder> {
+    const { access, declared, definition, selection, terms } = this
+    if (declared.length === 0) return emptyFinder
+    const meter = meterOf(view)
+    if (meter !== undefined) meter.advice ??= adviceFor(definition, declared, terms).advice
+    const reader = new SourceReader(access.shapes, definition, view)
+    const input = this.inputOf(view, await reader.usable(declared), hasTotal)
+    return new PlannedFinder(reader, input, terms, selection, after && this.cursors().positionOf(after))
+  }
+
+  async explain(view: CountReader, hasTotal: boolean): Promise<Explanation> {
+    const { access, declared, definition, selection, terms } = this
+    await access.shapes.check(definition)
+    const reader = new SourceReader(access.shapes, definition, view)
+    const input = this.inputOf(view, await reader.usable(declared), hasTotal)
+    const plan = await reader.run(explainPlan(input, selection.offset + selection.limit + 1))
+    return { ...plan, ...adviceFor(definition, declared, terms) }
+  }
+
+  /** They are made on demand, because many lists neither get nor return a cursor. */
+  private cursors(cursor?: unknown): Cursors {
+    this.knownCursors ??= cursorsOf(this.definition, this.hasSort ? this.terms : undefined, cursor)
+    return this.knownCursors
+  }
+
+  private inputOf(view: CountReader, sources: ReadonlyArray<Source>, hasTotal: boolean): PlanInput {
+    const mayCount = this.access.calls === undefined && view.live === undefined && keyReadsOf(view) !== undefined
+    return { sources, hasTotal, hasWhere: this.selection.where !== undefined, mayCount }
+  }
 }
 
 export const findList = <Key, Value>(
   access: ReadAccess,
   definition: AnyCollection,
   equals: unknown,
-  given: object
+  options: object
 ): QueryList<Key, Value> => {
-  const { shapes } = access
-  const { name } = definition
-  checkOptions(name, given, knownOptions)
-  const options: Options = given
-  const selection = selectionOf(definition, options)
-  const hasSort = isSorted(options)
-  const terms = hasSort ? termsOf(name, options.sort) : []
-  const declared = sourcesOf(definition, conditionsOf(definition, equals, options), terms)
-  const rows = sharedRowsOf(name)
-  const byKeys = queryByKeys(definition, {}, hasSort ? undefined : options.cursor)
-  const sorted = hasSort ? sortedCursors(definition, byKeys.scope, terms, options.cursor) : undefined
-
-  const inputOf = ({ view }: SourceReader, sources: ReadonlyArray<Source>, hasTotal: boolean): PlanInput => ({
-    sources,
-    hasTotal,
-    hasWhere: selection.where !== undefined,
-    mayCount: access.calls === undefined && view.live === undefined && keyReadsOf(view) !== undefined
-  })
-
-  const query: RowQuery = {
-    scope: (sorted ?? byKeys).scope,
-    after: (sorted ?? byKeys).after,
-    sortKeyOf: sorted?.sortKeyOf ?? (([key]) => key.subarray(rows.length)),
-    open: async (view, after, hasTotal = false) => {
-      if (declared.length === 0) return emptyFinder
-      const meter = meterOf(view)
-      if (meter !== undefined) meter.advice ??= adviceFor(definition, declared, terms).advice
-      const reader = new SourceReader(shapes, definition, view)
-      const input = inputOf(reader, await reader.usable(declared), hasTotal)
-      const position = after && (sorted?.positionOf(after) ?? { key: join(rows, after), parts: [] })
-      return new PlannedFinder(reader, input, terms, selection, position)
-    }
-  }
-
+  checkOptions(definition.name, options, knownOptions)
+  const query = new FindQuery(access, definition, equals, options)
   const explain = async (asked: object = {}, ...surplus: ReadonlyArray<unknown>): Promise<Explanation> => {
     checkSurplus("explain", 1, surplus)
-    const hasTotal = hasTotalIn(name, asked)
-    return readInView(access, (view) =>
-      held(view, async () => {
-        await shapes.check(definition)
-        const reader = new SourceReader(shapes, definition, view)
-        const input = inputOf(reader, await reader.usable(declared), hasTotal)
-        const plan = await reader.run(explainPlan(input, selection.offset + selection.limit + 1))
-        return { ...plan, ...adviceFor(definition, declared, terms) }
-      })
-    )
+    const hasTotal = hasTotalIn(definition.name, asked)
+    return readInView(access, (view) => held(view, () => query.explain(view, hasTotal)))
   }
-
-  const list = listOf<Key, Value>(access, definition, query, { offset: 0, limit: selection.limit, where: undefined })
-  return Object.assign(list, { explain }, refusals)
+  const onlyLimit = { offset: 0, limit: query.selection.limit, where: undefined }
+  return Object.assign(listOf<Key, Value>(access, definition, query, onlyLimit, withRefusals), { explain })
 }

@@ -20,7 +20,7 @@ import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimi
 type Select<Item> = (finder: RowFinder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
 
 /** `Response.json(list)` sends no rows, and the compiler accepts it. */
-const withWarning = {
+export const withWarning = {
   toJSON(): object {
     warnOfArgument("JSON.stringify", "a list has not read its rows yet. Await its toArray(), values() or page()")
     return this
@@ -41,7 +41,8 @@ export const listOf = <Key, Value>(
   access: ReadAccess,
   definition: AnyCollection,
   query: RowQuery,
-  selection: Selection
+  selection: Selection,
+  prototype = withWarning
 ): List<Key, Value> => {
   const { keyTypes, name } = definition
   const { limit, offset } = selection
@@ -177,6 +178,6 @@ export const listOf = <Key, Value>(
     // It stands last, because V8 adds the properties after a computed name one by one.
     [Symbol.asyncIterator]: iterate
   }
-  Object.setPrototypeOf(list, withWarning)
+  Object.setPrototypeOf(list, prototype)
   return withCursor(list, () => last && cursorAt(last))
 }

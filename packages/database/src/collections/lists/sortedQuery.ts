@@ -31,7 +31,7 @@ interface Sort {
   readonly selection: Selection
 }
 
-interface SortedCursors extends Required<Pick<Query, "after" | "scope" | "sortKeyOf">> {
+export interface Cursors extends Required<Pick<Query, "after" | "scope" | "sortKeyOf">> {
   readonly positionOf: (sortKey: Uint8Array) => Position | undefined
 }
 
@@ -41,7 +41,7 @@ export const sortedCursors = (
   unsorted: Scope,
   terms: ReadonlyArray<Term>,
   cursor: unknown
-): SortedCursors => {
+): Cursors => {
   const { name: collection } = definition
   const scope = sortedScope(collection, unsorted, terms)
   const positionOf = (sortKey: Uint8Array) => unpackPosition(definition, terms.length, sortKey)

@@ -12,18 +12,19 @@ export interface Term extends Column {
 /** The most terms of a sort, and the most sums, minimums or maximums of a group. They can come from a request. */
 export const columnsMax = 64
 
+const termOf = ({ label, on }: Column, reverse: boolean): Term => ({ on, label, reverse })
+
 export const termsOf = (collection: string, sort: unknown): ReadonlyArray<Term> => {
   if (!Array.isArray(sort)) throw errorIn(collection, `sort must be an array, such as ["name"], got ${shown(sort)}`)
   if (sort.length > columnsMax) throw errorIn(collection, `sort accepts at most ${columnsMax} terms`)
-  return Array.from(sort, (term: unknown, i): Term => {
+  return [...sort].map((term: unknown, i): Term => {
     const place = `sort[${i}]`
-    if (typeof term !== "object" || term === null)
-      return { ...columnOf(collection, term, place, "sort by"), reverse: false }
+    if (typeof term !== "object" || term === null) return termOf(columnOf(collection, term, place, "sort by"), false)
     const { on, reverse = false } = term as { readonly on?: unknown; readonly reverse?: unknown }
     if (typeof reverse !== "boolean" && !Array.isArray(term))
       throw errorIn(collection, `${place}.reverse must be a boolean, got ${shown(reverse)}`)
     checkOptions(`${collection}: ${place}`, term, ["on", "reverse"])
-    return { ...columnOf(collection, on, `${place}.on`, "sort by"), reverse: reverse === true }
+    return termOf(columnOf(collection, on, `${place}.on`, "sort by"), reverse === true)
   })
 }
 

@@ -1,0 +1,100 @@
+/** Where the rows of a walk are in the order of the query, and in that of their source. */
+import { decodeValue, fieldOf, join, type Range, sharedRowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
+import { within } from "../keys/cursors.ts"
+import type { Keyed, Listed } from "../queries/Query.ts"
+import { ColumnReader } from "../reports/columns.ts"
+import type { Position } from "../reports/FirstRows.ts"
+import { compareParts, type Part, partOf } from "../reports/order.ts"
+import type { Term } from "../reports/terms.ts"
+import { fixedValueOf, type IndexColumn, type Order, type Source } from "./Source.ts"
+import type { SourceReader } from "./SourceReader.ts"
+
+/** A row comes without its sort values only if they are stored fields; see `withSortValues`. */
+export const positionOf = (terms: ReadonlyArray<Term>, { 0: key, 1: row, 3: parts }: Keyed): Position => {
+  if (parts !== undefined || row === undefined || terms.length === 0) return { parts: parts ?? [], key }
+  const value = decodeValue(row.encoded)
+  const fields = typeof value === "object" && value !== null ? value : {}
+  return { parts: terms.map(({ on }) => partOf(fieldOf(fields, on as string)) ?? null), key }
+}
+
+export class Positions {
+  private readonly reader: SourceReader
+  private readonly source: Source
+  private readonly order: Order
+  private readonly terms: ReadonlyArray<Term>
+  /** Rows are tied if their index entries are equal up to their keys. */
+  private readonly tiesByEntries: boolean
+  private readonly mayOmitValues: boolean
+  private sortValues: ColumnReader | undefined
+
+  constructor(reader: SourceReader, source: Source, terms: ReadonlyArray<Term>) {
+    const { path, prefix } = source
+    const index = reader.stored.get(path)
+    this.reader = reader
+    this.source = source
+    this.order = source.order as Order
+    this.terms = terms
+    this.tiesByEntries = index !== undefined && prefix.length + this.order.columns.length === path.fields.length
+    const isStored = ({ on }: Term): boolean =>
+      path.columns.includes(on as string) && index?.defaults.some(({ own }) => own.field === on) !== true
+    this.mayOmitValues = (this.order.isExact || this.tiesByEntries) && terms.every(isStored)
+  }
+
+  /** Most rows never need their sort values. So those are read now only if a function or the schema may supply them. */
+  withSortValues(row: Listed): Listed | Promise<Listed> {
+    const { definition, shapes } = this.reader
+    if (this.terms.length === 0 || (this.mayOmitValues && row[1].version === definition.migrations.length)) return row
+    this.sortValues ??= new ColumnReader(shapes, definition, this.terms)
+    return withValuesOf(this.sortValues, row)
+  }
+
+  /** The values of the columns in which the source has the wanted order. */
+  columnsOf(row: Listed): ReadonlyArray<Part> {
+    const position = positionOf(this.terms, row)
+    return this.order.columns.map((column) => this.valueOf(column, position))
+  }
+
+  isTied(a: Listed, b: Listed): boolean {
+    if (!this.tiesByEntries) return areEqual(this.columnsOf(a), this.columnsOf(b))
+    const [one, other] = [a[2] as Uint8Array, b[2] as Uint8Array]
+    if (one.length - a[0].length !== other.length - b[0].length) return false
+    const keyLength = a[0].length - sharedRowsOf(this.reader.definition.name).length
+    for (let at = one.length - keyLength - 1; at >= 0; at--) if (one[at] !== other[at]) return false
+    return true
+  }
+
+  /** Leaves out most of what precedes the position. The caller drops the rest. */
+  seek(all: Range, position: Position): Range {
+    const { conditions, path, prefix } = this.source
+    const { columns, isExact, reverse } = this.order
+    const valueOf = (column: unknown): Part => this.valueOf(column, position)
+    // A cursor is not bound to the conditions. If it contradicts one, it has no place in this source.
+    for (const column of [...this.terms.map(({ on }) => on), ...path.keyColumns]) {
+      const fixed = fixedValueOf(conditions, column)
+      if (fixed !== undefined && compareParts(fixed, valueOf(column)) !== 0) return all
+    }
+    const index = this.reader.stored.get(path)
+    const values = [...prefix, ...(index ? columns.slice(0, path.fields.length - prefix.length) : columns).map(valueOf)]
+    const hasKey = index !== undefined && isExact && (!index.isUnique || values.includes(null))
+    const start = this.reader.startOf(path, values)
+    const at = tuplesWith(hasKey ? join(start, position.key.subarray(index.rowPrefix.length)) : start)
+    return within(all, reverse ? { start: all.start, end: at.end } : { start: at.start, end: all.end })
+  }
+
+  private valueOf(column: unknown, { key, parts }: Position): Part {
+    const { keyTypes, name } = this.reader.definition
+    const termAt = this.terms.findIndex(({ on }) => on === column)
+    if (termAt >= 0) return parts[termAt] as Part
+    const keyAt = this.source.path.keyColumns.indexOf(column as IndexColumn)
+    if (keyAt >= 0) return unpackKey(key, keyTypes, sharedRowsOf(name).length)[keyAt] as Part
+    return fixedValueOf(this.source.conditions, column) as Part
+  }
+}
+
+const areEqual = (a: ReadonlyArray<Part>, b: ReadonlyArray<Part>): boolean =>
+  a.every((part, at) => compareParts(part, b[at] as Part) === 0)
+
+const withValuesOf = (reader: ColumnReader, row: Listed): Listed | Promise<Listed> => {
+  const complete = (): Listed => [row[0], row[1], row[2], reader.parts(row[0])]
+  return reader.read(row)?.then(complete) ?? complete()
+}
