@@ -47,7 +47,7 @@ export const otherRows = (db: Database) => {
 }
 
 export const widerRows = (table: TableReader<[number], { a: 1; b: string }, never>) => {
-  const wider: TableReader<[number], { a: number }, never> = table
+  const wider: TableReader<[number], { b: string }, never> = table
   const widest: TableReader<[number], unknown, never> = table
   return [wider, widest]
 }
