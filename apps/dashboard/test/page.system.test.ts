@@ -100,6 +100,19 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     expect(complaints).toEqual([])
   })
 
+  test.each([
+    [0, / 7\/s reads\.$/],
+    [0.2, / 7\/s reads, <1\/s writes\.$/],
+    [12, / 7\/s reads, 12\/s writes\.$/]
+  ])("the first line does not deny commits if the regions report %d writes a second", async (writeKeysRate, text) => {
+    const world = worldOf("small")
+    for (const region of world.regions) Object.assign(region, { readKeysRate: 0, writeKeysRate: 0 })
+    Object.assign(world.regions[0], { readKeysRate: 7, writeKeysRate })
+    served = serve(world)
+    await visit(page, served)
+    expect(await page.locator(".status li").first().textContent()).toMatch(text)
+  })
+
   test("shows a split while it happens, without a reload", async () => {
     const world = await start("small")
     await says(heading("8 regions on 3 stores"), "8")

@@ -16,7 +16,18 @@ export const whole = (value: number): string => Math.round(value).toLocaleString
 export const short = (value: number): string =>
   value < 10_000 ? whole(value) : value < 1e6 ? `${Math.round(value / 1000)}k` : `${(value / 1e6).toFixed(1)}M`
 
-export const rate = (value: number): string => `${short(value)}/s`
+export const rate = (value: number): string => `${value > 0 && value < 1 ? "<1" : short(value)}/s`
+
+/**
+ * Rates arrive with the regions' heartbeats, seconds after the commits that the page lists. A zero would contradict
+ * that list, so it is left out.
+ */
+export const traffic = (reads: number, writes: number): string => {
+  const parts = Object.entries({ reads, writes }).flatMap(([name, value]) =>
+    value > 0 ? `${rate(value)} ${name}` : []
+  )
+  return parts.length === 0 ? "" : `${parts.join(", ")}.`
+}
 
 export const counted = (count: number, noun: string): string => `${whole(count)} ${noun}${count === 1 ? "" : "s"}`
 

@@ -4,7 +4,7 @@ import type { QueueRow } from "@reefkv/server/internal/dashboard"
 import { useMemo } from "react"
 import { needsLook } from "../collections/QueueSummary.tsx"
 import { listLink } from "../collections/route.ts"
-import { counted, duration, rate, sentence } from "../parts/format.ts"
+import { counted, duration, sentence, traffic } from "../parts/format.ts"
 import { keepsText } from "../parts/words.ts"
 import { membersOf } from "../state/cluster.ts"
 import { regionLink, storeLink } from "../state/route.ts"
@@ -99,8 +99,8 @@ export const Status = ({ lost, queues = noQueues }: { readonly lost: boolean; re
               </>
             )}
             <span>
-              {keepsText(membersOf(stores).length, regions.length, replicas)} {rate(sum("readKeysRate"))} reads,{" "}
-              {rate(sum("writeKeysRate"))} writes.
+              {keepsText(membersOf(stores).length, regions.length, replicas)}{" "}
+              {traffic(sum("readKeysRate"), sum("writeKeysRate"))}
               {members.length > 1 &&
                 ` ${members.find(({ role }) => role === "leader")?.name} leads ${members.length} schedulers.`}
             </span>
