@@ -52,6 +52,7 @@ const list: Examples = {
   page: (a) => a.page({ total: true }),
   toJSON: () => {}
 }
+const queryList: Examples = { ...list, explain: (a) => a.explain({ total: true }) }
 const writableList: Examples = {
   ...list,
   update: (a) => a.update((value) => value),
@@ -67,6 +68,7 @@ const reader = (ofList: Examples): Examples => ({
   expiresIn: (a) => a.expiresIn(5),
   count: (a) => a.count(),
   list: [[(a) => a.list({ offset: 1, limit: 3 }), ofList]],
+  find: [[(a) => a.find({ user: "u1" }, { sort: [{ on: "mail", reverse: true }], limit: 2 }), queryList]],
   by: [
     [(a) => a.by("user", "u1"), ofList],
     [(a, { rows }) => (rows.name === "paths" ? a.by("tags[]", "a") : a.by("mail", "m1")), ofList]

@@ -10,7 +10,7 @@ import { audit, type Step, steps } from "./steps.ts"
 const shownMax = 3_000
 const show = (value: unknown): string => Bun.inspect(value, { compact: true }).slice(0, 300)
 
-const differenceOf = (got: unknown, expected: unknown, path = "answer"): string | undefined => {
+export const differenceOf = (got: unknown, expected: unknown, path = "answer"): string | undefined => {
   if (Bun.deepEquals(got, expected, true)) return undefined
   if (Array.isArray(got) && Array.isArray(expected)) {
     for (let i = 0; i < Math.max(got.length, expected.length); i++) {

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { inPart } from "../../../../scripts/hunt/part.ts"
 import { judge } from "./judge.ts"
+import { judgeFind } from "./judgeFind.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 const firstSeed = Number(process.env["REEFKV_SEED"] ?? 1)
@@ -19,6 +20,20 @@ test.each(inPart(sizes))(
   "random programs get SQLite's answers with $rows rows",
   async ({ rounds, rows, seeds }) => {
     for (let seed = firstSeed; seed < firstSeed + seeds; seed++) expect(await judge(seed, rows, rounds)).toBeUndefined()
+  },
+  timeoutMs
+)
+
+const findSizes = [
+  { rows: 12, seeds: 100 },
+  { rows: 300, seeds: 30 },
+  { rows: 2_100, seeds: 5 }
+]
+
+test.each(inPart(findSizes))(
+  "find gets SQLite's answers with random indexes and $rows rows",
+  async ({ rows, seeds }) => {
+    for (let seed = firstSeed; seed < firstSeed + seeds; seed++) expect(await judgeFind(seed, rows, 10)).toBeUndefined()
   },
   timeoutMs
 )

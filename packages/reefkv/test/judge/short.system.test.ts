@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test"
 import { changedBy } from "../../../sim/src/mutants/plant.ts"
 import { judge } from "./judge.ts"
+import { judgeFind } from "./judgeFind.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 test.each([
@@ -11,6 +12,19 @@ test.each([
   "seed %d gets SQLite's answers with %d rows",
   async (seed, rows) => {
     expect(await judge(seed, rows)).toBeUndefined()
+  },
+  120_000
+)
+
+test.each([
+  [1, 12],
+  [2, 12],
+  [3, 12],
+  [1, 300]
+])(
+  "find gets SQLite's answers with the indexes of seed %d and %d rows",
+  async (seed, rows) => {
+    expect(await judgeFind(seed, rows, 6)).toBeUndefined()
   },
   120_000
 )

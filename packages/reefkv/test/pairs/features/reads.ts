@@ -72,6 +72,20 @@ export const reads: Features = {
         })
         const tag = `${lane.name}1`
         same("count by an index", await table.by("tag", tag).count(), found.filter(([, row]) => row.tag === tag).length)
+        const sort = [{ on: "tag", reverse: true }, "score"] as const
+        const order = (a: Entry, b: Entry) => b[1].tag.localeCompare(a[1].tag) || a[1].score - b[1].score || byKey(a, b)
+        // `TEST_CHECKOUT` can name a release without `find`.
+        if ("find" in table) {
+          await model.read("find", () => table.find({}, { anyOf: { tag: tags }, sort }).toArray(), {
+            where: ([, { tag }]) => tags.includes(tag),
+            order
+          })
+          const own = { startsWith: { tag: lane.name }, sort }
+          const { cursor, rows, total } = await table.find({}, { ...own, limit: 1 }).page({ total: true })
+          same("total of a find", total, found.length)
+          const rest = cursor === undefined ? [] : await table.find({}, { ...own, cursor }).toArray()
+          same("two pages of a find", [...rows, ...rest], found.toSorted(order))
+        }
         return textsOf(found)
       })
   },
