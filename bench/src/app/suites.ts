@@ -40,7 +40,8 @@ const reads = [
   "scan-all",
   "sort-20",
   "sum",
-  "group"
+  "group",
+  "admin-list"
 ] as const
 const writes = ["insert", "insert-32", "update", "update-32", "checkout", "checkout-32", "hot-row-32"] as const
 

@@ -26,6 +26,7 @@ const callsPerSlice: Partial<Record<RowName, number | "scan">> = {
   "scan-filter": "scan",
   "scan-all": "scan",
   "sort-20": "scan",
+  "admin-list": "scan",
   sum: "scan",
   group: "scan",
   insert: 24,

@@ -88,10 +88,21 @@ export const readsOf = (shop: Shop, { size, suite }: Task): Repetitions => {
   })
   alone("scan-filter", scans, async () => (await shop.filter(highTotal)).length)
   alone("scan-all", scans, async () => (await shop.filterInProgram(highTotal)).length)
-  const { largest, revenue, revenueByCity } = shop
+  const { adminList, largest, revenue, revenueByCity } = shop
   if (largest !== undefined) alone("sort-20", scans, async () => present((await largest()).at(-1)).total)
   if (revenue !== undefined) alone("sum", scans, revenue)
   if (revenueByCity !== undefined) alone("group", scans, async () => present((await revenueByCity())[0]).total)
+  if (adminList !== undefined) {
+    alone("admin-list", scans, async (i) => {
+      const customer = customerOf(draw(i, 26) % size, size)
+      let answer = 0
+      for (const filters of [{ status: "paid" }, { customer }, { customer, status: "paid" }] as const) {
+        const { orders, total } = await adminList(filters)
+        answer += total + (orders.at(-1)?.total ?? 0)
+      }
+      return answer
+    })
+  }
   return rows
 }
 

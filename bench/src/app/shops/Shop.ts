@@ -14,6 +14,11 @@ export interface Ranking {
   count(): Answer<number>
 }
 
+export interface AdminFilters {
+  readonly customer?: string
+  readonly status?: Status
+}
+
 export interface Shop {
   /** Makes the tables, and fills those of accounts, prices and stocks. */
   create(): Answer<unknown>
@@ -43,6 +48,8 @@ export interface Shop {
   revenue?(): Answer<number>
   /** The number of orders and the sum of their totals in each city, with the highest sum first. */
   revenueByCity?(): Answer<ReadonlyArray<{ readonly count: number; readonly total: number }>>
+  /** The newest 25 orders that pass the filters, and the number of all that do. Older checkouts lack it. */
+  adminList?(filters: AdminFilters): ReturnType<Shop["page"]>
   insert(id: string, order: Order): Answer<unknown>
   /** Replaces the whole order, if the store's users would save a change in that way. */
   put?(id: string, order: Order): Answer<unknown>

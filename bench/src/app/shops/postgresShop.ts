@@ -5,8 +5,9 @@ import { integer, jsonb, pgTable, text, timestamp } from "drizzle-orm/pg-core"
 import pg from "pg"
 import { postgresLogin, type Task } from "../Task.ts"
 import type { Order, Status } from "./orders.ts"
-import { type OpenShop, present } from "./Shop.ts"
+import { type AdminFilters, type OpenShop, present } from "./Shop.ts"
 import {
+  adminWhere,
   cityIndexSql,
   createSql,
   filterPages,
@@ -53,6 +54,9 @@ const statementsOn = (db: NodePgDatabase) => {
     filter: all().where(gte(orders.total, key)).prepare("filter"),
     page: all().where(gt(orders.id, key)).orderBy(orders.id).limit(pageRows).prepare("page"),
     atOffset: all().orderBy(orders.id).limit(20).offset(key).prepare("atOffset"),
+    adminPage: (filters: AdminFilters) =>
+      all().where(adminWhere(orders, filters)).orderBy(desc(orders.createdAt)).limit(25),
+    adminTotal: (filters: AdminFilters) => counted().where(adminWhere(orders, filters)),
     largest: all().orderBy(desc(orders.total), orders.id).limit(20).prepare("largest"),
     revenue: db.select({ total: sumOfTotals }).from(orders).prepare("revenue"),
     revenueByCity: db
@@ -136,6 +140,10 @@ export const postgresShop =
       countByCity: async (city) => first(await statements.countByCity.execute({ key: city })).rows,
       filter: (totalMin) => statements.filter.execute({ key: totalMin }),
       filterInProgram: (totalMin) => filterPages((id) => statements.page.execute({ key: id }), totalMin),
+      adminList: async (filters) => ({
+        orders: await statements.adminPage(filters),
+        total: first(await statements.adminTotal(filters)).rows
+      }),
       largest: () => statements.largest.execute(),
       revenue: async () => first(await statements.revenue.execute()).total,
       revenueByCity: () => statements.revenueByCity.execute(),

@@ -85,6 +85,13 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
             .list()
             .groupBy(({ city }) => ({ city }), { sum: ["total"], sort: highestTotal })
       }),
+      ...("find" in db.in(orders) && {
+        adminList: async (optional) => {
+          const found = db.in(orders).find({}, { optional, sort: [{ on: "createdAt", reverse: true }], limit: 25 })
+          const { rows, total } = await found.page({ total: true })
+          return { orders: rows.map(([, order]) => order), total }
+        }
+      }),
       insert: (id, order) => db.in(orders).insert([id], order),
       put: (id, order) => db.in(orders).put([id], order),
       setStatus: (id, status) => db.in(orders).update([id], (order) => ({ ...present(order), status })),

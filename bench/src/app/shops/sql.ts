@@ -1,6 +1,8 @@
 /** What the shops on SQLite and Postgres have in common. drizzle's builders differ by dialect, so each has its own statements. */
-import { sql } from "drizzle-orm"
+
+import { and, type Column, eq, type SQL, sql } from "drizzle-orm"
 import { firstAmount, type Order, orderSchema, range, smallTableRowsOf } from "./orders.ts"
+import type { AdminFilters } from "./Shop.ts"
 
 interface ColumnTypes {
   readonly date: string
@@ -51,6 +53,13 @@ export const mailPlaceholders = { due: sql.placeholder("due"), body: sql.placeho
 export const newValue = sql`${sql.placeholder("value")}`
 
 export const sumOfTotals = sql`sum(total)`.mapWith(Number)
+
+/** The filters differ from call to call, so the statements of the admin list are not prepared. */
+export const adminWhere = (
+  orders: Record<keyof AdminFilters, Column>,
+  { customer, status }: AdminFilters
+): SQL | undefined =>
+  and(customer === undefined ? undefined : eq(orders.customer, customer), status && eq(orders.status, status))
 
 export const pageRows = 1000
 

@@ -6,8 +6,9 @@ import { type BetterSQLite3Database, drizzle } from "drizzle-orm/better-sqlite3"
 import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core"
 import type { Task } from "../Task.ts"
 import type { Order, Status } from "./orders.ts"
-import { type OpenShop, present } from "./Shop.ts"
+import { type AdminFilters, type OpenShop, present } from "./Shop.ts"
 import {
+  adminWhere,
   cityIndexSql,
   createSql,
   filterPages,
@@ -62,6 +63,9 @@ const statementsOn = (db: BetterSQLite3Database, { isKept }: { readonly isKept: 
     filter: statement(() => all().where(gte(orders.total, key))),
     page: statement(() => all().where(gt(orders.id, key)).orderBy(orders.id).limit(pageRows)),
     atOffset: statement(() => all().orderBy(orders.id).limit(20).offset(key)),
+    adminPage: (filters: AdminFilters) =>
+      all().where(adminWhere(orders, filters)).orderBy(desc(orders.createdAt)).limit(25),
+    adminTotal: (filters: AdminFilters) => counted().where(adminWhere(orders, filters)),
     largest: statement(() => all().orderBy(desc(orders.total), orders.id).limit(20)),
     revenue: statement(() => db.select({ total: sumOfTotals }).from(orders)),
     revenueByCity: statement(() =>
@@ -118,6 +122,10 @@ export const sqliteShop =
       countByCity: (city) => present(statements.countByCity().get({ key: city })).rows,
       filter: (totalMin) => statements.filter().all({ key: totalMin }),
       filterInProgram: (totalMin) => filterPages((id) => statements.page().all({ key: id }), totalMin),
+      adminList: (filters) => ({
+        orders: statements.adminPage(filters).all(),
+        total: present(statements.adminTotal(filters).get()).rows
+      }),
       largest: () => statements.largest().all(),
       revenue: () => present(statements.revenue().get()).total,
       revenueByCity: () => statements.revenueByCity().all(),
