@@ -55,7 +55,6 @@ const pageOf = async (list: List<unknown, Article>): Promise<Found> => {
   return { rows: rows.map(([, article]) => article), total }
 }
 
-/** One condition chooses the index, and `where` checks the others. */
 const search = async (q: DatabaseSnapshot, query: z.infer<typeof Search>): Promise<Found> => {
   const { tag, author, favorited, ...paging } = query
   const newest = { ...paging, reverse: true }
@@ -69,20 +68,14 @@ const search = async (q: DatabaseSnapshot, query: z.infer<typeof Search>): Promi
     const found = await q.in(articles).getMany(rows.map(([, { articleId }]) => [articleId]))
     return { rows: found.filter((article) => article !== undefined), total }
   }
-  const liked = fanId
-    ? await q
-        .in(favorites)
-        .list({ prefix: [fanId] })
-        .keys()
-    : []
-  const likedIds = new Set(liked.map(([, articleId]) => articleId))
-  const matches = ({ id, tagList }: Article) => (!fanId || likedIds.has(id)) && (!tag || tagList.includes(tag))
-  // Without `where`, the offset and the total need not read the rows.
-  const options = fanId || (authorId && tag) ? { ...newest, where: matches } : newest
-  if (authorId) return pageOf(q.in(articles).by("authorId", authorId, options))
-  if (tag) return pageOf(q.in(articles).by("tagList[]", tag, options))
   // The front page has a counter, because `page` would count the keys of all articles.
-  return { rows: await q.in(articles).list(newest).values(), total: Number(await q.total(articleCount)) }
+  if (!authorId && !tag)
+    return { rows: await q.in(articles).list(newest).values(), total: Number(await q.total(articleCount)) }
+
+  const liked = fanId ? await q.in(favorites).find({ userId: fanId }).values() : undefined
+  const optional = { authorId: authorId || undefined, "tagList[]": tag || undefined }
+  const anyOf = { id: liked?.map(({ articleId }) => articleId) }
+  return pageOf(q.in(articles).find({}, { ...paging, optional, anyOf, sort: [{ on: "id", reverse: true }] }))
 }
 
 const countTags = async (tx: DatabaseTransaction, names: ReadonlyArray<string>, step: 1 | -1): Promise<void> => {
