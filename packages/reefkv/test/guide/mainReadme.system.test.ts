@@ -1,7 +1,7 @@
 /** The example of the repository's README prints what it says, with each of the lines that it offers for `db`. */
 import { expect, test } from "bun:test"
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import { makeWorkplace, spawnProcess } from "@reefkv/process/testing"
 
 const testTimeoutMs = 120_000
@@ -15,6 +15,7 @@ const promised = Array.from(example.matchAll(/^\/\/ → (.*)$/gm), ([, line]) =>
 test("there is one example, for files, memory and a cluster", () => {
   expect(examples).toHaveLength(1)
   expect(offered.map((line) => /await (\w+\(.?)/.exec(line)?.[1])).toEqual(['open("', "open(o", 'connect("'])
+  expect(example.trimEnd().split("\n").length).toBeLessThanOrEqual(25)
   expect(promised).not.toEqual([])
 })
 
@@ -25,6 +26,7 @@ test.each(offered)(
     const cwd = workplace.directory
     mkdirSync(join(cwd, "node_modules"))
     symlinkSync(home, join(cwd, "node_modules/reefkv"))
+    symlinkSync(dirname(Bun.resolveSync("zod/package.json", home)), join(cwd, "node_modules/zod"))
     const command = /`npx reefkv (.*)`/.exec(line)?.[1]
     // Only the port differs from the README, because another cluster may run on this machine.
     const args = [...(command?.split(" ") ?? []), "--port", "0"]

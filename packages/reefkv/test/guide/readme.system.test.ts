@@ -11,13 +11,14 @@ const examplesIn = (path: string) =>
 const guide = (name: string) => `../../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../../README.md": 2,
+  "../../../../docs/reference/collections.md": 1,
   "../../../../docs/reference/reports.md": 1,
   [guide("adapters")]: 4,
   [guide("collections")]: 8,
   [guide("deploys")]: 2,
   [guide("effect")]: 4,
   [guide("expiry")]: 1,
-  [guide("from-sql")]: 5,
+  [guide("from-sql")]: 6,
   [guide("jobs")]: 5,
   [guide("live")]: 1,
   [guide("simulate")]: 1,

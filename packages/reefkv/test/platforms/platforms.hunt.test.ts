@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import zod from "zod/package.json"
 import { run, writeTarball } from "../installable.ts"
 import { startEmulators, whyNoEmulators } from "./Emulators.ts"
 
@@ -25,7 +26,7 @@ describe.skipIf(whyNot !== undefined)(`other platforms${whyNot === undefined ? "
     cpSync(join(import.meta.dir, "tested.mjs"), join(user, "tested.mjs"))
     cpSync(join(import.meta.dir, "three.mjs"), join(user, "three.mjs"))
     rmSync(join(user, "bun.lock"))
-    const dependencies = { reefkv: `file:${writeTarball(root)}` }
+    const dependencies = { reefkv: `file:${writeTarball(root)}`, zod: zod.version }
     const manifest = { name: "user", type: "module", scripts: { test: "node tested.mjs" }, dependencies }
     writeFileSync(join(user, "package.json"), JSON.stringify(manifest))
     writeFileSync(join(user, "readme.ts"), example)
