@@ -52,13 +52,14 @@ const list: Examples = {
   page: (a) => a.page({ total: true }),
   toJSON: () => {}
 }
-const queryList: Examples = { ...list, explain: (a) => a.explain({ total: true }) }
 const writableList: Examples = {
   ...list,
   update: (a) => a.update((value) => value),
   patch: (a) => a.patch({ user: "u1" }),
   delete: (a) => a.delete()
 }
+/** Its writes exist only to reject. */
+const queryList: Examples = { ...writableList, explain: (a) => a.explain({ total: true }) }
 
 const reader = (ofList: Examples): Examples => ({
   get: (a) => a.get(5),

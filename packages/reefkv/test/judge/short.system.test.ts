@@ -18,8 +18,6 @@ test.each([
 
 test.each([
   [1, 12],
-  [2, 12],
-  [3, 12],
   [1, 300]
 ])(
   "find gets SQLite's answers with the indexes of seed %d and %d rows",

@@ -34,6 +34,8 @@ test("the writes of lists on a cluster give each row to one process", async () =
   const check = async (db: Database) => {
     const { rows, total } = await db.in(tasks).byAny("owner", ["ada", "bob"], { offset: 1 }).page({ total: true })
     expect([rows.length, total, await db.total(["taken"])]).toEqual([2, 3, 3n])
+    const taken = db.in(tasks).find({}, { anyOf: { owner: ["ada", "bob"] }, offset: 1 })
+    expect(await taken.page({ total: true })).toMatchObject({ rows, total })
   }
   await simulate({ processes: { ada: take("ada"), bob: take("bob") }, check, faults: false, seed: 1 })
 }, 120_000)

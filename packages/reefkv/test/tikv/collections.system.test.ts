@@ -6,6 +6,7 @@ testOnTikv([
   "../../database/test/collections/writes/changeRow",
   "../../database/test/collections/rows/manyRows",
   "../../database/test/collections/lists/lists",
+  "../../database/test/collections/find/find",
   "../../database/test/collections/reports/sort",
   "../../database/test/collections/reports/totals",
   "../../database/test/collections/bulk/load",

@@ -66,7 +66,7 @@ const checkSearches = async (
   if (places.length === 0) return
   const { value } = oneOf(places)
   const found = await keysOf(field === "tags[]" ? table.by(field, value) : table.by(field, value))
-  compare(`by("${field}", "${value}")`, found, [
-    ...new Set(places.flatMap((one) => (one.value === value ? one.key : [])))
-  ])
+  const expected = [...new Set(places.flatMap((one) => (one.value === value ? one.key : [])))]
+  compare(`by("${field}", "${value}")`, found, expected)
+  compare(`find({ "${field}": "${value}" })`, await keysOf(table.find({ [field]: value })), expected)
 }
