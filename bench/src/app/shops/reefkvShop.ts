@@ -86,7 +86,8 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
             .groupBy(({ city }) => ({ city }), { sum: ["total"], sort: highestTotal })
       }),
       ...("find" in db.in(orders) && {
-        adminList: async (optional) => {
+        adminList: async ({ customer, status }) => {
+          const optional = { customer, status }
           const found = db.in(orders).find({}, { optional, sort: [{ on: "createdAt", reverse: true }], limit: 25 })
           const { rows, total } = await found.page({ total: true })
           return { orders: rows.map(([, order]) => order), total }
