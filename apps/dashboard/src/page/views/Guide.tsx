@@ -31,8 +31,8 @@ export const Guide = () => {
         </dd>
         <dt>Splits and epochs</dt>
         <dd>
-          A region that grows too large is cut in two, and its <Term name="epoch" /> goes up, now v
-          {Math.min(...versions)} to v{Math.max(...versions)}. Open a tile to see its epoch.{" "}
+          A region that grows too large is cut in two, and its <Term name="epoch" /> goes up. The highest is now v
+          {Math.max(...versions)}. Open a tile to see its epoch.{" "}
           <button type="button" className="link" onClick={() => ask(splitQuestion(largest))}>
             Split region {largest.id} and watch
           </button>
