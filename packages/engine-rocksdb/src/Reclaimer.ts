@@ -35,7 +35,8 @@ const usualShare = 1 / 4
 
 const hasDeletions = (rows: Rows, share: number): boolean => {
   const { deletions, entries } = rowsInFiles(rows)
-  return deletions > entries * share
+  // A deleted row has two entries in the files: its value and its deletion.
+  return deletions > (entries - deletions) * share
 }
 
 export interface ReclaimerParts {

@@ -75,6 +75,29 @@ for (const [values, rows] of [
   }
 }
 
+test.each([
+  [30, true],
+  [20, false]
+])("after a restart, %d of 100 rows that were deleted before it start a pass: %p", (percent, startsPass) =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const engine = yield* makeRocksdbEngine({ directory, ...flushing })
+          yield* fill(engine, 6_000, 1)
+          const batch = new WriteBatch()
+          for (let i = 0; i < 60 * percent; i++) batch.delete("default", keyOf(i))
+          yield* engine.write(batch, { sync: false })
+        })
+      )
+      const engine = yield* makeRocksdbEngine({ directory })
+      yield* settle(engine)
+      expect(engine.stats().sizeBytes < 11 * mb).toBe(startsPass)
+    })
+  )
+)
+
 test("space that RocksDB frees by a merge of its own counts as reclaimed", () =>
   runScoped(
     Effect.gen(function* () {
