@@ -52,9 +52,11 @@ export interface Feature {
   readonly laneRowsMin?: number
   /** Its rounds are so cheap that many can follow each other closely. */
   readonly isSteady?: boolean
+  /** On nodes, it waits more than ten seconds for the leases of definitions. */
+  readonly waitsForLeases?: boolean
   /** The database is opened with the option `backup`. */
   readonly needsArchive?: boolean
-  /** Runs alone in a new database, before the case begins. Such a feature has only one partner, for the cost of that. */
+  /** Runs in a new database, before the case begins. Such a feature has only one partner, for the cost of that. */
   readonly inEmptyDatabase?: (db: Database, folder: string, size: Size) => Promise<void>
 }
 

@@ -68,13 +68,14 @@ const coveringGroups = (salt: string): Array<Array<string>> => {
   return groups
 }
 
-/** A constant whose name begins like this has no effect on the other ways. */
+/** A constant whose name begins like this is not reached on the other ways. */
 const waysByPrefix: Readonly<Record<string, ReadonlyArray<Way>>> = {
   "grpc/": ["one-node", "three-nodes"],
   "server/": ["three-nodes"],
-  "engine-sqlite/": wayNames.filter((way) => way !== "memory"),
-  // A request over a connection has too few keys.
-  "storage/mvcc/PagedReader.": ["memory", "owner"]
+  // The rows must be in the file, and a case can flush only the engine of its own process.
+  "engine-sqlite/": ["owner"],
+  "network-client/store/": ["one-node", "three-nodes"],
+  "network-client/routing/runBatch.EMBEDDED_": ["memory", "owner"]
 }
 
 /**
@@ -122,23 +123,22 @@ const sampledItemsMax = 600
 
 /** Keeps the cost of the sample about the same for all seeds. */
 const isCheap = (one: Case): boolean =>
-  !needsArchive(one) &&
+  one.names.every((name) => cheapestWayOf(name) === undefined) &&
   !needsEmptyDatabase(one) &&
   sizeAt(one.size!.threshold, one.size!.position).count <= sampledItemsMax
 
+/** A database in memory has the cheapest archive, and an owner waits for no leases. */
+const cheapestWayOf = (name: string): Way | undefined =>
+  features[name]!.needsArchive ? "memory" : features[name]!.waitsForLeases ? "owner" : undefined
+
 /**
- * Every feature and every way. Starting a database costs more than its cases, so each way has only one. That in memory
- * has the archive, and a guest runs all other features.
+ * Every feature and every way. The seed divides the features among the ways, each of which opens one database. A guest
+ * also runs the restore, and one size beside a threshold.
  */
 export const sampleOf = (seed: number): Array<Case> => {
-  const sized = shuffled(sizedCases(seed).filter(isCheap), `${seed}`, nameOf)
-  const withArchive = paired.filter((name) => features[name]!.needsArchive)
-  return wayNames.flatMap((way) => {
-    const order = shuffled(paired, `${seed} ${way}`).filter((name) => !withArchive.includes(name))
-    if (way === "memory") return [{ way, names: [...withArchive, ...order].slice(0, laneNames.length) }]
-    const groups = Map.groupBy(order, (_, at) => at % Math.ceil(order.length / laneNames.length))
-    const cases = Array.from(groups.values(), (names) => ({ way, names }))
-    const size = sized.filter((one) => one.way === way).slice(0, 1)
-    return way === "guest" ? [...casesAlone(way), ...cases, ...size] : [cases[0]!, ...size]
-  })
+  const groups = wayNames.map((way) => ({ way, names: paired.filter((name) => cheapestWayOf(name) === way) }))
+  for (const name of shuffled(paired, `${seed}`).filter((name) => cheapestWayOf(name) === undefined))
+    groups.reduce((a, b) => (b.names.length < a.names.length ? b : a)).names.push(name)
+  const sized = sizedCases(seed).filter((one) => one.way === "guest" && isCheap(one))
+  return [...casesAlone("guest"), ...groups, shuffled(sized, `${seed}`, nameOf)[0]!]
 }

@@ -73,6 +73,7 @@ export const runCase = async ({ names, size }: Case, opened: Opened, { archive, 
   })
   const filling = table.putMany(filled.flat())
   await Promise.all(sides.map(({ lane }, at) => lane.write(changesOf(filled[at]!), () => filling)))
+  if (size?.threshold.startsWith("engine-sqlite/")) await opened.flush?.()
   await Promise.all(
     names.map(async (name, at) => {
       await features[name]!.run(sides[at]!)

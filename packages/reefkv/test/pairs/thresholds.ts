@@ -39,9 +39,9 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "format/decodePlain.plainBytesMax": ["value", "point-reads"],
   "format/decodePlain.longBytesMax": ["value", "point-reads"],
   "format/encodePlain.chunkBytes": ["value", "point-writes"],
-  "client/facade/WriteQueue.groupCallsMax": ["items", "counters"],
+  "client/facade/WriteQueue.groupCallsMax": ["items", "contended-rows"],
   "network-client/routing/runBatch.ITEMS_MAX": ["items", "raw-keys"],
-  "network-client/routing/runBatch.EMBEDDED_ITEMS_MAX": ["items", "raw-keys"],
+  "network-client/routing/runBatch.EMBEDDED_ITEMS_MAX": ["items", "raw-transactions"],
   "network-client/routing/runBatch.BYTES_MAX": ["total", "raw-keys"],
   "network-client/raw/scans.PAGE_ENTRIES": ["items", "raw-keys"],
   "network-client/store/BatchLane.messageBytesMax": ["value", "raw-keys"],
@@ -52,6 +52,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "network-client/txn/largeOnePhase.onePhaseKeysMax": ["items", "raw-transactions"],
   "network-client/txn/largeOnePhase.onePhaseBytesMax": ["total", "transactions"],
   "wire/replies/Budget.SMALL_REPLY_BYTES": ["value", "point-reads"],
+  // Only 0.8 frees buffers from this size on. Later releases do so from `ownedBytesMin`, which both sizes exceed.
   "wire/items.releasedBytesMin": ["total", "backup"],
   "grpc/http2/frames.frameBytesMax": ["value", "point-writes"],
   "grpc/http2/frames.receiveWindow": ["value", "point-writes"],
@@ -59,14 +60,14 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "storage/mvcc/LockRecord.shortValueMaxBytes": ["value", "raw-transactions", "watches"],
   "storage/mvcc/PagedReader.pageRowsMax": ["items", "raw-transactions"],
   "storage/mvcc/ScanValues.rangeValueBytesMax": ["value", "snapshots"],
-  "storage/command/TransactionSteps.stepKeysMax": ["items", "raw-transactions"],
   "storage/feed/FeedStream.messageBytesMax": ["total", "watches", "live-queries"],
   "storage/backup/LongValues.bytesMax": ["total", "incremental-backup"],
   "storage/backup/readBlock.blockBytes": ["total", "backup"],
   "engine-sqlite/PackedRows.packedValueBytesMax": ["value", "lists"],
   "backup/base/dataFile.pageBytesMin": ["total", "backup"],
   "backup/common/Batch.batchItemsMax": ["rows", "backup", "restore"],
-  "backup/common/Batch.batchBytesMax": ["total", "backup"],
+  // The pages of a base backup are smaller than a batch, so only the replay of a log fills one.
+  "backup/common/Batch.batchBytesMax": ["total", "continuous-backup"],
   "backup/common/frames.frameBytesMax": ["total", "continuous-backup"],
   "backup/writer/LogAppender.objectBytesMax": ["total", "continuous-backup"],
   "archive/encryption/cipher.frameBytes": ["total", "incremental-backup"],
@@ -109,16 +110,24 @@ const rowsBelow = (limit: number, first: number, growth: number): number =>
 const earlierRowsOf = (name: string, limit: number): number => {
   // After its first page, a search takes `limit` index entries at a time. Its pages of rows still grow within the first of these.
   if (name === "database/collections/queries/searchIndex.pageMax") return firstPageRows() + limit
+  // Calls wait in groups only behind those that may start at once.
+  if (name === "client/facade/WriteQueue.groupCallsMax") return thresholdOf("client/facade/WriteQueue.startingMax")
+  // The first update leads the group, and is no follower.
+  if (name === "database/collections/tables/groupCommit.followersMax") return 1
   if (name === "storage/mvcc/PagedReader.pageRowsMax")
     return rowsBelow(limit, thresholdOf("storage/mvcc/PagedReader.pageRowsMin"), 2)
   if (!limitsGrowingPages(name)) return 0
   return rowsBelow(limit, firstPageRows(), thresholdOf("database/common/PageSize.growth"))
 }
 
+/** How often `raw-transactions` writes a key. With one version, the keys of a request cannot fill a page of versions. */
+export const versionsPerKey = 2
+
 /** The amount at which a feature meets the threshold. */
 const boundaryOf = (name: string): number => {
   const limit = thresholdOf(name)
-  return earlierRowsOf(name, limit) + limit
+  const rows = earlierRowsOf(name, limit) + limit
+  return name === "storage/mvcc/PagedReader.pageRowsMax" ? rows / versionsPerKey : rows
 }
 
 export type Position = "below" | "at" | "above"
@@ -131,7 +140,11 @@ export const usualSize: Size = { count: 3, bytes: 20 }
 
 /** More than the key, the other fields and the headers of one value take in any layer. */
 const overheadBytes = 160
-const valuesOfTotal = 16
+/** The number of values that make up a total, if not 16. These pages start with few rows, which must reach the limit. */
+const fewerValues: Readonly<Record<string, number>> = {
+  "database/common/PageSize.pageBytesMax": 4,
+  "storage/backup/LongValues.bytesMax": 2
+}
 /** More than a partner with the usual size ever has. */
 const partnerRows = 4 * usualSize.count
 
@@ -141,6 +154,7 @@ export const sizeAt = (name: string, position: Position): Size => {
   if (unit === "items") return { ...usualSize, count: limit + (position === "above" ? 1 : 0) }
   if (unit === "rows") return { ...usualSize, count: position === "above" ? limit + 1 : limit - partnerRows }
   if (unit === "value") return { count: 2, bytes: position === "above" ? limit + 1 : limit - overheadBytes }
+  const valuesOfTotal = fewerValues[name] ?? 16
   // Above a total, one more value follows the one that crosses it. Below, the other feature's rows must fit too.
   return position === "above"
     ? { count: valuesOfTotal + 2, bytes: Math.ceil(limit / valuesOfTotal) }

@@ -1,6 +1,9 @@
 /** The five ways to open a database. Each can tell whether the database still is what its name says. */
 import { join } from "node:path"
+import { Engine } from "@reefkv/engine"
+import type { SqliteEngineHandle } from "@reefkv/engine-sqlite"
 import { awaitCondition, fetchJson, flagArgs, steadyLeaderFlags } from "@reefkv/process/testing"
+import { Context, Effect, Layer } from "effect"
 import { scaled } from "../../../process/src/testing/deadlines.ts"
 import type { Database, DatabaseEvent, OpenOptions } from "../../src/index.ts"
 import { inCheckout, open } from "../salvage/product.ts"
@@ -16,6 +19,8 @@ export interface Opened {
   readonly isEmbedded: boolean
   /** Throws unless the database is open in this way. */
   readonly confirm: () => Promise<void>
+  /** Writes the memtable to SQLite's file. Only an owner has it. */
+  readonly flush?: () => Promise<void>
 }
 
 /** Longer than the sweep waits for a case, so that a slow machine fails no call. */
@@ -84,6 +89,19 @@ const embedded = async (directory: string | undefined, isOwner: boolean, site: S
   return { db, isEmbedded: true, confirm }
 }
 
+const asOwner = async (site: Site): Promise<Opened> => {
+  const { engineFactory } = await import(inCheckout("engine-sqlite/src/store.ts"))
+  const { layer } = engineFactory
+  let engine: SqliteEngineHandle
+  engineFactory.layer = (files) =>
+    Layer.tap(layer(files), (context) =>
+      Effect.sync(() => {
+        engine ??= Context.get(context, Engine)
+      })
+    )
+  return { ...(await embedded(join(site.folder, "data"), true, site)), flush: () => Effect.runPromise(engine.flush) }
+}
+
 const nodes = async (peers: ReadonlyArray<string>, site: Site): Promise<Opened> => {
   const cluster = { host: peers[0], peers, settings: steadyLeaderFlags, startTimeoutMs: timeoutMs }
   const db = await open(join(site.folder, "node-0"), { ...optionsOf(site), cluster })
@@ -117,7 +135,7 @@ interface WayToOpen {
 
 export const ways = {
   memory: { open: (site) => embedded(undefined, true, site) },
-  owner: { open: (site) => embedded(join(site.folder, "data"), true, site) },
+  owner: { open: asOwner },
   guest: { open: (site) => embedded(join(site.folder, "data"), false, site), companions: ownerOf },
   "one-node": { open: (site) => nodes(site.hosts.slice(0, 1), site) },
   "three-nodes": { open: (site) => nodes(site.hosts, site), companions: peersOf }

@@ -1,7 +1,7 @@
 /** `db.raw`. Its transactions have no index entries, so a size is exactly their number of keys. */
 import { type Features, numbers, type Side } from "../Feature.ts"
 import { same, textOf } from "../Model.ts"
-import { thresholdOf, usualSize } from "../thresholds.ts"
+import { thresholdOf, usualSize, versionsPerKey } from "../thresholds.ts"
 
 type Pair = readonly [key: string, value: string]
 
@@ -45,9 +45,11 @@ export const bytes: Features = {
         const { raw } = side.db
         const range = { prefix: `${side.name}/` }
         const pairs = pairsOf(side, round)
-        await raw.transaction((tx) => {
-          for (const [key, value] of pairs) tx.put(key, value)
-        })
+        for (let version = 1; version <= versionsPerKey; version++) {
+          await raw.transaction((tx) => {
+            for (const [key, value] of pairs) tx.put(key, version === versionsPerKey ? value : "replaced")
+          })
+        }
         const scanned = await Array.fromAsync(raw.snapshot().scan(range).strings())
         same("scan", scanned, pairs)
         const marker = `${side.name}/read`

@@ -1,10 +1,40 @@
 /** Queues, counters, locks and expiry. No lease and no long TTL can end during a case, however slow the machine is. */
 import { awaitCondition } from "@reefkv/process/testing"
 import { collection, queue, unchecked } from "../../salvage/product.ts"
-import { changesOf, type Features, newEntries, numbers, PlannedFailure, rewrite, textsOf } from "../Feature.ts"
+import {
+  changesOf,
+  type Features,
+  newEntries,
+  numbers,
+  PlannedFailure,
+  rewrite,
+  type Side,
+  textsOf
+} from "../Feature.ts"
 import { same, textOf } from "../Model.ts"
 
 const hourMs = 3_600_000
+
+/** The consumer's only job sends the others, so they all arrive between two of its reads. */
+const sendFromJob = async ({ db, name, size }: Pick<Side, "db" | "name" | "size">): Promise<void> => {
+  const definition = queue(`${name}-children`, { value: unchecked<number>() })
+  const children = numbers(size.count, 1)
+  const done: Array<number> = []
+  const all = Promise.withResolvers<void>()
+  await db.in(definition).send(0)
+  const consumer = db.in(definition).consume(
+    async ({ value }) => {
+      // A priority gives a message a locator, by which the next read finds it.
+      if (value === 0)
+        await db.transaction((tx) => Promise.all(children.map((id) => tx.in(definition).send(id, { priority: 1 }))))
+      else if (done.push(value) === children.length) all.resolve()
+    },
+    { concurrency: 1, lease: "1h" }
+  )
+  await all.promise
+  await consumer.stop()
+  same("jobs that a job has sent", done, children)
+}
 
 export const coordination: Features = {
   jobs: {
@@ -36,6 +66,7 @@ export const coordination: Features = {
           done.sort((a, b) => a.id - b.id),
           sent
         )
+        if (round === 0) await sendFromJob({ db, name, size })
         return done.map(({ text }) => text)
       })
       same("counts", await jobs.counts(), { waiting: 0, delayed: 0, running: 0, dead: 0 })
@@ -51,13 +82,14 @@ export const coordination: Features = {
         const sent = numbers(size.count).map((i) => textOf(i, size.bytes))
         await db.transaction(async (tx) => {
           await Promise.all(sent.map((text) => tx.in(definition).send(text, { group: "tenant", priority: 1 })))
-          await tx.in(definition).send("later", { id: "later", delay: "1h" })
+          await Promise.all(sent.map((_, i) => tx.in(definition).send("later", { id: `later-${i}`, delay: "1h" })))
         })
-        same("counts", await backlog.counts(), { waiting: size.count, delayed: 1, running: 0, dead: 0 })
+        same("counts", await backlog.counts(), { waiting: size.count, delayed: size.count, running: 0, dead: 0 })
         const waiting = await Array.fromAsync(backlog.waiting(), ({ value }) => value)
         same("waiting", waiting.toSorted(), sent.toSorted())
-        same("cancel", await backlog.cancel("later"), true)
+        same("cancel", await backlog.cancel("later-0"), true)
         same("purge", await backlog.purge(), size.count)
+        same("purge of delayed messages", await backlog.purge({ state: "delayed" }), size.count - 1)
         return waiting
       })
     }

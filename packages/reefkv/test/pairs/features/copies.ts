@@ -10,11 +10,12 @@ import {
   numbers,
   ownOf,
   rewrite,
+  type Shared,
   type Side,
   sharedOptions,
   textsOf
 } from "../Feature.ts"
-import { type Entry, Lane, same } from "../Model.ts"
+import { byKey, type Entry, Lane, same } from "../Model.ts"
 import { firstPageRows, usualSize } from "../thresholds.ts"
 import { pairsOf } from "./bytes.ts"
 
@@ -35,6 +36,55 @@ const restored = async ({ name, shared }: Side, from: string, options: { at?: bi
   const entries = await copy.in(shared).list().toArray()
   same("restored index entries", await copy.in(shared).listBy("tag").count(), entries.length)
   return { entries, pairs: await rawKeysOf(copy, name) }
+}
+
+/** Nothing may write during a restore. Readers may see a part of the backup, and must end with all of it. */
+const restoreBesideReaders = async (
+  db: Database,
+  folder: string,
+  definition: Shared,
+  entries: ReadonlyArray<Entry>,
+  pairs: ReturnType<typeof pairsOf>
+): Promise<void> => {
+  type Items = ReadonlyArray<readonly [key: unknown, value: unknown]>
+  const checkPart = (what: string, got: Items, all: Items) => {
+    const keys = new Set(got.map(([key]) => String(key)))
+    same(
+      `${what} during a restore`,
+      got,
+      all.filter(([key]) => keys.has(String(key)))
+    )
+  }
+  const table = db.in(definition)
+  const watch = table.watch()
+  await watch.ready
+  const results = db.live((q) => q.in(definition).list().toArray())[Symbol.asyncIterator]()
+  same("live query before a restore", (await results.next()).value, [])
+  let isOver = false
+  const restore = async () => {
+    await db.restore(folder)
+    isOver = true
+  }
+  const read = async () => {
+    for (let pauseMs = 1; !isOver; pauseMs++) {
+      checkPart("list", await table.list().toArray(), entries)
+      checkPart("scan", await rawKeysOf(db, definition.name), pairs)
+      await Bun.sleep(pauseMs)
+    }
+  }
+  const followWatch = async () => {
+    const seen: Array<Entry> = []
+    for await (const { key, value } of watch) if (seen.push([key, value!]) === entries.length) break
+    same("watch during a restore", seen.sort(byKey), entries)
+  }
+  const followQuery = async () => {
+    for (let rows: Items = []; rows.length < entries.length; ) {
+      rows = (await results.next()).value
+      checkPart("live query", rows, entries)
+    }
+    await results.return?.()
+  }
+  await Promise.all([restore(), read(), followWatch(), followQuery()])
 }
 
 export const copies: Features = {
@@ -169,7 +219,7 @@ export const copies: Features = {
       await source.in(definition).putMany(entries)
       await source.raw.putMany(pairs)
       await source.backup(folder)
-      await db.restore(folder)
+      await restoreBesideReaders(db, folder, definition, entries, pairs)
       same("restored rows", await db.in(definition).list().toArray(), entries)
       same("restored raw keys", await rawKeysOf(db, "restored"), pairs)
       same("faults after the restore", (await db.checkIndexes(definition)).examples, [])

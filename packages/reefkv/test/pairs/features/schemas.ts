@@ -56,6 +56,7 @@ const upgrade = async ({ db, name }: Side, entries: ReadonlyArray<NoteEntry>): P
 
 export const schemas: Features = {
   backfill: {
+    waitsForLeases: true,
     run: async (side) => {
       const { db, lane, model, shared } = side
       // Two backfills in neighbouring lanes build different indexes.
@@ -87,6 +88,7 @@ export const schemas: Features = {
   },
 
   deploys: {
+    waitsForLeases: true,
     hasOwnData: true,
     run: (side) =>
       side.together(async (round) => {

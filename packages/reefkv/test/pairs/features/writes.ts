@@ -1,7 +1,14 @@
 /** The ways to write rows. */
+import { z } from "zod"
 import { collection, unchecked } from "../../salvage/product.ts"
 import { changesOf, deletionOf, type Features, newEntries, numbers, rejects, rewrite, textsOf } from "../Feature.ts"
-import { type Entry, type Key, same } from "../Model.ts"
+import { type Entry, type Key, type Row, same } from "../Model.ts"
+
+/** A load retains the whole input of this schema, although the stored rows are small. */
+const onlyLength = z.preprocess(
+  (row: { text?: string }) => (row.text === undefined ? row : { length: row.text.length }),
+  z.object({ length: z.number() })
+)
 
 export const writes: Features = {
   "point-writes": {
@@ -40,6 +47,11 @@ export const writes: Features = {
         const entries = newEntries(side)
         const load = () => side.table.load(entries, { overwrite: true })
         same("load", await side.lane.write(changesOf(entries), load, { isAtomic: false }), entries.length)
+        const lengths = side.db.in(collection(side.name, { key: [String, Number], value: onlyLength }))
+        await lengths.load(entries, { overwrite: true })
+        const expected = entries.map(([key, { text }]) => [key, { length: text.length }])
+        same("rows that the schema has made smaller", await lengths.list().toArray(), expected)
+        await lengths.clear()
         return textsOf(entries)
       })
   },
@@ -47,12 +59,16 @@ export const writes: Features = {
   "list-writes": {
     run: (side) =>
       side.together(async (round) => {
-        const { lane, table } = side
+        const { db, lane, shared, table } = side
         const before = round === 0 ? lane.entries : await rewrite(side)
         const prefix: [string] = [lane.name]
         const after = before.map(([key, row]): Entry => [key, { ...row, score: -row.score }])
-        const update = () => table.list({ prefix }).update((row) => ({ ...row, score: -row.score }))
+        const negate = (row: Row): Row => ({ ...row, score: -row.score })
+        const update = () => table.list({ prefix }).update(negate)
         same("update of a list", await lane.write(changesOf(after), update, { isAtomic: false }), before.length)
+        const revert = () => db.transaction((tx) => tx.in(shared).list({ prefix }).update(negate))
+        same("update of a list in a transaction", await lane.write(changesOf(before), revert), before.length)
+        same("rows after both updates", await table.list({ prefix }).toArray(), before)
         const clear = () => table.clear({ prefix })
         same("clear", await lane.write(deletionOf(after), clear, { isAtomic: false }), before.length)
         return textsOf(after)
@@ -90,12 +106,17 @@ export const writes: Features = {
       const value = unchecked<{ id: number; visits: number }>()
       const options = { key: [Number], keyFields: ["id"], generate: "serial", groupCommit: true, value } as const
       const pages = db.in(collection(name, options))
+      const burst = db.in(collection(`${name}-burst`, { key: [Number], value: unchecked<number>() }))
       await together(async (round) => {
         const created = await Promise.all([pages.create({ visits: 0 }), pages.create({ visits: 0 })])
         same("serial ids", new Set(created.map(({ id }) => id)), new Set(numbers(2, 2 * round + 1)))
         const visit = () => pages.update(created[0].id, (page) => ({ ...page, visits: page.visits + 1 }))
         const visits = (await Promise.all(numbers(size.count).map(visit))).map((page) => page?.visits)
         same("updates in the order of their calls", visits, numbers(size.count, 1))
+        // Only writes of different rows start at once, and so make later calls wait in groups.
+        await Promise.all(numbers(size.count).map((id) => burst.put(id, round + id)))
+        same("rows of a burst", await burst.getMany(numbers(size.count)), numbers(size.count, round))
+        await burst.clear()
         return visits.map(String)
       })
     }
