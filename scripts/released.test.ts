@@ -9,6 +9,7 @@ import { outcomeOf, summaryOf } from "./released/plan.ts"
 import { releaseTree } from "./released/ReleaseTree.ts"
 import { relinked } from "./released/relink.ts"
 import { fingerprint, publicTests, tierOfCopy } from "./released/select.ts"
+import { testHashes, withoutTests } from "./released/singleTests.ts"
 
 const result = (name: string, failure?: string) => ({ file: "a.test.ts", name, failure, isSkipped: false })
 const file = "packages/reefkv/test/a.test.ts"
@@ -198,4 +199,33 @@ test.each([
 
 test("the summary counts every file", () => {
   expect(summaryOf(["forSystem", "run", "forSystem"])).toBe("1 run here, 2 left to --system")
+})
+
+const twoTests = `import { open } from "reefkv"
+const size = 1
+const fill = () => open(...[size])
+beforeEach(() => reset("é"))
+const time = useTime(10)
+test("first", () => fill())
+for (const kind of ["a"]) notOnTikv("why")("second", () => check(kind))
+`
+
+test.each([
+  ["const size", "/** A comment. */ const unused = 0; const size", [true, true]],
+  ["{ open }", "{ connect, open }", [true, true]],
+  ["for (", 'test("new", () => {}); for (', [true, true]],
+  ["size = 1", "size = 2", [false, true]],
+  ['"reefkv"', '"other"', [false, true]],
+  ['test("first"', 'test.skip("first"', [false, true]],
+  ['["a"]', "[]", [true, false]],
+  ["check(kind)", "check()", [true, false]],
+  ["reset(", "clear(", [false, false]],
+  ["useTime(10)", "useTime(20)", [false, false]]
+])("a single test is unchanged only if all that it uses is: %s becomes %s", (before, after, unchanged) => {
+  const today = testHashes(twoTests.replace(before, after), String)
+  expect(testHashes(twoTests, String).map((hash) => today.includes(hash))).toEqual(unchanged)
+})
+
+test("only the chosen tests of a file are left out", () => {
+  expect(withoutTests(twoTests, [false, true])).toBe(twoTests.replace("notOnTikv", "false && notOnTikv"))
 })

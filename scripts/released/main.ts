@@ -1,7 +1,7 @@
 /**
  * `bun run test:released [--release 0.5] [--system] [--list] [--verbose] [FILE...]`: runs the quick tests of each release
- * against today's source, or with `--system` its other tests. FILE is a part of a path. Without one, files that today's
- * tests have unchanged are left out. `--list` runs no test, and prints what would happen to each file.
+ * against today's source, or with `--system` its other tests. FILE is a part of a path. Without one, files and single quick
+ * tests that are unchanged today are left out. `--list` runs no test, and prints what would happen to each file.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -16,7 +16,8 @@ import { outcomeOf, outcomes, type ReleasedFile, summaryOf } from "./plan.ts"
 import { type ReleaseTree, releaseTree, testFolder } from "./ReleaseTree.ts"
 import { commits } from "./releases.ts"
 import { relinked } from "./relink.ts"
-import { fingerprint, publicTests, type ReleasedTest, tierOfCopy } from "./select.ts"
+import { fingerprint, publicTests, type ReleasedTest, testPrints, testPrintsInCi, tierOfCopy } from "./select.ts"
+import { withoutTests } from "./singleTests.ts"
 
 interface Options {
   readonly filters: ReadonlyArray<string>
@@ -27,6 +28,10 @@ interface Options {
 
 /** By fingerprint, so that a file that two releases share runs once. */
 const results = new Map<string, ReadonlyArray<TestCase>>()
+/** The fingerprints of the single tests that must pass in an earlier release. */
+const passingEarlier = new Set<string>()
+/** The fingerprints of the files of which no single test is left. */
+const emptied = new Set<string>()
 const problems: Array<string> = []
 
 /** As in differences.txt. */
@@ -86,6 +91,23 @@ const lostNames = ({ files, folder }: ReleaseTree): ReadonlyArray<string> =>
       )
     })
 
+interface ChosenTest extends ReleasedTest {
+  readonly accepted: ReadonlyArray<string>
+  readonly print: string
+}
+
+/** Takes those tests out of the file that today's CI or an earlier release runs unchanged. */
+const leaveOutRepeats = (tree: ReleaseTree, test: ChosenTest): void => {
+  const prints = testPrints(tree, test)
+  const inCi = new Set(testPrintsInCi(tree, test))
+  const isRepeat = prints.map((print) => inCi.has(print) || passingEarlier.has(print))
+  const path = join(tree.folder, test.file)
+  writeFileSync(path, withoutTests(readFileSync(path, "utf8"), isRepeat))
+  if (test.accepted.length > 0) return
+  if (prints.length > 0 && !isRepeat.includes(false)) emptied.add(test.print)
+  if (tree.variantsOf(test.file).length === 0) for (const print of prints) passingEarlier.add(print)
+}
+
 const check = async (
   release: string,
   commit: string,
@@ -118,6 +140,7 @@ const check = async (
   }
   const chosen = all.filter(({ outcome }) => outcome === "run")
   const left = chosen.filter(({ print }) => !results.has(print))
+  if (!system && filters.length === 0) for (const test of left) leaveOutRepeats(tree, test)
   const waiting = left.filter((test) => waitingFiles.includes(shortName(test)))
   const usual = left.filter((test) => !waiting.includes(test))
   const cases = [
@@ -127,6 +150,7 @@ const check = async (
   for (const test of chosen) {
     const own = results.get(test.print) ?? cases.filter(({ file }) => file === test.file)
     results.set(test.print, own)
+    if (own.length === 0 && test.accepted.length === 0 && emptied.has(test.print)) continue
     problems.push(...problemsOf(own, test.accepted).map((problem) => `${release} ${shortName(test)}: ${problem}`))
   }
   const ran = chosen.flatMap(({ print }) => results.get(print) ?? []).filter(({ isSkipped }) => !isSkipped)

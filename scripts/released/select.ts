@@ -5,6 +5,7 @@ import { root, type Tier, tierOf } from "../tiers.ts"
 import { withCurrentPhrases } from "./phrases.ts"
 import { type ReleaseTree, testFolder } from "./ReleaseTree.ts"
 import { renamed } from "./renamed.ts"
+import { testHashes } from "./singleTests.ts"
 
 export const publicEntry =
   /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|engine|engineTesting|keyv|kvConnect|testing|unstorage)\.ts$/
@@ -73,6 +74,14 @@ const withSortedImports = (text: string, resolved: (text: string) => string): st
 /** A string that begins with "./" or "../", or that is joined to the folder of the module. */
 const relativePath = /(?<=["`])\.\.?\/[\w./-]+|(?<=import\.meta\.dir, ["`])[\w./-]+/g
 
+type Workspace = Pick<ReleaseTree, "folder" | "today">
+
+const withPathsOfToday = (text: string, file: string, { folder, today }: Workspace): string =>
+  text.replace(relativePath, (path) => {
+    const target = join(dirname(file), path)
+    return existsSync(join(folder, target)) ? today(target) : path
+  })
+
 /** Comments name test files, and the name of a test file changes with its tier. */
 const hashOf = (text: string): number | bigint => Bun.hash(text.replace(/\.(?:system|hunt)(?=\.test\.ts)/g, ""))
 
@@ -92,21 +101,29 @@ export const fingerprint = (
       if (!existsSync(join(folder, file))) return `${today(file)} false`
       const text = readFileSync(join(folder, file), "latin1")
       if (!file.endsWith(".ts")) return `${today(file)} ${hashOf(text)}`
-      const resolved = (part: string): string =>
-        part.replace(relativePath, (path) => {
-          const target = join(dirname(file), path)
-          return existsSync(join(folder, target)) ? today(target) : path
-        })
+      const resolved = (part: string): string => withPathsOfToday(part, file, { folder, today })
       return `${today(file)} ${hashOf(withSortedImports(withCurrentPhrases(text), resolved))}`
     })
     .join()
 
 /** The tier of the unchanged copy that today's tests have at the same path or at another, if there is one. */
-export const tierOfCopy = (
-  tree: Pick<ReleaseTree, "folder" | "today">,
-  test: ReleasedTest,
-  workspace = root
-): Tier | undefined => {
+export const tierOfCopy = (tree: Workspace, test: ReleasedTest, workspace = root): Tier | undefined => {
   const copy = { file: tree.today(test.file), sources: test.sources.map(tree.today) }
   return fingerprint(tree.folder, test, tree) === fingerprint(workspace, copy) ? tierOf(copy.file) : undefined
+}
+
+/** Like `fingerprint`, but one for each test of the file. */
+export const testPrints = (workspace: Workspace, { file, sources }: ReleasedTest): ReadonlyArray<string> => {
+  const { folder, today } = workspace
+  const others = fingerprint(folder, { file, sources: sources.filter((source) => source !== file) }, workspace)
+  const text = withPathsOfToday(withCurrentPhrases(readFileSync(join(folder, file), "utf8")), file, workspace)
+  const originOf = (path: string): string => (path.includes("/src/") && !publicEntry.test(path) ? "" : path)
+  return testHashes(text, originOf).map((hash) => `${today(file)} ${hash} ${others}`)
+}
+
+/** Those of today's version of the file, if CI runs it. */
+export const testPrintsInCi = ({ today }: Workspace, test: ReleasedTest, folder = root): ReadonlyArray<string> => {
+  const file = today(test.file)
+  if (tierOf(file) === "hunt" || !existsSync(join(folder, file))) return []
+  return testPrints({ folder, today: (path) => path }, { file, sources: test.sources.map(today) })
 }
