@@ -200,16 +200,11 @@ module.exports = {
       from: { path: "^(packages|apps)/([^/]+)/" },
       to: { path: "^packages/[^/]+/src/", pathNot: ["^$1/$2/", "/src/index\\.ts$", "/src/[^/]+/index\\.ts$", "^packages/server/src/store/deadlock/index\\.ts$", "/src/internal/[^/]+\\.ts$"] }
     },
-    {
-      name: "no-cycles",
-      comment: "types count: a reader must find a file to begin with",
-      severity: "error",
-      from: {},
-      to: { circular: true, viaOnly: { pathNot: "^packages/wire/src/generated/" } }
-    },
     { name: "no-unresolved", severity: "error", from: { pathNot: "^packages/[^/]+/(test|scripts)/" }, to: { couldNotResolve: true, pathNot: "^bun" } }
   ],
   options: {
+    // scripts/arrows.ts finds the cycles.
+    skipAnalysisNotInRules: true,
     doNotFollow: { path: "node_modules" },
     // Tests may look at anything of their own package.
     exclude: { path: ["(^|/)node_modules/(?!@reefkv/)", "^(packages|apps)/[^/]+/test/"] },
