@@ -9,6 +9,7 @@
  */
 import { decode, encode } from "@jridgewell/sourcemap-codec"
 import { type AnyNode, type ArrowFunctionExpression, type Function as FunctionNode, parse } from "acorn"
+import { forChildren } from "./topLevel.ts"
 
 /** Replaces `removed` characters at `at`. Neither these nor the text contain a line break. */
 export interface Edit {
@@ -17,11 +18,6 @@ export interface Edit {
   readonly removed?: number
 }
 
-const isNode = (value: unknown): value is AnyNode =>
-  typeof value === "object" && value !== null && "type" in value && "start" in value
-
-const childrenOf = (node: AnyNode): ReadonlyArray<AnyNode> => Object.values(node).flat().filter(isNode)
-
 const isFunction = (node: AnyNode): node is AnyNode & FunctionNode =>
   node.type === "ArrowFunctionExpression" || node.type === "FunctionExpression" || node.type === "FunctionDeclaration"
 
@@ -29,14 +25,17 @@ const programOf = (code: string): AnyNode => parse(code, { ecmaVersion: "latest"
 
 /** Makes each function evaluate `noteOf(its start)` when it is called. */
 export const callNotes = (code: string, noteOf: (start: number) => string): ReadonlyArray<Edit> => {
-  const editsIn = (node: AnyNode): ReadonlyArray<Edit> => {
-    const inner = childrenOf(node).flatMap(editsIn)
-    if (!isFunction(node)) return inner
-    const { body, start } = node
-    if (body.type === "BlockStatement") return [{ at: body.start + 1, text: `${noteOf(start)};` }, ...inner]
-    return [{ at: body.start, text: `(${noteOf(start)},` }, ...inner, { at: body.end, text: ")" }]
+  const edits: Array<Edit> = []
+  const visit = (node: AnyNode): void => {
+    const body = isFunction(node) ? node.body : undefined
+    const isBlock = body?.type === "BlockStatement"
+    if (isBlock) edits.push({ at: body.start + 1, text: `${noteOf(node.start)};` })
+    else if (body) edits.push({ at: body.start, text: `(${noteOf(node.start)},` })
+    forChildren(node, visit)
+    if (body && !isBlock) edits.push({ at: body.end, text: ")" })
   }
-  return editsIn(programOf(code))
+  visit(programOf(code))
+  return edits
 }
 
 /** True if the code may use `this`, `arguments`, `super` or `new.target` of the function around it. */
@@ -45,7 +44,11 @@ const usesOuterCall = (node: AnyNode): boolean => {
   if (node.type === "MetaProperty") return node.meta.name === "new"
   if (node.type === "Identifier") return node.name === "arguments" || node.name === "eval"
   if (node.type === "FunctionExpression" || node.type === "FunctionDeclaration") return false
-  return childrenOf(node).some(usesOuterCall)
+  let isUsed = false
+  forChildren(node, (child) => {
+    isUsed ||= usesOuterCall(child)
+  })
+  return isUsed
 }
 
 /** Returns no edits if a `function` would mean something else. */
@@ -72,7 +75,8 @@ export const compileHints = (code: string, isCalled: (start: number) => boolean)
     if (isFunction(node) && !isCalled(node.start)) {
       return node.type === "ArrowFunctionExpression" && !statementStarts.has(node.start) ? asFunction(code, node) : []
     }
-    const inner = childrenOf(node).flatMap((child) => editsIn(child, node))
+    const inner: Array<Edit> = []
+    forChildren(node, (child) => inner.push(...editsIn(child, node)))
     if (!isFunction(node) || node.type === "FunctionDeclaration" || isMethod(parent)) return inner
     return [{ at: node.start, text: "(" }, ...inner, { at: node.end, text: ")" }]
   }

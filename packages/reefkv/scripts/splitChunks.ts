@@ -166,7 +166,9 @@ export const splitChunks = (directory: string, start: StartModules): void => {
   for (const name of [...new Bun.Glob("*.js").scanSync(directory)].sort()) {
     const [path, code] = [`./${name}`, readFileSync(join(directory, name), "utf8")]
     chunks.set(path, { path, code, ...topLevelOf(code) })
-    maps.set(path, readFileSync(join(directory, `${name}.map`), "utf8"))
+    // The package's maps have no sources, and each later step would read and write them again.
+    const map: object = JSON.parse(readFileSync(join(directory, `${name}.map`), "utf8"))
+    maps.set(path, JSON.stringify({ ...map, sourcesContent: undefined }))
   }
   for (const [part, imports] of link(chunks, divide(chunks, rootsOf(chunks, start)))) {
     write(directory, part, imports, maps.get(part.chunk.path)!)

@@ -31,6 +31,16 @@ export interface TopLevel {
 const isNode = (value: unknown): value is AnyNode =>
   typeof value === "object" && value !== null && "type" in value && "start" in value
 
+/** It allocates nothing, because a build visits millions of nodes. */
+export const forChildren = (node: AnyNode, visit: (child: AnyNode, field: string) => void): void => {
+  for (const field in node) {
+    const value: unknown = node[field as keyof AnyNode]
+    if (Array.isArray(value)) {
+      for (const one of value) if (isNode(one)) visit(one, field)
+    } else if (isNode(value)) visit(value, field)
+  }
+}
+
 const nameOf = (node: Identifier | Literal): string => (node.type === "Identifier" ? node.name : String(node.value))
 
 const namesIn = (pattern: Pattern | null | undefined): ReadonlyArray<string> => {
@@ -81,10 +91,9 @@ const statementOf = (top: AnyNode): Statement => {
     for (const name of assignedBy(node)) if (isOfTop(name)) assigns.add(name)
     scopes.push(hiddenIn(node))
     const hasPlainKey = "computed" in node && !node.computed
-    for (const [field, value] of Object.entries(node)) {
-      if (hasPlainKey && (field === "key" || field === "property")) continue
-      for (const one of Array.isArray(value) ? value : [value]) if (isNode(one)) visit(one)
-    }
+    forChildren(node, (child, field) => {
+      if (!hasPlainKey || (field !== "key" && field !== "property")) visit(child)
+    })
     scopes.pop()
   }
   visit(top)
