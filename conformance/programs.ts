@@ -88,9 +88,17 @@ export interface Program {
   readonly run: (output: string, schedulerAddress: string, certificates: string) => ReadonlyArray<string>
 }
 
+/** The programs end before the optimizing compiler would pay for its time. */
 const javaRun =
   (name: string): Program["run"] =>
-  (output, address) => ["java", "-cp", `${join(output, "*")}:${join(output, "classes")}`, name, address]
+  (output, address) => [
+    "java",
+    "-XX:TieredStopAtLevel=1",
+    "-cp",
+    `${join(output, "*")}:${join(output, "classes")}`,
+    name,
+    address
+  ]
 const pythonRun =
   (name: string): Program["run"] =>
   (output, address) => [join(output, "bin", "python"), "-B", "-u", folder("python", "main.py"), address, name]

@@ -1,5 +1,6 @@
 /** The checks beside the tests: each one command that exits with 0 when the tree is as it should be. */
 import type { Report } from "./report.ts"
+import { fewerGoCollections } from "./runTests.ts"
 
 export interface Check {
   readonly name: string
@@ -25,7 +26,11 @@ export const checks: ReadonlyArray<Check> = [
 export const runChecks = async (): Promise<Report> => {
   const failures: Array<string> = []
   const run = async ({ command, name }: Check): Promise<void> => {
-    const child = Bun.spawn([...command], { stdout: "pipe", stderr: "pipe" })
+    const child = Bun.spawn([...command], {
+      env: { ...fewerGoCollections, ...process.env },
+      stdout: "pipe",
+      stderr: "pipe"
+    })
     const [out, err, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited])
     console.log(code === 0 ? `ok   ${name}` : `FAIL ${name}\n${out}${err}`)
     if (code !== 0) failures.push(`the check "${name}"; \`bun run check\` shows why`)

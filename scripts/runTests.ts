@@ -32,6 +32,9 @@ export const withoutThreads = {
   MIMALLOC_PURGE_DELAY: "-1"
 }
 
+/** For tsc and esbuild, which are written in Go and keep most of what they allocate. The limit holds for each process. */
+export const fewerGoCollections = { GOGC: "400", GOMEMLIMIT: "3GiB" }
+
 /** Without `./` Bun takes a path for a filter, which other files may match too. */
 export const exactly = (files: ReadonlyArray<string>): ReadonlyArray<string> => files.map((file) => `./${file}`)
 

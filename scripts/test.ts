@@ -16,6 +16,7 @@ import {
   canHaveOwnNetwork,
   concurrentTestsMax,
   exactly,
+  fewerGoCollections,
   finish,
   lowerPriority,
   runTests,
@@ -26,11 +27,15 @@ import { filesOf, root } from "./tiers.ts"
 
 type Env = Readonly<Record<string, string>>
 
-/** The clients run for seconds, and Go builds them faster without optimizations and debug data. */
+/**
+ * The clients run for seconds, so Go and Maven need less time without optimizations and debug data. To vet the guide's
+ * example, `go test` would analyse all its dependencies. `bun run conformance` and the hunt keep the defaults.
+ */
 const clientsEnv = {
   ...process.env,
-  GOFLAGS: `${process.env["GOFLAGS"] ?? ""} '-gcflags=all=-N -l -dwarf=false' -ldflags=-w`,
-  GOGC: "400"
+  GOFLAGS: `${process.env["GOFLAGS"] ?? ""} '-gcflags=all=-N -l -dwarf=false' -ldflags=-w -vet=off`,
+  GOGC: "400",
+  MAVEN_OPTS: `${process.env["MAVEN_OPTS"] ?? ""} -XX:TieredStopAtLevel=1`
 }
 /** Below that of all tests, because a build has no timeout. */
 const buildPriority = 10
@@ -105,7 +110,7 @@ const runAllSystem = (env: Env, hasClients: boolean): Promise<ReadonlyArray<Repo
 const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
   const scratch = mkdtempSync(join(tmpdir(), "reefkv-system-"))
   process.once("exit", () => rmSync(scratch, { recursive: true }))
-  const env = { ...(await buildTestExecutable()), TEST_TARBALL: join(scratch, "reefkv.tgz") }
+  const env = { ...fewerGoCollections, ...(await buildTestExecutable()), TEST_TARBALL: join(scratch, "reefkv.tgz") }
   if (selection.length > 0)
     return [await runTests(selection, { env }), ...(hasClients ? [await runConformance(env)] : [])]
   return runAllSystem(env, hasClients)
