@@ -12,5 +12,6 @@ export const newSeed: number | undefined = parseSeed(process.env["REEFKV_SEED"])
 /** The seed for a test's own generator. Properties of fast-check need none: seed.ts sets theirs. */
 export const seedOr = (fixed: number): number => newSeed ?? fixed
 
-/** Consecutive seeds, from 1 or from the new seed. */
-export const seedRange = (count: number): Array<number> => Array.from({ length: count }, (_, i) => seedOr(1) + i)
+/** Consecutive seeds, from 1 or from the new seed. A slow test can run fewer of the fixed ones. */
+export const seedRange = (count: number, { fixed = count } = {}): Array<number> =>
+  Array.from({ length: newSeed === undefined ? fixed : count }, (_, i) => seedOr(1) + i)

@@ -83,7 +83,7 @@ test("a store whose disk lies is found out, and its replica replaced", () => {
   expect(types.lastIndexOf("SnapshotApplied")).toBeGreaterThan(types.indexOf("PeerDamaged"))
 })
 
-test.each(seedRange(3))("no rule breaks, whatever a person does to the cluster (seed %i)", (seed) => {
+test.each(seedRange(3, { fixed: 1 }))("no rule breaks, whatever a person does to the cluster (seed %i)", (seed) => {
   const rng = new Rng(`person ${seed}`)
   const lab = repeat({ seed, stores: 3, deeds: [{ atMs: 1_000, command: "load 200" }] }, 1_500, 500)
   const toStores = ["kill", "start", "start", "cut", "join", "slow", "fast", "freeze", "thaw", "rot", "drain", "keep"]

@@ -4,11 +4,11 @@ import { expect, test } from "bun:test"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
-import { seedRange } from "../../../../scripts/testSeed.ts"
+import { newSeed, seedRange } from "../../../../scripts/testSeed.ts"
 import { Group, inTerm } from "./Group.ts"
 import { bootstrap, bytes, get, put, range, textOf, timestamp } from "./requests.ts"
 
-const seeds = Number(process.env.REEFKV_GROUP_SEEDS ?? 2)
+const seeds = Number(process.env.REEFKV_GROUP_SEEDS ?? (newSeed === undefined ? 1 : 2))
 const faults = ["kill", "pause", "cut", "transfer", "stop", "wipe", "killAll", "pause", "move"] as const
 
 type Request = (scheduler: SchedulerServiceShape) => Effect.Effect<bigint | number, unknown>

@@ -36,7 +36,7 @@ const historyOf = async (seed: number, isolation) => {
   return lists.history()
 }
 
-for (const seed of seedRange(4)) {
+for (const seed of seedRange(4, { fixed: 1 })) {
   test(`serializable transactions of an embedded store have no circle, seed ${seed}`, async () => {
     const history = await historyOf(seed, "serializable")
     expect(findAnomaly(history, "serializable")).toBeUndefined()

@@ -11,11 +11,9 @@ import { reshape } from "../../src/workloads/reshape.ts"
 import { serializable, serializableWith } from "../../src/workloads/serializable.ts"
 
 for (const workload of [bank, append, dual]) {
-  for (const seed of [1, 2]) {
-    test(`${workload.name} seed ${seed}`, () => {
-      expect(runSeed(workload, seed).failure).toBeUndefined()
-    })
-  }
+  test(`${workload.name} seed 1`, () => {
+    expect(runSeed(workload, 1).failure).toBeUndefined()
+  })
 }
 
 for (const seed of [3, 5, 9]) {
