@@ -50,6 +50,7 @@ const roomRules = [
     ["queries", "writes", "schemaChanges"],
     ["reports"],
     ["lists", "bulk"],
+    ["find"],
     ["tables"]
   ]),
   ...rooms("raftstore", "packages/core/src/raftstore", [
