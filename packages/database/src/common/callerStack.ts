@@ -4,6 +4,7 @@
  */
 import { localProcess } from "@reefkv/client/internal"
 import { CollectionError, KvError } from "./errors.ts"
+import { onProgramCall } from "./programCalls.ts"
 
 /** An error passes through nested transactions and locks, and each of them adds its caller. */
 const callersMax = 4
@@ -16,6 +17,7 @@ const callers = new WeakMap<Error, number>()
  * `passesOn`: the error must stay the same object, because it is that of a transaction or of a function of the program.
  */
 export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise<A> => {
+  onProgramCall()
   try {
     const result = await (localProcess.budget?.limited(call) ?? call)
     if (Array.isArray(result)) localProcess.budget?.onRows(result.length)

@@ -70,7 +70,8 @@ export interface SchemaChanges {
 export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer, rewritten: RewrittenRows): SchemaChanges => ({
   indexed: async (collection) => {
     const definition = checked("indexed", collection)
-    return hold(rewritten.during(definition.name, () => indexer.indexed(definition)))
+    const fill = () => indexer.pacer.hurried(definition.name, () => indexer.indexed(definition))
+    return hold(rewritten.during(definition.name, fill))
   },
   checkIndexes: async (collection, options = {}) => {
     const definition = checked("checkIndexes", collection)
@@ -87,14 +88,14 @@ export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer, rewritten: 
   upgrade: async (given) => {
     const definition = checkedOrQueue("upgrade", given)
     const change = () => (isQueue(definition) ? upgradeQueue(work, definition) : upgrade(work, indexer, definition))
-    await hold(rewritten.during(definition.name, change))
+    await hold(rewritten.during(definition.name, () => indexer.pacer.hurried(definition.name, change)))
   },
   downgrade: async (given, options) => {
     const definition = checkedOrQueue("downgrade", given)
     const target = downgradeTargetOf(definition.name, definition.migrations, options)
     const change = () =>
       isQueue(definition) ? downgradeQueue(work, definition, target) : downgrade(indexer, definition, target)
-    await hold(rewritten.during(definition.name, change))
+    await hold(rewritten.during(definition.name, () => indexer.pacer.hurried(definition.name, change)))
   }
 })
 

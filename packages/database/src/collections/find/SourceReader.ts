@@ -11,6 +11,7 @@ import {
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../../common/PageSize.ts"
+import { onSearchWithoutIndex } from "../../common/programCalls.ts"
 import { keyReadsOf, read, smallReadMax, storable } from "../../common/read.ts"
 import { rowIn } from "../../common/storedRows.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
@@ -83,6 +84,7 @@ export class SourceReader {
       }
       usable.push(source)
     }
+    if (usable.length < sources.length && usable.every(({ used }) => used.length === 0)) onSearchWithoutIndex()
     return usable
   }
 

@@ -4,6 +4,7 @@ import { indexOf, join, plainNameOf, restOf, rowsOf, sortKeysOf, tuplesWith } fr
 import { mapKey } from "@reefkv/wire"
 import { errorIn } from "../../common/errors.ts"
 import { PageSize } from "../../common/PageSize.ts"
+import { onSearchWithoutIndex } from "../../common/programCalls.ts"
 import { read, smallReadMax, storable } from "../../common/read.ts"
 import { rowIn, scanRows } from "../../common/storedRows.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
@@ -80,6 +81,7 @@ export const queryByAny = (
       }
       const gaps = index && (await gapRowsFor(shapes, view, searches, index))
       if (index === undefined || gaps === undefined) {
+        onSearchWithoutIndex()
         const range = after === undefined ? rowRange : rangeAfter(rowRange, join(rows, after), reverse)
         return finderInRows(() => scanRows(view, range, undefined, reverse), has)
       }

@@ -23,6 +23,7 @@ import { equalBytes, partOfBytes } from "@reefkv/wire"
 import { copyBytes, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
 import { onRowsRead } from "../../common/CallMeter.ts"
 import { PageSize } from "../../common/PageSize.ts"
+import { onSearchWithoutIndex } from "../../common/programCalls.ts"
 import { read, storable, tryReadIndex } from "../../common/read.ts"
 import { hasExpired, scanRows } from "../../common/storedRows.ts"
 import { andThen } from "../../schemas/Part.ts"
@@ -212,6 +213,7 @@ export const searchIndex = async function* (
     if (first.rest === undefined || wanted === 0) return
   }
   const { hasPaths, isLiteral, ready, search } = plan ?? first?.plan ?? (await planOf(shapes, reader, asked))
+  if (ready === undefined) onSearchWithoutIndex()
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const sortKeyStart = indexOf(definition.name, name).length

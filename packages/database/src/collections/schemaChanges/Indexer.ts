@@ -20,6 +20,7 @@ import {
 } from "../shapes/storedShape.ts"
 import { declaredNameOf } from "../shapes/twinIndex.ts"
 import { backfill } from "./backfill.ts"
+import { Pacer } from "./Pacer.ts"
 import { closeGaps, reindex } from "./reindex.ts"
 import { removeDropped } from "./removeIndexes.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
@@ -27,6 +28,7 @@ import type { ShapeWork } from "./ShapeWork.ts"
 const retryMs = 10_000
 
 export class Indexer {
+  readonly pacer = new Pacer()
   private readonly work: ShapeWork
   private readonly background: Background
   private readonly onEvent: OnEvent
@@ -57,7 +59,8 @@ export class Indexer {
     const demands = await demandsOf(definition)
     for (;;) {
       shapes.forget(definition.name)
-      if (isComplete(await shapes.declare(definition), demands)) return closeGaps(this.work, definition)
+      if (isComplete(await shapes.declare(definition), demands))
+        return closeGaps(this.pacer.paced(this.work, definition.name), definition)
       await shared(this.running, definition, () => this.fill(definition))
     }
   }
@@ -95,7 +98,7 @@ export class Indexer {
       return { dropped: [...others, ...found.filter((kind) => !isDroppedIn(shape, kind))] }
     })
     if (!isFound) return false
-    await this.alone(collection, (work) => removeDropped(work, collection))
+    await this.alone(collection, (work) => removeDropped(this.pacer.paced(work, collection), collection))
     if (declared !== undefined) await this.complete(definition)
     return true
   }
@@ -140,7 +143,10 @@ export class Indexer {
 
   private fill(definition: AnyCollection): Promise<void> {
     const { name: collection } = definition
-    return this.alone(collection, async (work) => {
+    return this.alone(collection, async (locked) => {
+      // Until a unique index is filled, duplicates can be written, and make it fail.
+      const isUrgent = (await readShape(locked.store.snapshot(), collection))?.adding.some(({ unique }) => unique)
+      const work = isUrgent === true ? locked : this.pacer.paced(locked, collection)
       await removeDropped(work, collection)
       // The process that had the lock before may have removed an index that this definition needs.
       work.shapes.forget(collection)
