@@ -39,6 +39,13 @@ export const conditions = (db: Database, status: "new" | undefined): List<[numbe
   )
 }
 
+interface Filters {
+  status?: "new"
+}
+
+export const namedFilters = (db: Database, filters: Filters) =>
+  db.in(bookings).find({ "a.b.c.d": 1 }, { optional: filters })
+
 export const otherRows = (db: Database) => {
   db.in(collection("any", { key: [Number], value: unchecked() })).find({ a: 1 }, { startsWith: { b: "x" } })
   db.in(collection("record", { key: [Number], value: unchecked<Record<string, unknown>>() })).find({ a: 1 })

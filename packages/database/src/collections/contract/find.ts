@@ -1,5 +1,5 @@
 /** The types of `find`. */
-import type { IndexPath, ValueAt } from "../definitions/IndexOn.ts"
+import type { IndexPath, LongPath, ValueAt } from "../definitions/IndexOn.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { FindOptions, List } from "./List.ts"
 import type { FieldOfType, Sortable, SortOptions } from "./reports.ts"
@@ -10,39 +10,41 @@ type ConditionField<Value> = unknown extends Value ? string : IndexPath<Value> |
 /** A path that is too long for the compiler, or a field of unknown type, takes any value that has an order. */
 type OrAny<Type> = NonNullable<unknown extends Type ? Sortable : [Type] extends [never] ? Sortable : Type>
 
-type ConditionValue<Value, Field> = OrAny<ValueAt<Value, Field>>
+/** What each kind of condition takes for a field of this type. */
+interface Operands<Type> {
+  equals: Type | null
+  optional: Type | null | undefined
+  anyOf: ReadonlyArray<Type | null> | ReadonlySet<Type | null> | undefined
+  bound: Type | undefined
+  startsWith: ([Extract<Type, string>] extends [never] ? never : string) | undefined
+}
+
+type OperandsOf<Value, Fields extends string, Kind extends keyof Operands<unknown>> = {
+  readonly [Field in Fields]?: Operands<OrAny<ValueAt<Value, Field>>>[Kind]
+}
+
+/** Long paths need an index signature. An interface has none, and so fits only the first member. */
+type FieldConditions<Value, Kind extends keyof Operands<unknown>> =
+  | OperandsOf<Value, Exclude<ConditionField<Value>, LongPath>, Kind>
+  | OperandsOf<Value, ConditionField<Value>, Kind>
 
 /** The first argument of `find`: the value that each field or path must have. Null also matches a missing value. */
-export type Equalities<Value> = { readonly [Field in ConditionField<Value>]?: ConditionValue<Value, Field> | null }
-
-type FieldBounds<Value> = { readonly [Field in ConditionField<Value>]?: ConditionValue<Value, Field> | undefined }
-
-type Choices<Type> = ReadonlyArray<Type | null> | ReadonlySet<Type | null>
+export type Equalities<Value> = FieldConditions<Value, "equals">
 
 /** The options of `find`. All conditions must hold. A field whose value is undefined is no condition. */
 export interface QueryOptions<Key, Value>
   extends Pick<FindOptions<Key, Value>, "cursor" | "offset" | "where">,
     SortOptions<Key, Value> {
   /** Works like the first argument, for filters that a request can leave out: `{ status }`. */
-  readonly optional?:
-    | { readonly [Field in ConditionField<Value>]?: ConditionValue<Value, Field> | null | undefined }
-    | undefined
+  readonly optional?: FieldConditions<Value, "optional"> | undefined
   /** The field must have one of up to 100,000 values: `{ status: ["new", "paid"] }`. An empty list matches no row. */
-  readonly anyOf?:
-    | { readonly [Field in ConditionField<Value>]?: Choices<ConditionValue<Value, Field>> | undefined }
-    | undefined
+  readonly anyOf?: FieldConditions<Value, "anyOf"> | undefined
   /** The lowest value of each field, inclusive. A bound never matches null or a missing value. */
-  readonly from?: FieldBounds<Value> | undefined
+  readonly from?: FieldConditions<Value, "bound"> | undefined
   /** The end of each field's range, exclusive. */
-  readonly to?: FieldBounds<Value> | undefined
+  readonly to?: FieldConditions<Value, "bound"> | undefined
   /** The text with which each field must begin. Case matters. */
-  readonly startsWith?:
-    | {
-        readonly [Field in ConditionField<Value>]?:
-          | ([Extract<ConditionValue<Value, Field>, string>] extends [never] ? never : string)
-          | undefined
-      }
-    | undefined
+  readonly startsWith?: FieldConditions<Value, "startsWith"> | undefined
   readonly limit?: number | undefined
 }
 

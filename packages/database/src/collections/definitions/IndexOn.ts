@@ -14,7 +14,7 @@ type Elements<Element> = ReadonlyArray<Element> | ReadonlySet<Element>
  */
 type NamesMax = 3
 /** A path with more than three names is checked only at run time. Searches by such a path are still typed. */
-type LongPath = `${string}.${string}.${string}.${string}`
+export type LongPath = `${string}.${string}.${string}.${string}`
 /** The compiler follows a path through at most this many directly nested arrays. */
 type ArraysMax = 3
 
