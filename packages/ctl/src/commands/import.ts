@@ -52,6 +52,8 @@ export const importLines = Command.make(
       "--key-fields": flags.keyFields,
       "--type": flags.type.length > 0,
       "--decimal": flags.decimal,
+      "--date-order": flags.dateOrder,
+      "--header-line": flags.headerLine,
       "--time-zone": flags.timeZone
     })
     const cluster = yield* openData({ mayCreate: true })

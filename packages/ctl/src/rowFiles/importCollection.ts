@@ -10,7 +10,7 @@ import { messageOf, onFile } from "../CtlError.ts"
 import { countFlag, switchFlag } from "../flags.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { print } from "../root.ts"
-import { type CellType, cellTypes, type ImportProgress } from "../transfer/options.ts"
+import { type CellType, cellTypes, type DateOrder, dateOrders, type ImportProgress } from "../transfer/options.ts"
 import { type CollectionFlags, failureOf, formatOf, openRowStore, refuseGiven, usageError } from "./common.ts"
 import { progressInScope } from "./progressInScope.ts"
 
@@ -34,6 +34,16 @@ export const rowFlags = {
     Flag.withDescription("The decimal mark of numbers in CSV: point for 1,234.5 and comma for 1.234,5"),
     Flag.optional
   ),
+  dateOrder: Flag.Literals("date-order", dateOrders).pipe(
+    Flag.withDescription("The order of day and month in CSV: dmy for 31/12/2024 and mdy for 12/31/2024"),
+    Flag.optional
+  ),
+  headerLine: countFlag("header-line", 1).pipe(
+    Flag.withDescription(
+      "The line of a CSV file that names the columns. The lines above it, such as a title, are skipped"
+    ),
+    Flag.optional
+  ),
   timeZone: Flag.String("time-zone").pipe(
     Flag.withDescription("The zone of dates and times that have none, such as UTC or Europe/Oslo"),
     Flag.optional
@@ -47,6 +57,8 @@ interface ImportFlags extends CollectionFlags {
   readonly keyFields: Option.Option<string>
   readonly type: ReadonlyArray<string>
   readonly decimal: Option.Option<"point" | "comma">
+  readonly dateOrder: Option.Option<DateOrder>
+  readonly headerLine: Option.Option<number>
   readonly timeZone: Option.Option<string>
 }
 
@@ -84,7 +96,12 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
   const file = given === "-" || given === "/dev/stdin" ? undefined : given
   const format = yield* formatOf(file, flags)
   if (format !== "csv")
-    yield* refuseGiven("is only for CSV", { "--type": flags.type.length > 0, "--decimal": flags.decimal })
+    yield* refuseGiven("is only for CSV", {
+      "--type": flags.type.length > 0,
+      "--decimal": flags.decimal,
+      "--date-order": flags.dateOrder,
+      "--header-line": flags.headerLine
+    })
   const types = yield* typesOf(flags.type)
   const { size, stream } = yield* openInput(file)
   const { importRows } = yield* Effect.tryPromise({ try: () => import("../transfer/index.ts"), catch: failureOf })
@@ -111,6 +128,8 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
       .map((name) => name.trim()),
     types,
     decimal: Option.getOrUndefined(flags.decimal),
+    dateOrder: Option.getOrUndefined(flags.dateOrder),
+    headerLine: Option.getOrUndefined(flags.headerLine),
     timeZone: Option.getOrUndefined(flags.timeZone),
     ignoreUnknown: flags.ignoreUnknown,
     overwrite: flags.overwrite,

@@ -119,7 +119,7 @@ export const columnsOf = async (
   return { names, textOf, values, key: undefined }
 }
 
-const fieldsIn = (outline: Outline): ReadonlyArray<string> => [
+export const fieldsIn = (outline: Outline): ReadonlyArray<string> => [
   ...new Set(outline().flatMap((option) => (option.type === "object" ? [...option.fields.keys()] : [])))
 ]
 

@@ -17,10 +17,11 @@ export interface CsvRecord {
 
 /** Holds the largest row as text. Without a bound, a quote that is never closed would take the rest of the file. */
 const recordBytesMax = 64 * 2 ** 20
-/** The delimiter is found in the header, which must end within so many characters. */
+/** The delimiter is found in the header, which must end within this number of characters. */
 const headerCharsMax = 2 ** 20
 
 const lineBreak = /\r\n|\r|\n/g
+const sepLine = /^"?sep=([^\r\n"])"?[,;\t]*(?:\r\n|\r|\n)/i
 
 interface Text {
   readonly text: string
@@ -66,22 +67,51 @@ interface Start {
   readonly line: number
 }
 
+/** The text that has been read while the header is not complete. */
+interface Head {
+  readonly text: string
+  /** The line on which `text` begins. */
+  readonly line: number
+  /** The delimiter of a skipped line `sep=`. */
+  readonly delimiter: string | undefined
+}
+
+/** Drops the complete lines above the header. They are not parsed, because a title need not be valid CSV. */
+const withoutTitle = (head: Head, headerLine: number): Head => {
+  let { delimiter, line } = head
+  let skipped = 0
+  // A CR at the end of a chunk may be the first half of CRLF.
+  for (const found of head.text.matchAll(/\r\n|\r(?!$)|\n/g)) {
+    if (line >= headerLine) break
+    const end = found.index + found[0].length
+    delimiter ??= sepLine.exec(head.text.slice(skipped, end).trimStart())?.[1]
+    skipped = end
+    line++
+  }
+  return { text: head.text.slice(skipped), line, delimiter }
+}
+
 /** Undefined if the header may go on in the next chunk. */
-const startOf = (head: string, isAll: boolean): Start | undefined => {
-  const text = head.replace(/^\ufeff+/, "")
+const startOf = (head: Head, isAll: boolean): Start | undefined => {
+  const { line } = head
+  if (head.delimiter !== undefined) return { delimiter: head.delimiter, text: head.text, line }
+  const text = head.text.replace(/^\ufeff+/, "")
   const outsideQuotes = text.replace(/(?<=^|[,;|\s])(?:"[^"]*(?:"|$))+/g, "q")
   const [, header = "", end] = /^(?:[,;\t ]*[\r\n])*([^\r\n]*)([\r\n][\s\S])?/.exec(outsideQuotes) ?? []
-  if (end === undefined && !isAll && head.length <= headerCharsMax) return undefined
-  const [stating, stated] = /^"?sep=([^\r\n"])"?[,;\t]*(?:\r\n|\r|\n)/i.exec(text) ?? []
+  if (end === undefined && !isAll && head.text.length <= headerCharsMax) return undefined
+  const [stating, stated] = sepLine.exec(text) ?? []
   if (stating !== undefined && stated !== undefined)
-    return { delimiter: stated, text: text.slice(stating.length), line: 2 }
+    return { delimiter: stated, text: text.slice(stating.length), line: line + 1 }
   const usual = [",", ";", "\t"].filter((one) => header.includes(one))
   const [delimiter = header.includes("|") ? "|" : ",", other] = usual
   const [, ...later] = header.split(delimiter)
   const isSpaced = delimiter !== "\t" && later.length > 0 && later.every((name) => name.startsWith(" "))
-  if (other === undefined) return { delimiter, isSpaced, text, line: 1 }
+  if (other === undefined) return { delimiter, isSpaced, text, line }
   const both = usual.map((one) => JSON.stringify(one)).join(" and ")
-  throw new BadInput(`the header has ${both}, so the delimiter is ambiguous. State it in a first line such as sep=;`, 1)
+  throw new BadInput(
+    `the header has ${both}, so the delimiter is ambiguous. State it in a first line such as sep=;`,
+    line
+  )
 }
 
 const strayQuote =
@@ -154,14 +184,18 @@ const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
   }
 }
 
-/** Leaves out the records that have only empty cells. */
-export const csvRecords = async function* (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<CsvRecord> {
-  let head = ""
+/** Leaves out the lines before `headerLine`, and the records that have only empty cells. */
+export const csvRecords = async function* (
+  chunks: AsyncIterable<Uint8Array>,
+  headerLine = 1
+): AsyncGenerator<CsvRecord> {
+  let head: Head = { text: "", line: 1, delimiter: undefined }
   let split: ReturnType<typeof makeSplitter> | undefined
   const take = async function* (text: string, { isLast }: { readonly isLast: boolean }) {
     if (split !== undefined) yield* split(text)
     else {
-      head += text
+      head = withoutTitle({ ...head, text: head.text + text }, headerLine)
+      if (head.line < headerLine) return
       const start = startOf(head, isLast)
       if (start === undefined) return
       split = makeSplitter(start)

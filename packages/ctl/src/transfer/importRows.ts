@@ -17,6 +17,7 @@ import { TextError } from "@reefkv/wire"
 import { BadInput, type Entry, type FileRow } from "./FileRow.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import type { ImportOptions, RowStore } from "./options.ts"
+import { RereadableInput } from "./RereadableInput.ts"
 import { readJsonLines } from "./readJsonLines.ts"
 import { refuseQueue } from "./refuseQueue.ts"
 import { SerialIds } from "./SerialIds.ts"
@@ -48,7 +49,9 @@ export const importRows = async (
   if (shape !== undefined) await refuseQueue(store.snapshot(), name, shape)
   if (shape !== undefined && definition !== undefined) checkFit(shape, definition)
   const read = options.format === "csv" ? (await import("./readCsv.ts")).readCsv : readJsonLines
-  const entries = read(chunks, { name, definition, keyTypes: definition?.keyTypes ?? shape?.key }, options)
+  const to = { name, definition, keyTypes: definition?.keyTypes ?? shape?.key }
+  const input = new RereadableInput(chunks)
+  const entries = read(input.all(), to, options)
   // The caller closes the store.
   const db = makeDatabase({ ...store, close: async () => {} }, { leaseMs, onEvent })
   try {
@@ -59,8 +62,12 @@ export const importRows = async (
       entries,
       await clockOffsetOf(store)
     )
+  } catch (error) {
+    if (options.format !== "csv" || !(error instanceof BadInput)) throw error
+    const { withTitleHint } = await import("./csvTitle.ts")
+    throw await withTitleHint(error, input, to, options)
   } finally {
-    await db.close()
+    await Promise.all([input.close(), db.close()])
   }
 }
 

@@ -4,6 +4,9 @@ import type { ByteStore } from "@reefkv/client/facade"
 export const cellTypes = ["string", "number", "boolean", "bigint", "date", "bytes", "json"] as const
 export type CellType = (typeof cellTypes)[number]
 
+export const dateOrders = ["dmy", "mdy"] as const
+export type DateOrder = (typeof dateOrders)[number]
+
 export interface RowStore {
   readonly store: ByteStore
   readonly isEmbedded: boolean
@@ -34,6 +37,9 @@ export interface ImportOptions extends FileOptions {
   readonly types: ReadonlyMap<string, CellType>
   readonly decimal: "point" | "comma" | undefined
   readonly timeZone: string | undefined
+  readonly dateOrder: DateOrder | undefined
+  /** The line of a CSV file that names the columns, from 1. */
+  readonly headerLine: number | undefined
   readonly ignoreUnknown: boolean
   readonly overwrite: boolean
   readonly fromLine: number

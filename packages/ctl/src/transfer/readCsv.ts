@@ -2,6 +2,7 @@
 
 import { anything, isFields, type Outline } from "@reefkv/database/internal/rows"
 import { type KeyPart, shown } from "@reefkv/format"
+import { cellDateOf } from "./cellDate.ts"
 import { wasExportedAs } from "./convertedParts.ts"
 import { type Columns, columnsOf, type ValueColumn } from "./csvColumns.ts"
 import { type CsvRecord, csvRecords } from "./csvRecords.ts"
@@ -10,7 +11,7 @@ import { BadInput, type Destination, type Entry, type FileRow } from "./FileRow.
 import { typedJson } from "./fieldTypes.ts"
 import { type CellType, cellTypes, type ImportOptions } from "./options.ts"
 import { withEditState } from "./rowDigest.ts"
-import { bigintOf, booleanOf, bytesOf, numberOf, timeOf } from "./scalars.ts"
+import { bigintOf, booleanOf, bytesOf, numberOf } from "./scalars.ts"
 import { fromTagged, parseJson } from "./taggedJson.ts"
 
 export const readCsv = async function* (
@@ -19,7 +20,7 @@ export const readCsv = async function* (
   options: ImportOptions
 ): AsyncGenerator<Entry> {
   let header: Columns | undefined
-  for await (const record of csvRecords(chunks)) {
+  for await (const record of csvRecords(chunks, options.headerLine)) {
     const { cells, line } = record
     const columns = header
     if (columns !== undefined) {
@@ -30,6 +31,9 @@ export const readCsv = async function* (
     header = await columnsOf(cells, to, options).catch((error: unknown) => {
       throw error instanceof BadInput ? new BadInput(error.message, line) : error
     })
+  }
+  if (header === undefined && options.headerLine !== undefined) {
+    throw new BadInput(`--header-line is ${options.headerLine}, and the file has no text from that line on`)
   }
 }
 
@@ -80,7 +84,7 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
       case "boolean":
         return booleanOf(text)
       case "date":
-        return timeOf(text, timeZone)
+        return cellDateOf(text, options)
       case "bytes":
         return bytesOf(text)
       case "json":
@@ -151,7 +155,7 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
       first !== undefined && first.field === undefined
         ? partOf(first)[0]
         : Object.fromEntries(columns.values.flatMap((column) => partOf(column).map((part) => [column.field, part]))),
-    expiresMs: ownCell(own.expires, (text) => timeOf(text, timeZone).getTime()) ?? Number.POSITIVE_INFINITY,
+    expiresMs: ownCell(own.expires, (text) => cellDateOf(text, options).getTime()) ?? Number.POSITIVE_INFINITY,
     version,
     digests,
     lastId

@@ -95,16 +95,37 @@ export const checkTimeZone = (zone: string): void => {
   throw new BadInput(`--time-zone: ${shown(zone)} is not a zone such as UTC, Europe/Oslo or +01:00`)
 }
 
-/** A day without a time begins in `zone`, or in UTC as for `new Date`. A time needs a zone of its own, or `zone`. */
-export const timeOf = (text: string, zone?: string): Date => {
-  const [, day, hour, minute = "00", second = "00", fraction = "", own] =
+/** The parts of a time as ISO 8601 writes them. Their ranges are not checked yet. */
+export interface TimeParts {
+  readonly day: string
+  readonly hour: string | undefined
+  readonly minute: string | undefined
+  readonly second: string | undefined
+  readonly fraction: string | undefined
+  readonly ownZone: string | undefined
+}
+
+export const isoPartsOf = (text: string): TimeParts | undefined => {
+  const [, day, hour, minute, second, fraction, ownZone] =
     isoTime.exec(text.replace(/^(\d{4})\/(\d\d)\//, "$1-$2-")) ?? []
-  if (day === undefined) {
+  return day === undefined ? undefined : { day, hour, minute, second, fraction, ownZone }
+}
+
+/** Reads an ISO date. See cellDate.ts for the further forms of CSV. */
+export const timeOf = (text: string, zone?: string): Date => {
+  const parts = isoPartsOf(text)
+  if (parts === undefined) {
     const problem = /^\d\d?[./-]\d\d?[./-]\d/.test(text)
       ? "has day and month in an unknown order"
       : "is not an ISO date"
     throw new BadInput(`${shown(text)} ${problem}. Write dates as 2024-12-31 or 2024-12-31T23:59:00Z`)
   }
+  return instantOf(text, parts, zone)
+}
+
+/** A day without a time begins in `zone`, or in UTC as for `new Date`. A time needs a zone of its own, or `zone`. */
+export const instantOf = (text: string, parts: TimeParts, zone: string | undefined): Date => {
+  const { day, hour, minute = "00", second = "00", fraction = "", ownZone: own } = parts
   const clock = `${day}T${(hour ?? "0").padStart(2, "0")}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}`
   const inUtc = new Date(`${clock}Z`)
   const offset = own === undefined || /^[ZU]/.test(own) ? "Z" : `${own.slice(0, 3)}:${own.slice(3).slice(-2) || "00"}`

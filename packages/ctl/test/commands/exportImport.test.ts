@@ -114,3 +114,9 @@ test("commands find out that a cluster has API V2, also without a status port", 
   expect(await runAt(address, "put", "a", "1")).toEqual(["stored"])
   expect(await runAt(address, "export", "--raw")).toEqual([linesOf({ key: "a", value: "1" })])
 })
+
+test.each(["--date-order=dmy", "--header-line=2"])("import refuses %s where it would do nothing", async (flag) => {
+  const [name] = flag.split("=")
+  expect(await runAt(pd, "import", file, flag)).toContain(`${name} needs --collection`)
+  expect(await runAt(pd, "import", file, flag, "--collection=people")).toContain(`${name} is only for CSV`)
+})

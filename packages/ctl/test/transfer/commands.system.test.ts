@@ -31,6 +31,14 @@ test("an import names the bad line and continues there, and an export replaces a
   expect(readdirSync(root).sort()).toEqual(["app.db", "in.csv", "out.csv"])
 })
 
+test("a spreadsheet on standard input is read with the flags that the errors name", async () => {
+  const file = "Members, March\r\n\r\nid;name;joined\r\n8;Eve;4 Mar 2026\r\n9;Max;05.03.2026\r\n"
+  const imported = (...flags: Array<string>) =>
+    run(people("import", "-", "--format", "csv", "--definition", definition, ...flags), file)
+  expect(await imported("--header-line=3")).toMatch(/^1 .*line 5: .*--date-order dmy.*--from-line 5$/)
+  expect(await imported("--header-line=3", "--date-order=dmy", "--from-line=5")).toBe("0 1 row stored")
+})
+
 test("flags that would do nothing are refused", async () => {
   expect(await run(people("export", "--prefix", "a"))).toBe("2 error: --prefix cannot be used with --collection")
   expect(await run(["ctl", "--data", "app.db", "import", "x", "--overwrite"])).toBe(
