@@ -164,7 +164,8 @@ export const describeStored = (stored: Uint8Array): string | undefined => {
   }
   if (kind === rows) return `${collection}${describeKey(rest)}`
   if (kind === indexes) return `the index of ${rest[0]} in ${collection}`
-  if (kind === shape && rest[0] === 2n) return `the serial id of ${collection}`
+  // Without a type, `unpackKey` returns a small integer as a number.
+  if (kind === shape && rest[0] === 2) return `the serial id of ${collection}`
   return kind === shape ? `the shape of ${collection}` : undefined
 }
 
