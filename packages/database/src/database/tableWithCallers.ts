@@ -36,6 +36,7 @@ export const tableWithCallers = (table: Methods): Methods => {
     patch: (...args) => withCaller(table.patch(...args), true),
     upsert: (...args) => withCaller(table.upsert(...args), true),
     create: (...args) => withCaller(table.create(...args), true),
+    createMany: (...args) => withCaller(table.createMany(...args), true),
     expire: (...args) => withCaller(table.expire(...args), true),
     delete: (...args) => withCaller(table.delete(...args), true),
     deleteMany: (...args) => withCaller(table.deleteMany(...args), true),

@@ -30,6 +30,7 @@ const writingMethods = [
   "copyFrom",
   "load",
   "create",
+  "createMany",
   "upsert",
   "patch",
   "expire"

@@ -85,6 +85,7 @@ const table: Examples = {
   putMany: (a) => a.putMany([1, 7].map((id) => [[id], row(id)])),
   insertMany: (a) => a.insertMany([8, 9].map((id) => [[id], row(id)])),
   create: (a) => a.create({ user: "u0", mail: "new", tags: [] }),
+  createMany: (a) => a.createMany([{ user: "u0", mail: "many", tags: [] }, row(40)]),
   update: (a) => Promise.all([0, 1, 2].map(() => a.update([1], (value) => value))),
   patch: (a) => a.patch([2], { mail: "other" }),
   upsert: (a) => a.upsert([10], () => row(10)),

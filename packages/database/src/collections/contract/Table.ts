@@ -242,6 +242,11 @@ export interface Table<
    */
   create(value: Given<New>, options?: PutOptions): Promise<Output>
   /**
+   * Works like `create` for each value, and returns the stored values in the same order. Writes all rows or none, with
+   * the limits of `insertMany`.
+   */
+  createMany(values: Iterable<Given<New>>, options?: PutOptions): Promise<Array<Output>>
+  /**
    * Works like `update`, but creates a missing row, for which `change` gets undefined. The row keeps its expiry time,
    * unless you pass `ttl`.
    */

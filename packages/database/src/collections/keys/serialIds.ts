@@ -26,7 +26,7 @@ export const storeLastId = (txn: KvTransaction, collection: string, id: number):
  * The highest of `lastId` and all keys. The scan leaves out the rows up to `lastId`: the creators that held the
  * lock before have written them after this transaction began, and a serializable transaction would conflict with each of them.
  */
-const highestId = async (txn: KvTransaction, collection: string, lastId: number): Promise<number> => {
+export const highestId = async (txn: KvTransaction, collection: string, lastId: number): Promise<number> => {
   const rows = rowsOf(collection)
   const range = { start: join(rows, packKey([lastId + 1])), end: tuplesWith(rows).end }
   const [highest] = await txn.scan({ ...range, reverse: true, limit: 1 }).toArray()
@@ -38,8 +38,10 @@ export const keepIds = async (txn: KvTransaction, collection: string, lastId: nu
   storeLastId(txn, collection, await highestId(txn, collection, lastId))
 
 /** The next integer above `lastId` and above all keys. */
-export const nextId = async (txn: KvTransaction, collection: string, lastId: number): Promise<number> => {
-  const taken = await highestId(txn, collection, lastId)
+export const nextId = async (txn: KvTransaction, collection: string, lastId: number): Promise<number> =>
+  idAfter(collection, await highestId(txn, collection, lastId))
+
+export const idAfter = (collection: string, taken: number): number => {
   const id = Math.floor(taken) + 1
   if (Number.isSafeInteger(id)) return id
   throw new CollectionError("invalid-key", `no safe integer is left above the id ${taken}`, { collection })

@@ -9,17 +9,50 @@ const counterEnd = 2 ** 26
 
 const lastIds = new WeakMap<LocalProcess, { readonly ms: number; readonly counter: number }>()
 
-const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, "0")
+/** The text of the id that is being made. */
+const charCodes = Array.from("00000000-0000-0000-0000-000000000000", (char) => char.charCodeAt(0))
+
+/** `value` has at most 32 bits. */
+const writeHex = (start: number, end: number, value: number): void => {
+  for (let at = end - 1, rest = value; at >= start; at--, rest >>>= 4)
+    charCodes[at] = "0123456789abcdef".charCodeAt(rest & 15)
+}
+
+const randomBytesPerId = 10
+/** One call of `getRandomValues` gives at most 65,536 bytes. */
+const idsPerDrawMax = 1_024
+
+const randomFor = (ids: number): Buffer => Buffer.from(crypto.getRandomValues(new Uint8Array(ids * randomBytesPerId)))
 
 /** Each id of a process is greater than the one before, also after the clock has stepped back. */
-export const uuidv7 = (): string => {
-  const random = Buffer.from(crypto.getRandomValues(new Uint8Array(10)))
+export const uuidv7 = (): string => idFrom(randomFor(1), 0)
+
+/** Works like `uuidv7` for about `count` ids. They share their draws of random bytes, which are the main cost of an id. */
+export const uuidv7Source = (count: number): (() => string) => {
+  let random: Buffer | undefined
+  let at = 0
+  return () => {
+    at += randomBytesPerId
+    if (random === undefined || at === random.length) {
+      random = randomFor(Math.min(count, idsPerDrawMax))
+      at = 0
+    }
+    return idFrom(random, at)
+  }
+}
+
+const idFrom = (random: Buffer, at: number): string => {
   const last = lastIds.get(localProcess) ?? { ms: -1, counter: 0 }
   const ms = Math.max(Math.floor(Date.now()), last.counter + 1 < counterEnd ? last.ms : last.ms + 1)
   // A counter begins in the lower half, so that it has room to grow.
-  const counter = ms === last.ms ? last.counter + 1 : random.readUInt32BE(6) % (counterEnd / 2)
+  const counter = ms === last.ms ? last.counter + 1 : random.readUInt32BE(at + 6) % (counterEnd / 2)
   lastIds.set(localProcess, { ms, counter })
-  const time = hex(ms, 12)
-  const middle = `7${hex(counter >>> 14, 3)}-${hex(0x8000 | (counter & 0x3fff), 4)}`
-  return `${time.slice(0, 8)}-${time.slice(8)}-${middle}-${random.toString("hex", 0, 6)}`
+  // A string that is made in one piece needs no flattening before it is encoded.
+  writeHex(0, 8, Math.floor(ms / 0x10000))
+  writeHex(9, 13, ms % 0x10000)
+  writeHex(14, 18, 0x7000 | (counter >>> 14))
+  writeHex(19, 23, 0x8000 | (counter & 0x3fff))
+  writeHex(24, 28, random.readUInt16BE(at))
+  writeHex(28, 36, random.readUInt32BE(at + 2))
+  return String.fromCharCode(...charCodes)
 }

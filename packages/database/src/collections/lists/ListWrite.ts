@@ -14,7 +14,7 @@ import type { Finder, Listed, Pages, Query } from "../queries/Query.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
 import type { Selection } from "./selectRows.ts"
 
-/** `isNewRow`: the write creates one row in the range, and changes no other. */
+/** `isNewRow`: the write creates rows in the range, and changes no others. */
 export type RowClaim = Claim | ListWrite | (Range & { readonly isNewRow: true })
 
 /** So many rows can be written ahead of a list that has no view yet. Further writes wait for the view. */

@@ -38,6 +38,8 @@ import type { Target } from "../shapes/Target.ts"
 import { updateRow, upsertRow } from "../writes/changeRow.ts"
 import { checkDropped, withReplaced } from "../writes/checkDropped.ts"
 import { createRow } from "../writes/createRow.ts"
+import { createRows } from "../writes/createRows.ts"
+import { creationOf } from "../writes/creation.ts"
 import { droppedCount, forgetDropped } from "../writes/droppedFieldEvents.ts"
 import { encodeRows } from "../writes/encodeRows.ts"
 import { areFinal, finalRows } from "../writes/finalRows.ts"
@@ -136,12 +138,12 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   const putRow = async (
     txn: RowStore,
     { target, version }: Shape,
-    mode: Mode,
+    mode: Mode | "absent",
     row: PackedRow,
     ttlMs: number | undefined
   ): Promise<void> => {
     const { encoded, packed } = row
-    const previous = readsRows(mode, target) ? await findRow(txn, collection, packed) : undefined
+    const previous = mode !== "absent" && readsRows(mode, target) ? await findRow(txn, collection, packed) : undefined
     if (mode === "insert" && previous?.isExpired === false) {
       const key = unpackKey(packed, definition.keyTypes)
       throw new CollectionError("exists", "there is a row with this key", { collection, key })
@@ -203,6 +205,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const checking = wait(encoding, pairs.length).then((writes) => puttingAll(mode, ttlMs, writes))
     return writeChecked(() => keys, checking)
   }
+  const createMany = async (given: Iterable<unknown>, options: PutOptions | undefined): Promise<Array<unknown>> =>
+    createRows(creationOf("createMany", writer, options), listed(collection, "createMany", given, "values"))
   const clear = async (permit: WritePermit, all: Range): Promise<number> => {
     const size = new PageSize(clearedRowsMax)
     let count = 0
@@ -273,6 +277,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     create: (value, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("create", 2, surplus)
       return createRow(writer, value, options) as Promise<O>
+    },
+    createMany: (values, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("createMany", 2, surplus)
+      return createMany(values, options) as Promise<Array<O>>
     },
     expire: (key, ttl, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("expire", 2, surplus)

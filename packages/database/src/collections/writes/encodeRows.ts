@@ -14,6 +14,11 @@ import type { RowWriter } from "./RowWriter.ts"
 /** The rows are one transaction, which is in memory until it commits. */
 const manyBytesMax = 64 * 2 ** 20
 
+export const checkManyBytes = (collection: string, call: string, bytes: number): void => {
+  if (bytes <= manyBytesMax) return
+  throw errorIn(collection, `${call} accepts at most ${manyBytesMax} bytes; split the rows into several calls`)
+}
+
 /** Returns a promise only if `putValue` does. A wrong key is reported before a wrong value. */
 export const encodeRows = (
   writer: RowWriter,
@@ -27,9 +32,7 @@ export const encodeRows = (
   let bytes = 0
   const add = (index: number, packed: Uint8Array, { encoded, origin, withBase }: PutValue): void => {
     bytes += packed.length + encoded.length
-    if (bytes > manyBytesMax) {
-      throw errorIn(collection, `${call} accepts at most ${manyBytesMax} bytes; split the rows into several calls`)
-    }
+    checkManyBytes(collection, call, bytes)
     rows.set(index, packed, encoded)
     if (withBase !== undefined) rows.withBases.set(index, withBase)
     if (origin !== undefined) rows.origins.set(index, origin)

@@ -66,6 +66,12 @@ export const insertRow = (
   return insertIn(new WithoutReads(txn, presumption)).catch(() => insertIn(txn))
 }
 
+/** For rows with different keys, which the transaction has found absent. Only their unique entries are read. */
+export const insertAbsentRows: typeof insertRows = (writer, txn, shape, rows, ttlMs) =>
+  writeMany(txn, shape.target, rows, { isOwn: writer.access.calls === undefined, readsRows: false }, (store, row) =>
+    writer.putRow(store, shape, "absent", row, ttlMs)
+  )
+
 export const insertRows = async (
   writer: RowWriter,
   txn: KvTransaction,

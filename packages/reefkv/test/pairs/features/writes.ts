@@ -100,6 +100,22 @@ export const writes: Features = {
       })
   },
 
+  "created-rows": {
+    hasOwnData: true,
+    run: async ({ db, name, size, together }) => {
+      const value = unchecked<{ id: number; at: number }>()
+      const table = db.in(collection(name, { key: [Number], keyFields: ["id"], generate: "serial", value }))
+      await together(async (round) => {
+        const expected = numbers(size.count).map((at) => ({ at, id: round * size.count + at + 1 }))
+        same("createMany", await table.createMany(expected.map(({ at }) => ({ at }))), expected)
+        await rejects("createMany of an existing row", table.createMany([{ at: -1 }, expected[0]]), "exists")
+        same("created rows", await table.list().values(), expected)
+        await table.clear()
+        return expected.map(({ id }) => String(id))
+      })
+    }
+  },
+
   "contended-rows": {
     hasOwnData: true,
     run: async ({ db, name, size, together }) => {

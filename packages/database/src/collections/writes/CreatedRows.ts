@@ -1,0 +1,79 @@
+/** Checks, holds and inserts the rows of one `createMany`. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { updatedValue } from "../rows/handedOut.ts"
+import { PackedRows } from "../rows/PackedRows.ts"
+import type { Shape } from "../shapes/shapes.ts"
+import { type Creation, checkIdKept } from "./creation.ts"
+import { checkManyBytes } from "./encodeRows.ts"
+import { areFinal, finalRows } from "./finalRows.ts"
+import { insertRows } from "./insertRow.ts"
+import { type KeyedRow, keyedRow } from "./keyedRow.ts"
+import type { Putting } from "./putValue.ts"
+
+export class CreatedRows {
+  readonly rows: PackedRows
+  /** What the call returns for each row, unless `onWrite` changes it. */
+  readonly values: Array<unknown>
+  private readonly creation: Creation
+  private readonly putting: Putting
+
+  constructor(creation: Creation, length: number) {
+    this.rows = new PackedRows(length)
+    this.values = new Array(length)
+    this.creation = creation
+    this.putting = { mode: "insert", fresh: creation.fresh }
+  }
+
+  /** Calls `check` with each index. Returns a promise only if one of these calls does. */
+  fill(check: (index: number) => void | Promise<void>): Promise<unknown> | undefined {
+    const pending: Array<Promise<void>> = []
+    try {
+      for (let index = 0; index < this.rows.length; index++) {
+        const checking = check(index)
+        if (checking !== undefined) pending.push(checking)
+      }
+    } catch (error) {
+      // The call reports one error. The rejections of other rows must not count as unhandled.
+      void Promise.allSettled(pending)
+      throw error
+    }
+    return pending.length === 0 ? undefined : Promise.all(pending)
+  }
+
+  /** Returns a promise only if the schema is asynchronous. */
+  check(index: number, input: unknown, generated?: string | number): void | Promise<void> {
+    const row = keyedRow(this.creation.writer, this.putting, input)
+    return row instanceof Promise
+      ? row.then((ready) => this.set(index, ready, generated))
+      : this.set(index, row, generated)
+  }
+
+  /** Takes over a row that is checked already, and returns it. */
+  copy(index: number, { rows, values }: CreatedRows): KeyedRow {
+    const row = { ...rows.slice(index, index + 1)[0]!, output: values[index] }
+    this.set(index, row)
+    return row
+  }
+
+  /** Returns the stored values. */
+  async insert(txn: KvTransaction, shape: Shape, insertAll = insertRows): Promise<Array<unknown>> {
+    const { creation, rows, values } = this
+    const { ttlMs, writer } = creation
+    const { definition } = writer
+    const final = areFinal(definition, shape) ? undefined : await finalRows(writer, txn, shape, rows.slice(), "insert")
+    await insertAll(writer, txn, shape, final === undefined ? rows : PackedRows.from(final), ttlMs)
+    return (
+      final?.map(({ result }, at) => (result ? updatedValue(definition, result, values[at]) : values[at])) ?? values
+    )
+  }
+
+  private set(index: number, { encoded, origin, output, packed }: KeyedRow, generated?: string | number): void {
+    const { creation, rows } = this
+    const { definition } = creation.writer
+    checkIdKept(creation, output, generated)
+    checkManyBytes(definition.name, creation.call, rows.keyBytes + rows.valueBytes + packed.length + encoded.length)
+    rows.set(index, packed, encoded)
+    if (origin !== undefined) rows.origins.set(index, origin)
+    this.values[index] = definition.onWrite === undefined ? updatedValue(definition, encoded, output) : output
+  }
+}

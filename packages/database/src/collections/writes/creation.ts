@@ -1,0 +1,66 @@
+/** The rules that `create` and `createMany` share. */
+import { packKey, type Range, shown, tuplesWith } from "@reefkv/format"
+import { CollectionError, errorIn } from "../../common/errors.ts"
+import { hasTransforms } from "../../schemas/quickChecks.ts"
+import { freshIn } from "../../schemas/rewritten.ts"
+import { type Fields, isFields } from "../../schemas/withDefaults.ts"
+import type { PutOptions } from "../contract/Table.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { fieldOf, keyInInput } from "../definitions/keyFields.ts"
+import type { RowWriter } from "./RowWriter.ts"
+import { ttlOf } from "./rowExpiry.ts"
+
+/** One call of `create` or `createMany`. */
+export interface Creation {
+  readonly call: "create" | "createMany"
+  readonly writer: RowWriter
+  readonly fresh: boolean | undefined
+  readonly ttlMs: number | undefined
+  /** The field of the last key part. */
+  readonly field: string
+}
+
+export const creationOf = (call: Creation["call"], writer: RowWriter, options: PutOptions | undefined): Creation => {
+  const { keyFields, name: collection } = writer.definition
+  const field = keyFields?.at(-1)
+  if (field === undefined) {
+    const other = call === "create" ? "insert(key, value)" : "insertMany with [key, value] pairs"
+    throw errorIn(collection, `${call} needs a collection with keyFields; use ${other}`)
+  }
+  return { call, writer, field, ttlMs: ttlOf(collection, options), fresh: freshIn(collection, options) }
+}
+
+/** Throws CollectionError if the value needs a generated id, but cannot hold one. */
+export const needsId = ({ call, field, writer: { definition } }: Creation, value: unknown): value is Fields => {
+  if (definition.generate === undefined || fieldOf(value, field) !== undefined) return false
+  if (isFields(value)) return true
+  const problem = `${call} needs a plain object to add ${field} to, got ${shown(value)}`
+  throw new CollectionError("invalid-value", problem, { collection: definition.name })
+}
+
+export const checkIdKept = ({ field, writer }: Creation, output: unknown, generated?: string | number): void => {
+  if (generated === undefined || fieldOf(output, field) === generated) return
+  const problem = `the schema has changed the generated ${field} from ${shown(generated)} to ${shown(fieldOf(output, field))}`
+  throw new CollectionError("invalid-value", problem, { collection: writer.definition.name, field })
+}
+
+export const allKeys: Range = tuplesWith(new Uint8Array())
+
+/** The last serial id that each table of a database has generated. */
+export const lastIds = new WeakMap<RowWriter, number>()
+
+/** New serial ids will lie in this range, so a call keeps its order with the writes of keys that it can get. */
+export const claimOfNewIds = (writer: RowWriter) => ({
+  start: packKey([(lastIds.get(writer) ?? 0) + 1]),
+  end: allKeys.end,
+  isNewRow: true
+})
+
+/**
+ * A write takes its queue position at the call, when an asynchronous schema has not given the key yet.
+ * Undefined if the input does not tell the key.
+ */
+export const keyBeforeCheck = (definition: AnyCollection, value: unknown): Uint8Array | undefined => {
+  const key = hasTransforms(definition.schema) ? undefined : keyInInput(definition, value)
+  return key && packKey(key)
+}
