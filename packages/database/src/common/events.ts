@@ -1,7 +1,7 @@
 /** What happens without a call that could report it. */
 
 import { warnOfListener, warnOfRejection } from "@reefkv/client/internal"
-import { shown, textOf } from "@reefkv/format"
+import { type KeyPart, shown, textOf } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import type { BackupStatus } from "./BackupStatus.ts"
 import type { CollectionError, KvError } from "./errors.ts"
@@ -36,6 +36,17 @@ export type DatabaseEvent =
    * transaction sends the event once per path, after its commit. Without `onEvent`, each path is printed once.
    */
   | { readonly type: "field-dropped"; readonly collection: string; readonly field: string; readonly message: string }
+  /**
+   * A read has found a row that lacks a required top-level field, even after migrations and defaults. The read still
+   * succeeds. The event is sent once per collection and field, with the key of the first such row.
+   */
+  | {
+      readonly type: "field-missing"
+      readonly collection: string
+      readonly field: string
+      readonly key: ReadonlyArray<KeyPart>
+      readonly message: string
+    }
   /**
    * A search has a value or a bound of a type that the schema rules out for `field`, such as a string for a date. It
    * still runs, and can return too many rows or none. Each such call sends the event, which does not contain the value.
@@ -166,6 +177,7 @@ export const warn: OnEvent = (event) => {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
   }
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
+  if (event.type === "field-missing") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(event.message)
   if (event.type === "value-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "transform-skipped") print(`${event.collection}: ${event.message}`)

@@ -31,4 +31,9 @@ export interface IndexReport {
   readonly repaired: number
   /** Up to 100 of the faults. Those that are not repaired come first. */
   readonly examples: ReadonlyArray<IndexFault>
+  /**
+   * The rows that lack a required top-level field, with up to 100 of their keys. They need a default or a migration, and
+   * do not count as faults. Absent if there are none.
+   */
+  readonly missingFields?: { readonly count: number; readonly keys: ReadonlyArray<ReadonlyArray<KeyPart>> }
 }

@@ -53,7 +53,9 @@ export const listOf = <Key, Value>(
     cursorOf(query.scope, query.sortKeyOf?.(keyed) ?? keyed[2] ?? keyed[0].subarray(keyStart))
   // The collection's types hold for everything that was written through it.
   const keyOf = (keyed: Keyed) => unpackKey(keyed[0], keyTypes, keyStart) as Key
-  const valueOf = (listed: Listed) => handedOut(access, definition, listed[1], listed[0]) as Value | Promise<Value>
+  let rowsDecoded = 0
+  const valueOf = (listed: Listed) =>
+    handedOut(access, definition, listed[1], listed[0], rowsDecoded++) as Value | Promise<Value>
   const entryOf = (listed: Listed, value: Value): readonly [Key, Value] => [keyOf(listed), value]
 
   const open = async (view: KvSnapshot, hasTotal?: boolean): Promise<RowFinder> => {

@@ -6,6 +6,7 @@ import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
 import { readValue } from "../rows/readValue.ts"
+import { isSampled, type MissingFields } from "../shapes/MissingFields.ts"
 
 export interface Selection {
   readonly offset: number
@@ -17,10 +18,11 @@ export interface Selection {
 
 export const unlimited = Number.POSITIVE_INFINITY
 
-/** Checks the options. */
+/** Checks the options. `missing` gets the rows that `where` decodes. */
 export const selectionOf = (
   definition: AnyCollection,
-  { limit, offset, where }: FindOptions<never, never>
+  { limit, offset, where }: FindOptions<never, never>,
+  missing?: MissingFields
 ): Selection => {
   const check = (option: string, number: number | undefined): void => {
     if (number === undefined || (Number.isSafeInteger(number) && number >= 0)) return
@@ -31,18 +33,24 @@ export const selectionOf = (
   return {
     offset: offset ?? 0,
     limit: limit ?? unlimited,
-    where: where === undefined ? where : testOf(definition, where)
+    where: where === undefined ? where : testOf(definition, where, missing)
   }
 }
 
-const testOf = (definition: AnyCollection, where: (value: never, key: never) => unknown): Selection["where"] => {
+const testOf = (
+  definition: AnyCollection,
+  where: (value: never, key: never) => unknown,
+  missing: MissingFields | undefined
+): Selection["where"] => {
   const { keyTypes, name: collection } = definition
   if (typeof where !== "function") throw errorIn(collection, `where must be a function, got ${shown(where)}`)
   const notSynchronous = () => errorIn(collection, "where must be synchronous, but it returned a promise")
   // The mistake must also show while the list is empty.
   if (Reflect.get(where, Symbol.toStringTag) === "AsyncFunction") throw notSynchronous()
   const keyStart = rowsOf(collection).length
+  let rowsDecoded = 0
   const test = (value: unknown, stored: Uint8Array): boolean => {
+    if (isSampled(rowsDecoded++)) missing?.check(definition, value, stored)
     const key = unpackKey(stored, keyTypes, keyStart)
     let result: unknown
     try {

@@ -3,9 +3,11 @@ import { type FieldPicker, fieldOf, fieldPickerOf, rowsOf, shown, unpackKey } fr
 import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
 import { partOf as schemaPartOf } from "../../schemas/libraries.ts"
 import { isUnchecked, mayHaveDefaults } from "../../schemas/parts.ts"
+import { requiredFieldsOf } from "../../schemas/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
 import { readValue } from "../rows/readValue.ts"
+import { isSampled } from "../shapes/MissingFields.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import { type Part, partOf, typeNameOf, whyUnordered } from "./order.ts"
 
@@ -61,6 +63,9 @@ export class ColumnReader {
   /** Undefined if a column is a function, which needs the whole row. */
   private readonly pick: FieldPicker | undefined
   private readonly mayAddFields: boolean
+  /** The positions of the columns that are required fields. */
+  private readonly required: Array<number> = []
+  private rowsDecoded = 0
 
   constructor(shapes: Shapes, definition: AnyCollection, columns: ReadonlyArray<Column>) {
     const { name, schema } = definition
@@ -72,6 +77,9 @@ export class ColumnReader {
     this.keyStart = rowsOf(name).length
     this.pick = fields.every((on) => typeof on === "string") ? fieldPickerOf(fields) : undefined
     this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(schemaPartOf(schema))
+    for (const [at, on] of fields.entries()) {
+      if (typeof on === "string" && requiredFieldsOf(schema).includes(on)) this.required.push(at)
+    }
   }
 
   /** Calls `visit` with the stored key and the size of each row, and `afterPage` when a page of rows can be freed. */
@@ -89,7 +97,10 @@ export class ColumnReader {
 
   /** Fills `values`. Returns a promise only if the schema is asynchronous. */
   read({ 0: key, 1: row }: Listed): Promise<void> | undefined {
-    if (row.version === this.definition.migrations.length && this.tryPick(row.encoded)) return undefined
+    if (row.version === this.definition.migrations.length && this.tryPick(row.encoded)) {
+      if (this.lacksRequired()) this.reportMissing(key)
+      return undefined
+    }
     const value = readValue(this.definition, row, key, this.shapes)
     if (value instanceof Promise) return this.fillLater(value, key)
     this.fill(value, key)
@@ -132,13 +143,29 @@ export class ColumnReader {
     return pick?.(encoded, values) === true && !(this.mayAddFields && values.includes(undefined))
   }
 
+  private lacksRequired(): boolean {
+    const { required, values } = this
+    for (let i = 0; i < required.length; i++) if (values[required[i]!] === undefined) return true
+    return false
+  }
+
+  private reportMissing(stored: Uint8Array): void {
+    const { columns, definition, shapes, values } = this
+    for (const at of this.required) {
+      if (values[at] === undefined) shapes.missing.report(definition, String(columns[at]!.on), stored)
+    }
+  }
+
   private async fillLater(value: Promise<unknown>, stored: Uint8Array): Promise<void> {
     this.fill(await value, stored)
   }
 
   private fill(value: unknown, stored: Uint8Array): void {
-    const { columns, definition, values } = this
+    const { columns, definition, shapes, values } = this
+    // This comes first, because a function of the program may change the value, or throw for lack of the field.
+    if (isSampled(this.rowsDecoded++)) shapes.missing.check(definition, value, stored)
     const key = this.pick === undefined ? unpackKey(stored, definition.keyTypes, this.keyStart) : undefined
     for (let i = 0; i < columns.length; i++) values[i] = valueIn(definition.name, columns[i]!, value, key)
+    if (this.pick !== undefined && this.lacksRequired()) shapes.missing.check(definition, value, stored)
   }
 }

@@ -2,19 +2,33 @@
 import { decodeValue, type Row } from "@reefkv/format"
 import { attachBases } from "../../schemas/bases.ts"
 import { needsBase } from "../../schemas/quickChecks.ts"
+import { isSampled, type MissingFields } from "../shapes/MissingFields.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
 import { readValue } from "./readValue.ts"
 
-/** Works like `readValue`. */
+/** Works like `readValue`, and reports missing fields. A list passes the `position` of the row. */
 export const handedOut = (
   { shapes }: Pick<ReadAccess, "shapes">,
   definition: AnyCollection,
   row: Row,
-  key: Uint8Array
+  key: Uint8Array,
+  position = 0
 ): unknown => {
   const value = readValue(definition, row, key, shapes)
-  return value instanceof Promise ? value.then((ready) => withBases(definition, ready)) : withBases(definition, value)
+  const missing = isSampled(position) ? shapes.missing : undefined
+  if (value instanceof Promise) return value.then((ready) => checked(missing, definition, ready, key))
+  return checked(missing, definition, value, key)
+}
+
+const checked = (
+  missing: MissingFields | undefined,
+  definition: AnyCollection,
+  value: unknown,
+  key: Uint8Array
+): unknown => {
+  missing?.check(definition, value, key)
+  return withBases(definition, value)
 }
 
 /** What an update returns counts as read. It is decoded anew, because `value` can hold objects that the program uses as input. */

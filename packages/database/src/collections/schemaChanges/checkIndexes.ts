@@ -23,6 +23,7 @@ import { areSameEntries, entriesOf } from "../definitions/indexEntries.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { type AnyCollection, needsOf, searchedIn } from "../shapes/fitShape.ts"
 import { readShape, type StoredShape } from "../shapes/storedShape.ts"
+import { IncompleteRows } from "./IncompleteRows.ts"
 import { migratedRow, refuseBroken } from "./migratedRow.ts"
 import { reindexRow } from "./reindexRow.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
@@ -35,13 +36,15 @@ const findingsIn = async (
   definition: AnyCollection,
   shape: StoredShape,
   packed: Uint8Array,
-  row: Row
+  row: Row,
+  incomplete: IncompleteRows
 ): Promise<ReadonlyArray<Finding> | undefined> => {
   const { migrations, name: collection } = definition
   const key = join(rowsOf(collection), packed)
   const added: Added = []
   const { broken, value } = await migratedRow(definition, packed, row, added, true)
   refuseBroken(definition, packed, broken)
+  incomplete.check(packed, value)
   if (added.length === 0 && row.version === migrations.length) return undefined
   const again = await valueToStore(definition, row, key, undefined, true)
   const path =
@@ -74,12 +77,13 @@ export const verifyIndexes = async (
   await shapes.check(definition)
   await refuseWhileRestoring(store, collection)
   const shapesByPage = new WeakMap<KvTransaction, StoredShape>()
+  const incomplete = new IncompleteRows(definition)
   const checkAsRead = async (txn: KvTransaction, packed: Uint8Array, row: Row): Promise<ReadonlyArray<IndexFault>> => {
     const shape = shapesByPage.get(txn) ?? (await readShape(txn, collection))
     if (shape === undefined) return []
     shapesByPage.set(txn, shape)
     try {
-      const findings = await findingsIn(txn, definition, shape, packed, row)
+      const findings = await findingsIn(txn, definition, shape, packed, row, incomplete)
       if (findings === undefined) return []
       // A value that was the same twice can still differ tomorrow, so a repair stores all of them.
       if (repair) await reindexRow(txn, shapes, definition, packed, row, { isRepair: true })
@@ -91,5 +95,5 @@ export const verifyIndexes = async (
     }
   }
   const { undecided: _, ...report } = await compareIndexes(store.transaction, collection, { repair, checkAsRead })
-  return report
+  return { ...report, ...incomplete.report() }
 }

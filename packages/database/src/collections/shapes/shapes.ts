@@ -37,6 +37,7 @@ import {
   searchedIn
 } from "./fitShape.ts"
 import { mayHaveUnlisted } from "./indexDefaults.ts"
+import { MissingFields } from "./MissingFields.ts"
 import {
   decodeShape,
   indexIn,
@@ -103,6 +104,7 @@ const keptFieldsMax = 16
 
 export class Shapes {
   readonly unstored: UnstoredValues
+  readonly missing: MissingFields
   readonly onEvent: OnEvent
   private readonly store: ByteStore
   private readonly clock: Clock
@@ -132,6 +134,7 @@ export class Shapes {
     onEvent: OnEvent
   ) {
     this.unstored = new UnstoredValues(onEvent)
+    this.missing = new MissingFields(onEvent)
     this.store = store
     this.clock = clock
     this.leaseMs = leaseMs

@@ -29,7 +29,19 @@ const backfillRefusals = ({ events }: Step): string =>
 const hasBrokenRows = ({ traits }: Difference): boolean =>
   traits.includes("broken migration") || traits.includes("forgotten field")
 
+const missingFields: Accepted = {
+  reason: "A row without a required field emits field-missing, and checkIndexes lists it in missingFields.",
+  example: "deploys/zodMini/3",
+  covers: (difference) => {
+    const { at, previous, today } = difference
+    if (!hasBrokenRows(difference)) return false
+    if (at === "Database#checkIndexes") return today.replace(/, missingFields: {[^{}]*}/, "") === previous
+    return isNewEvent(difference, "field-missing")
+  }
+}
+
 const from07: ReadonlyArray<Accepted> = [
+  missingFields,
   {
     reason: "A search value of a type that the schema rules out emits search-type-mismatch.",
     example: "deploys/zod/0",
@@ -70,6 +82,7 @@ const refusesLenientField = (text: string, traits: ReadonlyArray<string>): boole
 }
 
 const from08: ReadonlyArray<Accepted> = [
+  missingFields,
   {
     reason: "A loop of awaited reads holds up no other task.",
     example: "loops/zod/0",

@@ -1,0 +1,33 @@
+/** Collects the rows without a required field, for the result of `checkIndexes`. */
+import { type IndexReport, type KeyPart, unpackKey } from "@reefkv/format/internal"
+import { compareBytes } from "@reefkv/wire"
+import { lacksRequiredField } from "../../schemas/requiredFields.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+
+const keysMax = 100
+
+export class IncompleteRows {
+  private readonly definition: AnyCollection
+  private readonly keys: Array<ReadonlyArray<KeyPart>> = []
+  private count = 0
+  private lastCounted: Uint8Array | undefined
+
+  constructor(definition: AnyCollection) {
+    this.definition = definition
+  }
+
+  /** Call it in key order. A page that runs again after a conflict is not counted twice. */
+  check(packed: Uint8Array, value: unknown): void {
+    const { definition, keys, lastCounted } = this
+    if (!lacksRequiredField(definition.schema, value)) return
+    if (lastCounted !== undefined && compareBytes(packed, lastCounted) <= 0) return
+    this.lastCounted = packed
+    this.count += 1
+    if (keys.length < keysMax) keys.push(unpackKey(packed, definition.keyTypes))
+  }
+
+  report(): Pick<IndexReport, "missingFields"> {
+    const { count, keys } = this
+    return count === 0 ? {} : { missingFields: { count, keys } }
+  }
+}

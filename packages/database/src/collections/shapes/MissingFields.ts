@@ -1,0 +1,43 @@
+/** Sends the event `field-missing` when a read finds a row without a required field. */
+import { outsideTransaction } from "@reefkv/client/internal"
+import { describeKey, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
+import type { OnEvent } from "../../common/events.ts"
+import { lacksRequiredField, requiredFieldsOf } from "../../schemas/requiredFields.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+
+/** The most collections that are reported. A program can define any number of them. */
+const collectionsMax = 1_024
+/** A list checks each of its first rows, and then a sample. The step is prime, so that few patterns of rows evade it. */
+const firstRows = 100
+const sampleStep = 17
+
+/** Whether a list checks all fields of the row at this position. */
+export const isSampled = (position: number): boolean => position < firstRows || position % sampleStep === 0
+
+export class MissingFields {
+  private readonly onEvent: OnEvent
+  /** The reported fields of each collection. */
+  private readonly reported = new Map<string, Set<string>>()
+
+  constructor(onEvent: OnEvent) {
+    this.onEvent = onEvent
+  }
+
+  /** `value` has its migrations and defaults, and `stored` is the stored key of its row. */
+  check(definition: AnyCollection, value: unknown, stored: Uint8Array): void {
+    if (!lacksRequiredField(definition.schema, value)) return
+    for (const field of requiredFieldsOf(definition.schema)) {
+      if (value[field] === undefined) this.report(definition, field, stored)
+    }
+  }
+
+  report({ keyTypes, name: collection }: AnyCollection, field: string, stored: Uint8Array): void {
+    const fields = this.reported.get(collection)
+    if (fields === undefined ? this.reported.size >= collectionsMax : fields.has(field)) return
+    this.reported.set(collection, (fields ?? new Set<string>()).add(field))
+    const key = unpackKey(stored, keyTypes, rowsOf(collection).length)
+    const message = `the row ${describeKey(key)} lacks the required field ${shown(field)}. Add a default or a migration for it. db.checkIndexes(collection) finds all such rows`
+    // The listener is no part of the reading transaction, so it may use the database.
+    outsideTransaction(() => this.onEvent({ type: "field-missing", collection, field, key, message }))
+  }
+}
