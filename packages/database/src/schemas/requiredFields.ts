@@ -25,10 +25,20 @@ export const requiredFieldsOf = memoized(
   (schema: Schema): ReadonlyArray<string> => orElse(() => requiredIn(statedOutputsOf(schema)()), [])
 )
 
-/** Only a plain object can lack a field. The check allocates nothing. */
-export const lacksRequiredField = (schema: Schema, value: unknown): value is Fields => {
-  if (typeof value !== "object" || value === null) return false
-  const required = requiredFieldsOf(schema)
-  for (let i = 0; i < required.length; i++) if ((value as Fields)[required[i]!] === undefined) return isFields(value)
+/** Most rows have their fields in the order of the schema, and a `for in` loop reads them without a lookup by name. */
+const countInOrder = (required: ReadonlyArray<string>, value: Fields): number => {
+  let count = 0
+  for (const name in value) {
+    if (name === required[count] && value[name] !== undefined && ++count === required.length) break
+  }
+  return count
+}
+
+/** `required` comes from `requiredFieldsOf`. Only a plain object can lack a field. */
+export const lacksAnyOf = (required: ReadonlyArray<string>, value: unknown): value is Fields => {
+  if (required.length === 0 || !isFields(value)) return false
+  for (let i = countInOrder(required, value); i < required.length; i++) {
+    if (value[required[i]!] === undefined) return true
+  }
   return false
 }

@@ -1,7 +1,7 @@
 /** Collects the rows without a required field, for the result of `checkIndexes`. */
 import { type IndexReport, type KeyPart, unpackKey } from "@reefkv/format/internal"
 import { compareBytes } from "@reefkv/wire"
-import { lacksRequiredField } from "../../schemas/requiredFields.ts"
+import { lacksAnyOf, requiredFieldsOf } from "../../schemas/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 
 const keysMax = 100
@@ -19,7 +19,7 @@ export class IncompleteRows {
   /** Call it in key order. A page that runs again after a conflict is not counted twice. */
   check(packed: Uint8Array, value: unknown): void {
     const { definition, keys, lastCounted } = this
-    if (!lacksRequiredField(definition.schema, value)) return
+    if (!lacksAnyOf(requiredFieldsOf(definition.schema), value)) return
     if (lastCounted !== undefined && compareBytes(packed, lastCounted) <= 0) return
     this.lastCounted = packed
     this.count += 1

@@ -2,7 +2,7 @@
 import { outsideTransaction } from "@reefkv/client/internal"
 import { describeKey, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
 import type { OnEvent } from "../../common/events.ts"
-import { lacksRequiredField, requiredFieldsOf } from "../../schemas/requiredFields.ts"
+import { lacksAnyOf, requiredFieldsOf } from "../../schemas/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 
 /** The most collections that are reported. A program can define any number of them. */
@@ -18,6 +18,9 @@ export class MissingFields {
   private readonly onEvent: OnEvent
   /** The reported fields of each collection. */
   private readonly reported = new Map<string, Set<string>>()
+  /** The definition of the last row, and its required fields. They save the rows of a list a lookup each. */
+  private last: AnyCollection | undefined
+  private required: ReadonlyArray<string> = []
 
   constructor(onEvent: OnEvent) {
     this.onEvent = onEvent
@@ -25,8 +28,12 @@ export class MissingFields {
 
   /** `value` has its migrations and defaults, and `stored` is the stored key of its row. */
   check(definition: AnyCollection, value: unknown, stored: Uint8Array): void {
-    if (!lacksRequiredField(definition.schema, value)) return
-    for (const field of requiredFieldsOf(definition.schema)) {
+    if (definition !== this.last) {
+      this.required = requiredFieldsOf(definition.schema)
+      this.last = definition
+    }
+    if (!lacksAnyOf(this.required, value)) return
+    for (const field of this.required) {
       if (value[field] === undefined) this.report(definition, field, stored)
     }
   }

@@ -33,8 +33,10 @@ const missingFields: Accepted = {
   reason: "A row without a required field emits field-missing, and checkIndexes lists it in missingFields.",
   example: "deploys/zodMini/3",
   covers: (difference) => {
-    const { at, previous, today } = difference
-    if (!hasBrokenRows(difference)) return false
+    const { at, previous, step, today, traits } = difference
+    // The older program still requires a field that the newer one no longer writes.
+    const readsNewerRows = traits.includes("removed field") && step.startsWith("older:")
+    if (!hasBrokenRows(difference) && !readsNewerRows) return false
     if (at === "Database#checkIndexes") return today.replace(/, missingFields: {[^{}]*}/, "") === previous
     return isNewEvent(difference, "field-missing")
   }
