@@ -2,16 +2,17 @@
  * Yields the rows of one page of a `find`, in their order. It keeps the position of the last row, so that a sort can
  * continue where a walk has stopped, and the other way round.
  */
-import { join, sharedRowsOf, tuplesWith } from "@reefkv/format/internal"
+import { join, type Range, sharedRowsOf, tuplesWith } from "@reefkv/format/internal"
 import { pageBytesMax } from "../../common/PageSize.ts"
 import { keyReadsOf } from "../../common/read.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import { rangeAfter, within } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestSortKeys.ts"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
 import { sortedFinder } from "../lists/sortedQuery.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
 import { comparePositions, type Position } from "../reports/FirstRows.ts"
-import type { Part } from "../reports/order.ts"
+import { compareParts, type Part } from "../reports/order.ts"
 import type { Term } from "../reports/terms.ts"
 import { equalTo, rowTestOf } from "./conditions.ts"
 import { Positions, positionOf } from "./Positions.ts"
@@ -84,8 +85,12 @@ export class OrderedRows {
     const positions = new Positions(reader, source, terms)
     const all = reader.rangeOf(source)
     let range = after === undefined ? all : positions.seek(all, after)
+    if (source.next?.values !== undefined) return yield* this.eachValue(source, range, givesUp)
+    // Skipped rows leave no position, from which a sort could continue.
+    const maySkip = this.offset > 0 && test === undefined && after === undefined && givesUp === undefined
+    if (maySkip && !isExact) range = await this.skipGroups(source, positions, all)
     let finder: RowFinder = reader.finderIn(source, all, range, reverse)
-    if (this.offset > 0 && isExact && test === undefined && after === undefined) {
+    if (maySkip && isExact) {
       const passed = await finder.skip(this.offset)
       this.offset -= passed?.skipped ?? 0
       finder = passed?.rest ?? finder
@@ -150,6 +155,40 @@ export class OrderedRows {
 
   private get after(): Position | undefined {
     return this.last === undefined ? this.cursor : positionOf(this.terms, this.last)
+  }
+
+  /** Skips the groups of ties that lie completely within the offset, without reading them. Returns the remaining range. */
+  private async skipGroups(source: Source, positions: Positions, all: Range): Promise<Range> {
+    const { reader } = this
+    const { reverse } = source.order as Order
+    const passed = await reader.finderIn(source, all, all, reverse).skip(this.offset)
+    if (passed === undefined) return all
+    for await (const [first] of passed.rest.rows(1)) {
+      if (first === undefined) continue
+      const rest = positions.seek(all, positionOf(this.terms, await positions.withSortValues(first)))
+      const before = reverse ? { start: rest.end, end: all.end } : { start: all.start, end: rest.start }
+      const skipped = await reader.finderIn(source, before).count(this.offset)
+      this.offset -= skipped ?? 0
+      return skipped === undefined ? all : rest
+    }
+    this.offset -= passed.skipped
+    return { start: all.start, end: all.start }
+  }
+
+  /** Walks those values of `anyOf` that are in the range. */
+  private async *eachValue(
+    source: Source,
+    range: Range,
+    givesUp?: GiveUp
+  ): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
+    const { columns, reverse } = source.order as Order
+    const values = [...(source.next?.values?.values() ?? [])].sort(compareParts)
+    for (const value of reverse ? values.reverse() : values) {
+      if (this.wanted === 0) break
+      if (!isIn(range, this.reader.startOf(source.path, [...source.prefix, value]))) continue
+      if (!(yield* this.group(this.narrowed(source, columns, [value]), givesUp))) return false
+    }
+    return true
   }
 
   private async *group(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {

@@ -1,7 +1,7 @@
 /** Plans a `find` in one view, and runs the plan. A plan that turns out to be expensive is replaced on the way. */
 import { KvError } from "../../common/errors.ts"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
-import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
+import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
 import type { Position } from "../reports/FirstRows.ts"
 import type { Term } from "../reports/terms.ts"
 import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
@@ -14,7 +14,8 @@ import {
   planPage,
   planScan,
   planTotal,
-  rowCostOf
+  rowCostOf,
+  walksWithoutCount
 } from "./plan.ts"
 import type { Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
@@ -60,7 +61,15 @@ export class PlannedFinder implements RowFinder {
     return this.rowsByPlan(planned.value, this.orderedRows(limit))
   }
 
-  async keys(): Promise<undefined> {}
+  /** Only for a query that is a plain `by` or `list`. A cursor of any other needs the values of its row. */
+  async keys(limit: number): Promise<Pages<Keyed> | undefined> {
+    const { after, input, selection, terms } = this
+    if (terms.length > 0 || after !== undefined || selection.offset > 0 || input.hasWhere) return undefined
+    const source = input.sources.find(
+      ({ isSparse, order, residual }) => order?.isExact && residual.length === 0 && !isSparse
+    )
+    return source && this.reader.finderOf(source).keys(limit)
+  }
 
   async skip(): Promise<undefined> {}
 
@@ -120,10 +129,14 @@ export class PlannedFinder implements RowFinder {
     try {
       yield* sort.rows(page.wanted)
     } catch (error) {
+      if (!(error instanceof KvError && error.code === "too-large")) throw error
       // A sort fails before its first row. A walk has no such limit, and the key serves every query without `sort`.
-      const ordered = this.input.sources.find(({ isSparse, order }) => order !== undefined && !isSparse)
-      if (!(error instanceof KvError && error.code === "too-large") || ordered === undefined) throw error
-      yield* page.walk(ordered)
+      for (const source of this.input.sources) {
+        if (source.order === undefined) continue
+        if (walksWithoutCount(source) || (await this.reader.count({ source, limit: "absent" })) === 0)
+          return yield* this.walk(source, page, false)
+      }
+      throw error
     }
   }
 

@@ -52,6 +52,9 @@ export interface Source {
 /** An index on an array has a row in several ranges. Each search's rows are compared with up to this many earlier searches. */
 const overlappingSearchesMax = 16
 
+/** A walk searches for the values of `anyOf` one after the other. For more, a sort sends its requests together. */
+const walkedValuesMax = 64
+
 const keyColumnsOf = ({ keyFields, keyTypes }: AnyCollection): ReadonlyArray<IndexColumn> =>
   keyTypes.map((_, at) => keyFields?.[at] ?? at)
 
@@ -122,7 +125,12 @@ export const sourceOf = (path: AccessPath, conditions: Conditions, terms: Readon
     if (next.values.size > overlappingSearchesMax * valuesPerSearch) next = undefined
   }
   const usedCount = prefix.length + (next === undefined ? 0 : 1)
-  const order = next?.values === undefined ? orderOf(path, prefix.length, conditions, terms) : undefined
+  let order = orderOf(path, prefix.length, conditions, terms)
+  if (order !== undefined && next?.values !== undefined) {
+    const hasOneRowEach = path.isUnique && usedCount === fields.length
+    const isWalked = next.values.size <= walkedValuesMax && !hasOneRowEach
+    order = isWalked ? { reverse: order.reverse, columns: [next.field], isExact: false } : undefined
+  }
   if (name !== undefined && usedCount === 0 && order === undefined) return undefined
   const used = fields.slice(0, usedCount)
   const residual: Array<Condition> = []

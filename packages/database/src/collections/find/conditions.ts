@@ -1,6 +1,7 @@
 /** Checks the conditions of a `find`, and tests rows against them. */
 import { kindOf, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
 import { errorIn } from "../../common/errors.ts"
+import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Selection } from "../lists/selectRows.ts"
@@ -33,11 +34,18 @@ const typedFieldsMax = 256
 
 const typedFieldsOf = memoized((_: AnyCollection) => new Map<string, TypedField | undefined>())
 
+/** No value equals an array. In MongoDB, such a condition would test the elements. */
+const asArray = ({ schema }: AnyCollection, field: string): TypedField | undefined => {
+  const types = [...(basicTypesAt(schema, stepsOf(field) ?? [field]) ?? [])]
+  const stated = types.filter((type) => type !== "undefined" && type !== "null").join()
+  return stated === "array" || stated === "set" ? { field, stated, accepted: new Set() } : undefined
+}
+
 const typesOf = (definition: AnyCollection, field: string): TypedField | undefined => {
   const known = typedFieldsOf(definition)
   if (known.has(field)) return known.get(field)
   if (known.size === typedFieldsMax) known.clear()
-  return known.set(field, typedField(definition.schema, field)).get(field)
+  return known.set(field, typedField(definition.schema, field) ?? asArray(definition, field)).get(field)
 }
 
 export const isPath = (field: string): boolean =>
@@ -75,8 +83,10 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
       throw wrong("a value is undefined. Use null for a missing field, or optional for a filter that can be left out")
     const part = partOf(value)
     if (part === undefined) throw wrong(whyUnordered(value))
-    if (part !== null && typed?.accepted.has(typeOf(value)) === false)
-      throw wrong(`the schema has the type ${typed.stated}, got ${typeOf(value)}. Convert the value first`)
+    if (part !== null && typed?.accepted.has(typeOf(value)) === false) {
+      const remedy = typed.accepted.size > 0 ? "Convert the value first" : `Its elements are ${shown(`${field}[]`)}`
+      throw wrong(`the schema has the type ${typed.stated}, got ${typeOf(value)}. ${remedy}`)
+    }
     return typeof part === "object" ? detached(part) : part
   }
   if (operator === "from" || operator === "to") {

@@ -5,7 +5,7 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Term } from "../reports/terms.ts"
 import { isPath, onlyValueOf } from "./conditions.ts"
-import { type PlanInput, type Planning, planPage, planTotal, walksWithoutCount } from "./plan.ts"
+import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
 import { accessPathOf, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
 
 const listed = (fields: ReadonlyArray<string>): string => fields.map((field) => shown(field)).join(", ")
@@ -54,20 +54,32 @@ export const adviceFor = (
   if (definition.keyFields?.length === 1 && sorted.at(-1) === definition.keyFields[0]) sorted.pop()
   const others = all.filter((condition) => onlyValueOf(condition) === undefined)
   const range = others.find(({ field }) => field === sorted[0]) ?? others[0]
-  const keepsOrder = range === undefined || (range.field === sorted[0] && range.values === undefined)
+  const keepsOrder = range === undefined || range.field === sorted[0]
   const equal = all.filter((condition) => !others.includes(condition)).map(({ field }) => field)
-  const fields = [...new Set([...equal, ...(keepsOrder ? sorted : [range.field])])]
-  const [first] = fields
-  if (first === undefined) return none
-  const nulls = conditions.has(first) ? conditions.get(first)?.values?.has(null) === true : !open[0]?.reverse
-  const on = fields.length === 1 ? first : fields
-  const missingIndex: IndexFields = nulls ? { on, nulls } : on
-  const better = sourceOf(accessPathOf(definition, missingIndex, false), conditions, terms)
-  const isAsGood = (source: Source): boolean =>
-    better === undefined ||
-    (source.used.length >= better.used.length && (walksWithoutCount(source) || !walksWithoutCount(better)))
-  if (declared.some(isAsGood)) return none
-  const text = nulls ? `{ on: ${indexText(fields)}, nulls: true }` : indexText(fields)
-  const effect = better?.residual.length === 0 ? "cover" : "narrow"
-  return { missingIndex, advice: `the index ${text} of ${shown(definition.name)} would ${effect} this query` }
+  // If no index can serve both the range and the order, the plan chooses between one for each.
+  for (const last of keepsOrder ? [sorted] : [[range.field], sorted]) {
+    const fields = [...new Set([...equal, ...last])]
+    const [first] = fields
+    if (first === undefined) break
+    const nulls = conditions.has(first) ? conditions.get(first)?.values?.has(null) === true : !open[0]?.reverse
+    const on = fields.length === 1 ? first : fields
+    const missingIndex: IndexFields = nulls ? { on, nulls } : on
+    const better = sourceOf(accessPathOf(definition, missingIndex, false), conditions, terms)
+    if (
+      better === undefined ||
+      (!keepsOrder && last.length === 0) ||
+      declared.some((source) => isAsGood(source, better))
+    )
+      continue
+    const text = nulls ? `{ on: ${indexText(fields)}, nulls: true }` : indexText(fields)
+    const effect = better.residual.length === 0 && (keepsOrder || sorted.length === 0) ? "cover" : "help"
+    return { missingIndex, advice: `the index ${text} of ${shown(definition.name)} would ${effect} this query` }
+  }
+  return none
+}
+
+const isAsGood = (source: Source, other: Source): boolean => {
+  // A source that has the order of all the other's fields leaves only ties to be sorted.
+  const needed = Math.min(orderRankOf(other), Math.max(1, other.path.fields.length - other.prefix.length))
+  return source.used.length >= other.used.length && orderRankOf(source) >= needed
 }

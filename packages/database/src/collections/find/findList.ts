@@ -71,7 +71,7 @@ class FindQuery implements RowQuery {
   constructor(access: ReadAccess, definition: AnyCollection, equals: unknown, options: Options) {
     this.access = access
     this.definition = definition
-    this.selection = selectionOf(definition, options)
+    this.selection = selectionOf(definition, options, access.shapes.missing)
     this.hasSort = isSorted(options)
     this.terms = this.hasSort ? termsOf(definition.name, options.sort) : []
     this.declared = sourcesOf(definition, conditionsOf(definition, equals, options), this.terms)

@@ -45,13 +45,19 @@ export const rowCostOf = ({ path }: Source): number => (path.name === undefined 
 export const walksWithoutCount = ({ isSparse, order }: Source): boolean =>
   order !== undefined && (!isSparse || order.reverse)
 
+/** How much of the wanted order a source has. Higher is better. */
+export const orderRankOf = (source: Source): number => {
+  if (source.order === undefined || !walksWithoutCount(source)) return 0
+  return source.order.isExact ? Number.MAX_VALUE : source.order.columns.length
+}
+
 /** Higher is better. It is a guess from the number of fields. */
 const rankOf = (source: Source): ReadonlyArray<number> => [
   isLookup(source) ? 1 / source.seeks : 0,
   source.used.length,
   source.prefix.length,
   -source.residual.length,
-  walksWithoutCount(source) ? (source.order?.isExact ? Number.MAX_VALUE : (source.order?.columns.length ?? 0)) : -1
+  orderRankOf(source)
 ]
 
 /** Of equal sources it takes the first, which is that of the key. */

@@ -79,6 +79,53 @@ test("a stored value without an order, or with another structure than the path, 
   expect(await ids(table.find({}, { from: { extra: "" } }))).toEqual([])
 })
 
+test("a row appears once, also if several values of anyOf find it", async () => {
+  const tagged = collection("tagged", {
+    key: [Number],
+    value: z.object({ tags: z.array(z.string()), name: z.string(), n: z.int() }),
+    index: [["tags[]", "n"], { on: ["name", "n"], ignoreCase: true }]
+  })
+  await db.in(tagged).put(1, { tags: ["a", "b"], name: "Ada", n: 0 })
+  for (const anyOf of [{ "tags[]": ["a", "b"] }, { name: ["ada", "Ada"] }])
+    expect(await db.transaction((tx) => ids(tx.in(tagged).find({}, { anyOf })))).toEqual([1])
+  expect(await thrownBy(() => db.in(tagged).find({ tags: "a" }))).toMatchObject(
+    badArgument('Its elements are "tags[]"')
+  )
+})
+
+test("a list keeps its condition when the program reuses the bytes", async () => {
+  await table.patch(1, { extra: Uint8Array.of(1) })
+  const extra = Uint8Array.of(1)
+  const list = table.find({}, { from: { extra } })
+  extra[0] = 2
+  expect(await ids(list)).toEqual([1])
+})
+
+test("the index of a renamed field gives the order and the cursors of the new name", async () => {
+  const migration = {
+    up: ({ team, ...row }) => ({ ...row, crew: team }),
+    down: ({ crew, ...row }) => ({ ...row, team: crew }),
+    renames: { team: "crew" }
+  }
+  const renamed = db.in(peopleWith(["crew"], { value: unchecked(), migrations: [migration] }))
+  const options = { sort: [{ on: "crew", reverse: true }], offset: 1, limit: 2 }
+  expect((await renamed.find({}, options).explain()).page).toBe('walk the index "crew" in reverse')
+  expect(await renamed.find({}, options).page()).toEqual(await renamed.list(options).page())
+})
+
+test("a walk takes over if a sort would need too much memory", async () => {
+  const long = "x".repeat(12 * 2 ** 20)
+  for (const [reverse, expected] of [
+    [false, [0, 3, 1, 4, 2, 5]],
+    [true, [2, 5, 1, 4, 0, 3]]
+  ]) {
+    const options = { sort: [{ on: "team", reverse }, () => long], where: () => true }
+    expect(await thrownBy(() => table.list(options).keys())).toMatchObject({ code: "too-large" })
+    const { rows, total } = await table.find({}, options).page({ total: true })
+    expect([rows.map(([[id]]) => id), total]).toEqual([expected, 6])
+  }
+})
+
 test("conditions see migrations, and defaults at any depth", async () => {
   await table.patch(1, { extra: {} })
   const extra = z.object({ size: z.int().default(5) }).optional()

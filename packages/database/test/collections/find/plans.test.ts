@@ -51,6 +51,24 @@ test.each([
   [{ customer: 5 }, { sort: newest }, 'sort the index "customer"', [1_805, 1_605, 1_405], 14],
   [{ customer: 5, status: 2 }, {}, 'walk the index "customer", testing "status"', [5, 605, 1_205], 10],
   [{ status: 0 }, { sort: newest }, 'walk the index "at" in reverse, testing "status"', [1_998, 1_995, 1_992], 300],
+  [{}, { sort: newest, offset: 1_500 }, 'walk the index "at" in reverse', [499, 498, 497], 6],
+  [{}, { sort: newest, offset: 2_000 }, 'walk the index "at" in reverse', [], 0],
+  [{}, { sort: [{ on: "status", reverse: true }], offset: 667 }, 'walk the index "status" in reverse', [4, 7, 10], 120],
+  [
+    {},
+    { anyOf: { status: [2, 1] }, sort: ["status"], offset: 666 },
+    'walk the index "status" at 2 values',
+    [1_999, 2, 5],
+    6
+  ],
+  // The offset reaches beyond a group of ties that needs a sort of its own.
+  [
+    {},
+    { from: { era: "" }, sort: [{ on: "era", reverse: true }, "at"], offset: 301, where: () => true },
+    'walk the index "era" in reverse, testing where',
+    [301, 302, 303],
+    2_700
+  ],
   // All matches are at the far end of the walk, so it gives up.
   [{ era: "old" }, { sort: newest }, 'walk the index "at" in reverse, testing "era"', [299, 298, 297], 1_000],
   [{ status: 0 }, { anyOf: { status: [1] } }, "read nothing, because no value meets the conditions", [], 0]
@@ -74,6 +92,21 @@ test.each([
   const expected = await table.find(equals, { sort, offset: 401, limit: 3 }).page()
   expect(await table.find(equals, { sort, cursor, limit: 3 }).page()).toEqual(expected)
   expect(event.rowsRead).toBeLessThanOrEqual(rowsReadMax)
+})
+
+test("the keys of an indexed value need no rows", async () => {
+  const list = table.find({ status: 1 }, { limit: 2 })
+  expect(await list.keys()).toEqual([[1], [4]])
+  expect(event.rowsRead).toBe(0)
+  expect(list.cursor).toBe((await table.list({ limit: 5 }).page()).cursor)
+})
+
+test("a transaction and a live query plan without counts", async () => {
+  const db = world.process()
+  const planIn = async (view) =>
+    (await view.in(bookings).find({ status: 0 }, { sort: newest, limit: 3 }).explain()).page
+  expect(await db.transaction(planIn)).toBe('sort the index "status"')
+  for await (const plan of db.live(planIn)) return expect(plan).toBe('sort the index "status"')
 })
 
 test("a total is a count if an index covers the conditions, and else takes one pass with the page", async () => {
@@ -107,6 +140,9 @@ test.each([
   [{ status: 1, studio: 2 }, { from: { at: 5 }, sort: ["at", "id"] }, ["status", "studio", "at"]],
   [{ status: 1 }, { from: { note: 5 }, sort: newest }, ["status", "note"]],
   [{}, { sort: ["at"] }, { on: "at", nulls: true }],
+  [{}, { sort: [{ on: "status", reverse: true }, ...newest] }, ["status", "at"]],
+  [{}, { anyOf: { status: [1, 2] }, sort: [{ on: "note", reverse: true }] }, "note"],
+  [{}, { anyOf: { status: [1, 2] }, sort: newest }, undefined],
   [{}, { sort: newest }, undefined],
   [{}, { sort: ["id"] }, undefined],
   [{ studio: 1 }, { sort: newest }, undefined],
