@@ -219,6 +219,7 @@ test.each([
   ['test("first"', 'test.skip("first"', [false, true]],
   ['["a"]', "[]", [true, false]],
   ["check(kind)", "check()", [true, false]],
+  ["const size", "const world = setUp(); const size", [false, false]],
   ["reset(", "clear(", [false, false]],
   ["useTime(10)", "useTime(20)", [false, false]]
 ])("a single test is unchanged only if all that it uses is: %s becomes %s", (before, after, unchanged) => {

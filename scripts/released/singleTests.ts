@@ -52,9 +52,13 @@ const codeOf = (top: Node, findsTests: boolean): Code => {
 
 const hookName = /^(use[A-Z]|(before|after)(All|Each)$|spyOn$)/
 
+/** Any other initial value may come from a call with a side effect, such as the registration of a hook. */
+const isInert = ({ init }: { readonly init?: Node | null }): boolean =>
+  !init || /(Literal|FunctionExpression)$/.test(init.type ?? "")
+
 /** Empty for a statement that can affect tests that do not name it. */
 const declaredBy = (statement: Node, { names }: Code): ReadonlyArray<string> =>
-  [...names].some((name) => hookName.test(name))
+  [...names].some((name) => hookName.test(name)) || statement.declarations?.every(isInert) === false
     ? []
     : (statement.declarations?.map(({ id }) => id) ?? [statement.identifier]).flatMap((pattern) =>
         pattern ? [...codeOf(pattern, false).names] : []
